@@ -35,6 +35,8 @@ class Involvement:
         """Return why the person was involved at that time, or an empty string if they were independent."""
         if person in self.direct:
             return self.direct[person]
+        if not self.delegations.rows:
+            return ""
         principals_of = self.delegations.principals_of
         if principals_of(person, at) & self.direct.keys():
             return _IS_DELEGATE

@@ -33,6 +33,7 @@ from catalog.models import (
 )
 from catalog.permissions import Permission, require_permission
 from common.db.prepared_statements import run_prepared_statement
+from common.db.prepared_writes import insert_row
 from common.governance import Safeguard, governed
 
 Author = Mapping[str, str]
@@ -127,7 +128,7 @@ def register_artifact_version(  # noqa: PLR0913 -- one argument per API field
     if existing:
         _check_matches_existing(existing, new_version)
         return existing, False
-    new_version.save(force_insert=True)
+    insert_row(new_version)
     if document:
         Definition.objects.create(version=new_version, document=document)
     if commit_list:

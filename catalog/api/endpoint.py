@@ -19,6 +19,7 @@ from catalog.api.naive_timestamps import add_interpreted_timestamps, find_naive_
 from catalog.errors import NotFound
 from catalog.models import Environment, Project, User
 from catalog.models import TokenScope as Scope
+from catalog.models.project import find_environment
 
 ModelT = TypeVar("ModelT", bound=Model)
 
@@ -44,11 +45,11 @@ class BaseApiView(GenericAPIView[Any]):
 
     def get_environment(self, slug: str, name: str) -> Environment:
         """Return the environment, or raise ``NotFound`` if it does not exist or is not visible."""
-        visible = Environment.objects.visible_to(self.caller).select_related("project")
-        return get_or_not_found(
-            visible.filter(project__slug=slug, name__now_or_formerly=name),
-            f"no environment {slug}/{name}",
-        )
+        project = find_visible_project(slug, caller=self.caller)
+        environment = find_environment(project, name) if project else None
+        if environment is None:
+            raise NotFound(f"There is no environment {slug}/{name} that you have access to.")
+        return environment
 
     def validate_body(
         self, serializer: type[serializers.Serializer[Any]], *, partial: bool = False

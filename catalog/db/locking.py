@@ -8,12 +8,14 @@ A locking query must not join through a foreign key that can change. After waiti
 PostgreSQL reads the locked row again but keeps the joined rows, so the join would find nothing.
 """
 
-from collections.abc import Iterable
-from typing import TypeVar
+from collections.abc import Callable, Iterable
+from functools import cache
+from typing import Any, TypeVar
 
 from django.db import models
 
 from catalog.models import Project
+from common.db.compiled_query import compiled_query
 
 ModelT = TypeVar("ModelT", bound=models.Model)
 
@@ -21,7 +23,21 @@ ModelT = TypeVar("ModelT", bound=models.Model)
 def lock_row(row: ModelT) -> ModelT:
     """Reload the row and lock it until the transaction ends."""
     # Not type(): request.user is a lazy wrapper, and only __class__ returns the wrapped class.
-    return row.__class__._default_manager.select_for_update(no_key=True).get(pk=row.pk)
+    model: Any = row.__class__
+    rows: list[ModelT] = _compile_lock(model)(row.pk)
+    if not rows:
+        raise model.DoesNotExist(f"{model.__name__} {row.pk} does not exist.")
+    return rows[0]
+
+
+@cache
+def _compile_lock(model: Any) -> Callable[[Any], list[Any]]:
+    @compiled_query()
+    def lock(pk: Any) -> models.QuerySet[Any]:
+        rows: models.QuerySet[Any] = model._default_manager.select_for_update(no_key=True)
+        return rows.filter(pk=pk).order_by()
+
+    return lock
 
 
 def lock_projects(ids: Iterable[int]) -> list[Project]:

@@ -14,6 +14,7 @@ from guardian.managers import UserObjectPermissionManager
 from guardian.models import UserObjectPermissionBase
 
 from catalog.models.visibility import build_visible_project_ids_sql, can_view_all_projects
+from common.db.compiled_query import compiled_query
 
 if TYPE_CHECKING:
     from catalog.models.user import User
@@ -301,3 +302,16 @@ class EnvironmentUserObjectPermission(UserObjectPermissionBase):
 
     class Meta(UserObjectPermissionBase.Meta):
         indexes = [models.Index(fields=["user", "permission"], name="environment_permissions_of")]
+
+
+def find_environment(project: Project, name: str) -> Environment | None:
+    """Return the project's environment that has or had this name."""
+    for environment in _load_environment(project.pk, name):
+        environment.project = project
+        return environment
+    return None
+
+
+@compiled_query()
+def _load_environment(project_id: int, name: str) -> models.QuerySet[Environment]:
+    return Environment.objects.filter(project=project_id, name__now_or_formerly=name)

@@ -18,6 +18,11 @@ def new_pseudonym() -> str:
     return f"usr_{secrets.token_hex(10)}"
 
 
+def get_display_name(username: str, full_name: str, first_name: str, last_name: str) -> str:
+    """Return ``User.display_name`` from an account's columns."""
+    return full_name or f"{first_name} {last_name}".strip() or username
+
+
 class UserKind(models.TextChoices):
     """The type of an account."""
 
@@ -85,7 +90,7 @@ class User(AbstractUser):
     @property
     def display_name(self) -> str:
         """The full name, or the username if there is none."""
-        return self.full_name or self.get_full_name() or self.username
+        return get_display_name(self.username, self.full_name, self.first_name, self.last_name)
 
     @property
     def is_person(self) -> bool:

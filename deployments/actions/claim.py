@@ -1,13 +1,17 @@
 """Claim a queued change request, or a deployment whose lease has expired."""
 
 from datetime import timedelta
+from typing import Any
 
 from django.db import transaction
+from django.db.models import QuerySet
 from django.utils import timezone
 
 from audit.integrity.restores import get_restore_blocker
 from audit.recording.record import record
-from catalog.models import Environment, get_system_user
+from catalog.models import Environment, User, get_system_user
+from common.db.compiled_query import compiled_query, compiled_values
+from common.db.prepared_writes import insert_row
 from common.governance import Safeguard, governed
 from common.leases import generate_holder_name
 from deployments.audit_events import DeploymentEvent
@@ -18,7 +22,8 @@ from deployments.lifecycle.pipeline_runs import (
     is_deployed_manually,
 )
 from deployments.lifecycle.queue import enqueue_deployment, enqueue_next_deployment
-from deployments.models import Deployment, DeploymentState, DeploymentStep, Target
+from deployments.models import Deployment, DeploymentState, DeploymentStep
+from deployments.models.target import find_target
 from deployments.targets.importing.executor import get_request_executor
 from releases.actions.reevaluate import recheck_before_start
 from releases.calendar.advisory_lock import lock_calendar_shared
@@ -45,9 +50,7 @@ def claim_deployment(number: int, *, worker: str) -> Work | None:
     if change_request is None:
         return None
     holder = generate_holder_name(worker)
-    unfinished = (
-        Deployment.objects.unfinished().filter(environment=change_request.environment).first()
-    )
+    unfinished = next(iter(_load_unfinished(change_request.environment_id)), None)
     if unfinished is not None:
         # After a restore, a deployment that looks unfinished may have been superseded long ago.
         return None if get_restore_blocker() else _take_over(unfinished, change_request, holder)
@@ -61,15 +64,22 @@ def claim_deployment(number: int, *, worker: str) -> Work | None:
 def lock_for_deployment_start(number: int) -> ChangeRequest | None:
     """Lock the calendar, the environment and the request, so that a clearance holds until the commit."""
     lock_calendar_shared()
-    environment = (
-        Environment.objects.select_for_update(of=("self",), no_key=True)
-        .filter(change_requests__number=number)
-        .first()
-    )
-    if environment is None:
+    environments = _lock_environment(number)
+    if not environments:
         return None
-    end_unreported_pipeline_run(environment.pk)
+    end_unreported_pipeline_run(environments[0][0])
     return lock_change_request(number)
+
+
+@compiled_values
+def _lock_environment(number: int) -> QuerySet[Environment, Any]:
+    environments = Environment.objects.select_for_update(of=("self",), no_key=True)
+    return environments.filter(change_requests__number=number).values_list("pk").order_by()
+
+
+@compiled_query()
+def _load_unfinished(environment_id: int) -> QuerySet[Deployment]:
+    return Deployment.objects.unfinished().filter(environment=environment_id).order_by()
 
 
 def start_deployment_if_allowed(
@@ -85,13 +95,14 @@ def start_deployment_if_allowed(
     if clearance.blocked_by is not None:
         _enqueue_blocking_request(clearance.blocked_by)
         return None
-    if recheck_before_start(change_request, clearance.evaluation, by=get_system_user()) is not None:
+    system_user = get_system_user()
+    if recheck_before_start(change_request, clearance.evaluation, by=system_user) is not None:
         enqueue_next_deployment(change_request.environment_id)
         return None
     if not clearance.granted:
         enqueue_reevaluation(change_request.number)  # the re-evaluation expires the request
         return None
-    work = _start_deployment(change_request, holder)
+    work = _start_deployment(change_request, holder, by=system_user)
     if is_deployed_manually(change_request):
         store_clearance(change_request, clearance)
     if not holder:
@@ -107,37 +118,38 @@ def _enqueue_blocking_request(number: int) -> None:
         enqueue_reevaluation(number)
 
 
-def _start_deployment(change_request: ChangeRequest, holder: str) -> Work:
-    target = Target.objects.filter(environment_id=change_request.environment_id).first()
+def _start_deployment(change_request: ChangeRequest, holder: str, *, by: User) -> Work:
+    target = find_target(change_request.environment_id)
     timeout = (
         get_request_executor(change_request, target).allowed(target)
         if target
         else FALLBACK_DEPLOYMENT_TIMEOUT
     )
-    deployment = Deployment.objects.create(
+    deployment = Deployment(
         change_request=change_request,
         environment=change_request.environment,
         give_up_at=timezone.now() + timeout,
         lease_holder=holder,
         lease_until=get_lease_expiry() if holder else timezone.now(),
     )
+    insert_row(deployment)
     steps = (
         get_request_executor(change_request, target).steps(change_request, target) if target else []
     )
-    DeploymentStep.objects.bulk_create(
-        DeploymentStep(
-            deployment=deployment,
-            position=position,
-            verb=step.verb,
-            workload=step.workload,
-            title=step.title,
-            record=step.record,
+    for position, step in enumerate(steps, start=1):
+        insert_row(
+            DeploymentStep(
+                deployment=deployment,
+                position=position,
+                verb=step.verb,
+                workload=step.workload,
+                title=step.title,
+                record=step.record,
+            )
         )
-        for position, step in enumerate(steps, start=1)
-    )
-    transitions.mark_deploying(change_request, by=get_system_user())
+    transitions.mark_deploying(change_request, by=by)
     worker = deployment.worker or "A CI gate"
-    record(DeploymentEvent.STARTED, subject=deployment, by=get_system_user(), worker=worker)
+    record(DeploymentEvent.STARTED, subject=deployment, by=by, worker=worker)
     return Work(deployment)
 
 

@@ -5,10 +5,12 @@ from django.utils import timezone
 
 from audit.recording.record import record
 from catalog.models import get_system_user
+from common.db.prepared_writes import update_row
 from common.governance import Safeguard, governed
 from deployments.audit_events import DeploymentEvent
 from deployments.executors.work import Work, deployment_lease
 from deployments.models import Deployment, DeploymentState, StepState, StepType
+from deployments.models.deployment import load_steps
 
 
 @governed(Safeguard.SYSTEM_ONLY)
@@ -23,11 +25,11 @@ def wait_for_result(work: Work) -> None:
     work.check_lease(deployment)
     now = timezone.now()
     deployment_lease(deployment).release(now, state=DeploymentState.WAITING, tries=0)
-    deployment.steps.filter(verb=StepType.ATTEST).update(
-        state=StepState.RUNNING,
-        started_at=now,
-        sentence=f"Waiting until {deployment.give_up_at:%Y-%m-%d %H:%M} UTC.",
-    )
+    for step in load_steps(deployment.pk):
+        if step.verb == StepType.ATTEST:
+            step.state, step.started_at = StepState.RUNNING, now
+            step.sentence = f"Waiting until {deployment.give_up_at:%Y-%m-%d %H:%M} UTC."
+            update_row(step, "state", "started_at", "sentence")
     record(
         DeploymentEvent.WAITING,
         subject=deployment,

@@ -2,9 +2,11 @@
 
 from typing import Final
 
+from django.db.models import QuerySet
 from django.utils import timezone
 
 from catalog.workers.enqueue import enqueue_task
+from common.db.compiled_query import compiled_query
 from deployments.admission.approved import find_incoming_images
 from deployments.admission.models import Enforcement
 from deployments.admission.states import Mode
@@ -26,7 +28,7 @@ def request_admission(environment_id: int) -> str:
 
     A cluster that rejects nothing delays the deployment for one attempt at most.
     """
-    row = Enforcement.objects.managed().filter(environment=environment_id).first()
+    row = next(iter(_load_enforcement(environment_id)), None)
     if row is None:
         return ""
     deployment = Deployment.objects.unfinished().filter(environment=environment_id).first()
@@ -35,6 +37,11 @@ def request_admission(environment_id: int) -> str:
     enqueue_check(row.pk)
     problem = row.error or row.probe_error
     return f"{_WAITING} {problem}".strip()
+
+
+@compiled_query()
+def _load_enforcement(environment_id: int) -> QuerySet[Enforcement]:
+    return Enforcement.objects.managed().filter(environment=environment_id)
 
 
 def _is_admitted(row: Enforcement, deployment: Deployment) -> bool:

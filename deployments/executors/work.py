@@ -13,11 +13,13 @@ from typing import Any, NoReturn
 
 from django.conf import settings
 from django.db import transaction
+from django.db.models import QuerySet
 from django.utils import timezone
 
 from audit.recording.event_types import EventName
 from audit.recording.record import record
 from catalog.models import ArtifactVersion, get_system_user
+from common.db.compiled_query import compiled_query
 from common.leases import Lease, LeaseLost
 from deployments.models import (
     Deployment,
@@ -27,6 +29,7 @@ from deployments.models import (
     StepType,
     Target,
 )
+from deployments.models.deployment import load_steps, lock_deployment
 from releases.calendar.environment_calendar import load_request_calendar
 from releases.clearance import check_clearance
 from releases.models import ChangeRequest
@@ -99,6 +102,11 @@ def sanitize_message(message: str) -> str:
     return cleaned if len(cleaned) <= MAX_MESSAGE_LENGTH else f"{cleaned[:MAX_MESSAGE_LENGTH]}…"
 
 
+@compiled_query("cluster", "environment", "environment__project")
+def _load_target(environment_id: int) -> QuerySet[Target]:
+    return Target.objects.filter(environment=environment_id)
+
+
 class Work:
     """The state that an executor reads and writes while it holds the lease.
 
@@ -111,7 +119,7 @@ class Work:
     def __init__(self, deployment: Deployment) -> None:
         self.deployment = deployment
         self.holder = deployment.lease_holder
-        self.steps = list(deployment.steps.all())
+        self.steps = load_steps(deployment.pk)
         self.is_resumed = False
         self._renewed_at = time.monotonic()
         self._checked_at = float("-inf")
@@ -124,9 +132,9 @@ class Work:
     @cached_property
     def target(self) -> Target:
         """The deployment target. It cannot change while the deployment is in progress."""
-        return Target.objects.select_related("cluster", "environment__project").get(
-            environment_id=self.deployment.environment_id
-        )
+        for target in _load_target(self.deployment.environment_id):
+            return target
+        raise Target.DoesNotExist
 
     @property
     def is_past_deadline(self) -> bool:
@@ -164,8 +172,7 @@ class Work:
             LeaseLost: another worker holds the lease.
         """
         with transaction.atomic(durable=True):
-            rows = Deployment.objects.select_for_update(of=("self",), no_key=True)
-            deployment = self.check_lease(rows.get(pk=self.deployment.pk))
+            deployment = self.check_lease(lock_deployment(self.deployment.pk))
             deployment.change_request = self.change_request
             deployment_lease(deployment).renew()
             yield deployment

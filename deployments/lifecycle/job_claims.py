@@ -13,6 +13,7 @@ from django.utils import timezone
 
 from deployments.executors.callback import hash_token
 from deployments.models import Deployment, DeploymentStep, StepType
+from deployments.models.deployment import load_steps
 
 _CLAIM_KEY: Final = "claim_digest"
 
@@ -22,7 +23,8 @@ def _get_step(deployment_id: int) -> QuerySet[DeploymentStep]:
 
 
 def is_claimed_by_job(deployment_id: int) -> bool:
-    return _get_step(deployment_id).filter(record__has_key=_CLAIM_KEY).exists()
+    steps = load_steps(deployment_id)
+    return any(step.verb == StepType.ATTEST and _CLAIM_KEY in step.record for step in steps)
 
 
 def is_claimed_with(deployment_id: int, token: str) -> bool:

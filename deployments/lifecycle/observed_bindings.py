@@ -10,6 +10,7 @@ from deployments.executors.kubernetes.target_fields import SIDECARS_FIELD
 from deployments.executors.live_workloads import can_bind
 from deployments.executors.registry import get_executor
 from deployments.models import Deployment, StepState, Target, WorkloadBinding
+from deployments.models.deployment import load_steps
 
 
 def store_observed_bindings(deployment: Deployment) -> None:
@@ -18,8 +19,8 @@ def store_observed_bindings(deployment: Deployment) -> None:
     Only an import changes the target's revision. Other deployments bind what a watched target's own tool
     has applied, which must not invalidate the approvals of queued requests.
     """
-    steps = deployment.steps.filter(state=StepState.DONE, record__has_key="bind")
-    observed = steps.values_list("record", flat=True).first()
+    done = (step.record for step in load_steps(deployment.pk) if step.state == StepState.DONE)
+    observed = next((facts for facts in done if "bind" in facts), None)
     if observed is None:
         return
     target = Target.objects.select_related("environment__project").get(

@@ -6,29 +6,32 @@ from django.utils import timezone
 from catalog.models import User
 from deployments.executors.registry import get_executor
 from deployments.lifecycle import transitions
-from deployments.lifecycle.queue import find_unreported_pipeline_runs
+from deployments.lifecycle.queue import find_unreported_pipeline_run
 from deployments.models import Deployment, Target
+from deployments.models.target import find_target
 from releases.clearance.queue_order import PIPELINE_EXECUTOR, RUN_WAITING_WINDOW
 from releases.models import ChangeRequest
 
 
 def is_deployed_manually(change_request: ChangeRequest) -> bool:
     """Return whether a person or a pipeline deploys it, rather than a worker."""
-    target = Target.objects.filter(environment=change_request.environment_id).first()
+    target = find_target(change_request.environment_id)
     return target is not None and not change_request.imported and get_executor(target).is_attested
 
 
 def has_pipeline_target(change_request: ChangeRequest) -> bool:
     """Return whether only a pipeline run can start its deployment."""
-    targets = Target.objects.filter(environment=change_request.environment_id)
-    return not change_request.imported and targets.filter(executor=PIPELINE_EXECUTOR).exists()
+    target = find_target(change_request.environment_id)
+    return (
+        target is not None and not change_request.imported and target.executor == PIPELINE_EXECUTOR
+    )
 
 
 def record_waiting_run(change_request: ChangeRequest) -> None:
     """Keep a locked request's place in the queue, because a run is waiting to deploy it."""
     if has_pipeline_target(change_request):
         change_request.run_waiting_at = timezone.now()
-        change_request.save(update_fields=["run_waiting_at"])
+        change_request.save_fields("run_waiting_at")
 
 
 def assign_to_pipeline_run(change_request: ChangeRequest, account: User | None) -> None:
@@ -38,9 +41,7 @@ def assign_to_pipeline_run(change_request: ChangeRequest, account: User | None) 
     change_request.run_cleared_at = timezone.now()
     change_request.run_account = change_request.run_account or account
     change_request.held_by, change_request.check_again_at = [], None
-    change_request.save(
-        update_fields=["run_cleared_at", "run_account", "held_by", "check_again_at"]
-    )
+    change_request.save_fields("run_cleared_at", "run_account", "held_by", "check_again_at")
 
 
 def unassign_pipeline_run(change_request: ChangeRequest) -> None:
@@ -57,18 +58,17 @@ def end_unreported_pipeline_run(environment_id: int) -> None:
 
     While nothing is queued, a slow run or a person can still report the result.
     """
-    overdue = find_unreported_pipeline_runs().filter(environment=environment_id)
-    queue = ChangeRequest.objects.queued().filter(environment=environment_id)
-    pk = overdue.values_list("pk", flat=True).first()
+    pk = find_unreported_pipeline_run(environment_id)
     if pk is None:
         return
+    queue = ChangeRequest.objects.queued().filter(environment=environment_id)
     if Target.objects.filter(environment=environment_id, executor=PIPELINE_EXECUTOR).exists():
         queue = queue.filter(run_waiting_at__gt=timezone.now() - RUN_WAITING_WINDOW)
     if not queue.exists():
         return
     deployment = Deployment.objects.lock_with_request(pk)
-    if not overdue.exists():  # the report may have arrived while we waited for the lock
-        return
+    if find_unreported_pipeline_run(environment_id) is None:
+        return  # the report arrived while we waited for the lock
     if deployment.change_request.run_cleared_at is None:
         transitions.mark_failed(
             deployment,

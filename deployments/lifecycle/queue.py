@@ -1,7 +1,7 @@
 """Enqueue deployment tasks after commit, and find due work. The sweep recovers lost messages."""
 
 from collections.abc import Iterator
-from datetime import timedelta
+from datetime import datetime, timedelta
 from typing import Any
 
 from django.conf import settings
@@ -9,6 +9,7 @@ from django.db.models import Q, QuerySet
 from django.utils import timezone
 
 from catalog.workers import enqueue
+from common.db.compiled_query import compiled_query, compiled_values
 from deployments.models import Deployment, DeploymentState
 from models_registry.models import ModelVersion
 from releases.changes.queue import DEPLOY_TASK
@@ -43,15 +44,32 @@ def enqueue_environment_reevaluation(environment_id: int) -> None:
 
 def enqueue_next_deployment(environment_id: int) -> None:
     """Enqueue the first request in the environment's queue."""
-    waiting = ChangeRequest.objects.queued().filter(environment_id=environment_id)
-    number = waiting.values_list("number", flat=True).first()
-    if number is not None:
+    for (number,) in _load_queue(environment_id)[:1]:
         enqueue_deployment(number)
 
 
-def find_unreported_pipeline_runs() -> QuerySet[Deployment]:
-    """Return the deployments whose pipeline run may no longer hold the queue."""
-    cutoff = timezone.now() - timedelta(seconds=settings.GATE_RUN_TIMEOUT_SECONDS)
+@compiled_values
+def _load_queue(environment_id: int) -> QuerySet[ChangeRequest, Any]:
+    return ChangeRequest.objects.queued().filter(environment=environment_id).values_list("number")
+
+
+def find_unreported_pipeline_run(environment_id: int) -> int | None:
+    """Return the ID of the deployment whose pipeline run may no longer hold the environment's queue."""
+    return next((pk for (pk,) in _load_unreported_runs(environment_id, _get_run_cutoff())), None)
+
+
+@compiled_values
+def _load_unreported_runs(environment_id: int, cutoff: datetime) -> QuerySet[Deployment, Any]:
+    return (
+        _get_unreported_runs(cutoff).filter(environment=environment_id).values_list("pk").order_by()
+    )
+
+
+def _get_run_cutoff() -> datetime:
+    return timezone.now() - timedelta(seconds=settings.GATE_RUN_TIMEOUT_SECONDS)
+
+
+def _get_unreported_runs(cutoff: datetime) -> QuerySet[Deployment]:
     has_lost_its_run = Q(
         change_request__run_cleared_at=None, environment__target__executor=PIPELINE_EXECUTOR
     )
@@ -76,26 +94,32 @@ def find_unclaimed_requests() -> Iterator[int]:
     is being deployed there or a pipeline run has not reported in time.
     """
     yield from Deployment.objects.abandoned().values_list("change_request_id", flat=True)
-    waiting = find_queued_for_workers().exclude(environment_id__in=_busy_environments())
+    busy = _busy_environments(_get_run_cutoff())
+    waiting = find_queued_for_workers().exclude(environment_id__in=busy)
     heads: dict[int, int] = {}
     for environment_id, number in waiting.values_list("environment_id", "number"):
         heads.setdefault(environment_id, number)
     yield from heads.values()
 
 
-def _busy_environments() -> QuerySet[Deployment, Any]:
+def _busy_environments(cutoff: datetime) -> QuerySet[Deployment, Any]:
     """Return a subquery for the environments in which the queue has to wait."""
     unfinished = Deployment.objects.unfinished()
-    return unfinished.exclude(pk__in=find_unreported_pipeline_runs()).values("environment_id")
+    return unfinished.exclude(pk__in=_get_unreported_runs(cutoff)).values("environment_id")
 
 
-def get_models_to_deploy(number: int) -> QuerySet[ModelVersion]:
+def get_models_to_deploy(number: int) -> list[ModelVersion]:
     """Return the model versions in the change request, if it is about to be deployed.
 
     Versions from a disabled registry are excluded, because it must not be contacted.
     """
+    return _load_models_to_deploy(number, _get_run_cutoff())
+
+
+@compiled_query("model")
+def _load_models_to_deploy(number: int, cutoff: datetime) -> QuerySet[ModelVersion]:
     queued = ChangeRequest.objects.queued().filter(pk=number)
-    releases = queued.exclude(environment_id__in=_busy_environments()).values("release_id")
+    releases = queued.exclude(environment_id__in=_busy_environments(cutoff)).values("release_id")
     return ModelVersion.objects.filter(
         artifact_version__releases__in=releases, model__registry__is_active=True
     ).order_by("pk")

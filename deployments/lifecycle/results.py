@@ -9,11 +9,13 @@ from audit.recording.record import record
 from catalog.db.validation import check_text
 from catalog.errors import InvalidInput
 from catalog.models import User, get_system_user
+from common.db.prepared_writes import update_row
 from deployments.checks.base import CHECK_KEY
 from deployments.errors import NotAwaitingResult
 from deployments.lifecycle import transitions
 from deployments.lifecycle.queue import enqueue_deployment
 from deployments.models import OPEN_STEPS, Deployment, DeploymentState, StepState, StepType
+from deployments.models.deployment import load_steps
 from deployments.states import ReportedDeploymentResult
 from releases.states import ChangeRequestState
 from releases.workflow.transitions import mark_verifying
@@ -73,12 +75,13 @@ def record_result(
         result=str(result),
     )
     if succeeded:
-        deployment.steps.filter(verb=StepType.ATTEST).update(
-            state=StepState.DONE,
-            sentence=f"{reporter} reported success. {comment}".strip(),
-            finished_at=timezone.now(),
-        )
-        if deployment.steps.filter(verb=StepType.VERIFY).exists():
+        steps = load_steps(deployment.pk)
+        for step in steps:
+            if step.verb == StepType.ATTEST:
+                step.state, step.finished_at = StepState.DONE, timezone.now()
+                step.sentence = f"{reporter} reported success. {comment}".strip()
+                update_row(step, "state", "finished_at", "sentence")
+        if any(step.verb == StepType.VERIFY for step in steps):
             _start_verification(deployment)
         else:
             transitions.mark_succeeded(deployment, summary=f"{reporter.lower()} reported success")

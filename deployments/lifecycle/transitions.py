@@ -5,12 +5,15 @@ Actions call these inside their own transaction, on a deployment from
 """
 
 from datetime import timedelta
+from typing import Any
 
-from django.db.models import Q
+from django.db.models import QuerySet
 from django.utils import timezone
 
 from audit.recording.record import record
 from catalog.models import get_system_user
+from common.db.compiled_query import compiled_query, compiled_values
+from common.db.prepared_writes import update_row
 from common.long_polls.channels import get_request_channel, publish_on_commit
 from deployments.audit_events import DeploymentEvent
 from deployments.executors.work import sanitize_message
@@ -32,7 +35,7 @@ from deployments.models import (
 from models_registry.models import Finding
 from models_registry.sync.aliases import queue_alias_updates
 from releases.changes.auto_promotion import queue_auto_promotion
-from releases.changes.reevaluation import mark_for_evaluation
+from releases.changes.reevaluation import mark_environment_for_evaluation
 from releases.policy.baselines.effective import get_evaluated_policy
 from releases.states import ChangeRequestState
 from releases.workflow import transitions
@@ -51,8 +54,7 @@ def mark_succeeded(deployment: Deployment, *, summary: str) -> None:
     _close(deployment, DeploymentState.SUCCEEDED)
     store_observed_bindings(deployment)
     _mark_replaced(deployment)
-    unresolved = Finding.objects.unsettled().filter(environment=deployment.environment)
-    for finding in unresolved.filter(kind=NOT_TAKEN_BACK.name):
+    for finding in _load_rollback_findings(deployment.environment_id):
         close_finding(finding, "A later deployment succeeded.")
     record(DeploymentEvent.SUCCEEDED, subject=deployment, by=system_user)
     transitions.mark_deployed(
@@ -67,30 +69,45 @@ def mark_succeeded(deployment: Deployment, *, summary: str) -> None:
     protect_after_setup(change_request.project_id)
     if not change_request.imported:
         queue_auto_promotion(change_request)
-    mark_for_evaluation(
-        Q(environment=deployment.environment_id)
-    )  # the environment has a new champion
+    mark_environment_for_evaluation(deployment.environment_id)  # it has a new champion
     enqueue_next_deployment(deployment.environment_id)
 
 
 def _mark_replaced(deployment: Deployment) -> None:
     """Mark earlier deployments that are fully replaced. Locked rows are marked next time."""
     environment_id = deployment.environment_id
+    bound = {name for (name,) in _load_bound_artifacts(environment_id)}
+    newest = [pk for (pk,) in _load_last_successes(environment_id)]
+    since = newest[-1] if len(newest) == MAX_DEPLOYMENTS_TO_KEEP_UNBOUND_ARTIFACT else 0
+    in_effect = get_effective_deployments(environment_id, bound=bound, since=since)
+    for earlier in _lock_replaced(environment_id, deployment.pk, list(in_effect)):
+        earlier.replaced_by = deployment.pk
+        update_row(earlier, "replaced_by")
+
+
+@compiled_query()
+def _load_rollback_findings(environment_id: int) -> QuerySet[Finding]:
+    return Finding.objects.unsettled().filter(environment=environment_id, kind=NOT_TAKEN_BACK.name)
+
+
+@compiled_values
+def _load_bound_artifacts(environment_id: int) -> QuerySet[WorkloadBinding, Any]:
     bindings = WorkloadBinding.objects.filter(target__environment=environment_id)
-    bound = set(bindings.values_list("artifact__name", flat=True))
+    return bindings.values_list("artifact__name").order_by()
+
+
+@compiled_values
+def _load_last_successes(environment_id: int) -> QuerySet[Deployment, Any]:
     succeeded = Deployment.objects.filter(
         environment=environment_id, state=DeploymentState.SUCCEEDED
     )
-    newest = list(succeeded.values_list("pk", flat=True)[:MAX_DEPLOYMENTS_TO_KEEP_UNBOUND_ARTIFACT])
-    since = newest[-1] if len(newest) == MAX_DEPLOYMENTS_TO_KEEP_UNBOUND_ARTIFACT else 0
-    in_effect = get_effective_deployments(environment_id, bound=bound, since=since)
-    earlier = Deployment.objects.filter(
-        environment=environment_id, replaced_by=None, pk__lt=deployment.pk
-    )
-    replaced = earlier.exclude(pk__in=in_effect).select_for_update(skip_locked=True, no_key=True)
-    Deployment.objects.filter(pk__in=list(replaced.values_list("pk", flat=True))).update(
-        replaced_by=deployment.pk
-    )
+    return succeeded.values_list("pk")[:MAX_DEPLOYMENTS_TO_KEEP_UNBOUND_ARTIFACT]
+
+
+@compiled_query()
+def _lock_replaced(environment_id: int, before: int, in_effect: list[int]) -> QuerySet[Deployment]:
+    earlier = Deployment.objects.filter(environment=environment_id, replaced_by=None, pk__lt=before)
+    return earlier.exclude(pk__in=in_effect).select_for_update(skip_locked=True, no_key=True)
 
 
 def may_have_applied(deployment: Deployment) -> bool:
@@ -196,4 +213,4 @@ def _close(deployment: Deployment, state: DeploymentState, *, reason: str = "") 
     deployment.lease_until = deployment.finished_at
     deployment.try_again_at = None
     deployment.callback_digest = ""
-    deployment.save()
+    update_row(deployment)

@@ -17,17 +17,33 @@ from releases.contents.deployed_versions import DeployedTimeSpan, DeployedVersio
 MAX_UNKNOWN_OUTCOMES: Final = 5
 """The limit per artifact on deployments with an unknown outcome since the last success, newest first."""
 
-_DEPLOYMENTS_FROM_SQL: Final = """
-    FROM deployments_deployment {0}
-    JOIN releases_changerequest cr ON cr.number = {0}.change_request_id
-    JOIN releases_release r ON r.id = cr.release_id
-    JOIN releases_releaseitem i ON i.release_id = r.id
-    JOIN catalog_artifactversion v ON v.id = i.artifact_version_id AND v.artifact_id = wanted_artifact.id
-    WHERE {0}.environment_id = env.id AND (%(before)s::bigint IS NULL OR {0}.id < %(before)s)
+# The subqueries keep PostgreSQL from joining every deployment of the environment before it sorts them.
+_NEWEST_WITH_ARTIFACT_SQL: Final = """
+    SELECT d.id, d.finished_at, d.state, d.change_request_id AS number, item.*
+    FROM (
+        SELECT * FROM deployments_deployment bad
+        WHERE bad.environment_id = env.id AND (%(before)s::bigint IS NULL OR bad.id < %(before)s)
+            AND {condition}
+        ORDER BY bad.id DESC OFFSET 0
+    ) d
+    CROSS JOIN LATERAL (
+        SELECT r.version AS release, to_json(v)::text AS version
+        FROM releases_changerequest cr
+        JOIN releases_release r ON r.id = cr.release_id
+        JOIN releases_releaseitem i ON i.release_id = r.id
+        JOIN catalog_artifactversion v ON v.id = i.artifact_version_id
+        WHERE cr.number = d.change_request_id AND v.artifact_id = wanted_artifact.id
+        OFFSET 0
+    ) item
+    ORDER BY d.id DESC LIMIT {limit}
 """
-_COLUMNS: Final = """
-    {0}.id, {0}.finished_at, {0}.state, cr.number, r.version AS release, to_json(v)::text AS version
-"""
+_LAST_SUCCESS_SQL: Final = _NEWEST_WITH_ARTIFACT_SQL.format(
+    condition="bad.state = 'succeeded'", limit=1
+)
+_UNKNOWN_SINCE_SQL: Final = _NEWEST_WITH_ARTIFACT_SQL.format(
+    condition=f"{LEFT_UNKNOWN_STATE_SQL} AND bad.id > coalesce((SELECT id FROM arrived), 0)",  # noqa: S608 -- constants
+    limit=MAX_UNKNOWN_OUTCOMES,
+)
 
 _DEPLOYED_VERSIONS_SQL: Final = f"""
 SELECT env.id, put.number, put.release, put.finished_at, put.state = 'succeeded', put.version,
@@ -36,17 +52,7 @@ FROM unnest(%(environments)s::bigint[]) AS env (id)
 CROSS JOIN unnest(%(artifacts)s::bigint[]) AS wanted_artifact (id)
 JOIN catalog_artifact a ON a.id = wanted_artifact.id
 CROSS JOIN LATERAL (
-    WITH arrived AS (
-        SELECT {_COLUMNS.format("d")} {_DEPLOYMENTS_FROM_SQL.format("d")} AND d.state = 'succeeded'
-        ORDER BY d.id DESC LIMIT 1
-    )
-    SELECT * FROM arrived
-    UNION ALL
-    (
-        SELECT {_COLUMNS.format("bad")} {_DEPLOYMENTS_FROM_SQL.format("bad")} AND {LEFT_UNKNOWN_STATE_SQL}
-            AND bad.id > coalesce((SELECT id FROM arrived), 0)
-        ORDER BY bad.id DESC LIMIT {MAX_UNKNOWN_OUTCOMES}
-    )
+    WITH arrived AS ({_LAST_SUCCESS_SQL}) SELECT * FROM arrived UNION ALL ({_UNKNOWN_SINCE_SQL})
 ) put
 """  # noqa: S608 -- composed of constants
 

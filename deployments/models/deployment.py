@@ -8,6 +8,7 @@ from django.db import models
 from django.utils import timezone
 
 from catalog.models import Environment, Project
+from common.db.compiled_query import compiled_query, compiled_values
 from releases.changes.locking import lock_change_request
 from releases.models import ChangeRequest
 
@@ -61,9 +62,10 @@ class DeploymentQuerySet(models.QuerySet["Deployment"]):
 
     def lock_with_request(self, pk: int) -> "Deployment":
         """Lock the change request and then the deployment. All callers must use this order."""
-        number = self.values_list("change_request_id", flat=True).get(pk=pk)
-        change_request = lock_change_request(number)
-        deployment = self.select_for_update(of=("self",), no_key=True).get(pk=pk)
+        if not (numbers := _load_request_number(pk)):
+            raise Deployment.DoesNotExist(f"Deployment {pk} does not exist.")
+        change_request = lock_change_request(numbers[0][0])
+        deployment = lock_deployment(pk)
         deployment.change_request = change_request
         deployment.environment = change_request.environment
         return deployment
@@ -231,3 +233,25 @@ class DeploymentStep(models.Model):
     def is_open(self) -> bool:
         """Whether the step is pending or running."""
         return self.state in OPEN_STEPS
+
+
+def lock_deployment(pk: int) -> Deployment:
+    """Lock an existing deployment. To lock its change request too, use ``lock_with_request``."""
+    [deployment] = _lock(pk)
+    return deployment
+
+
+@compiled_query()
+def _lock(pk: int) -> models.QuerySet[Deployment]:
+    return Deployment.objects.select_for_update(of=("self",), no_key=True).filter(pk=pk)
+
+
+@compiled_values
+def _load_request_number(pk: int) -> models.QuerySet[Deployment, Any]:
+    return Deployment.objects.filter(pk=pk).values_list("change_request")
+
+
+@compiled_query()
+def load_steps(deployment_id: int) -> models.QuerySet[DeploymentStep]:
+    """Return the deployment's steps in order."""
+    return DeploymentStep.objects.filter(deployment=deployment_id)

@@ -7,6 +7,7 @@ from django.core.validators import MaxValueValidator, RegexValidator
 from django.db import models
 
 from catalog.models import Artifact, Environment
+from common.db.compiled_query import compiled_query
 
 DNS_LABEL = RegexValidator(
     r"^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\Z",
@@ -113,6 +114,16 @@ class Target(models.Model):
     @property
     def audit_project(self) -> str:
         return self.environment.project.slug
+
+
+def find_target(environment_id: int) -> Target | None:
+    """Return the environment's target with its cluster, if it has one."""
+    return next(iter(_load_target(environment_id)), None)
+
+
+@compiled_query("cluster")
+def _load_target(environment_id: int) -> models.QuerySet[Target]:
+    return Target.objects.filter(environment=environment_id)
 
 
 class ReviewedOverlap(models.Model):

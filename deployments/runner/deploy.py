@@ -9,11 +9,14 @@ watch event.
 """
 
 from datetime import datetime
+from typing import Any
 
 import structlog
 from celery.exceptions import SoftTimeLimitExceeded
 from django.db import DatabaseError, InterfaceError
+from django.db.models import QuerySet
 
+from common.db.compiled_query import compiled_values
 from common.leases import LeaseLost
 from deployments.actions.claim import claim_deployment
 from deployments.actions.fail import finish_deployment_as_errored, finish_deployment_as_failed
@@ -56,7 +59,7 @@ def run_deployment(number: int, *, worker: str) -> datetime | None:
     """
     if not verify_model_versions(get_models_to_deploy(number)) or not recheck_rendering(number):
         return None  # another worker is checking the models, or the request needs approval again
-    is_resumed = Deployment.objects.unfinished().filter(change_request=number).exists()
+    is_resumed = bool(_load_unfinished(number))
     check_images_before_start(number)
     work = claim_deployment(number, worker=worker)
     if work is None:
@@ -78,6 +81,13 @@ def run_deployment(number: int, *, worker: str) -> datetime | None:
         release_lease(work)
         raise
     return None
+
+
+@compiled_values
+def _load_unfinished(number: int) -> QuerySet[Deployment, Any]:
+    return (
+        Deployment.objects.unfinished().filter(change_request=number).values_list("pk").order_by()
+    )
 
 
 def _run_attempt(work: Work) -> datetime | None:

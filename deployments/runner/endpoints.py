@@ -2,8 +2,9 @@
 
 from urllib.parse import urlsplit
 
-from django.db.models import Q
+from django.db.models import Q, QuerySet
 
+from common.db.compiled_query import compiled_query
 from deployments.checks.base import CHECK_KEY
 from deployments.executors.registry import get_executor
 from deployments.lifecycle.queue import get_models_to_deploy
@@ -19,17 +20,22 @@ def get_target_endpoint(condition: Q) -> str:
 
 def get_deployment_endpoint(number: int) -> str:
     """Return the endpoint of a change request's next turn: a model registry, a check's host or the target."""
-    running = DeploymentStep.objects.filter(
-        deployment__change_request=number, state=StepState.RUNNING
-    )
-    record = running.values_list("record", flat=True).first()
-    if record is None:
-        registry = get_models_to_deploy(number).values_list("model__registry_id", flat=True).first()
-        if registry is not None:
-            return f"registry:{registry}"
-    elif address := record.get(CHECK_KEY, {}).get("address"):
-        return str(urlsplit(address).netloc)
-    return get_target_endpoint(Q(environment__change_requests=number))
+    if running := _load_running_steps(number):
+        if address := running[0].record.get(CHECK_KEY, {}).get("address"):
+            return str(urlsplit(address).netloc)
+    elif models := get_models_to_deploy(number):
+        return f"registry:{models[0].model.registry_id}"
+    return next((get_executor(target).endpoint(target) for target in _load_target(number)), "")
+
+
+@compiled_query()
+def _load_running_steps(number: int) -> QuerySet[DeploymentStep]:
+    return DeploymentStep.objects.filter(deployment__change_request=number, state=StepState.RUNNING)
+
+
+@compiled_query("cluster")
+def _load_target(number: int) -> QuerySet[Target]:
+    return Target.objects.filter(environment__change_requests=number)
 
 
 def may_run_hooks(endpoint: str, number: int) -> bool:

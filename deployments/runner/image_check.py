@@ -6,10 +6,12 @@ Only images in the project's own registries are checked. Call these functions ou
 from datetime import timedelta
 from typing import Final
 
+from django.db.models import QuerySet
 from django.utils import timezone
 
 from catalog.artifacts.registries import get_registries, locate_image, open_repository
 from catalog.models import ImageCheck, ImageCheckResult
+from common.db.compiled_query import compiled_query
 from common.oci.errors import ContentNotFound, RegistryError, RegistryUnavailable
 from common.oci.references import Reference
 from releases.actions.record_image_check import record_image_check
@@ -23,11 +25,15 @@ MAX_RETRY_AFTER_SECONDS: Final = 600
 
 def check_images_before_start(number: int) -> None:
     """Refresh the checks of an approved request. ``releases.blockers.missing_image`` reads them."""
-    approved = ChangeRequest.objects.filter(
-        number=number, state__in=APPROVED_STATES, project__oci_registries__isnull=False
-    )
-    if change_request := approved.select_related("release").first():
+    for change_request in _load_approved_request(number):
         _check_images(change_request)
+
+
+@compiled_query("release")
+def _load_approved_request(number: int) -> QuerySet[ChangeRequest]:
+    return ChangeRequest.objects.filter(
+        number=number, state__in=APPROVED_STATES, project__oci_registries__isnull=False
+    )[:1]
 
 
 def check_images_before_approval(change_request: ChangeRequest) -> tuple[DryRunResult, str]:

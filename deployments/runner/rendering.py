@@ -6,7 +6,9 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 import structlog
+from django.db.models import QuerySet
 
+from common.db.compiled_query import compiled_query
 from deployments.actions.record_dry_run import RenderedChanges, record_changed_rendering
 from deployments.admission.rendered import describe_test_images, find_admission_problems
 from deployments.clients.workload_kinds import get_update_strategy_warnings
@@ -209,9 +211,7 @@ def recheck_rendering(number: int) -> bool:
 
     If the input cannot be read now, the deployment starts, retries, and compares before its first change.
     """
-    busy = Deployment.objects.unfinished().values("environment_id")
-    waiting = ChangeRequest.objects.queued().filter(pk=number, dry_run__has_key="diff")
-    change_request = waiting.exclude(environment_id__in=busy).first()
+    change_request = next(iter(_load_rendered_request(number)), None)
     if change_request is None:
         return True
     targets = Target.objects.select_related("cluster", "environment__project")
@@ -232,3 +232,10 @@ def recheck_rendering(number: int) -> bool:
         return True
     record_changed_rendering(number, approved, error=error)
     return False
+
+
+@compiled_query()
+def _load_rendered_request(number: int) -> QuerySet[ChangeRequest]:
+    busy = Deployment.objects.unfinished().values("environment_id")
+    waiting = ChangeRequest.objects.queued().filter(pk=number, dry_run__has_key="diff")
+    return waiting.exclude(environment_id__in=busy)

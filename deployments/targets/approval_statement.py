@@ -3,13 +3,14 @@
 from collections.abc import Mapping
 from typing import Any, Final
 
-from django.db.models import QuerySet, prefetch_related_objects
+from django.db.models import Exists, OuterRef, QuerySet, prefetch_related_objects
 
 from catalog.models import Environment
 from common.db.compiled_query import compiled_query
 from deployments.executors.port import Document
 from deployments.executors.registry import get_executor, get_executor_by_kind
-from deployments.models import Target
+from deployments.models import Target, WorkloadBinding
+from deployments.models.target import find_target
 
 NO_TARGET_EXECUTOR_KIND: Final = "none"
 """The executor value in the statement of an environment without a target."""
@@ -24,7 +25,8 @@ def get_statement_target(environment: Environment) -> Document:
     target = next(iter(_load_target(environment.pk)), None)
     if target is None:
         return {"executor": NO_TARGET_EXECUTOR_KIND, "revision": 0}
-    prefetch_related_objects([target], "bindings__artifact")
+    if vars(target)["has_bindings"]:
+        prefetch_related_objects([target], "bindings__artifact")
     executor = get_executor(target)
     abilities = {"renders": executor.renders, "takes_values": executor.takes_values(target)}
     return {
@@ -38,7 +40,8 @@ def get_statement_target(environment: Environment) -> Document:
 
 @compiled_query("cluster")
 def _load_target(environment_id: int) -> QuerySet[Target]:
-    return Target.objects.filter(environment=environment_id)
+    bindings = WorkloadBinding.objects.filter(target=OuterRef("pk"))
+    return Target.objects.filter(environment=environment_id).annotate(has_bindings=Exists(bindings))
 
 
 def takes_values(environment: Environment) -> bool:
@@ -49,7 +52,7 @@ def takes_values(environment: Environment) -> bool:
 
 def pins_images(environment_id: int) -> bool:
     """Return whether the target deploys images by digest, instead of passing their URI on; one query."""
-    target = Target.objects.filter(environment=environment_id).first()
+    target = find_target(environment_id)
     return target is not None and (
         get_executor(target).compares_digests or get_executor(target).renders
     )

@@ -1,12 +1,15 @@
 """Decide a gate request with the clearance check, and store the decision with its event."""
 
+from datetime import datetime
 from typing import Any
 
-from django.db.models import Q
+from django.db.models import Q, QuerySet
 from django.utils import timezone
 
 from audit.recording.record import record
 from catalog.models import get_system_user
+from common.db.compiled_query import compiled_values
+from common.db.prepared_writes import update_row
 from deployments.actions.claim import lock_for_deployment_start, start_deployment_if_allowed
 from deployments.admission.hooks import request_admission
 from deployments.lifecycle.pipeline_runs import (
@@ -21,7 +24,7 @@ from integrations.ci_gates.matching import GateMatch, match_gate_request
 from integrations.ci_gates.models import GateConnection, GateRequest, GateState
 from integrations.ci_gates.registry import get_ci_systems
 from integrations.outbound.text import build_absolute_url
-from models_registry.integrity.check import MAX_RESULT_AGE
+from models_registry.workers.pre_deployment_check import is_recently_verified
 from releases.actions.reevaluate import reevaluate
 from releases.changes.list_rows import get_change_request_url
 from releases.changes.locking import lock_change_request
@@ -38,14 +41,21 @@ def evaluate_due_requests(gate_request: GateRequest) -> None:
     request = match_gate_request(gate_request).request
     if request is None:
         return
-    due = ChangeRequest.objects.filter(
-        Q(state__in=APPROVED_STATES) | Q(pk=request.pk, state__in=OPEN_STATES),
-        environment=request.environment_id,
-        check_again_at__lte=timezone.now(),
-    )
-    for number in due.order_by("number").values_list("number", flat=True):
+    for (number,) in _load_due_requests(request.pk, request.environment_id, timezone.now()):
         reevaluate(number, by=get_system_user())
     check_images_before_start(request.number)
+
+
+@compiled_values
+def _load_due_requests(
+    number: int, environment_id: int, now: datetime
+) -> QuerySet[ChangeRequest, Any]:
+    due = ChangeRequest.objects.filter(
+        Q(state__in=APPROVED_STATES) | Q(pk=number, state__in=OPEN_STATES),
+        environment=environment_id,
+        check_again_at__lte=now,
+    )
+    return due.order_by("number").values_list("number")
 
 
 def decide_gate_request(gate_request: GateRequest) -> GateMatch:
@@ -69,7 +79,7 @@ def decide_gate_request(gate_request: GateRequest) -> GateMatch:
             )
     if gate_request.state == GateState.WAITING:
         gate_request.change_request = match.request
-        gate_request.save(update_fields=["change_request", "has_claimed"])
+        update_row(gate_request, "change_request", "has_claimed")
     return match
 
 
@@ -77,10 +87,9 @@ def _apply_clearance(gate_request: GateRequest, request: ChangeRequest) -> GateM
     record_waiting_run(request)
     clearance = check_clearance(request, is_retry=gate_request.has_claimed)
     if request.state == ChangeRequestState.QUEUED:
-        unverified = get_models_to_deploy(request.pk).exclude(
-            confirmed_at__gt=timezone.now() - MAX_RESULT_AGE
-        )
-        if clearance.granted and unverified.exists():
+        if clearance.granted and not all(
+            map(is_recently_verified, get_models_to_deploy(request.pk))
+        ):
             enqueue_deployment(request.pk)  # the sweep skips pipeline targets
             return GateMatch(f"{request.label}: A worker is verifying its models.", request)
         start_deployment_if_allowed(request, clearance)

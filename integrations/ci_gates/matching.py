@@ -1,13 +1,15 @@
 """Match a gate request to its change request. An ambiguous match counts as no match."""
 
 from dataclasses import dataclass
+from typing import Any
 
-from django.db.models import QuerySet
+from django.db.models import Exists, OuterRef, QuerySet
 
+from common.db.compiled_query import compiled_query, compiled_values
 from integrations.ci_gates.commits import describe_commit_mismatch
 from integrations.ci_gates.models import GateRequest
 from releases.changes.list_rows import join_with_and, summarize_blockers
-from releases.models import ChangeRequest
+from releases.models import ChangeRequest, ReleaseItem
 from releases.states import APPROVED_STATES, FINAL_STATES, STARTED_STATES, ChangeRequestState
 
 
@@ -39,7 +41,7 @@ def match_gate_request(gate_request: GateRequest) -> GateMatch:
             f"This project has no environment named {gate_request.named}. Use the same name in "
             "the CI system and in Gatehouse.",
         )
-    candidates = list(_find_candidates(gate_request)[:5])
+    candidates = _find_candidates(gate_request)
     if len(candidates) > 1:
         names = join_with_and([candidate.label for candidate in candidates])
         return GateMatch(f"Several change requests match: {names}. Specify one in the pipeline.")
@@ -52,20 +54,31 @@ def match_gate_request(gate_request: GateRequest) -> GateMatch:
     return _build_match(gate_request, candidates[0])
 
 
-def _find_candidates(gate_request: GateRequest) -> QuerySet[ChangeRequest]:
-    related = ChangeRequest.objects.select_related("project", "environment", "release")
+def _find_candidates(gate_request: GateRequest) -> list[ChangeRequest]:
     if gate_request.has_claimed and gate_request.change_request_id:
-        return related.filter(pk=gate_request.change_request_id)
-    in_environment = related.filter(environment=gate_request.environment)
+        return _load_by_number(gate_request.change_request_id)
     if gate_request.asked_for:
-        return in_environment.filter(pk=gate_request.asked_for)
-    if not gate_request.commit:
-        return in_environment.none()
+        named = _load_by_number(gate_request.asked_for)
+        return [row for row in named if row.environment_id == gate_request.environment_id]
+    if not gate_request.commit or gate_request.environment_id is None:
+        return []
+    return _load_by_commit(gate_request.environment_id, gate_request.commit)[:5]
+
+
+@compiled_query("project", "environment", "release")
+def _load_by_number(number: int) -> QuerySet[ChangeRequest]:
+    return ChangeRequest.objects.filter(pk=number)
+
+
+@compiled_query("project", "environment", "release")
+def _load_by_commit(environment_id: int, commit: str) -> QuerySet[ChangeRequest]:
+    items = ReleaseItem.objects.filter(release=OuterRef("release"), artifact_version__commit=commit)
     # Ended requests never match, because an approval can be used only once.
     return (
-        in_environment.exclude(state__in=FINAL_STATES)
-        .filter(release__artifact_versions__commit=gate_request.commit, imported__isnull=True)
-        .distinct()
+        ChangeRequest.objects.filter(
+            Exists(items), environment=environment_id, imported__isnull=True
+        )
+        .exclude(state__in=FINAL_STATES)
         .order_by("-number")
     )
 
@@ -105,5 +118,11 @@ def _build_match(gate_request: GateRequest, request: ChangeRequest) -> GateMatch
 
 def _is_claimed_by_other_run(gate_request: GateRequest, request: ChangeRequest) -> bool:
     """Return whether another run has used the approval. Jobs of the same run share it."""
-    claims = GateRequest.objects.filter(change_request=request, has_claimed=True)
-    return claims.exclude(connection=gate_request.connection_id, run=gate_request.run).exists()
+    own_run = (gate_request.connection_id, gate_request.run)
+    return any(run != own_run for run in _load_claiming_runs(request.pk))
+
+
+@compiled_values
+def _load_claiming_runs(number: int) -> QuerySet[GateRequest, Any]:
+    claims = GateRequest.objects.filter(change_request=number, has_claimed=True)
+    return claims.values_list("connection", "run").order_by()

@@ -10,6 +10,8 @@ from django.db.models import Q
 from django.utils import timezone
 
 from catalog.models import Environment, Project, User
+from common.db.compiled_query import compiled_query
+from common.db.prepared_writes import update_row
 from integrations.outbound.connection_lease import LeasedConnection
 from releases.models import ChangeRequest
 
@@ -31,7 +33,7 @@ class GateConnectionQuerySet(models.QuerySet["GateConnection"]):
 
     def find_for_run(self, project: Project, system: str, run: str) -> "GateConnection | None":
         """Return the connection for a run's API calls: the one it has used, else one with a URL."""
-        rows = list(self.filter(project=project, system=system, ended_at=None))
+        rows = _load_connections(project.pk, system)
         used = [row for row in rows if len(rows) > 1 and row.requests.filter(run=run).exists()]
         return min(used or rows, key=lambda row: not row.url, default=None)
 
@@ -183,6 +185,19 @@ class GateRequest(models.Model):
         """Set the final state, and clear the callback token in the same write."""
         self.state, self.said, self.answered_at = state, message, timezone.now()
         self.lent = ""
-        self.save(
-            update_fields=["change_request", "has_claimed", "state", "said", "answered_at", "lent"]
-        )
+        update_row(self, "change_request", "has_claimed", "state", "said", "answered_at", "lent")
+
+
+@compiled_query()
+def _load_connections(project_id: int, system: str) -> models.QuerySet[GateConnection]:
+    return GateConnection.objects.filter(project=project_id, system=system, ended_at=None)
+
+
+def find_gate_request(connection: GateConnection, external_id: str) -> GateRequest | None:
+    """Return the request that the CI system sent with this ID, if any."""
+    return next(iter(_load_request(connection.pk, external_id)), None)
+
+
+@compiled_query("environment")
+def _load_request(connection_id: int, external_id: str) -> models.QuerySet[GateRequest]:
+    return GateRequest.objects.filter(connection=connection_id, external_id=external_id).order_by()

@@ -3,12 +3,13 @@
 from collections.abc import Sequence
 
 from django.db import connection
-from django.db.models import Q
+from django.db.models import Q, QuerySet
 from django.utils import timezone
 
 from audit.recording.record import record
 from catalog.models import ArtifactVersion, Environment, Tier, User, get_system_user
 from catalog.models.project import EnvironmentQuerySet
+from common.db.compiled_query import compiled_query
 from models_registry.audit_events import ModelEvent
 from models_registry.models import (
     AliasOrder,
@@ -168,17 +169,17 @@ def queue_alias_updates(environment: Environment, release_id: int, *, change_req
     Runs in the transaction that finishes the deployment. A worker updates MLflow afterward. An alias
     target has moved the alias already, so its updates are only recorded.
     """
-    versions = (
-        ModelVersion.objects.filter(artifact_version__releases=release_id)
-        .select_related("model__registry__project")
-        .order_by("pk")
-    )
-    for version in versions:
+    for version in _load_model_versions(release_id):
         alias = get_environment_alias(environment)
         if get_alias_target_id(environment) is not None:
             _record_moved_alias(version, environment, alias, change_request)
         elif alias and version.model.registry.product.has_aliases:
             _create_order(version, environment, alias, change_request)
+
+
+@compiled_query("model", "model__registry", "model__registry__project")
+def _load_model_versions(release_id: int) -> QuerySet[ModelVersion]:
+    return ModelVersion.objects.filter(artifact_version__releases=release_id).order_by("pk")
 
 
 def retry_rejected_aliases(digest: str) -> None:

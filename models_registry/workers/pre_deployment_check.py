@@ -14,9 +14,9 @@ def verify_model_versions(versions: Iterable[ModelVersion]) -> bool:
     Does not raise if the registry is unavailable. The caller decides whether the last result is
     recent enough.
     """
-    return all(_is_recent(version) or check_version(version.pk) for version in versions)
+    return all(is_recently_verified(version) or check_version(version.pk) for version in versions)
 
 
-def _is_recent(version: ModelVersion) -> bool:
+def is_recently_verified(version: ModelVersion) -> bool:
     confirmed_at = version.confirmed_at
     return confirmed_at is not None and confirmed_at > timezone.now() - MAX_RESULT_AGE

@@ -1,17 +1,20 @@
 """Store, look up, replay and expire the responses to idempotent POST requests."""
 
 from dataclasses import dataclass
-from datetime import timedelta
+from datetime import datetime, timedelta
 from http import HTTPStatus
 from typing import Any, Final
 
 import orjson
 from django.conf import settings
-from django.db import connection
+from django.db.models import QuerySet
 from django.http import HttpResponse
 from django.utils import timezone
 from django.utils.crypto import salted_hmac
 
+from common.db.compiled_query import compiled_query
+from common.db.prepared_statements import run_prepared_statement
+from common.db.prepared_writes import insert_row
 from portal.models import IdempotencyKey
 
 IDEMPOTENCY_KEY_TTL: Final = timedelta(hours=24)
@@ -22,6 +25,10 @@ REPLAYED_HEADERS: Final = ("Content-Type", "Location", "ETag", "Retry-After")
 _LOCK_SQL: Final = """
 SELECT set_config('idle_in_transaction_session_timeout', '60s', true),
     pg_try_advisory_xact_lock(hashtextextended(%(key)s, %(account)s))
+"""
+_REPLACE_EXPIRED_SQL: Final = """(account_id, key) DO UPDATE SET
+    path = excluded.path, body_sha256 = excluded.body_sha256, claimed_at = excluded.claimed_at,
+    status = excluded.status, headers = excluded.headers, body = excluded.body
 """
 
 
@@ -46,20 +53,23 @@ class IdempotentRequest:
 
 def try_lock_idempotency_key(call: IdempotentRequest) -> bool:
     """Try to lock the key until the transaction ends. Return False if another request has it."""
-    with connection.cursor() as cursor:
-        cursor.execute(_LOCK_SQL, {"key": call.key, "account": call.account_id})
-        row: tuple[str, bool] = cursor.fetchone()
-    return row[1]
+    [(_, is_locked)] = run_prepared_statement(
+        _LOCK_SQL, {"key": call.key, "account": call.account_id}
+    )
+    return bool(is_locked)
 
 
 def find_idempotent_response(call: IdempotentRequest) -> IdempotencyKey | None:
     """Return the unexpired successful response stored under the key, if any."""
+    rows = _load_response(call.account_id, call.key, timezone.now() - IDEMPOTENCY_KEY_TTL)
+    return next(iter(rows), None)
+
+
+@compiled_query()
+def _load_response(account_id: int, key: str, since: datetime) -> QuerySet[IdempotencyKey]:
     return IdempotencyKey.objects.filter(
-        account_id=call.account_id,
-        key=call.key,
-        claimed_at__gte=timezone.now() - IDEMPOTENCY_KEY_TTL,
-        status__lt=HTTPStatus.BAD_REQUEST,
-    ).first()
+        account_id=account_id, key=key, claimed_at__gte=since, status__lt=HTTPStatus.BAD_REQUEST
+    )
 
 
 def matches_request(row: IdempotencyKey, call: IdempotentRequest) -> bool:
@@ -87,12 +97,7 @@ def save_idempotent_response(call: IdempotentRequest, response: HttpResponse) ->
         headers={name: response[name] for name in REPLAYED_HEADERS if name in response},
         body=response.content if replacement is None else orjson.dumps(replacement),
     )
-    IdempotencyKey.objects.bulk_create(
-        [row],
-        update_conflicts=True,
-        unique_fields=["account", "key"],
-        update_fields=["path", "body_sha256", "claimed_at", "status", "headers", "body"],
-    )
+    insert_row(row, on_conflict=_REPLACE_EXPIRED_SQL)
 
 
 def replay_idempotent_response(row: IdempotencyKey) -> HttpResponse:

@@ -15,7 +15,10 @@ from catalog.permissions import Permission, require_permission
 from common.governance import Safeguard, governed
 from releases.evidence.custom_kinds import get_upload_kind
 from releases.evidence.multi_file import ReportFile, bundle_report_files, parse_report_files
-from releases.evidence.recording import get_versions_with_same_digest, record_evidence
+from releases.evidence.recording import (
+    lock_first_label,
+    record_evidence,
+)
 from releases.evidence.replacement import SINGLE_UPLOAD, UploadMetadata, backfill_report_identity
 from releases.evidence.storage import hash_stream, store_evidence_file
 from releases.evidence.subject_check import check_report_subject, get_model_files
@@ -108,12 +111,10 @@ def _save_evidence(
     evidence: Evidence, parsed: Parsed, upload: UploadMetadata, *, by: User
 ) -> Evidence:
     subject = evidence.about
-    # Uploads to any label of a digest are serialized by locking its first label.
-    lock_row(
-        get_versions_with_same_digest(subject).earliest("pk")
-        if isinstance(subject, ArtifactVersion)
-        else subject
-    )
+    if isinstance(subject, ArtifactVersion):
+        lock_first_label(subject)
+    else:
+        lock_row(subject)
     require_permission(Permission.ADD_EVIDENCE, by, evidence.project)
     if get_evidence_kind(evidence.kind).excuses_others:
         require_permission(Permission.SUPPRESS_FINDINGS, by, evidence.project)

@@ -5,6 +5,7 @@ from typing import Any
 
 from django.conf import settings
 from django.db import transaction
+from django.db.models import QuerySet
 from django.utils import timezone
 
 from audit.recording.record import record
@@ -12,6 +13,8 @@ from catalog.accounts.authentication_methods import describe_method
 from catalog.errors import DomainError
 from catalog.models import User
 from catalog.permissions import Permission, require_permission
+from common.db.compiled_query import compiled_values
+from common.db.prepared_writes import insert_row
 from common.governance import Safeguard, governed
 from releases.audit_events import ReleaseEvent
 from releases.changes.locking import lock_change_request
@@ -106,7 +109,7 @@ def _approve(
     statement = _get_pending_statement(change_request)
     _check_reauthentication(change_request, evaluation, reauthentication)
     roles = list(evaluation.approvers.roles.get(by.pk, ())) if evaluation.approvers else []
-    approval = Approval.objects.create(
+    approval = Approval(
         change_request=change_request,
         statement=statement,
         person=by,
@@ -116,6 +119,7 @@ def _approve(
         comment=comment,
         reauthentication=reauthentication,
     )
+    insert_row(approval)
     # Omit the field when there is no method, so that other entries keep their format.
     method: dict[str, Any] = {"reauthentication": reauthentication} if reauthentication else {}
     record(
@@ -182,8 +186,14 @@ def _describe_approver(roles: list[str], method: str) -> str:
 
 
 def _check_not_already_approved(change_request: ChangeRequest, *, by: User) -> None:
-    if change_request.approvals.filter(person=by, voided_at=None).exists():
+    if _load_decisions(change_request.pk, by.pk):
         raise AlreadyDecided(f"You have already approved {change_request.label}.")
+
+
+@compiled_values
+def _load_decisions(number: int, person: int) -> QuerySet[Approval, Any]:
+    decisions = Approval.objects.filter(change_request=number, person=person, voided_at=None)
+    return decisions.values_list("pk").order_by()
 
 
 def _get_pending_statement(change_request: ChangeRequest) -> Statement:

@@ -4,13 +4,12 @@ from django.db import transaction
 from django.utils import timezone
 
 from audit.recording.record import record
-from catalog.db.locking import lock_row
 from catalog.models import ArtifactVersion, User
 from common.governance import Safeguard, governed
 from releases.audit_events import ReleaseEvent
 from releases.changes.reevaluation import mark_artifact_for_evaluation
 from releases.evidence.monitoring import find_monitoring_reports
-from releases.evidence.recording import get_versions_with_same_digest
+from releases.evidence.recording import lock_first_label
 from releases.models import Evidence
 from releases.models.evidence import MONITORING_KINDS, UNCLASSIFIED
 
@@ -19,7 +18,7 @@ from releases.models.evidence import MONITORING_KINDS, UNCLASSIFIED
 @transaction.atomic(durable=True)
 def classify_reports(version: ArtifactVersion, *, by: User) -> None:
     """Classify the reports about the version's digest, and evaluate the artifact's requests again."""
-    lock_row(get_versions_with_same_digest(version).earliest("pk"))  # as an upload does
+    lock_first_label(version)  # as an upload does
     reports = Evidence.objects.about_content([version.pk]).filter(kind__in=MONITORING_KINDS)
     pending = list(reports.filter(UNCLASSIFIED))
     found = [report.pk for report in find_monitoring_reports(version, pending)]

@@ -3,13 +3,17 @@
 from collections.abc import Sequence
 
 from django.db import transaction
+from django.db.models import QuerySet
 
 from audit.recording.record import record
+from catalog.db.locking import lock_row
 from catalog.db.validation import check_fields
 from catalog.errors import AlreadyExists
 from catalog.models import ArtifactVersion, Project, User
 from catalog.permissions import Permission, require_permission
 from common.canonical import canonical_digest
+from common.db.compiled_query import compiled_query
+from common.db.prepared_writes import insert_row
 from common.governance import Safeguard, governed
 from releases.audit_events import ReleaseEvent
 from releases.errors import InvalidRelease
@@ -42,7 +46,7 @@ def create_release(
         InvalidInput: the version or the notes are invalid.
         AlreadyExists: the version exists with different content.
     """
-    locked = Project.objects.select_for_update(of=("self",), no_key=True).get(pk=project.pk)
+    locked = lock_row(project)
     require_permission(Permission.CREATE_RELEASE, by, locked)
     versions = get_release_versions(locked, artifact_versions)
     digest = compute_content_digest(versions)
@@ -53,7 +57,7 @@ def create_release(
     )
     release.confirmation_ids = list(by.confirmation_ids)
     check_fields(release, "version", "notes")
-    release.save(force_insert=True)
+    insert_row(release)
     ReleaseItem.objects.bulk_create(
         ReleaseItem(release=release, artifact_version=item) for item in versions
     )
@@ -97,12 +101,7 @@ def get_release_versions(project: Project, ids: Sequence[int]) -> list[ArtifactV
             "artifact_versions",
             f"A release can contain at most {MAX_RELEASE_ITEMS} artifact versions.",
         )
-    queryset = (
-        ArtifactVersion.objects.filter(pk__in=ids, artifact__project=project)
-        .select_related("artifact")
-        .order_by("artifact__name")
-    )
-    versions = list(queryset)
+    versions = _load_versions(list(ids), project.pk)
     unknown = sorted(set(ids) - {item.pk for item in versions})
     if unknown:
         label_list = ", ".join(map(str, unknown))
@@ -126,7 +125,7 @@ def _find_existing_release(project: Project, version: str, digest: str) -> Relea
     Raises:
         AlreadyExists: its content is different.
     """
-    existing = Release.objects.filter(project=project, version=version).first()
+    existing = next(iter(_load_release(project.pk, version)), None)
     if existing and existing.content_digest != digest:
         raise AlreadyExists(
             f"Release {version} already exists in {project.slug} with different content, and "
@@ -134,3 +133,14 @@ def _find_existing_release(project: Project, version: str, digest: str) -> Relea
             fields={"version": ["A release with this version already exists."]},
         )
     return existing
+
+
+@compiled_query("artifact")
+def _load_versions(ids: list[int], project_id: int) -> QuerySet[ArtifactVersion]:
+    versions = ArtifactVersion.objects.filter(pk__in=ids, artifact__project=project_id)
+    return versions.order_by("artifact__name")
+
+
+@compiled_query()
+def _load_release(project_id: int, version: str) -> QuerySet[Release]:
+    return Release.objects.filter(project=project_id, version=version).order_by()

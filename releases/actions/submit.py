@@ -4,6 +4,7 @@ from collections.abc import Collection, Mapping
 from typing import Any
 
 from django.db import transaction
+from django.db.models import QuerySet
 from django.utils import timezone
 
 from audit.recording.record import record
@@ -11,6 +12,7 @@ from catalog.db.validation import check_fields
 from catalog.errors import AlreadyExists, InvalidInput
 from catalog.models import Environment, User
 from catalog.permissions import Permission, require_permission
+from common.db.compiled_query import compiled_query
 from common.governance import Safeguard, governed
 from releases.audit_events import ReleaseEvent
 from releases.calendar.start_times import get_request_expiry, resolve_start_time
@@ -84,11 +86,7 @@ def open_change_request(  # noqa: PLR0913 -- the origins of a request
     if fields.get("kind") in (ChangeKind.ROLLBACK, ChangeKind.EMERGENCY):
         mark_as_urgent()
     # Locking the environment serializes concurrent requests for the same release.
-    locked = (
-        Environment.objects.select_for_update(of=("self",), no_key=True)
-        .select_related("project")
-        .get(pk=environment.pk)
-    )
+    [locked] = _lock_environment(environment.pk)
     require_permission(Permission.SUBMIT_CHANGE, by, locked)
     fields["not_before"] = resolve_start_time(locked, fields.get("not_before"), when)
     change_request = _build_change_request(release, locked, fields)
@@ -128,6 +126,18 @@ def open_change_request(  # noqa: PLR0913 -- the origins of a request
     )
     apply_evaluation(change_request, by=by, why="it was submitted")
     return change_request
+
+
+@compiled_query("project")
+def _lock_environment(pk: int) -> QuerySet[Environment]:
+    return Environment.objects.select_for_update(of=("self",), no_key=True).filter(pk=pk)
+
+
+@compiled_query()
+def _load_active_requests(release_id: int, environment_id: int) -> QuerySet[ChangeRequest]:
+    return ChangeRequest.objects.filter(
+        release=release_id, environment=environment_id, state__in=ACTIVE_STATES
+    )
 
 
 def _build_change_request(
@@ -186,10 +196,7 @@ def _validate_request(change_request: ChangeRequest, policy: Policy | None) -> N
 
 def _check_no_duplicate(change_request: ChangeRequest, takes_back: ChangeRequest | None) -> None:
     release, environment = change_request.release, change_request.environment
-    duplicates = ChangeRequest.objects.filter(
-        release=release, environment=environment, state__in=ACTIVE_STATES
-    )
-    other = duplicates.first() or (
+    other = next(iter(_load_active_requests(release.pk, environment.pk)), None) or (
         getattr(takes_back, "taken_back_by", None) if takes_back else None
     )
     is_own = change_request.helm_values_id and change_request.kind != ChangeKind.ROLLBACK

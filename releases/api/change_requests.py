@@ -2,8 +2,9 @@
 
 import re
 from functools import partial
-from typing import Final
+from typing import Any, Final
 
+from django.db.models import QuerySet
 from django.http import HttpResponse, HttpResponseNotModified
 from rest_framework.exceptions import ValidationError
 from rest_framework.request import Request
@@ -15,6 +16,10 @@ from catalog.api.openapi import api_operation, query_parameter
 from catalog.errors import InvalidInput, NotFound
 from catalog.models import Project
 from catalog.models import TokenScope as Scope
+from catalog.models.project import find_environment
+from catalog.models.visibility import build_project_is_visible_sql, get_visibility_parameters
+from common.db.compiled_query import compiled_query
+from common.db.raw_sql import fetch_rows
 from common.long_polls.hold import ENVIRON_KEY
 from releases.actions.approve import approve
 from releases.actions.override import override_restrictions
@@ -48,6 +53,10 @@ from releases.errors import IllegalTransition
 from releases.models import ChangeRequest, Release
 
 _SECONDS_PATTERN: Final = re.compile(r"[0-9]{1,4}(\.[0-9]{1,3})?")
+_IS_VISIBLE_SQL: Final = f"""
+SELECT 1 FROM releases_changerequest cr
+WHERE cr.number = %(number)s AND {build_project_is_visible_sql("cr.project_id")}
+"""  # noqa: S608 -- composed of constants
 _ID_PATTERN: Final = re.compile(r"[0-9]{1,18}")
 
 
@@ -68,7 +77,9 @@ class ChangeRequestEndpoint(BaseApiView):
         Raises:
             NotFound: The request does not exist or the caller cannot view its project.
         """
-        if not ChangeRequest.objects.visible_to(self.caller).filter(pk=number).exists():
+        if not fetch_rows(
+            _IS_VISIBLE_SQL, {"number": number, **get_visibility_parameters(self.caller)}
+        ):
             raise NotFound(
                 f"Change request CR-{number} does not exist, or you do not have permission to view it."
             )
@@ -121,9 +132,7 @@ class ProjectChangeRequestsView(ChangeRequestEndpoint):
         project = self.get_project(slug)
         fields = self.validate_body(NewChangeRequestSerializer)
         release = get_release_by_reference(project, fields.pop("release"))
-        environment = project.environments.filter(
-            name__now_or_formerly=fields["environment"]
-        ).first()
+        environment = find_environment(project, fields["environment"])
         if environment is None:
             raise InvalidInput.for_field(
                 "environment", f"Project {slug} has no environment {fields['environment']!r:.80}."
@@ -348,8 +357,8 @@ def _parse_wait(value: str | None) -> float:
 
 def get_release_by_reference(project: Project, reference: int | str) -> Release:
     """Return the project's release with the given ID or version."""
-    key = {"pk": reference} if isinstance(reference, int) else {"version": reference}
-    release = Release.objects.filter(project=project, **key).first()
+    load = _load_release_by_id if isinstance(reference, int) else _load_release_by_version
+    release = next(iter(load(project.pk, reference)), None)
     if release is None:
         raise InvalidInput.for_field(
             "release", f"Project {project.slug} has no release {reference!r:.80}."
@@ -357,6 +366,16 @@ def get_release_by_reference(project: Project, reference: int | str) -> Release:
     if isinstance(reference, str) and _ID_PATTERN.fullmatch(reference):
         _reject_ambiguous_version(release)
     return release
+
+
+@compiled_query()
+def _load_release_by_id(project_id: int, pk: Any) -> QuerySet[Release]:
+    return Release.objects.filter(project=project_id, pk=pk)
+
+
+@compiled_query()
+def _load_release_by_version(project_id: int, version: Any) -> QuerySet[Release]:
+    return Release.objects.filter(project=project_id, version=version).order_by()
 
 
 def _reject_ambiguous_version(release: Release) -> None:

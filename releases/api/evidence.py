@@ -2,6 +2,7 @@
 
 from typing import Any, Final
 
+from django.db.models import QuerySet
 from django.http import FileResponse, HttpResponse, HttpResponseNotModified
 from django_filters import rest_framework as filters
 from drf_spectacular.types import OpenApiTypes
@@ -10,11 +11,14 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
+from catalog.access.visible_project import find_visible_project
 from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictDateTimeField, StrictSerializer
+from catalog.errors import NotFound
 from catalog.models import ArtifactVersion
 from catalog.models import TokenScope as Scope
+from common.db.compiled_query import compiled_query
 from releases.actions.add_evidence import add_evidence
 from releases.api.uploads import ReportParser, get_uploaded_files
 from releases.evidence.attachments import open_report
@@ -230,7 +234,7 @@ class EvidenceEndpoint(BaseApiView):
                     "file"
                 )  # report the error on the field that the client sent
             raise
-        added = Evidence.objects.with_replaced().select_related("added_by").get(pk=evidence.pk)
+        [added] = _load_report(evidence.pk)
         return Response(EvidenceSerializer(added).data, status=201)
 
 
@@ -264,10 +268,20 @@ class VersionEvidenceView(EvidenceEndpoint):
         return self.upload_evidence(self._get_version(pk))
 
     def _get_version(self, pk: int) -> ArtifactVersion:
-        visible = ArtifactVersion.objects.visible_to(self.caller).select_related(
-            "artifact__project"
-        )
-        return get_or_not_found(visible.filter(pk=pk), f"no artifact version {pk}")
+        for version in _load_version(pk):
+            if find_visible_project(version.artifact.project.slug, caller=self.caller):
+                return version
+        raise NotFound(f"There is no artifact version {pk} that you have access to.")
+
+
+@compiled_query("artifact", "artifact__project")
+def _load_version(pk: int) -> QuerySet[ArtifactVersion]:
+    return ArtifactVersion.objects.filter(pk=pk)
+
+
+@compiled_query("added_by")
+def _load_report(pk: int) -> EvidenceQuerySet:
+    return Evidence.objects.with_replaced().filter(pk=pk)
 
 
 class ReleaseEvidenceView(EvidenceEndpoint):

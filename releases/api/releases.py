@@ -2,6 +2,7 @@
 
 from typing import Any
 
+from django.db.models import QuerySet
 from django_filters import rest_framework as filters
 from rest_framework import serializers
 from rest_framework.request import Request
@@ -11,6 +12,7 @@ from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictIntegerField, StrictSerializer
 from catalog.models import TokenScope as Scope
+from common.db.compiled_query import compiled_query
 from releases.actions.create_release import MAX_RELEASE_ITEMS, create_release
 from releases.models import Release, ReleaseItem
 from releases.quarantine.lookup import is_quarantined_expression
@@ -49,11 +51,9 @@ class ReleaseSerializer(ReleaseSummarySerializer):
 
     def get_items(self, release: Release) -> list[dict[str, Any]]:
         """Return the items sorted by artifact name, in one query."""
-        rows = ReleaseItem.objects.filter(release=release).select_related(
-            "artifact_version__artifact"
-        )
-        ordered = rows.order_by("artifact_version__artifact__name")
-        return [dict(item) for item in ReleaseItemSerializer(ordered, many=True).data]
+        return [
+            dict(item) for item in ReleaseItemSerializer(_load_items(release.pk), many=True).data
+        ]
 
 
 class NewReleaseSerializer(StrictSerializer):
@@ -128,7 +128,17 @@ class ReleaseView(BaseApiView):
 
 
 def _serialize_release(pk: int) -> dict[str, Any]:
-    rows = Release.objects.select_related("project", "sealed_by").annotate(
-        barred=is_quarantined_expression()
+    [release] = _load_release(pk)
+    return dict(ReleaseSerializer(release).data)
+
+
+@compiled_query("project", "sealed_by")
+def _load_release(pk: int) -> QuerySet[Release]:
+    return Release.objects.filter(pk=pk).annotate(barred=is_quarantined_expression())
+
+
+@compiled_query("artifact_version", "artifact_version__artifact")
+def _load_items(release_id: int) -> QuerySet[ReleaseItem]:
+    return ReleaseItem.objects.filter(release=release_id).order_by(
+        "artifact_version__artifact__name"
     )
-    return dict(ReleaseSerializer(rows.get(pk=pk)).data)

@@ -9,9 +9,10 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
 from itertools import combinations
-from typing import TypeAlias
+from typing import Any, NamedTuple, TypeAlias
 
-from django.db.models import Exists, OuterRef, QuerySet, prefetch_related_objects
+from django.contrib.postgres.expressions import ArraySubquery
+from django.db.models import Exists, OuterRef, QuerySet
 from django.utils import timezone
 
 from catalog.access.delegations import Delegations, load_delegations
@@ -21,11 +22,11 @@ from catalog.models import (
     EnvironmentUserObjectPermission,
     Membership,
     Team,
-    User,
     UserKind,
 )
+from catalog.models.user import get_display_name
 from catalog.permissions import Permission
-from common.db.compiled_query import compiled_query
+from common.db.compiled_query import compiled_query, compiled_values
 from releases.approvals.duties.involvement import ChangeInvolvement
 from releases.models import Approval
 from releases.policy.document import ApprovalRule
@@ -33,6 +34,18 @@ from releases.policy.quorum import QuorumRule
 
 AbsenceSpan: TypeAlias = tuple[datetime, datetime]
 """The start and end of an absence."""
+
+
+class Approver(NamedTuple):
+    username: str
+    display_name: str
+
+
+class _Membership(NamedTuple):
+    user_id: int | None
+    role: str
+    may_approve: bool
+    team_members: list[int]
 
 
 @dataclass(frozen=True)
@@ -48,7 +61,7 @@ class EligibleApprovers:
         count_once: pairs of users who act for the same person.
     """
 
-    people: Mapping[int, User]
+    people: Mapping[int, Approver]
     holders: Mapping[str, frozenset[int]]
     excluded: Mapping[int, str]
     roles: Mapping[int, tuple[str, ...]] = field(default_factory=dict)
@@ -82,11 +95,12 @@ def find_approvers(
     """Return who may approve the change now; a constant number of queries.
 
     Args:
-        approvals: the current approvals, with their people. For these people the delegations at the time
+        approvals: the current approvals. For their people the delegations at the time
             of their approval apply, so an approval outlasts the absence it was given in.
     """
     permitted = {
-        grant.user_id: grant.user for grant in _load_grants(environment.pk, timezone.now())
+        pk: Approver(username, get_display_name(username, *names))
+        for pk, username, *names in _load_permitted_users(environment.pk, timezone.now())
     }
     delegations = involvement.delegations
     times = dict.fromkeys([*permitted, *involvement.direct], at)
@@ -98,11 +112,11 @@ def find_approvers(
         for membership_id in delegations.memberships_used_by(person, time):
             membership = memberships.get(membership_id)
             if membership and membership.user_id and membership.user_id in permitted:
-                roles[person].add(membership.role.slug)
-                if Permission.APPROVE_CHANGE.codename in membership.role.permissions:
+                roles[person].add(membership.role)
+                if membership.may_approve:
                     represents[person].add(membership.user_id)
     people = permitted | {
-        approval.person_id: approval.person
+        approval.person_id: Approver(approval.person.username, approval.person.display_name)
         for approval in approvals
         if approval.person_id in represents and approval.person.is_active
     }
@@ -132,18 +146,32 @@ def find_rule_members(environment: Environment, rules: Sequence[ApprovalRule]) -
     return find_approvers(environment, rules, no_involvement, (), timezone.now())
 
 
-@compiled_query("user")
-def _load_grants(environment_id: int, now: datetime) -> QuerySet[EnvironmentUserObjectPermission]:
-    return EnvironmentUserObjectPermission.objects.filter(
+@compiled_values
+def _load_permitted_users(environment_id: int, now: datetime) -> QuerySet[Any, Any]:
+    grants: QuerySet[Any] = EnvironmentUserObjectPermission.objects.filter(
         content_object_id=environment_id, user__kind=UserKind.PERSON
     ).with_permission("approve_change", now)
+    return grants.values_list(
+        "user", "user__username", "user__full_name", "user__first_name", "user__last_name"
+    )
 
 
-@compiled_query("role")
-def _load_memberships(project_id: int, environment_id: int, now: datetime) -> QuerySet[Membership]:
+@compiled_values
+def _load_memberships(project_id: int, environment_id: int, now: datetime) -> QuerySet[Any, Any]:
     limits = Membership.environments.through.objects.filter(membership=OuterRef("pk"))
-    return Membership.objects.active(now).filter(
+    members = Team.members.through.objects.filter(team=OuterRef("team")).values("user")
+    memberships = Membership.objects.active(now).filter(
         ~Exists(limits) | Exists(limits.filter(environment=environment_id)), project=project_id
+    )
+    return memberships.values_list(
+        "pk", "user", "role__slug", "role__permissions", ArraySubquery(members)
+    )
+
+
+@compiled_values
+def _load_team_members(slugs: list[str]) -> QuerySet[Any, Any]:
+    return Team.members.through.objects.filter(team__slug__in=slugs).values_list(
+        "team__slug", "user"
     )
 
 
@@ -154,20 +182,23 @@ def _load_absences(people: list[int], now: datetime) -> QuerySet[Absence]:
 
 def _get_own_memberships(
     environment: Environment, delegations: Delegations
-) -> dict[int, Membership]:
+) -> dict[int, _Membership]:
     """Return the active memberships that cover the environment, without delegated ones, by id."""
     delegated = {row.membership for row in delegations.rows}
     memberships = _load_memberships(environment.project_id, environment.pk, timezone.now())
-    prefetch_related_objects([row for row in memberships if row.team_id], "team__members")
-    return {row.pk: row for row in memberships if row.pk not in delegated}
+    return {
+        pk: _Membership(user, role, Permission.APPROVE_CHANGE.codename in permissions, members)
+        for pk, user, role, permissions, members in memberships
+        if pk not in delegated
+    }
 
 
-def _get_roles_by_user(memberships: Iterable[Membership]) -> dict[int, set[str]]:
+def _get_roles_by_user(memberships: Iterable[_Membership]) -> dict[int, set[str]]:
     """Return user ID → roles, granted directly or through a team."""
     roles: dict[int, set[str]] = defaultdict(set)
     for membership in memberships:
-        for user_id in _get_member_ids(membership):
-            roles[user_id].add(membership.role.slug)
+        for user_id in [membership.user_id] if membership.user_id else membership.team_members:
+            roles[user_id].add(membership.role)
     return roles
 
 
@@ -175,6 +206,8 @@ def _find_delegation_pairs(
     times: Mapping[int, datetime], delegations: Delegations
 ) -> frozenset[tuple[int, int]]:
     """Return the pairs of a person and their delegate, and of two delegates of one person."""
+    if not delegations.rows:
+        return frozenset()
     acting_for: dict[int, set[int]] = defaultdict(set)
     for person, time in times.items():
         for principal in {person, *delegations.principals_of(person, time)}:
@@ -192,22 +225,16 @@ def _get_absences(people: Iterable[int]) -> dict[int, list[AbsenceSpan]]:
     return away
 
 
-def _get_member_ids(membership: Membership) -> list[int]:
-    if membership.team is None:
-        return [membership.user_id] if membership.user_id else []
-    return [user.pk for user in membership.team.members.all()]
-
-
 def _get_team_members(slugs: set[str]) -> dict[str, set[int]]:
-    if not slugs:
-        return {}
-    teams = Team.objects.filter(slug__in=slugs).prefetch_related("members")
-    return {team.slug: {user.pk for user in team.members.all()} for team in teams}
+    teams: dict[str, set[int]] = defaultdict(set)
+    for slug, user_id in _load_team_members(list(slugs)) if slugs else ():
+        teams[slug].add(user_id)
+    return teams
 
 
 def _find_matching_users(
     rule: ApprovalRule,
-    people: Mapping[int, User],
+    people: Mapping[int, Approver],
     roles: Mapping[int, set[str]],
     teams: Mapping[str, set[int]],
     represents: Mapping[int, set[int]],

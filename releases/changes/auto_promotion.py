@@ -1,7 +1,10 @@
 """Queue the automatic promotion of a verified release. ``releases.actions.auto_promote`` opens it."""
 
+from django.db.models import QuerySet
+
 from catalog.models import Environment, UserKind
 from catalog.workers.enqueue import enqueue_task
+from common.db.compiled_query import compiled_query
 from releases.changes.queue import enqueue_reevaluation
 from releases.models import AutoPromotion, ChangeKind, ChangeRequest
 from releases.states import OPEN_STATES
@@ -42,7 +45,10 @@ def get_auto_promotion(change_request: ChangeRequest) -> AutoPromotion | None:
 
 def get_following_environment(environment: Environment) -> Environment | None:
     """Return the next environment in the promotion order that is not retired."""
-    later = Environment.objects.in_use().filter(
-        project=environment.project_id, position__gt=environment.position
-    )
-    return later.order_by("position").first()
+    return next(iter(_load_later_environments(environment.project_id, environment.position)), None)
+
+
+@compiled_query()
+def _load_later_environments(project_id: int, position: int) -> QuerySet[Environment]:
+    later = Environment.objects.in_use().filter(project=project_id, position__gt=position)
+    return later.order_by("position")

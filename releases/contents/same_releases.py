@@ -4,10 +4,11 @@ from collections.abc import Collection, Sequence
 from typing import NamedTuple
 
 from django.contrib.postgres.expressions import ArraySubquery
-from django.db.models import OuterRef
+from django.db.models import OuterRef, QuerySet
 
 from catalog.artifacts.identity import find_same_content, shares_digest
 from catalog.models import ArtifactVersion
+from common.db.compiled_query import compiled_query
 from releases.contents.locations import find_relocated
 from releases.models import Release, ReleaseItem
 
@@ -35,16 +36,7 @@ def find_overlapping_releases(
         for version in versions
     }
     every_alias = {pk for ids in aliases.values() for pk in ids}
-    items = ReleaseItem.objects.filter(
-        artifact_version__in=[pk for version in required for pk in aliases[version.pk]]
-    )
-    own_items = ReleaseItem.objects.filter(release=OuterRef("pk")).values("artifact_version")
-    rows = (
-        Release.objects.filter(pk__in=items.values("release"))
-        .annotate(version_ids=ArraySubquery(own_items))
-        .defer("notes")
-        .order_by("pk")
-    )
+    rows = _load_releases([pk for version in required for pk in aliases[version.pk]])
     contents = {row: row.version_ids for row in rows}  # type: ignore[attr-defined]  # annotated
     return [
         OverlappingRelease(
@@ -54,6 +46,14 @@ def find_overlapping_releases(
         )
         for row, version_ids in contents.items()
     ]
+
+
+@compiled_query()
+def _load_releases(version_ids: list[int]) -> QuerySet[Release]:
+    items = ReleaseItem.objects.filter(artifact_version__in=version_ids)
+    own_items = ReleaseItem.objects.filter(release=OuterRef("pk")).values("artifact_version")
+    releases = Release.objects.filter(pk__in=items.values("release"))
+    return releases.annotate(version_ids=ArraySubquery(own_items)).order_by("pk")
 
 
 def find_same_releases(versions: Collection[ArtifactVersion]) -> list[Release]:

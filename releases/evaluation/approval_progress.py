@@ -2,7 +2,7 @@
 
 from typing import Any, Final
 
-from catalog.models import User
+from releases.approvals.eligibility import Approver
 from releases.evaluation.evaluator import ChangeRequestEvaluation
 from releases.policy.quorum import find_needed_approvers, get_delegation_partners
 
@@ -74,5 +74,5 @@ def _serialize_absence(evaluation: ChangeRequestEvaluation, person: int) -> dict
     return {"away_until": until.isoformat()} if until else {}
 
 
-def _serialize_user(user: User) -> dict[str, str]:
+def _serialize_user(user: Approver) -> dict[str, str]:
     return {"username": user.username, "name": user.display_name}

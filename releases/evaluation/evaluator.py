@@ -9,7 +9,7 @@ from datetime import datetime, timedelta
 from functools import cached_property, partial
 from typing import Any, Final
 
-from django.db.models import QuerySet
+from django.db.models import F, QuerySet
 
 from catalog.access.issuers import describe_unconfirmed_credentials, find_issuers
 from catalog.artifacts.identity import prefetch_same_content
@@ -105,6 +105,8 @@ class ChangeRequestEvaluation:
     """The deployed and the requested version of each artifact."""
     approvals: tuple[Approval, ...]
     """Valid approvals of this exact statement by users who are still eligible."""
+    invalid_approvals: tuple[Approval, ...]
+    """The other approvals that have not been voided yet."""
     obstacles: tuple[str, ...]
     """Messages for blockers other than gates."""
     bars: tuple[QuarantineMatch, ...]
@@ -191,22 +193,17 @@ def evaluate(
     """
     effective = get_effective_policy(change_request.environment)
     version = effective.version
-    if items is None:
-        items = _load_items(change_request.release_id)
-        for item in items:
-            item.release = change_request.release
+    items = _get_items(change_request) if items is None else items
     versions = [item.artifact_version for item in items]
-    prefetch_same_content(versions)
+    present = present_in([change_request.environment_id], [row.artifact_id for row in versions])
+    prefetch_same_content([*versions, *(deployed.version for deployed in present)])
     effective, tiers = apply_model_tiers(effective, versions)
     restored = find_restored_request(change_request, versions)
     kind = change_request.kind
     if kind == ChangeKind.ROLLBACK and restored is None:
         kind = ChangeKind.PROMOTION  # its content never ran here, so the ordinary rules apply
     policy = effective.policy.for_change_kind(kind) if effective.policy else None
-    steps = build_version_changes(
-        versions,
-        present_in([change_request.environment_id], [version.artifact_id for version in versions]),
-    )
+    steps = build_version_changes(versions, present)
     authors = match_authors(versions, find_skipped_version_authors(steps))
     legacy_approvers = _get_legacy_approvers(change_request)
     gate_authors = authors if legacy_approvers is None else authors.as_legacy()
@@ -277,7 +274,11 @@ def evaluate(
         model_risk_tiers=tiers,
     )
     digest = compute_statement_digest(document)
-    approvers, approvals = _count_approvals(change_request, policy, all_rules, excluded, digest, at)
+    given = _load_approvals(change_request.pk)
+    current = _get_current_approvals(given, digest, policy, at) if policy else []
+    approvers, approvals = _count_approvals(
+        change_request, policy, all_rules, excluded, current, at
+    )
     confirmations = _find_missing_confirmations(change_request, versions, gates)
     return ChangeRequestEvaluation(
         at=at,
@@ -292,6 +293,7 @@ def evaluate(
         digest=digest,
         steps=tuple(steps),
         approvals=tuple(approvals),
+        invalid_approvals=tuple(approval for approval in given if approval not in approvals),
         obstacles=(
             *_find_policy_blockers(
                 change_request, policy if version else None, approvers, confirmations
@@ -327,13 +329,12 @@ def _count_approvals(
     policy: Policy | None,
     exempted_rules: Sequence[ApprovalRule],
     involvement: ChangeInvolvement,
-    digest: str,
+    current: Sequence[Approval],
     at: datetime,
 ) -> tuple[EligibleApprovers | None, list[Approval]]:
     """Return who may approve, and the valid approvals of those who still may."""
     if policy is None:
         return None, []
-    current = _get_current_approvals(change_request, digest, policy, at)
     rules = policy.approvals or exempted_rules
     approvers = find_approvers(change_request.environment, rules, involvement, current, at)
     eligible = {person for rule in policy.approvals for person in approvers.eligible(rule.name)}
@@ -413,23 +414,28 @@ def _find_unreviewed_downgrades(
     ]
 
 
+def _get_items(change_request: ChangeRequest) -> list[ReleaseItem]:
+    items = _load_items(change_request.release_id)
+    for item in items:
+        item.release = change_request.release
+    return items
+
+
 @compiled_query("artifact_version", "artifact_version__artifact")
 def _load_items(release_id: int) -> QuerySet[ReleaseItem]:
     return ReleaseItem.objects.filter(release=release_id).order_by("id")
 
 
-@compiled_query("person")
-def _load_approvals(number: int, digest: str) -> QuerySet[Approval]:
-    return Approval.objects.filter(
-        change_request=number,
-        voided_at=None,
-        decision=ApprovalDecision.APPROVED,
-        statement__digest=digest,
+@compiled_query()
+def _load_approvals(number: int) -> QuerySet[Approval]:
+    approvals = Approval.objects.filter(
+        change_request=number, voided_at=None, decision=ApprovalDecision.APPROVED
     )
+    return approvals.annotate(statement_digest=F("statement__digest"))
 
 
 def _get_current_approvals(
-    change_request: ChangeRequest, digest: str, policy: Policy, at: datetime
+    approvals: Sequence[Approval], digest: str, policy: Policy, at: datetime
 ) -> list[Approval]:
     """Return the approvals of this statement that are unexpired and re-authenticated as required.
 
@@ -437,13 +443,11 @@ def _get_current_approvals(
     """
     requirement = policy.reauthentication
     oldest = at - timedelta(hours=policy.approval_ttl_hours) if policy.approval_ttl_hours else None
-    approvals = _load_approvals(change_request.pk, digest)
-    for approval in approvals:
-        approval.change_request = change_request
     return [
         approval
         for approval in approvals
-        if (oldest is None or approval.given_at > oldest)
+        if vars(approval)["statement_digest"] == digest
+        and (oldest is None or approval.given_at > oldest)
         and (requirement is None or requirement.accepts(approval.reauthentication))
     ]
 

@@ -11,8 +11,9 @@ from datetime import datetime
 from functools import cache
 from typing import Final, TypeAlias
 
-from django.db.models import Q
+from django.db.models import Q, QuerySet
 
+from common.db.compiled_query import compiled_query
 from models_registry.inventory.tiers import find_records
 from releases.approvals.duties.involvement import ChangeInvolvement
 from releases.evaluation.gate_finding import KNOWN_AUTHORS_GATE, GateFinding
@@ -98,10 +99,17 @@ def _get_active_waivers(
     change_request: ChangeRequest, blocking: Sequence[GateFinding], at: datetime
 ) -> list[Waiver]:
     versions = {finding.item.artifact_version_id for finding in blocking if finding.item}
-    condition = Q(change_request=change_request.pk, artifact_version=None) | Q(
-        environment=change_request.environment_id, artifact_version__in=versions
+    return _load_waivers(change_request.pk, change_request.environment_id, list(versions), at)
+
+
+@compiled_query()
+def _load_waivers(
+    number: int, environment_id: int, versions: list[int], at: datetime
+) -> QuerySet[Waiver]:
+    condition = Q(change_request=number, artifact_version=None) | Q(
+        environment=environment_id, artifact_version__in=versions
     )
-    return list(Waiver.objects.active(at).filter(condition).order_by("-expires_at", "-pk"))
+    return Waiver.objects.active(at).filter(condition).order_by("-expires_at", "-pk")
 
 
 def _apply_waiver(

@@ -1,13 +1,16 @@
 """Save evidence, record its audit event and re-evaluate the change requests that depend on it."""
 
+from collections.abc import Collection
 from typing import Any
 
-from django.db.models import Q, QuerySet
+from django.db.models import Min, Q, QuerySet, Subquery
 from django.utils import timezone
 
 from audit.recording.record import record
 from catalog.artifacts.identity import has_any_digest, prefetch_same_content
 from catalog.models import ArtifactVersion, User
+from common.db.compiled_query import compiled_values
+from common.db.prepared_writes import insert_row
 from releases.audit_events import ReleaseEvent
 from releases.changes.queue import enqueue_version_recheck
 from releases.changes.reevaluation import mark_for_evaluation
@@ -38,7 +41,7 @@ def record_evidence(
         )
     evidence.added_at = timezone.now()  # the classification reads it before the row is saved
     evidence.is_monitoring = is_monitoring_report(evidence)
-    evidence.save(force_insert=True)
+    insert_row(evidence)
     replaced = [report.pk for report in replace_earlier_reports(evidence, parsed, upload)]
     if evidence.kind in INDEXED_KINDS:
         index_report(evidence, parsed.inventory)
@@ -58,19 +61,36 @@ def record_evidence(
         replaces=replaced,
         **signed,
     )
-    mark_for_evaluation(find_requests_affected_by_evidence(evidence.about))
-    if isinstance(evidence.about, ArtifactVersion):
-        released = ReleaseItem.objects.filter(artifact_version__in=_get_aliases(evidence.about))
-        for version in set(released.values_list("artifact_version", flat=True)):
-            enqueue_version_recheck(
-                version
-            )  # it may be deployed, and the new report may fail a gate
+    subject = evidence.about
+    if isinstance(subject, Release):
+        mark_for_evaluation(find_requests_affected_by_evidence(subject))
+    elif released := _load_released(list(subject.digests), subject.artifact.project_id):
+        mark_for_evaluation(Q(release__in={release for release, _ in released}))
+        for version in {version for _, version in released}:
+            enqueue_version_recheck(version)  # it may be deployed, and the report may fail a gate
     return evidence
 
 
-def get_versions_with_same_digest(version: ArtifactVersion) -> QuerySet[ArtifactVersion]:
-    """Return the versions of the artifact that have this digest; they share their reports."""
-    return ArtifactVersion.objects.filter(artifact=version.artifact_id, digest=version.digest)
+@compiled_values
+def _load_released(digests: list[str], project_id: int) -> QuerySet[ReleaseItem, Any]:
+    items = ReleaseItem.objects.filter(artifact_version__in=_get_aliases(digests, project_id))
+    return items.values_list("release", "artifact_version").order_by()
+
+
+def lock_first_label(version: ArtifactVersion) -> None:
+    """Lock the first version of the artifact with this digest, to serialize uploads to all of them."""
+    _lock_first_label(version.artifact_id, version.digest)
+
+
+@compiled_values
+def _lock_first_label(artifact_id: int, digest: str) -> QuerySet[ArtifactVersion, Any]:
+    labels = ArtifactVersion.objects.filter(artifact=artifact_id, digest=digest)
+    first = labels.values("artifact").annotate(first=Min("pk")).values("first")
+    return (
+        ArtifactVersion.objects.select_for_update(no_key=True)
+        .filter(pk=Subquery(first))
+        .values_list("pk")
+    )
 
 
 def find_requests_with_version(artifact_version_id: int | None) -> Q:
@@ -85,11 +105,10 @@ def find_requests_affected_by_evidence(subject: ArtifactVersion | Release) -> Q:
         versions = list(subject.artifact_versions.select_related("artifact"))
         prefetch_same_content(versions)
         return Q(release__in=[subject, *find_same_releases(versions)])
-    items = ReleaseItem.objects.filter(artifact_version__in=_get_aliases(subject))
+    aliases = _get_aliases(subject.digests, subject.artifact.project_id)
+    items = ReleaseItem.objects.filter(artifact_version__in=aliases)
     return Q(release_id__in=items.values("release_id"))
 
 
-def _get_aliases(version: ArtifactVersion) -> QuerySet[ArtifactVersion]:
-    return ArtifactVersion.objects.filter(
-        has_any_digest(version.digests), artifact__project=version.artifact.project_id
-    )
+def _get_aliases(digests: Collection[str], project_id: int) -> QuerySet[ArtifactVersion]:
+    return ArtifactVersion.objects.filter(has_any_digest(digests), artifact__project=project_id)

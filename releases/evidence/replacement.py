@@ -5,18 +5,23 @@ client call.
 """
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import timedelta
 from hashlib import blake2b
 from typing import Final
 
+from django.db.models import Q, Value
+from django.db.models.functions import Coalesce
+
+from common.db.compiled_query import compiled_query
+from common.db.prepared_writes import insert_row
 from releases.errors import EvidenceLost
 from releases.evidence.current_reports import get_effective_results, get_report_label
 from releases.evidence.report_names import is_rerun_name, parse_shard_name
 from releases.evidence.stored_reports import parse_stored_report
 from releases.models import Evidence, ReportNameSource, ReportRun
-from releases.models.evidence import MAX_REPORT_NAME_LENGTH, EvidenceQuerySet
+from releases.models.evidence import MAX_REPORT_NAME_LENGTH, EvidenceQuerySet, is_about_content
 from report_formats.discovery import get_evidence_kind
 from report_formats.errors import EvidenceRefused, EvidenceRejected
 from report_formats.kind import Kind
@@ -61,9 +66,9 @@ def replace_earlier_reports(
     Raises:
         EvidenceRefused: too many reports count already, or ``upload.replaces`` names another report.
     """
-    earlier = list(_get_sibling_reports(evidence).select_related("run", "added_by"))
+    earlier = _get_sibling_reports(evidence)
     evidence.run = _build_run(evidence, parsed, path=upload.path)
-    evidence.run.save(force_insert=True)
+    insert_row(evidence.run)
     replaced = _get_withdrawn(earlier, evidence, upload.replaces)
     candidates = [
         report
@@ -112,10 +117,7 @@ def backfill_report_identity(evidence: Evidence) -> None:
 
     Call it before the transaction, because it reads the stored files.
     """
-    unidentified = _get_sibling_reports(evidence).filter(
-        run__tools=None, is_kept=True, signatures=[]
-    )
-    for report in unidentified.select_related("run"):
+    for report in _get_sibling_reports(evidence, _load_unidentified):
         try:
             parsed = parse_stored_report(report)
         except (EvidenceLost, EvidenceRejected):
@@ -134,13 +136,33 @@ def backfill_report_identity(evidence: Evidence) -> None:
         unchanged.filter(tools=None).update(**values)
 
 
-def _get_sibling_reports(evidence: Evidence) -> EvidenceQuerySet:
-    reports = Evidence.objects.current().filter(kind=evidence.kind).exclude(pk=evidence.pk)
-    is_monitoring = evidence.is_monitoring
-    reports = reports.filter(is_monitoring=True) if is_monitoring else reports.without_monitoring()
-    if evidence.artifact_version_id:
-        return reports.about_content([evidence.artifact_version_id])
-    return reports.filter(release=evidence.release_id)
+def _get_reports(
+    kind: str, versions: list[int], release: int | None, other_than: int, *, is_monitoring: bool
+) -> EvidenceQuerySet:
+    reports = Evidence.objects.current().alias(
+        monitors=Coalesce("is_monitoring", Value(value=False))
+    )
+    about = Q(is_about_content(versions)) | Q(release=release)
+    return reports.filter(about, kind=kind, monitors=is_monitoring).exclude(pk=other_than)
+
+
+_load_reports = compiled_query("run", "added_by")(_get_reports)
+
+
+@compiled_query("run")
+def _load_unidentified(
+    kind: str, versions: list[int], release: int | None, other_than: int, *, is_monitoring: bool
+) -> EvidenceQuerySet:
+    reports = _get_reports(kind, versions, release, other_than, is_monitoring=is_monitoring)
+    return reports.filter(run__tools=None, is_kept=True, signatures=[])
+
+
+def _get_sibling_reports(
+    evidence: Evidence, load: Callable[..., list[Evidence]] = _load_reports
+) -> list[Evidence]:
+    versions = [evidence.artifact_version_id] if evidence.artifact_version_id else []
+    subject = (evidence.kind, versions, evidence.release_id)
+    return load(*subject, evidence.pk or 0, is_monitoring=bool(evidence.is_monitoring))
 
 
 def _build_run(evidence: Evidence, parsed: Parsed, path: str = "") -> ReportRun:

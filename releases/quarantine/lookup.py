@@ -142,13 +142,17 @@ def check_not_quarantined(release: Release) -> None:
     Raises:
         Quarantined: names the content and the reason.
     """
-    versions = release.artifact_versions.select_related("artifact")
-    active = get_active_quarantines(find_release_quarantines(release, list(versions)))
+    active = get_active_quarantines(find_release_quarantines(release, _load_versions(release.pk)))
     if active:
         raise Quarantined(
             " ".join(match.sentence for match in active),
             extra={"bars": [match.bar.pk for match in active]},
         )
+
+
+@compiled_query("artifact")
+def _load_versions(release_id: int) -> QuerySet[ArtifactVersion]:
+    return ArtifactVersion.objects.filter(releases=release_id)
 
 
 def is_quarantined_expression(release: str = "") -> Expression:

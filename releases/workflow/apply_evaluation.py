@@ -5,15 +5,17 @@ periodic re-evaluation does not fill the audit log.
 """
 
 from collections.abc import Sequence
-from typing import Any
+from typing import Any, Final
 
-from django.db.models import QuerySet
+from django.db.models import QuerySet, prefetch_related_objects
 from django.utils import timezone
 
 from audit.recording.data_subjects import PersonalText
 from audit.recording.record import record
 from catalog.models import User
 from common.db.compiled_query import compiled_query
+from common.db.prepared_statements import run_prepared_statement
+from common.db.prepared_writes import insert_row
 from releases.approvals.statement import describe_statement_changes
 from releases.audit_events import ReleaseEvent
 from releases.blockers.start_check import DeploymentStartCheck
@@ -35,6 +37,10 @@ _EVALUATION_FIELDS = [
     "held_by", "held_until", "check_again_at",
 ]  # fmt: skip
 """The fields that may change while the state, the statement and the policy stay the same."""
+
+_TOUCH_RESULTS_SQL: Final = """
+UPDATE releases_gateresult SET evaluated_at = %s WHERE change_request_id = %s RETURNING id
+"""
 
 
 def apply_evaluation(
@@ -81,7 +87,7 @@ def apply_evaluation(
     elif not _queue_or_wait(change_request, evaluation.start, by=by):
         # State, statement and policy are unchanged. Naming them in the UPDATE would fire the
         # trigger that requires an audit event.
-        change_request.save(update_fields=_EVALUATION_FIELDS)
+        change_request.save_fields(*_EVALUATION_FIELDS)
     return evaluation
 
 
@@ -127,10 +133,7 @@ def _invalidate_approvals(
     by: User,
 ) -> None:
     """Invalidate approvals that are outdated, expired, or by users who are no longer eligible."""
-    valid_ids = {approval.pk for approval in evaluation.approvals}
-    invalidated = [
-        approval for approval in _load_approvals(change_request.pk) if approval.pk not in valid_ids
-    ]
+    invalidated = evaluation.invalid_approvals
     if not invalidated:
         return
     cause = ", ".join(changes) or "the approver's eligibility or the approval's validity"
@@ -147,26 +150,18 @@ def _invalidate_approvals(
     )
 
 
-@compiled_query("person")
-def _load_approvals(number: int) -> QuerySet[Approval]:
-    return Approval.objects.filter(change_request=number, voided_at=None, decision="approved")
-
-
 def _get_approver_names(invalidated: Sequence[Approval]) -> PersonalText:
+    prefetch_related_objects(invalidated, "person")
     names = ", ".join(approval.person_name for approval in invalidated)
     return PersonalText(names, *(approval.person.pseudonym for approval in invalidated))
 
 
 def _store_evaluation(change_request: ChangeRequest, evaluation: ChangeRequestEvaluation) -> None:
     """Store the gate results, statement, rule progress and needed approvers for pages and clients."""
-    GateResult.objects.filter(change_request=change_request).delete()
-    GateResult.objects.bulk_create(build_gate_results(evaluation, change_request))
+    _store_gate_results(change_request, evaluation)
     sync_contributors(change_request, evaluation)
-    change_request.statement, _ = Statement.objects.get_or_create(
-        change_request=change_request,
-        digest=evaluation.digest,
-        defaults={"document": dict(evaluation.document)},
-    )
+    if change_request.statement is None or change_request.statement.digest != evaluation.digest:
+        change_request.statement = _get_or_create_statement(change_request, evaluation)
     change_request.policy_version = evaluation.policy_version
     change_request.blocking = evaluation.blocking
     change_request.blocking_wording = WORDING_VERSION
@@ -179,6 +174,47 @@ def _store_evaluation(change_request: ChangeRequest, evaluation: ChangeRequestEv
     _store_dry_run(change_request, evaluation)
     ends = [evaluation.next_check_at, evaluation.start.next_check_at, change_request.expires_at]
     change_request.check_again_at = min(end for end in ends if end is not None)
+
+
+def _store_gate_results(change_request: ChangeRequest, evaluation: ChangeRequestEvaluation) -> None:
+    """Replace the stored results, or only update their time if nothing else has changed."""
+    stored = _load_gate_results(change_request.pk)
+    results = build_gate_results(evaluation, change_request)
+    if list(map(_get_content, stored)) == list(map(_get_content, results)):
+        run_prepared_statement(_TOUCH_RESULTS_SQL, [evaluation.at, change_request.pk])
+        return
+    if stored:
+        GateResult.objects.filter(change_request=change_request).delete()
+    GateResult.objects.bulk_create(results)
+
+
+@compiled_query()
+def _load_gate_results(number: int) -> QuerySet[GateResult]:
+    return GateResult.objects.filter(change_request=number)
+
+
+def _get_content(result: GateResult) -> list[Any]:
+    return [
+        getattr(result, field.attname)
+        for field in GateResult._meta.concrete_fields
+        if field.name not in {"id", "evaluated_at"}
+    ]
+
+
+def _get_or_create_statement(
+    change_request: ChangeRequest, evaluation: ChangeRequestEvaluation
+) -> Statement:
+    for earlier in _load_statement(change_request.pk, evaluation.digest):
+        return earlier
+    document = dict(evaluation.document)
+    return insert_row(
+        Statement(change_request=change_request, digest=evaluation.digest, document=document)
+    )
+
+
+@compiled_query()
+def _load_statement(number: int, digest: str) -> QuerySet[Statement]:
+    return Statement.objects.filter(change_request=number, digest=digest)
 
 
 def build_gate_results(
@@ -276,10 +312,16 @@ def mark_approved(
         statement_digest=evaluation.digest,
         counted=_serialize_assignment(evaluation),
     )
-    _queue_or_wait(change_request, evaluation.start, by=by)
+    _queue_or_wait(change_request, evaluation.start, by=by, changed=())
 
 
-def _queue_or_wait(change_request: ChangeRequest, start: DeploymentStartCheck, *, by: User) -> bool:
+def _queue_or_wait(
+    change_request: ChangeRequest,
+    start: DeploymentStartCheck,
+    *,
+    by: User,
+    changed: Sequence[str] | None = None,
+) -> bool:
     """Queue an approved request once it may start, and dequeue it while it may not.
 
     Returns whether the state changed.
@@ -292,6 +334,7 @@ def _queue_or_wait(change_request: ChangeRequest, start: DeploymentStartCheck, *
                 ChangeRequestTransition.QUEUE,
                 ReleaseEvent.QUEUED,
                 by=by,
+                changed=changed,
                 environment=name,
             )
             enqueue_deployment(change_request.number)
@@ -301,6 +344,7 @@ def _queue_or_wait(change_request: ChangeRequest, start: DeploymentStartCheck, *
                 ChangeRequestTransition.SCHEDULE,
                 ReleaseEvent.SCHEDULED,
                 by=by,
+                changed=changed,
                 until=_describe_wait(start),
                 held_by=[blocker.name for blocker in start.holds],
             )

@@ -4,9 +4,9 @@ These are not actions: an action or the deployment worker calls them in its own 
 the row locked.
 """
 
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Iterator, Sequence
 from itertools import takewhile
-from typing import Any
+from typing import Any, Final
 
 from django.utils import timezone
 
@@ -22,6 +22,15 @@ from releases.workflow.shipped import trace_shipped_artifacts
 
 NotAppliedFinder = Callable[[ChangeRequest], Collection[str]]
 
+_CLEARED_FIELDS: Final = (
+    "blocking",
+    "waiting_for",
+    "notices",
+    "held_by",
+    "held_until",
+    "check_again_at",
+)
+
 
 def apply_transition(
     change_request: ChangeRequest,
@@ -31,9 +40,13 @@ def apply_transition(
     by: User,
     outcome: str = "success",
     private: dict[str, str] | None = None,
+    changed: Sequence[str] | None = None,
     **data: Any,
 ) -> AuditEventReceipt:
     """Apply one transition and record it.
+
+    Args:
+        changed: the fields that the caller has changed. By default, all are saved.
 
     Raises:
         IllegalTransition: the transition is not allowed in the current state.
@@ -48,7 +61,11 @@ def apply_transition(
         change_request.held_by = []
         change_request.held_until = None
         change_request.check_again_at = None
-    change_request.save()
+    if changed is None:
+        change_request.save_fields()
+    else:
+        cleared = _CLEARED_FIELDS if change_request.is_final else ()
+        change_request.save_fields("state", "state_since", *changed, *cleared)
     return record(
         event,
         subject=change_request,
@@ -63,11 +80,19 @@ def apply_transition(
 
 def mark_deploying(change_request: ChangeRequest, *, by: User) -> None:
     change_request.check_again_at = None
-    apply_transition(change_request, ChangeRequestTransition.START, ReleaseEvent.DEPLOYING, by=by)
+    apply_transition(
+        change_request,
+        ChangeRequestTransition.START,
+        ReleaseEvent.DEPLOYING,
+        by=by,
+        changed=["check_again_at"],
+    )
 
 
 def mark_verifying(change_request: ChangeRequest, *, by: User) -> None:
-    apply_transition(change_request, ChangeRequestTransition.VERIFY, ReleaseEvent.VERIFYING, by=by)
+    apply_transition(
+        change_request, ChangeRequestTransition.VERIFY, ReleaseEvent.VERIFYING, by=by, changed=()
+    )
 
 
 def mark_deployed(
@@ -91,6 +116,7 @@ def mark_deployed(
         ChangeRequestTransition.FINISH,
         ReleaseEvent.DEPLOYED,
         by=by,
+        changed=["deployed_at"],
         environment=change_request.environment.name,
         release=change_request.release.version,
         content_digest=change_request.release.content_digest,

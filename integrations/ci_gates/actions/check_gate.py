@@ -5,12 +5,14 @@ from hashlib import sha256
 from typing import Final
 
 from django.db import transaction
+from django.db.models import QuerySet
 
 from audit.recording.record import record
 from catalog.db.locking import lock_row
 from catalog.errors import InvalidInput, NotFound
 from catalog.models import Environment, User
 from catalog.permissions import Permission, require_permission
+from common.db.compiled_query import compiled_query
 from common.governance import Exemption, governed
 from integrations.ci_gates.actions.record_gate_request import record_gate_request
 from integrations.ci_gates.audit_events import GateEvent
@@ -21,7 +23,7 @@ from integrations.ci_gates.decisions import (
     format_gate_message,
     record_gate_decision,
 )
-from integrations.ci_gates.models import GateConnection, GateRequest, GateState
+from integrations.ci_gates.models import GateConnection, GateRequest, GateState, find_gate_request
 from integrations.ci_gates.references import parse_change_request_number
 from integrations.ci_gates.registry import get_ci_systems
 
@@ -76,7 +78,9 @@ def check_gate(  # noqa: PLR0913 -- the fields of the API call
     require_permission(Permission.SUBMIT_CHANGE, by, environment)
     if change_request and parse_change_request_number(change_request) is None:
         raise InvalidInput.for_field("change_request", "Use the format CR-12.")
-    connection = _get_or_create_connection(environment, system, run, by=by)
+    connection = GateConnection.objects.find_for_run(environment.project, system, run)
+    connection = connection or _get_or_create_connection(environment, system, run, by=by)
+    connection.project = environment.project
     gate_input = GateRequestInput(
         external_id=f"{environment.name}/{run}/{job}"[:200],
         environment=environment.name,
@@ -128,7 +132,7 @@ def _get_or_create_connection(
 
 def _resolve_external_id(connection: GateConnection, gate_input: GateRequestInput) -> str:
     """Return a separate ID if the job previously asked about another commit or change request."""
-    earlier = connection.requests.filter(external_id=gate_input.external_id).first()
+    earlier = find_gate_request(connection, gate_input.external_id)
     subject = (gate_input.run, gate_input.commit, gate_input.change_request)
     if earlier is None or (earlier.run, earlier.commit, earlier.asked_for) == subject:
         return gate_input.external_id
@@ -142,9 +146,7 @@ def _evaluate(gate_request: GateRequest) -> GateDecision:
         )
     evaluate_due_requests(gate_request)
     with transaction.atomic(durable=True):
-        rows = GateRequest.objects.select_for_update(of=("self",))
-        related = rows.select_related("connection", "environment")
-        gate_request = related.get(pk=gate_request.pk)
+        [gate_request] = _lock_gate_request(gate_request.pk)
         match = decide_gate_request(gate_request)
         uses_callback = get_ci_systems()[gate_request.connection.system].uses_callback(gate_request)
         if (
@@ -157,3 +159,8 @@ def _evaluate(gate_request: GateRequest) -> GateDecision:
     return GateDecision(
         _DECISIONS[match.approved], format_gate_message(match), number, gate_request.pk
     )
+
+
+@compiled_query("connection", "environment", "asked_by")
+def _lock_gate_request(pk: int) -> QuerySet[GateRequest]:
+    return GateRequest.objects.select_for_update(of=("self",)).filter(pk=pk)

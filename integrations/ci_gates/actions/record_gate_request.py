@@ -4,9 +4,11 @@ from django.db import transaction
 from django.utils import timezone
 
 from catalog.models import User
+from catalog.models.project import find_environment
+from common.db.prepared_writes import insert_row
 from integrations.ci_gates.base import GateRequestInput
 from integrations.ci_gates.callback_tokens import encrypt_callback_token
-from integrations.ci_gates.models import GateConnection, GateRequest
+from integrations.ci_gates.models import GateConnection, GateRequest, find_gate_request
 from integrations.ci_gates.registry import get_ci_systems
 
 
@@ -18,29 +20,25 @@ def record_gate_request(
 
     No audit event is recorded until there is a decision.
     """
-    environments = connection.project.environments.in_use().filter(
-        name__now_or_formerly=gate_input.environment.lower()
-    )
-    gate_request, _ = GateRequest.objects.get_or_create(
+    environment = find_environment(connection.project, gate_input.environment.lower())
+    gate_request = GateRequest(
         connection=connection,
         external_id=gate_input.external_id,
-        defaults={
-            "run": gate_input.run,
-            "named": gate_input.environment[:255],
-            "environment": environments.first(),
-            "commit": gate_input.commit,
-            "repository": gate_input.repository[:500],
-            "asked_by": by,
-            "asked_for": gate_input.change_request,
-            # Shown to users as a link, so accept only HTTP URLs.
-            "link": gate_input.link if gate_input.link.startswith(("https://", "http://")) else "",
-            "answer": dict(gate_input.callback),
-            "lent": gate_input.callback_token
-            and encrypt_callback_token(
-                gate_input.callback_token, connection, gate_input.external_id
-            ),
-            "needless": gate_input.exempt_reason,
-            "expires_at": timezone.now() + get_ci_systems()[connection.system].timeout,
-        },
+        run=gate_input.run,
+        named=gate_input.environment[:255],
+        environment=environment if environment and environment.retired_at is None else None,
+        commit=gate_input.commit,
+        repository=gate_input.repository[:500],
+        asked_by=by,
+        asked_for=gate_input.change_request,
+        # Shown to users as a link, so accept only HTTP URLs.
+        link=gate_input.link if gate_input.link.startswith(("https://", "http://")) else "",
+        answer=dict(gate_input.callback),
+        lent=gate_input.callback_token
+        and encrypt_callback_token(gate_input.callback_token, connection, gate_input.external_id),
+        needless=gate_input.exempt_reason,
+        expires_at=timezone.now() + get_ci_systems()[connection.system].timeout,
     )
-    return gate_request
+    if insert_row(gate_request, on_conflict="(connection_id, external_id) DO NOTHING").pk:
+        return gate_request
+    return find_gate_request(connection, gate_input.external_id) or gate_request

@@ -2,10 +2,13 @@
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
-from typing import Final
+from typing import Any, Final
+
+from django.db.models import QuerySet
 
 from catalog.access.issuers import find_issuers, format_confirmation_hint
 from catalog.models import User, UserKind
+from common.db.compiled_query import compiled_values
 from releases.approvals.duties.involvement import ChangeInvolvement
 from releases.evidence.current_reports import CurrentReports, get_report_label
 from releases.gates import GateItem, GateOutcome, GateReport
@@ -28,9 +31,7 @@ def find_manual_uploaders(reports: Collection[Evidence]) -> dict[int, frozenset[
     if not reports:
         return {}
     accounts = {report.added_by_id for report in reports}
-    people = set(
-        User.objects.filter(pk__in=accounts, kind=UserKind.PERSON).values_list("pk", flat=True)
-    )
+    people = {pk for (pk,) in _load_people(list(accounts))}
     issuers = find_issuers(pk for report in reports for pk in report.confirmation_ids)
     uploaders = {
         report.pk: frozenset(people & {report.added_by_id}).union(
@@ -39,6 +40,11 @@ def find_manual_uploaders(reports: Collection[Evidence]) -> dict[int, frozenset[
         for report in reports
     }
     return {pk: users for pk, users in uploaders.items() if users}
+
+
+@compiled_values
+def _load_people(accounts: list[int]) -> QuerySet[User, Any]:
+    return User.objects.filter(pk__in=accounts, kind=UserKind.PERSON).values_list("pk").order_by()
 
 
 def block_manual_evidence(
