@@ -4,9 +4,10 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Final, NamedTuple
 
-from django.db.models import Exists, OuterRef
+from django.db.models import Exists, OuterRef, Q, QuerySet
 from django.utils import timezone
 
+from common.db.compiled_query import compiled_query
 from common.db.raw_sql import fetch_with_custom_plan
 from deployments.inventory.running import RunningArtifact, format_ids
 from releases.gates.gate import GateItem
@@ -106,20 +107,23 @@ def apply_statements(
 
 def load_waivers(running: Sequence[RunningArtifact]) -> Mapping[int, Sequence[Waiver]]:
     """Return the waivers of scan gates that may concern the artifacts, by environment. One query."""
+    numbers = [item.number for item in running if item.number]
+    versions = [item.version_id for item in running if item.version_id]
+    waivers = defaultdict(list)
+    for waiver in _load_waivers(numbers, versions):
+        waivers[waiver.environment_id].append(waiver)
+    return waivers
+
+
+@compiled_query("waived_by")
+def _load_waivers(numbers: list[int], versions: list[int]) -> QuerySet[Waiver]:
     reads_scan = GateResult.objects.filter(
         change_request=OuterRef("change_request"),
         name=OuterRef("gate"),
         evidence__kind__in=("vulnerabilities", "sarif"),
     )
-    numbers = {item.number for item in running} - {None}
-    versions = {item.version_id for item in running} - {None}
-    candidates = Waiver.objects.filter(change_request__in=numbers) | Waiver.objects.filter(
-        artifact_version__in=versions
-    )
-    waivers = defaultdict(list)
-    for waiver in candidates.filter(Exists(reads_scan)).select_related("waived_by"):
-        waivers[waiver.environment_id].append(waiver)
-    return waivers
+    is_candidate = Q(change_request__in=numbers) | Q(artifact_version__in=versions)
+    return Waiver.objects.filter(is_candidate, Exists(reads_scan))
 
 
 def waiver_covers(waiver: Waiver, finding: IndexedFinding, item: RunningArtifact) -> bool:

@@ -11,14 +11,14 @@ from django.utils import timezone
 
 from catalog.models import Tier
 from common.db.raw_sql import fetch_with_custom_plan
-from deployments.inventory.coverage import SBOM, SCAN, find_gaps, find_unindexed
+from deployments.inventory.coverage import SBOM, SCAN, find_gaps, find_unindexed, is_fully_covered
 from deployments.inventory.findings import (
     SEVERITY_ORDER,
     apply_statements,
     load_findings,
     load_statements,
 )
-from deployments.inventory.running import RunningArtifact, format_array
+from deployments.inventory.running import Doubt, RunningArtifact, format_array
 from deployments.inventory.search import UnknownArtifact
 from releases.models import Vulnerability
 from report_formats.kind import as_list
@@ -32,9 +32,10 @@ WITH found AS (
     SELECT f.vulnerability_id, min(array_position(%(severities)s::text[], f.severity::text)) AS rank,
         bool_or(f.is_exploited) AS is_exploited, bool_or(f.fixed_in <> '') AS is_fixable,
         min(f.package_id) AS first_package, max(f.package_id) AS last_package,
-        array_agg(running.environment) AS listed_in,
-        array_agg(running.environment) FILTER (WHERE NOT f.is_ignored AND suppressed.finding IS NULL)
-            AS counted_in
+        string_agg(running.environment::text, ',')
+            FILTER (WHERE f.is_ignored OR suppressed.finding IS NOT NULL) AS suppressed_in,
+        string_agg(running.environment::text, ',')
+            FILTER (WHERE NOT f.is_ignored AND suppressed.finding IS NULL) AS counted_in
     FROM unnest(%(reports)s::bigint[], %(environments)s::bigint[]) AS running (report, environment)
     CROSS JOIN LATERAL (SELECT * FROM releases_reportfinding WHERE evidence_id = running.report OFFSET 0) f
     LEFT JOIN unnest(%(suppressed)s::bigint[], %(suppressed_in)s::bigint[])
@@ -44,7 +45,7 @@ WITH found AS (
 )
 SELECT v.name, min(rank), bool_or(is_exploited), bool_or(is_fixable), min(p.name),
     min(first_package) <> max(last_package),
-    json_agg(listed_in)::text, coalesce(json_agg(counted_in) FILTER (WHERE counted_in <> '{}'), '[]')::text
+    string_agg(suppressed_in, ','), string_agg(counted_in, ',')
 FROM found
 JOIN releases_vulnerability v ON v.id = found.vulnerability_id AND v.name <> ''
 JOIN releases_package p ON p.id = found.first_package
@@ -111,8 +112,11 @@ def build_overview(running: Sequence[RunningArtifact]) -> Overview:
     """Summarize the running artifacts. Runs at most four queries."""
     now, counts, unknown = timezone.now(), Counter[str](), []
     for item in running:
-        sbom_gaps, scan_gaps = find_gaps(item, SBOM, now), find_gaps(item, SCAN, now)
-        unindexed = find_unindexed(item)
+        if is_fully_covered(item, SBOM) and is_fully_covered(item, SCAN):
+            sbom_gaps = scan_gaps = unindexed = list[Doubt]()
+        else:
+            sbom_gaps, scan_gaps = find_gaps(item, SBOM, now), find_gaps(item, SCAN, now)
+            unindexed = find_unindexed(item)
         if doubts := [*sbom_gaps, *scan_gaps, *unindexed, *item.doubts]:
             unknown.append(UnknownArtifact(item, doubts))
         if item.version_id and not unindexed:
@@ -143,11 +147,17 @@ def _load_vulnerabilities(running: Sequence[RunningArtifact]) -> list[RunningVul
     }
     production = {item.location.id for item in running if item.location.tier == Tier.PRODUCTION}
     rows = []
-    for *columns, listed_in, counted_in in fetch_with_custom_plan(_VULNERABILITIES_SQL, parameters):
-        listed, counted = (set[int]().union(*orjson.loads(ids)) for ids in (listed_in, counted_in))
-        counts = len(counted), len(counted & production), len(listed) - len(counted)
+    for *columns, suppressed_in, counted_in in fetch_with_custom_plan(
+        _VULNERABILITIES_SQL, parameters
+    ):
+        counted = _parse_ids(counted_in)
+        counts = len(counted), len(counted & production), len(_parse_ids(suppressed_in) - counted)
         rows.append(RunningVulnerability._make([*columns, *counts]))
     return sorted(rows, key=lambda row: row.sort_key)
+
+
+def _parse_ids(text: str | None) -> set[int]:
+    return set(orjson.loads(f"[{text}]")) if text else set()
 
 
 def _iter_suppressed(running: Sequence[RunningArtifact]) -> Iterator[tuple[int, int]]:

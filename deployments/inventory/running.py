@@ -59,11 +59,12 @@ ATTEMPTS_SQL: Final = f"""
             FROM deployments_deploymentstep s
             WHERE s.deployment_id = bad.id AND s.verb = 'verify'
         ), true))
-    ORDER BY a.name, bad.id DESC OFFSET 0
+    OFFSET 0
 """  # noqa: S608 -- composed of constants
 _ITEMS_SQL: Final = f"""
 SELECT environment_id, item.* FROM unnest(%(environments)s::bigint[]) AS env (environment_id)
-CROSS JOIN LATERAL ({ATTEMPTS_SQL}) item
+CROSS JOIN LATERAL ({ATTEMPTS_SQL}) AS item (name, id, version, digest, deployment)
+ORDER BY environment_id, name, deployment DESC
 """  # noqa: S608 -- composed of constants
 
 _DRIFT_SQL: Final = """
@@ -186,8 +187,11 @@ class RunningArtifact:
         return self._get_newest("sbom")
 
     def _get_newest(self, kind: str) -> datetime | None:
-        times = [report.added_at for report in self.reports if report.counts_as == kind]
-        return max(times) if times else None
+        newest = None
+        for report in self.reports:
+            if report.counts_as == kind and (newest is None or report.added_at > newest):
+                newest = report.added_at
+        return newest
 
 
 def get_running_artifacts(
@@ -216,8 +220,9 @@ def get_artifacts_in(locations: Sequence[Location]) -> list[RunningArtifact]:
     drift = _group(fetch_rows(_DRIFT_SQL, environments))
     running = []
     for location in locations:
-        deployed = list(_iter_deployed(location, items.get(location.id, ())))
-        running += _apply_drift(location, deployed, drift.get(location.id, ()))
+        deployed = _iter_deployed(location, items.get(location.id, ()))
+        findings = drift.get(location.id)
+        running += _apply_drift(location, list(deployed), findings) if findings else deployed
     _attach_reports(running)
     return running
 

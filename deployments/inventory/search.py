@@ -9,7 +9,14 @@ from django.template.defaultfilters import pluralize
 from django.utils import timezone
 
 from catalog.models import Tier, User
-from deployments.inventory.coverage import SBOM, SCAN, find_gaps, find_missing_cves, find_unindexed
+from deployments.inventory.coverage import (
+    SBOM,
+    SCAN,
+    find_gaps,
+    find_missing_cves,
+    find_unindexed,
+    is_fully_covered,
+)
 from deployments.inventory.matching import (
     Aliases,
     PackageMatch,
@@ -102,13 +109,15 @@ def search_inventory(
 
 def _classify(result: SearchResult, running: Sequence[RunningArtifact]) -> None:
     kind, now = SCAN if result.aliases else SBOM, timezone.now()
+    matching = set(result.by_report)
     for item in running:
-        gaps = find_unindexed(item)
+        is_covered = is_fully_covered(item, kind)
+        gaps = [] if is_covered else find_unindexed(item)
         result.is_incomplete |= bool(gaps)
-        is_match = any(report.id in result.by_report for report in item.reports)
+        is_match = not matching.isdisjoint([report.id for report in item.reports])
         if is_match:
             result.matches.append(item)
-        else:
+        elif not is_covered:
             gaps = [*find_gaps(item, kind, now), *gaps]
             if result.aliases and not result.aliases.covers_advisories:
                 gaps += find_missing_cves(item)

@@ -1,5 +1,6 @@
 """Template tags for the inventory, and for linking vulnerability IDs to it."""
 
+from datetime import datetime
 from urllib.parse import urlencode
 
 from django import template
@@ -7,7 +8,9 @@ from django.urls import reverse
 from django.utils.html import format_html
 from django.utils.safestring import SafeString
 
+from catalog.templatetags import ui
 from deployments.inventory.findings import get_waiver_state
+from deployments.inventory.running import RunningArtifact
 from report_formats.inventory import VULNERABILITY_ID
 
 register = template.Library()
@@ -24,6 +27,33 @@ def words(value: object) -> str:
 def quoted(name: str) -> str:
     """Return the query for exactly this package name."""
     return f'"{name}"'
+
+
+@register.simple_tag
+def artifact_cells(item: RunningArtifact) -> SafeString:
+    """Render the first two cells of a row: the environment and the artifact."""
+    location = item.location
+    artifact: str = item.artifact or "Unbound workload"
+    if item.version_id:
+        url = reverse("releases:artifact-version", args=[item.version_id])
+        link = '<a href="{}" title="{}">{} {}</a>'
+        artifact = format_html(link, url, item.digest, item.artifact, item.version)
+    return format_html(
+        '<th scope="row"><a href="{}">{} / {}</a></th><td>{}</td>',
+        reverse("deployments:environment", args=[location.project, location.name]),
+        location.project,
+        location.name,
+        artifact,
+    )
+
+
+@register.simple_tag
+def report_age(when: datetime | None) -> SafeString:
+    """Render the time since a report was uploaded."""
+    if when is None:
+        return format_html('<span class="gh-quiet">{}</span>', "None")
+    html = '<time datetime="{}" title="{}">{}</time>'
+    return format_html(html, ui.utc_iso(when), ui.moment_in_full(when), ui.since(when))
 
 
 @register.simple_tag
