@@ -9,14 +9,19 @@ from assurance.rules.check import CHANGE_COLUMNS_SQL, ControlCheck
 
 _TABLES: Final = ("deployments_deployment", "releases_changerequest", "releases_statement")
 
+# A statement is large, so it is only read for the few changes without an approval.
 _PRODUCTION_CHANGES: Final = """
-SELECT c.number, c.at, c.kind,
-    EXISTS (SELECT FROM standing s WHERE s.number = c.number) AS approved,
+SELECT c.number, c.at, c.kind, c.approved,
     coalesce(st.document #> '{standard,result}' = 'true', false) AS standard,
     coalesce((st.document #>> '{policy,name}') || ' v' || (st.document #>> '{policy,version}'), '(none)')
         AS policy
-FROM changes c LEFT JOIN releases_statement st ON st.id = c.statement_id
-WHERE c.is_production
+FROM (
+    SELECT number, at, kind, statement_id,
+        EXISTS (SELECT FROM standing s WHERE s.number = changes.number) AS approved
+    FROM changes WHERE is_production OFFSET 0
+) c LEFT JOIN LATERAL (
+    SELECT document FROM releases_statement WHERE id = c.statement_id AND NOT c.approved OFFSET 0
+) st ON true
 """
 
 SHARED_CTES: Final = {"production_changes": _PRODUCTION_CHANGES}
