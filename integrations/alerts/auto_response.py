@@ -19,6 +19,7 @@ from integrations.alerts.reactions.subject import (
 from models_registry.actions.request_retraining import open_retraining_request
 from models_registry.models import RegisteredModel, RetrainingRequest
 from releases.actions.submit_automatically import RequestCause, open_automatic_request
+from releases.changes.lock_waiters import mark_as_urgent
 from releases.history import DeploymentHistory
 from releases.models import ChangeKind, ChangeRequest
 
@@ -34,6 +35,7 @@ def react_to_alert(alert_id: int) -> None:
     environment = Environment.objects.filter(signals__in=due).first()
     if environment is None:
         return
+    mark_as_urgent()
     environment = lock_row(environment)
     alert = due.select_for_update(of=("self",), no_key=True).select_related("source").first()
     if alert is None:

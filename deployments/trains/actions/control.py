@@ -22,6 +22,7 @@ from deployments.trains.states import (
     ROLLBACK_START_STATES,
     TrainState,
 )
+from releases.changes.lock_waiters import mark_as_urgent
 from releases.states import ChangeRequestState
 
 
@@ -107,6 +108,7 @@ def roll_back_train(train: ReleaseTrain, *, reason: str, by: User) -> ReleaseTra
         NotPermitted: the user may not submit a rollback for a deployed member.
         InvalidState: no member has started.
     """
+    mark_as_urgent()
     train, members = transitions.lock_train_for("roll back", train, ROLLBACK_START_STATES, by)
     transitions.lock_environments(member.change_request.environment_id for member in members)
     for member in members:
