@@ -5,7 +5,7 @@ newest first, so the order is total and no row repeats or disappears between pag
 """
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from typing import Any, Final
 from urllib.parse import urlencode
@@ -125,6 +125,13 @@ class Sorting:
                 queryset, self._request, key=queryset.model._meta.pk.name,
                 descending=self._is_descending, size=size, load_rows=load_rows,
             )  # fmt: skip
+        page = self.paginate_ids(queryset, size=size)
+        if not page.rows:
+            return page
+        return replace(page, rows=load_rows(_select_in_order(queryset, page.rows)))
+
+    def paginate_ids(self, queryset: QuerySet[Any], *, size: int) -> KeysetPage[Any]:
+        """Return the page as IDs, for a column that has a ``value``. Runs one query."""
         ordered = self.order(queryset)
         after, before = (self._parse_cursor(ordered, name) for name in ("after", "before"))
         backwards = before is not None and after is None
@@ -142,7 +149,7 @@ class Sorting:
             keys.reverse()
         has_before, has_after = (has_more, True) if backwards else (start is not None, has_more)
         return KeysetPage(
-            load_rows(_select_in_order(queryset, [pk for pk, _ in keys])),
+            [pk for pk, _ in keys],
             before_url=self._build_page_url("before", keys[0]) if has_before else "",
             after_url=self._build_page_url("after", keys[-1]) if has_after else "",
         )

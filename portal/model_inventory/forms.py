@@ -1,5 +1,6 @@
 """Forms of the model inventory."""
 
+from functools import cache
 from typing import Any, Final
 
 from django import forms
@@ -29,6 +30,14 @@ def get_editable_projects(user: User) -> QuerySet[Project]:
     )
 
 
+@cache
+def _has_findings() -> Q:
+    findings = Finding.objects.open()
+    return Q(Exists(findings.filter(inventory_model=OuterRef("pk")))) | Q(
+        Exists(findings.filter(model__artifact=OuterRef("artifact")))
+    )
+
+
 class InventoryFilter(forms.Form):
     """Filters for the list and its export."""
 
@@ -51,8 +60,11 @@ class InventoryFilter(forms.Form):
     def __init__(self, data: Any, user: User) -> None:
         super().__init__(data)
         self._user = user
-        projects = Project.objects.visible_to(user).order_by("name").values_list("slug", "name")
-        self.fields["project"] = forms.ChoiceField(required=False, choices=[("", "Any"), *projects])
+        projects = Project.objects.visible_to(user).order_by("name")
+        rows = list(projects.values_list("slug", "name", Exists(get_editable_projects(user))))
+        choices = [("", "Any"), *(row[:2] for row in rows)]
+        self.fields["project"] = forms.ChoiceField(required=False, choices=choices)
+        self.may_edit = any(row[2] for row in rows)
 
     def get_records(self) -> QuerySet[InventoryModel]:
         """Return the visible records that match the valid filters."""
@@ -64,11 +76,9 @@ class InventoryFilter(forms.Form):
             "risk_tier": data.get("risk_tier"),
             "lifecycle": data.get("lifecycle"),
         }
-        findings = Finding.objects.open()
         condition = {
             "mine": Q(owner=self._user) | Q(validator=self._user),
-            "findings": Q(Exists(findings.filter(inventory_model=OuterRef("pk"))))
-            | Q(Exists(findings.filter(model__artifact=OuterRef("artifact")))),
+            "findings": _has_findings(),
             "no-owner": Q(owner=None) & IN_SERVICE,
             "no-validator": Q(validator=None) & IN_SERVICE,
             "vendor": ~Q(vendor=""),

@@ -6,14 +6,16 @@ from dataclasses import dataclass
 from datetime import date, timedelta
 from typing import Any, Final
 
-from django.db.models import BigIntegerField, QuerySet
-from django.db.models.functions import Coalesce
+from django.contrib.postgres.expressions import ArraySubquery
+from django.db.models import OuterRef, Q, QuerySet
+from django.db.models.functions import JSONArray
 from django.utils import timezone
 
-from catalog.models import Environment, RiskTier, Tier
+from catalog.models import ArtifactVersion, Environment, RiskTier, Tier
+from common.db.compiled_query import compiled_query
 from deployments.live_state.deployed_versions import DeployedVersion, get_deployed_states
 from models_registry.inventory.models import InventoryModel
-from releases.models import Condition, Validation
+from releases.models import Condition, ReleaseItem, Validation
 from releases.models.validation import ValidationOutcome, get_end_of_day
 
 EXPIRY_WARNING: Final = timedelta(days=30)
@@ -91,43 +93,71 @@ class ModelSummary:
         return False
 
 
-def load_summaries(records: Sequence[InventoryModel]) -> list[ModelSummary]:
-    """Return the summary of each record, in a constant number of queries."""
-    validations = defaultdict(list)
-    rows = Validation.objects.filter(inventory_model__in=records).defer("summary")
-    for validation in rows.select_related("artifact_version"):
-        validations[validation.inventory_model_id].append(validation)
-    due_dates = defaultdict(list)
-    for _, record_id, due_on in (
-        get_open_conditions()
-        .filter(
-            project__in={row.project_id for row in records},
-            record_id__in=[row.pk for row in records],
-        )
-        .values_list("pk", "record_id", "due_on")
-        .distinct()
-    ):
-        due_dates[record_id].append(due_on)
+def load_summaries(ids: list[int]) -> list[ModelSummary]:
+    """Return the summaries of these records in the same order. Runs two queries."""
+    records = sorted(_load_records(ids), key=lambda row: ids.index(row.pk))
     deployments = load_deployments(records)
     return [
-        ModelSummary(row, validations[row.pk], due_dates[row.pk], deployments[row.pk])
+        ModelSummary(
+            row,
+            [_build_validation(*values) for values in vars(row)["validation_values"]],
+            vars(row)["due_dates"],
+            deployments[row.pk],
+        )
         for row in records
     ]
 
 
-def get_open_conditions() -> QuerySet[Any]:
-    """Return the open conditions with the ``record_id`` of the model that was validated or approved."""
-    approved = "change_request__release__items__artifact_version__artifact__inventory_model"
-    record_id = Coalesce("inventory_model", approved, output_field=BigIntegerField())
-    return Condition.objects.open().annotate(record_id=record_id).order_by()
+@compiled_query("project", "owner")
+def _load_records(ids: list[int]) -> QuerySet[InventoryModel]:
+    validations = Validation.objects.filter(inventory_model=OuterRef("pk")).values(
+        json=JSONArray("outcome", "expires_on", "validated_by", "artifact_version__digest")
+    )
+    conditions = Condition.objects.open().filter(
+        build_condition_filter(OuterRef("pk"), OuterRef(OuterRef("artifact"))),
+        project=OuterRef("project"),
+    )
+    return with_environments(InventoryModel.objects.filter(pk__in=ids)).annotate(
+        validation_values=ArraySubquery(validations),
+        due_dates=ArraySubquery(conditions.values("due_on")),
+    )
+
+
+def _build_validation(
+    outcome: str, expires_on: str | None, validated_by: int, digest: str | None
+) -> Validation:
+    return Validation(
+        outcome=outcome,
+        expires_on=date.fromisoformat(expires_on) if expires_on else None,
+        validated_by_id=validated_by,
+        artifact_version=ArtifactVersion(digest=digest) if digest else None,
+    )
+
+
+def build_condition_filter(record: Any, artifact: Any) -> Q:
+    """Match the conditions of a model's validations, and of approvals that shipped it."""
+    items = ReleaseItem.objects.filter(artifact_version__artifact=artifact)
+    return Q(inventory_model=record) | Q(change_request__release__in=items.values("release"))
+
+
+def with_environments(records: QuerySet[InventoryModel]) -> QuerySet[InventoryModel]:
+    """Add the annotation that ``load_deployments`` reads."""
+    environments = Environment.objects.in_use().filter(project=OuterRef("project"))
+    values = environments.order_by("position").values(json=JSONArray("pk", "name", "tier"))
+    return records.annotate(environment_values=ArraySubquery(values))
 
 
 def load_deployments(records: Sequence[InventoryModel]) -> dict[int, list[ModelDeployment]]:
-    """Return the deployments by record ID, in a constant number of queries."""
+    """Return the deployments of records from ``with_environments``, by ID. Runs one query."""
     ids = {(row.project_id, row.name): row.pk for row in records if row.artifact_id}
-    environments = Environment.objects.in_use().filter(project__in={key[0] for key in ids})
+    environments = {
+        pk: Environment(pk=pk, name=name, tier=tier, project_id=row.project_id)
+        for row in records
+        if row.artifact_id
+        for pk, name, tier in vars(row)["environment_values"]
+    }
     deployments = defaultdict(list)
-    for environment, state in get_deployed_states(environments):
+    for environment, state in get_deployed_states(environments.values()):
         unknown = {name for doubt in state.doubts for name in doubt.artifacts}
         for version in state.applied:
             if record_id := ids.get((environment.project_id, version.artifact)):

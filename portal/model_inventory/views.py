@@ -1,6 +1,7 @@
 """The model list, its CSV export and import, and the pages of a record."""
 
 from collections.abc import Iterator
+from dataclasses import replace
 from typing import Any, Final
 
 from django.contrib import messages
@@ -9,6 +10,7 @@ from django.db.models.functions import Lower
 from django.http import HttpRequest, HttpResponse
 from django.shortcuts import get_object_or_404, redirect
 from django.urls import reverse
+from django.utils import timezone
 from django.utils.functional import cached_property
 
 from catalog.errors import NotPermitted
@@ -20,7 +22,6 @@ from models_registry.inventory.actions.import_records import import_inventory_re
 from models_registry.inventory.actions.save_record import save_inventory_record
 from models_registry.inventory.models import InventoryModel, Lifecycle
 from models_registry.inventory.permissions import require_inventory_permission
-from models_registry.models import RegisteredModel
 from models_registry.views.models import build_registry_context
 from portal.model_inventory import csv_file
 from portal.model_inventory.forms import (
@@ -61,25 +62,27 @@ class InventoryPage(Page):
 
     @cached_property
     def sorting(self) -> Sorting:
-        columns = {"due": SortColumn("Validation", build_urgency_order()), **_SORT_COLUMNS}
+        urgency = build_urgency_order(timezone.now().date())
+        columns = {"due": SortColumn("Validation", urgency), **_SORT_COLUMNS}
         return Sorting(self.request, columns, default=self.default_order)
 
     def get_context(self) -> dict[str, Any]:
         """List one page of the matching records."""
         records = self.filter_form.get_records()
-        shown = self.sorting.paginate(records.select_related(*_RELATED), size=PAGE_SIZE)
+        shown = self.sorting.paginate_ids(records, size=PAGE_SIZE)
+        summaries = load_summaries(shown.rows)
         return {
             "filter": self.filter_form,
             "is_filtered": self.filter_form.has_changed(),
             "sorting": self.sorting,
-            "shown": shown,
-            "summaries": load_summaries(shown.rows),
+            "shown": replace(shown, rows=[summary.record for summary in summaries]),
+            "summaries": summaries,
             "counts": records.aggregate(
                 active=Count("pk", filter=IN_SERVICE), inactive=Count("pk", filter=~IN_SERVICE)
             ),
             "reset_url": reverse("portal:models"),
             "export_url": build_list_url(self.request, reverse("model_inventory:export")),
-            "may_edit": get_editable_projects(self.caller).exists(),
+            "may_edit": self.filter_form.may_edit,
         }
 
 
@@ -180,16 +183,17 @@ class RecordPage(Page):
     @cached_property
     def record(self) -> InventoryModel:
         visible = InventoryModel.objects.visible_to(self.caller)
-        return get_object_or_404(visible.select_related(*_RELATED), pk=self.kwargs["pk"])
+        related = visible.select_related(*_RELATED, "artifact__registered_model__registry")
+        return get_object_or_404(related, pk=self.kwargs["pk"])
 
     def get_context(self) -> dict[str, Any]:
         """Combine the record with the model's versions in its registry, if it has one."""
         row = self.record
-        context = {"project": row.project, "crumbs": _get_breadcrumbs()}
-        registered = RegisteredModel.objects.select_related("registry__project", "artifact")
-        model = registered.filter(artifact=row.artifact_id).first() if row.artifact_id else None
-        versions = build_registry_context(model, self.request, self.caller) if model else {}
-        return {**context, **versions, **build_overview(row, self.caller)}
+        context: dict[str, Any] = {"project": row.project, "crumbs": _get_breadcrumbs()}
+        if model := getattr(row.artifact, "registered_model", None):
+            model.registry.project = row.project
+            context |= build_registry_context(model, self.request, self.caller)
+        return context | build_overview(row, self.caller)
 
     def get_success_url(self) -> str:
         return self.record.get_absolute_url()

@@ -35,13 +35,13 @@ def require_validator(
     check_not_archived_or_retired(record.project)
     if not user.is_person:
         raise NotPermitted("Service accounts cannot act as validators.")
-    now, delegations = timezone.now(), load_delegations(record.project_id)
     # Whoever edits the record assigns the validator, so the assignment alone grants nothing.
     if not _is_approver(record, user):
         raise NotPermitted(
             "A validator needs a role that can approve changes in the project. Ask a project "
             "administrator for one."
         )
+    now, delegations = timezone.now(), load_delegations(record.project_id)
     if record.validator_id not in {None, user.pk, *delegations.principals_of(user.pk, now)}:
         raise NotPermitted(
             f"Only the assigned validator of {record} or their delegate can do this. Ask them, or "

@@ -3,9 +3,12 @@
 import pytest
 
 from catalog.actions.update_environment import update_environment
+from deployments.actions.check_overdue import check_overdue
 from deployments.actions.set_target import TargetSpec, set_target
 from deployments.actions.submit_manual_result import submit_manual_result
+from models_registry.models import Finding
 from releases.actions.approve import approve
+from releases.validation.findings import open_record_finding
 from tests.deployments.scenario import run
 from tests.models_registry.inventory.helpers import save
 from tests.releases.scenario import SECURITY
@@ -69,6 +72,19 @@ def test_validation_of_another_version_does_not_cover_production(cards, version,
         assert "1 overdue" in page
     validate(record, by=cards.viktor, days=90, version=version.version)
     assert client.get("/models/").context["summaries"][0].status == "validated"
+
+
+def test_findings_of_one_overdue_condition_are_listed_once(cards, version, skip_days, client):
+    deploy(cards, version, [])
+    record = save(cards.project, "credit-model")
+    validate(record, by=cards.viktor, days=90, conditions=[condition("mei", 1)])
+    skip_days(3)
+    check_overdue(cards.project.pk)
+    first = Finding.objects.get(inventory_model=record)
+    same = {name: getattr(first, name) for name in ("sentence", "severity", "owner", "facts")}
+    open_record_finding(record, first.kind, place="production", **same, by=cards.admin)
+    client.force_login(cards.viktor)
+    assert len(client.get(record.get_absolute_url()).context["record_findings"]) == 1
 
 
 @pytest.mark.parametrize("query", ["", "?show=no-owner&sort=-risk"])
