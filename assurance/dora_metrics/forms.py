@@ -51,10 +51,12 @@ class ReportFilterForm(forms.Form):
     def __init__(self, query: QueryDict, user: User) -> None:
         super().__init__({**DEFAULTS, **query.dict()})
         visible = Project.objects.visible_to(user)
-        self.projects = list(visible.order_by("slug").values_list("pk", "slug", "name", named=True))
+        self.projects: list[Any] = list(
+            visible.order_by("slug").values_list("pk", "slug", "name", named=True)
+        )
         roles = Membership.objects.filter(project__in=visible, ended_at=None)
         teams = Team.objects.filter(pk__in=roles.values("team")).order_by("name")
-        self.teams = list(teams.values_list("pk", "slug", "name", named=True))
+        self.teams: list[Any] = list(teams.values_list("pk", "slug", "name", named=True))
         self.fields["project"] = _choice_field(
             "Project", [("", "All projects"), *((row.slug, row.name) for row in self.projects)]
         )

@@ -218,7 +218,7 @@ def get_artifacts_in(locations: Sequence[Location]) -> list[RunningArtifact]:
     environments = {"environments": format_ids(location.id for location in locations)}
     items = _group(fetch_rows(_ITEMS_SQL, environments, binary=True))
     drift = _group(fetch_rows(_DRIFT_SQL, environments))
-    running = []
+    running: list[RunningArtifact] = []
     for location in locations:
         deployed = _iter_deployed(location, items.get(location.id, ()))
         findings = drift.get(location.id)

@@ -1,6 +1,6 @@
 """One pass over a configuration file: calls actions, and collects their outcomes."""
 
-from collections.abc import Callable, Container, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any, Literal, TypeVar
 
@@ -72,7 +72,7 @@ class Run:
         """Return a run that makes changes again after a rollback, without reporting them twice."""
         return replace(self, source=self.source.copy(), changes=[], warnings=[], proposals=[])
 
-    def get_changed_entries(self, section: str, *, types: Container[str] = ()) -> list[Entry]:
+    def get_changed_entries(self, section: str, *, types: Collection[str] = ()) -> list[Entry]:
         """Return the entries of a top-level section that have changes, optionally of given types."""
         paths = {
             change.path[:length]
