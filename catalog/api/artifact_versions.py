@@ -1,9 +1,7 @@
 """REST API for artifact versions."""
 
-from functools import cache
 from typing import Any, Final
 
-from django import forms
 from django.http import HttpResponse
 from django_filters import rest_framework as filters
 from drf_spectacular.utils import extend_schema_serializer
@@ -199,7 +197,7 @@ class ArtifactVersionsView(BaseApiView):
     )
     def get(self, request: Request, slug: str) -> HttpResponse:
         """Newest first."""
-        filter_values = clean_filters(_get_filter_form_class()(request.query_params))
+        filter_values = clean_filters(ArtifactVersionFilter, request.query_params)
         return self.raw_list_response(
             VERSION_LIST_QUERY.build_fetcher([], {**filter_values, "of": self.get_project(slug).pk})
         )
@@ -320,15 +318,6 @@ VERSION_LIST_QUERY: Final = JsonListQuery(
 def get_version_json(pk: int) -> str:
     """Return the version as JSON."""
     return VERSION_LIST_QUERY.build_fetcher([], {"one": pk})("b", None, 1)[0][1]
-
-
-@cache
-def _get_filter_form_class() -> type[forms.Form]:
-    """Return the filter form class. Cached, because building it takes longer than the query."""
-    form: type[forms.Form] = ArtifactVersionFilter(
-        queryset=ArtifactVersion.objects.none()
-    ).get_form_class()
-    return form
 
 
 def _to_request_field(name: str) -> str:

@@ -1,7 +1,8 @@
 """REST API for listing and creating environments. The detail endpoint is in ``deployments``."""
 
-from typing import Any
+from typing import Any, Final
 
+from django.http import HttpResponse
 from django_filters import rest_framework as filters
 from rest_framework import serializers
 from rest_framework.request import Request
@@ -9,6 +10,7 @@ from rest_framework.response import Response
 
 from catalog.actions.create_environment import create_environment
 from catalog.api.endpoint import BaseApiView
+from catalog.api.json_list import UTC_TIMESTAMP_SQL, JsonListQuery, clean_filters
 from catalog.api.openapi import api_operation
 from catalog.api.strict import (
     StrictCharField,
@@ -64,6 +66,30 @@ class EnvironmentFilter(filters.FilterSet):
         fields = ["name", "tier"]
 
 
+_LIST_QUERY: Final = JsonListQuery(
+    key="e.id",
+    source="catalog_environment e",
+    document=f"""json_build_object(
+        'id', e.id,
+        'project', p.slug,
+        'name', e.name,
+        'former_names', array_remove(e.former_names, e.name),
+        'tier', e.tier,
+        'position', e.position,
+        'protected', e.protected,
+        'auto_promote', e.auto_promote,
+        'created_at', {UTC_TIMESTAMP_SQL.format("e.created_at")},
+        'retired_at', {UTC_TIMESTAMP_SQL.format("e.retired_at")}
+    )""",
+    joins="JOIN catalog_project p ON p.id = e.project_id",
+    conditions={
+        "of": "e.project_id = %(of)s",
+        "name": "e.name = %(name)s",
+        "tier": "e.tier = %(tier)s",
+    },
+)
+
+
 class EnvironmentsView(BaseApiView):
     """``projects/{slug}/environments/``."""
 
@@ -77,10 +103,11 @@ class EnvironmentsView(BaseApiView):
         name="environments_list",
         response=EnvironmentSerializer(many=True),
     )
-    def get(self, request: Request, slug: str) -> Response:
+    def get(self, request: Request, slug: str) -> HttpResponse:
         """Newest first. ``position`` gives the promotion order."""
-        rows = Environment.objects.filter(project=self.get_project(slug)).select_related("project")
-        return self.list_response(rows, EnvironmentSerializer)
+        project = self.get_project(slug)
+        values = {**clean_filters(EnvironmentFilter, request.query_params), "of": project.pk}
+        return self.raw_list_response(_LIST_QUERY.build_fetcher([], values))
 
     @api_operation(
         "environments",

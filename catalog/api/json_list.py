@@ -2,9 +2,13 @@
 
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
+from functools import cache
 from typing import Any
 
 from django import forms
+from django.http import QueryDict
+from django_filters import FilterSet
+from psycopg import sql
 from rest_framework.exceptions import ValidationError
 
 from common.db.raw_sql import fetch_rows
@@ -16,12 +20,30 @@ UTC_TIMESTAMP_SQL = """to_char({} AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.U
 """SQL template that formats a timestamp as the API does."""
 
 
-def clean_filters(form: forms.Form) -> dict[str, Any]:
+def clean_filters(filter_set: type[FilterSet], params: QueryDict) -> dict[str, Any]:
     """Return the non-empty filter values, or raise ``ValidationError``."""
+    form = _get_form_class(filter_set, frozenset(params.keys() & filter_set.base_filters))(params)
     if not form.is_valid():
         errors: Any = form.errors
         raise ValidationError(errors)
     return {name: value for name, value in form.cleaned_data.items() if value not in ("", None, [])}
+
+
+@cache
+def _get_form_class(filter_set: type[FilterSet], names: frozenset[str]) -> type[forms.Form]:
+    """Return a form of the filters in use. Building all of them takes longer than the query."""
+    filters = filter_set.base_filters.items()
+    return type("Filters", (forms.Form,), {name: f.field for name, f in filters if name in names})
+
+
+def build_state_conditions(column: str, states: Iterable[str]) -> list[str]:
+    """Return the condition for validated choices, with literal values instead of parameters.
+
+    A prepared statement is planned without its parameters. PostgreSQL could then not recognize a
+    rare state, and would sort every row.
+    """
+    values = sql.SQL(", ").join(sorted(set(states))).as_string()
+    return [f"{column} IN ({values})"] if values else []
 
 
 @dataclass(frozen=True)
@@ -48,7 +70,7 @@ class JsonListQuery:
         """Return a function that fetches the rows matching the base conditions and the filters."""
         conditions = [
             *base_conditions,
-            *(sql for name, sql in self.conditions.items() if name in parameters),
+            *(text for name, text in self.conditions.items() if name in parameters),
         ]
 
         def rows(direction: str, start: int | None, limit: int) -> list[tuple[int, str]]:
@@ -58,8 +80,8 @@ class JsonListQuery:
                 else [f"{self.key} {'>' if direction == 'a' else '<'} %(start)s"]
             )
             order = "ASC" if direction == "a" else "DESC"
-            sql = self._build_sql([*conditions, *keyset], order, limit)
-            results = fetch_rows(sql, {**parameters, "start": start})
+            query = self._build_sql([*conditions, *keyset], order, limit)
+            results = fetch_rows(query, {**parameters, "start": start})
             return [(int(key), str(document)) for key, document in results]
 
         return rows

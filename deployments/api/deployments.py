@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from django_filters import rest_framework as filters
+from django.http import HttpResponse
 from rest_framework import serializers
 from rest_framework.permissions import AllowAny
 from rest_framework.request import Request
@@ -19,6 +19,7 @@ from catalog.api.strict import (
 from catalog.models import TokenScope as Scope
 from deployments.actions.report import report_result
 from deployments.actions.submit_manual_result import submit_manual_result
+from deployments.api.deployment_list import DeploymentFilter, build_deployment_query
 from deployments.lifecycle.results import MAX_COMMENT_LENGTH
 from deployments.models import Deployment, DeploymentState, StepState, StepType
 from deployments.states import ReportedDeploymentResult
@@ -85,19 +86,6 @@ class ReportSerializer(AttestationSerializer):
     token = StrictCharField(max_length=200)
 
 
-class DeploymentFilter(filters.FilterSet):
-    project = filters.CharFilter("environment__project__slug")
-    environment = filters.CharFilter("environment__name", "now_or_formerly")
-    state = filters.MultipleChoiceFilter(choices=DeploymentState.choices)
-    change_request = filters.CharFilter(method="of_change_request")
-
-    def of_change_request(self, queryset: Any, name: str, value: str) -> Any:
-        """Filter by change request, given as ``12`` or ``CR-12``."""
-        number = value.upper().removeprefix("CR-")
-        is_number = number.isascii() and number.isdigit()
-        return queryset.filter(change_request_id=int(number[:19])) if is_number else queryset.none()
-
-
 class DeploymentsView(BaseApiView):
     """``deployments/``."""
 
@@ -110,11 +98,9 @@ class DeploymentsView(BaseApiView):
         name="deployments_list",
         response=DeploymentSummarySerializer(many=True),
     )
-    def get(self, request: Request) -> Response:
+    def get(self, request: Request) -> HttpResponse:
         """Returns the newest deployments first."""
-        rows = Deployment.objects.visible_to(self.caller)
-        related = rows.select_related("environment__project", "change_request__release")
-        return self.list_response(related, DeploymentSummarySerializer)
+        return self.raw_list_response(build_deployment_query(request.query_params, self.caller))
 
 
 class DeploymentView(BaseApiView):

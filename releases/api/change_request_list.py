@@ -1,15 +1,18 @@
 """The SQL query and filters for change request lists."""
 
-from collections.abc import Iterable
-from functools import cache
 from typing import Any, Final
 
-from django import forms
 from django.db.models import QuerySet
 from django.http import QueryDict
 from django_filters import rest_framework as filters
 
-from catalog.api.json_list import UTC_TIMESTAMP_SQL, JsonListQuery, PageFetcher, clean_filters
+from catalog.api.json_list import (
+    UTC_TIMESTAMP_SQL,
+    JsonListQuery,
+    PageFetcher,
+    build_state_conditions,
+    clean_filters,
+)
 from catalog.models import Project, User
 from catalog.models.project import environment_name_matches_sql
 from catalog.models.visibility import build_visible_project_ids_sql, get_visibility_parameters
@@ -96,32 +99,13 @@ def build_change_request_query(
         ValidationError: A filter value is invalid.
     """
     parameters: dict[str, Any] = {
-        **clean_filters(_get_filter_form()(params)),
+        **clean_filters(ChangeRequestFilter, params),
         **get_visibility_parameters(caller),
     }
-    conditions = _build_state_conditions(parameters.pop("state", []))
+    conditions = build_state_conditions("cr.state", parameters.pop("state", []))
     if project is not None:
         parameters["of"] = project.pk
     elif not parameters["sees_everything"]:
         # For a list, it is faster to look up the visible projects first.
         conditions.append(f"cr.project_id = ANY(ARRAY({build_visible_project_ids_sql()}))")
     return CHANGE_REQUEST_LIST_QUERY.build_fetcher(conditions, parameters)
-
-
-def _build_state_conditions(states: Iterable[str]) -> list[str]:
-    """Return the state condition with literal values instead of parameters.
-
-    A prepared statement is planned without its parameters. PostgreSQL could then not recognize a
-    rare state, and would sort every deployed request.
-    """
-    values = sorted({ChangeRequestState(state).value for state in states})
-    return [f"cr.state IN ({', '.join(repr(value) for value in values)})"] if values else []
-
-
-@cache
-def _get_filter_form() -> type[forms.Form]:
-    """Return the filter form class, cached because building it takes longer than the query."""
-    form: type[forms.Form] = ChangeRequestFilter(
-        queryset=ChangeRequest.objects.none()
-    ).get_form_class()
-    return form

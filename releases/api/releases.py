@@ -1,17 +1,20 @@
 """API for releases, which are immutable sets of artifact versions."""
 
-from typing import Any
+from typing import Any, Final
 
 from django.db.models import QuerySet
+from django.http import HttpResponse
 from django_filters import rest_framework as filters
 from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
 from catalog.api.endpoint import BaseApiView, get_or_not_found
+from catalog.api.json_list import UTC_TIMESTAMP_SQL, JsonListQuery, clean_filters
 from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictIntegerField, StrictSerializer
 from catalog.models import TokenScope as Scope
+from catalog.models.quarantine import build_quarantines_sql
 from common.db.compiled_query import compiled_query
 from releases.actions.create_release import MAX_RELEASE_ITEMS, create_release
 from releases.models import Release, ReleaseItem
@@ -72,6 +75,34 @@ class ReleaseFilter(filters.FilterSet):
         fields = ["version", "content_digest"]
 
 
+_LIST_QUERY: Final = JsonListQuery(
+    key="r.id",
+    source="releases_release r",
+    document=f"""json_build_object(
+        'id', r.id,
+        'project', p.slug,
+        'version', r.version,
+        'content_digest', r.content_digest,
+        'sealed_by', u.username,
+        'sealed_at', {UTC_TIMESTAMP_SQL.format("r.sealed_at")},
+        'barred', EXISTS ({build_quarantines_sql("r.content_digest", "r.project_id")}) OR EXISTS (
+            SELECT FROM releases_releaseitem i
+            JOIN catalog_artifactversion v ON v.id = i.artifact_version_id
+            WHERE i.release_id = r.id AND EXISTS ({build_quarantines_sql("v.digest", "r.project_id")})
+        )
+    )""",
+    joins="""
+        JOIN catalog_project p ON p.id = r.project_id
+        JOIN catalog_user u ON u.id = r.sealed_by_id
+    """,
+    conditions={
+        "of": "r.project_id = %(of)s",
+        "version": "r.version = %(version)s",
+        "content_digest": "r.content_digest = %(content_digest)s",
+    },
+)
+
+
 class ReleasesView(BaseApiView):
     """``projects/{slug}/releases/``."""
 
@@ -85,13 +116,11 @@ class ReleasesView(BaseApiView):
         name="releases_list",
         response=ReleaseSummarySerializer(many=True),
     )
-    def get(self, request: Request, slug: str) -> Response:
+    def get(self, request: Request, slug: str) -> HttpResponse:
         """Sorted newest first."""
-        rows = Release.objects.filter(project=self.get_project(slug))
-        rows = rows.select_related("project", "sealed_by").annotate(
-            barred=is_quarantined_expression()
-        )
-        return self.list_response(rows, ReleaseSummarySerializer)
+        project = self.get_project(slug)
+        values = {**clean_filters(ReleaseFilter, request.query_params), "of": project.pk}
+        return self.raw_list_response(_LIST_QUERY.build_fetcher([], values))
 
     @api_operation(
         "releases",

@@ -1,6 +1,10 @@
+import json
+
 import pytest
 
+from catalog.api.environments import EnvironmentSerializer
 from deployments.models import Deployment, DeploymentState, DeploymentStep, StepState
+from portal.api.renderers import OrjsonRenderer
 
 PROJECTS = "/api/v1/projects/"
 
@@ -136,3 +140,16 @@ def test_live_state_lists_only_verified_versions(world, verified):
         }
     ]
     assert response["runs"] == (response["should_run"] if verified else [])
+
+
+def test_listed_environments_equal_the_serialized_ones(world):
+    environments = world.project.environments.order_by("-pk")
+    environments.filter(name="staging").update(former_names=["staging", "qa"])
+    expected = json.loads(
+        OrjsonRenderer().render(EnvironmentSerializer(environments, many=True).data)
+    )
+    vera = world.as_("vera")
+    assert vera.get(world.at("environments/")).json()["results"] == expected
+    [staging] = vera.get(world.at("environments/?name=staging&tier=staging")).json()["results"]
+    assert staging["former_names"] == ["qa"]
+    assert vera.get(world.at("environments/?tier=moon")).status_code == 400

@@ -82,3 +82,22 @@ def test_invalid_field_is_named_in_errors(world, field, value, error_key):
     response = world.ci.post(world.at("releases/"), body | {field: value})
     assert response.status_code == 400
     assert list(response.json()["errors"]) == [error_key]
+
+
+def test_listed_releases_equal_the_serialized_ones(world):
+    world.policy(approvals=[])
+    releases = [world.release(tested=False) for _ in range(3)]
+    for path in (
+        f"releases/{releases[0]['id']}",
+        f"artifact-versions/{releases[1]['items'][0]['id']}",
+    ):
+        assert world.as_("sofia").post(f"/api/v1/{path}/bar/", {"reason": "Bad"}).status_code == 201
+    rows = world.ci.get(world.at("releases/")).json()["results"]
+    assert [row["barred"] for row in rows] == [False, True, True]
+    for row in rows:
+        details = world.ci.get(f"/api/v1/releases/{row['id']}/").json()
+        assert row == {key: details[key] for key in details.keys() - {"notes", "items"}}
+        for name in ("version", "content_digest"):
+            assert world.ci.get(world.at(f"releases/?{name}={row[name]}")).json()["results"] == [
+                row
+            ]

@@ -162,8 +162,18 @@ def test_deployment_includes_steps_and_can_be_filtered(world, waiting):
         "project=payments&environment=staging",
     ):
         rows = world.as_("vera").get(f"/api/v1/deployments/?{query}").json()["results"]
-        assert [row["id"] for row in rows] == [waiting.pk]
-    for query in ("change_request=x", "change_request=999999", "project=lending"):
+        omitted = {"tries", "try_again_at", "give_up_at", "steps"}
+        assert rows == [{key: details[key] for key in details.keys() - omitted}]
+        assert world.as_("admin").get(f"/api/v1/deployments/?{query}").json()["results"] == rows
+        assert world.as_("olga").get(f"/api/v1/deployments/?{query}").json()["results"] == []
+    for query in (
+        "change_request=x",
+        "change_request=999999",
+        f"change_request={'9' * 30}",
+        "project=lending",
+        "environment=production",
+        "state=failed&state=errored",
+    ):
         assert world.as_("vera").get(f"/api/v1/deployments/?{query}").json()["results"] == []
 
 
