@@ -19,6 +19,7 @@ from catalog.models import (
     Absence,
     ApiToken,
     ArtifactVersion,
+    CommitList,
     Identity,
     IdentityKind,
     User,
@@ -63,13 +64,20 @@ def get_author_names(person: User) -> set[str]:
 
 
 def _erase_authorship(person: User, author_names: set[str]) -> ErasureResult:
+    def pseudonymize(authors: list[dict[str, str]]) -> list[dict[str, str]]:
+        return [
+            {"login": person.pseudonym} if author_names & _extract_names(author) else author
+            for author in authors
+        ]
+
     erased = ErasureResult({"authorships": 0})
     for version in _find_candidate_versions(author_names):
-        authors = [
-            {"login": person.pseudonym} if author_names & _extract_names(author) else author
-            for author in version.authors
-        ]
-        if authors != version.authors:
+        # A version's authors include those of its commits.
+        if (authors := pseudonymize(version.authors)) != version.authors:
+            for row in CommitList.objects.filter(version=version):
+                for commit in (each for each in row.commits if "authors" in each):
+                    commit["authors"] = pseudonymize(commit["authors"])
+                row.save(update_fields=["commits"])
             version.authors = authors
             version.save(update_fields=["authors"])
             erased.counts["authorships"] += 1

@@ -147,10 +147,19 @@ class TestErasedData:
     def test_authorship_is_retained_under_pseudonym(self, world, erased):
         tom = world.tom
         User.objects.filter(pk=tom.pk).update(email="tom@example.com")
-        version = world.version("model", authors=[{"name": "Tom", "email": "Tom@Example.com"}])
+        authors = [{"name": "Tom", "email": "Tom@Example.com"}]
+        commits = [
+            {"id": "a" * 40, "title": "Fix", "authors": authors},
+            {"id": "b" * 40, "title": "Add"},
+        ]
+        version = world.version("model", authors=authors, commits=commits)
         erased(User.objects.get(pk=tom.pk))
         version = ArtifactVersion.objects.get(pk=version.pk)
         assert version.authors == [{"login": tom.pseudonym}]
+        assert version.commit_list.commits == [
+            {**commits[0], "authors": version.authors},
+            commits[1],
+        ]
         assert Identity.objects.get(user=tom).value == tom.pseudonym
         event = Event.objects.get(
             stream=version.audit_stream, type="catalog.artifact_version_registered"
