@@ -1,7 +1,8 @@
 """Commit titles for each version of the demo images."""
 
 import hashlib
-from typing import Final
+from collections.abc import Sequence
+from typing import Any, Final
 
 _TITLES: Final = {
     "3.1.0": ("Post all transactions to the new ledger", "Migrate account balances"),
@@ -22,13 +23,13 @@ _TITLES: Final = {
 }
 
 
-def build_commits(artifact: str, version: str, head: str) -> list[dict[str, str]]:
-    """Return a version's commits, newest first. ``head`` is the ID of the newest commit."""
-    titles = _TITLES.get(version, (f"Release {version}",))
-    older_ids = (
-        hashlib.sha256(f"{artifact}:{title}".encode()).hexdigest()[:40] for title in titles[1:]
-    )
+def build_commits(project: str, version: str, authors: Sequence[object]) -> list[dict[str, Any]]:
+    """Return a version's commits, newest first. A project's artifacts share one repository."""
     return [
-        {"id": commit_id, "title": title}
-        for commit_id, title in zip([head, *older_ids], titles, strict=True)
+        {
+            "id": hashlib.sha256(f"{project}:{version}:{title}".encode()).hexdigest()[:40],
+            "title": title,
+            "authors": [authors[number % len(authors)]] if authors else [],
+        }
+        for number, title in enumerate(_TITLES.get(version, (f"Release {version}",)))
     ]

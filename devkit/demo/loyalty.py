@@ -74,6 +74,7 @@ class _GitOpsService(DemoService):
             repository_url=f"file://{_get_repository()}",
             manifest_format="manifests",
             manifest_path=environment.name,
+            branch=environment.name,  # a shared branch would let staging change production
         )
         set_target(environment, spec, by=self.shared.users["admin"])
 
@@ -115,15 +116,16 @@ def request_loyalty_release(shared: SharedSetup) -> ChangeRequest:
 
 
 def _create_repository(path: Path) -> None:
-    """Create a bare repository with one commit, in the format of git-fast-import(1)."""
+    """Create a bare repository with a branch for each environment, in the format of git-fast-import(1)."""
     shutil.rmtree(path, ignore_errors=True)
     path.mkdir(parents=True)
-    lines = ["commit refs/heads/main", "committer Tom <tom@demo.example> now"]
-    lines += ["data <<END", "Add the loyalty service", "END"]
+    lines = []
     for name in ("staging", "production"):
+        lines += [f"commit refs/heads/{name}", "committer Tom <tom@demo.example> now"]
+        lines += ["data <<END", "Add the loyalty service", "END"]
         lines += [f"M 100644 inline {name}/loyalty.yaml", f"data {len(_MANIFESTS)}", _MANIFESTS]
     for arguments, stdin in (
-        (["init", "--bare", "--template=", "--initial-branch=main"], ""),
+        (["init", "--bare", "--template=", "--initial-branch=production"], ""),
         (["fast-import", "--date-format=now"], "\n".join(lines)),
     ):
         subprocess.run(  # noqa: S603 -- fixed arguments

@@ -47,6 +47,11 @@ class DemoCiPipeline:
         """Register an artifact version. ``fault`` names a failure for the sandbox cluster to simulate."""
         seed = hashlib.sha256(f"{self.project.slug}/{artifact}:{version}".encode()).hexdigest()
         name = f"{fault}-{artifact}" if fault else artifact
+        people = [
+            {"name": author.full_name, "email": f"{author.username}@{EMAIL_DOMAIN}"}
+            for author in authors
+        ]
+        commits = build_commits(self.project.slug, version, people)
         artifact_version, _ = register_artifact_version(
             self.project,
             artifact=artifact,
@@ -54,13 +59,10 @@ class DemoCiPipeline:
             version=version,
             digest=f"sha256:{seed}",
             uri=f"{IMAGE_REGISTRY}/{self.project.slug}/{name}",
-            repository=f"{GIT_URL}/{self.project.slug}/{artifact}",
-            commit=seed[:40],
-            authors=[
-                {"name": author.full_name, "email": f"{author.username}@{EMAIL_DOMAIN}"}
-                for author in authors
-            ],
-            commits=build_commits(artifact, version, seed[:40]),
+            repository=f"{GIT_URL}/demo/{self.project.slug}",
+            commit=commits[0]["id"],
+            authors=people,
+            commits=commits,
             build_url=f"{CI_URL}/{self.project.slug}/builds/{int(seed[:4], 16)}",
             by=self.account,
         )

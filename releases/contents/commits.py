@@ -3,7 +3,7 @@
 import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
-from typing import Final
+from typing import Any, Final
 from urllib.parse import quote, urlsplit
 
 import orjson
@@ -33,6 +33,7 @@ class Commit:
     id: str
     title: str
     repository: str
+    authors: list[str] = field(default_factory=list)
     artifacts: list[str] = field(default_factory=list)
 
     @property
@@ -132,10 +133,16 @@ def get_commits_between(steps: Iterable[tuple[ArtifactVersion, int | None]]) -> 
 
 
 def _add_commits(
-    commits: dict[str, Commit], commit_list: Iterable[Mapping[str, str]], repository: str, name: str
+    commits: dict[str, Commit], commit_list: Iterable[Mapping[str, Any]], repository: str, name: str
 ) -> None:
     for entry in commit_list:
-        commit = commits.setdefault(entry["id"], Commit(entry["id"], entry["title"], repository))
+        authors = [
+            author.get("name") or author.get("login") or author.get("email", "")
+            for author in entry.get("authors", ())
+        ]
+        commit = commits.setdefault(
+            entry["id"], Commit(entry["id"], entry["title"], repository, authors)
+        )
         if name not in commit.artifacts:
             commit.artifacts.append(name)
 

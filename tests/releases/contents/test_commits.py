@@ -93,3 +93,14 @@ def test_invalid_commits_are_rejected(commits, db):
     project = factories.staffed_project("payments")
     with pytest.raises(InvalidInput):
         factories.version(project, commits=commits)
+
+
+def test_commit_names_its_authors(db):
+    authors = [
+        {"name": "Ann", "email": "a@example.com"},
+        {"login": "bo"},
+        {"email": "c@example.com"},
+    ]
+    commits = [{"id": "a" * 40, "title": "Fix", "authors": authors}]
+    version = factories.version(factories.staffed_project(), commits=commits)
+    assert get_commits_between([(version, None)]).new[0].authors == ["Ann", "bo", "c@example.com"]
