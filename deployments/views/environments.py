@@ -85,7 +85,7 @@ class EnvironmentPage(BaseTargetPage):
             )
             for attempt in past
         }
-        way_back = find_rollback_release(timeline, loaded=loaded)
+        rollback_release = find_rollback_release(timeline, loaded=loaded)
         can_import = self.may_import and not state.release and not waiting
         return {
             **super().get_context(),
@@ -95,11 +95,11 @@ class EnvironmentPage(BaseTargetPage):
             "now": state,
             **self._live_state_context(state),
             "pinned": pinned,
-            "way_back": way_back,
+            "rollback_release": rollback_release,
             "rollback_approvers": describe_required_approvals(
                 policy, baselines, ChangeKind.ROLLBACK
             )
-            if way_back
+            if rollback_release
             else "",
             "back_form": ReasonForm(auto_id="id_back_%s"),
             "unpin_form": ReasonForm(auto_id="id_unpin_%s"),

@@ -1,5 +1,6 @@
 """Build the gate and approval rule rows of the change request page."""
 
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
@@ -121,7 +122,7 @@ def build_gate_rows(
     rows = []
     for result in _sort_results(gate_results):
         gate = gates_by_name.get(result.name)
-        title = (gate.title if gate else "") or result.name[:1].upper() + result.name[1:]
+        title = policy.get_gate_title(result.name) if policy else result.name
         expression = gate.expression if gate else ""
         rows.append(_build_gate_row(result, title, expression, release))
     return rows
@@ -135,8 +136,11 @@ def _sort_results(results: Sequence[GateResult]) -> list[GateResult]:
 
 def summarize_gates(detail: ChangeRequestDetail) -> str:
     """Summarize how many gates passed."""
-    passed_count = sum(GateVerdict(result.outcome).is_passing for result in detail.gates)
-    return describe_unchecked_gates(detail) or f"{passed_count} of {len(detail.gates)} passed"
+    counts = Counter(result.outcome for result in detail.gates)
+    parts = [f"{counts[GateVerdict.PASS]} of {len(detail.gates)} passed"]
+    for verdict, label in ((GateVerdict.WARN, "with a warning"), (GateVerdict.WAIVED, "waived")):
+        parts += [f"{counts[verdict]} {label}"] if counts[verdict] else []
+    return describe_unchecked_gates(detail) or ", ".join(parts)
 
 
 def describe_unchecked_gates(detail: ChangeRequestDetail) -> str:

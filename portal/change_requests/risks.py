@@ -85,7 +85,9 @@ def _name_severe_vulnerabilities(scans: VulnerabilitySummary) -> Iterator[Blocke
 
 
 def _find_in_gates(detail: ChangeRequestDetail) -> Iterator[BlockerLink]:
-    if names := sorted({gate.name for gate in detail.gates if gate.outcome == GateVerdict.WARN}):
+    warned = {gate.name for gate in detail.gates if gate.outcome == GateVerdict.WARN}
+    if warned and detail.policy:
+        names = sorted(map(detail.policy.get_gate_title, warned))
         yield BlockerLink(
             f"Passed with a warning: {join_with_and(names)}.", "#gates-title", "View gates"
         )

@@ -20,8 +20,13 @@ class RiskSummaryFragment(ChangeRequestPage):
         detail = self.load_detail()
         risks = [*collect_risks(detail), *find_tab_risks(detail, build_comparison_panels(detail))]
         messages = (risk.message for risk in risks)
+        shown = [text for text in messages if text not in detail.change_request.notices]
+        scans = summarize_vulnerabilities(detail)
+        rows = [*scans.new, *scans.others]
+        unnamed = [row for row in rows if not any(f"{row.flaw.id} in " in text for text in shown)]
         return {
-            "risks": [text for text in messages if text not in detail.change_request.notices],
-            "scans": (scans := summarize_vulnerabilities(detail)),
-            "vulnerabilities": [*scans.new, *scans.others][:MAX_LISTED_VULNERABILITIES],
+            "risks": shown,
+            "scans": scans,
+            "has_vulnerabilities": bool(rows),
+            "vulnerabilities": unnamed[:MAX_LISTED_VULNERABILITIES],
         }

@@ -52,7 +52,13 @@ class SystemPage(Page):
             key=lambda row: (-_SEVERITY[row[1].status], row[1].status == ComponentStatus.GOOD)
         )
         problem_count = sum(_SEVERITY[part.status] > 0 for _, part in rows)
-        return {"seen": results, "components": rows, "troubles": problem_count}
+        warning_count = sum(part.status == ComponentStatus.NOTICE for _, part in rows)
+        return {
+            "seen": results,
+            "components": rows,
+            "troubles": problem_count,
+            "warnings": warning_count,
+        }
 
 
 @require_safe

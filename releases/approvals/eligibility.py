@@ -80,7 +80,9 @@ class EligibleApprovers:
     def quorum_rules(self, rules: Sequence[ApprovalRule]) -> list[QuorumRule[int]]:
         """Return the rules with their eligible users, as input for the quorum solver."""
         return [
-            QuorumRule(rule.name, rule.required, self.eligible(rule.name), self.count_once)
+            QuorumRule(
+                rule.name, rule.required, self.eligible(rule.name), self.count_once, rule.title
+            )
             for rule in rules
         ]
 

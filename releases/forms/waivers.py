@@ -1,12 +1,15 @@
 """Forms that request, create and revoke waivers."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from typing import Any
 
 from django import forms
 from django.utils.text import Truncator
 
 from catalog.forms.moments import MomentField
+from releases.actions.waive import get_waivable_gates
+from releases.models import ChangeRequest
+from releases.policy.baselines.effective import get_evaluated_policy
 
 
 class WaiveGateForm(forms.Form):
@@ -41,14 +44,14 @@ class WaiveGateForm(forms.Form):
         self,
         data: Any = None,
         *,
-        gates: Mapping[str, str],
+        gates: Iterable[tuple[str, str]],
         versions: Iterable[tuple[int, str]],
         label: str,
         initial: dict[str, Any],
     ) -> None:
         super().__init__(data, initial=initial)
         for name, choices in (
-            ("gate", _build_gate_choices(gates)),
+            ("gate", list(gates)),
             ("artifact_version", [("", f"{label} only"), *versions]),
         ):
             field = self.fields[name]
@@ -74,11 +77,13 @@ class RequestWaiverForm(forms.Form):
         help_text="Explain why the change cannot wait for a fix, and why the risk is acceptable.",
     )
 
-    def __init__(self, data: Any, *, gates: Mapping[str, str], initial: dict[str, Any]) -> None:
+    def __init__(
+        self, data: Any, *, gates: Iterable[tuple[str, str]], initial: dict[str, Any]
+    ) -> None:
         super().__init__(data, initial=initial)
         field = self.fields["gate"]
         if isinstance(field, forms.ChoiceField):
-            field.choices = _build_gate_choices(gates)
+            field.choices = list(gates)
 
 
 class DeclineWaiverRequestForm(forms.Form):
@@ -90,5 +95,10 @@ class DeclineWaiverRequestForm(forms.Form):
     )
 
 
-def _build_gate_choices(gates: Mapping[str, str]) -> list[tuple[str, str]]:
-    return [(name, f"{name}: {Truncator(message).chars(200)}") for name, message in gates.items()]
+def get_gate_choices(request: ChangeRequest, *, include_waived: bool) -> list[tuple[str, str]]:
+    """Return the gates that can be waived, each with its title and message."""
+    policy = get_evaluated_policy(request)
+    return [
+        (name, f"{policy.get_gate_title(name) if policy else name}: {Truncator(text).chars(200)}")
+        for name, text in get_waivable_gates(request, include_waived=include_waived).items()
+    ]

@@ -233,7 +233,7 @@ def _evaluate_expression(gate: Gate, item: GateItem, variables: Mapping[str, Jso
             f"{item}: {'; '.join(messages.describe_values(part, variables) for part in failed)}.",
             suggest_next_step(gate, item),
             find_violations(failed, variables, gate.evidence),
-            f"{item}: {explain_failure(failed, variables, gate.evidence)}",
+            f"{item}: {explain_failure(failed, variables, gate.evidence)}".rstrip(),
         )
     return GateOutcome(verdict, sentence, messages.suggest_fix(gate, item))
 

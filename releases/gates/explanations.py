@@ -27,6 +27,10 @@ _OPERATORS: Final = {
 }
 _VERBS: Final = {"==": "must be", "!=": "must not be"}
 _EXPECTS_NONE: Final = frozenset({("==", 0), ("<=", 0), ("<", 1)})
+_EXPLAINED_BY_SOURCE: Final = frozenset(
+    {"card.complete", "card.reviewed", "!card.overdue", "validation.current"}
+)
+"""The model card or the validation adds its own message when one of these is false."""
 
 
 def explain_failure(
@@ -40,6 +44,7 @@ def explain_failure(
     sentences = (
         _explain_condition(condition, variables, kind) or describe_values(condition, variables)
         for condition in conditions
+        if condition not in _EXPLAINED_BY_SOURCE
     )
     return " ".join(f"{sentence}." for sentence in dict.fromkeys(sentences))
 

@@ -82,7 +82,7 @@ def evaluate_fairness(
     return GateOutcome(
         verdict,
         f"{item}: {' '.join([*failures, *inconclusive])}",
-        gate.satisfied_by or _describe_remedy(rule, item),
+        gate.satisfied_by or _describe_remedy(rule, item, is_unfair=bool(failures)),
     )
 
 
@@ -168,11 +168,13 @@ def _format_groups(groups: Sequence[GroupRate]) -> str:
     return ", ".join(f"{group.group} (n = {group.n})" for group in groups)
 
 
-def _describe_remedy(rule: FairnessCheck, item: GateItem) -> str:
+def _describe_remedy(rule: FairnessCheck, item: GateItem, *, is_unfair: bool) -> str:
+    if is_unfair:
+        return "Reduce the disparity in a new model version, or request a waiver."
     scope = f" for {', '.join(rule.attributes)}" if rule.attributes else ""
     return (
         f"Upload a fairness report for {item} in which every group{scope} has at least "
-        f"{rule.min_n} cases and {rule.metric} meets the rule: {describe_fairness_rule(rule)}."
+        f"{rule.min_n} cases and a value of {rule.metric}."
     )
 
 

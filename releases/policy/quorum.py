@@ -33,6 +33,7 @@ class QuorumRule(Generic[ApproverId]):
     required: int
     eligible: frozenset[ApproverId]
     count_once: frozenset[tuple[ApproverId, ApproverId]] = frozenset()
+    title: str = ""
 
     def __post_init__(self) -> None:
         if self.required < 1:
@@ -263,13 +264,13 @@ def _tight_rules(
 def _build_shortfall(tight: Sequence[QuorumRule[ApproverId]]) -> QuorumFeasibility:
     needed = sum(rule.required for rule in tight)
     available = len(_all_eligible(tight))
-    names = tuple(rule.name for rule in tight)
+    titles = [f"“{rule.title}”" if rule.title else rule.name for rule in tight]
     return QuorumFeasibility(
         possible=False,
-        rules=names,
+        rules=tuple(rule.name for rule in tight),
         needed=needed,
         available=available,
-        message=_describe_shortfall(names, needed, available),
+        message=_describe_shortfall(titles, needed, available),
     )
 
 

@@ -135,7 +135,7 @@ class PolicyPage(Page):
                 descending=True,
                 size=VERSIONS_PAGE_SIZE,
             ),
-            "in_force": activations[:MAX_ENVIRONMENTS],
+            "activations": activations[:MAX_ENVIRONMENTS],
             "baseline": BaselineVisibility(self.caller)
             .baselines()
             .filter(policy=self.policy)

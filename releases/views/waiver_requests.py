@@ -11,9 +11,8 @@ from catalog.permissions import Permission, require_permission
 from catalog.views.page import FormPage
 from releases.actions.decline_waiver_request import decline_waiver_request
 from releases.actions.request_waiver import request_waiver
-from releases.actions.waive import get_waivable_gates
 from releases.approvals.waiver_reviewers import require_may_request_waiver
-from releases.forms.waivers import DeclineWaiverRequestForm, RequestWaiverForm
+from releases.forms.waivers import DeclineWaiverRequestForm, RequestWaiverForm, get_gate_choices
 from releases.models import WaiverRequest
 from releases.views.request_form_page import ChangeRequestFormPage
 
@@ -23,7 +22,7 @@ class RequestWaiver(ChangeRequestFormPage):
 
     def get_form(self, data: Any = None) -> forms.Form:
         """Return the form, listing the gates that block the request."""
-        gates = get_waivable_gates(self.change_request, include_waived=False)
+        gates = get_gate_choices(self.change_request, include_waived=False)
         return RequestWaiverForm(data, gates=gates, initial={"gate": self.request.GET.get("gate")})
 
     def get_context(self) -> dict[str, Any]:

@@ -1,6 +1,7 @@
 """Pages that list, show, create and revoke waivers."""
 
-from typing import Any, NamedTuple
+from datetime import timedelta
+from typing import Any, Final, NamedTuple
 
 from django import forms
 from django.http import HttpResponse
@@ -20,14 +21,17 @@ from releases.actions.revoke_waiver import revoke_waiver
 from releases.actions.waive import get_waivable_gates, waive_gate
 from releases.errors import StaleStatement
 from releases.evaluation.evaluator import evaluate
-from releases.forms.waivers import RevokeWaiverForm, WaiveGateForm
+from releases.forms.waivers import RevokeWaiverForm, WaiveGateForm, get_gate_choices
 from releases.gates.violations import list_findings
 from releases.models import Waiver, WaiverRequest
 from releases.models.waiver import WaiverQuerySet
+from releases.policy.baselines.effective import get_evaluated_policy
 from releases.states import REEVALUATED_STATES
 from releases.views.request_form_page import ChangeRequestFormPage
 
 PAGE_SIZE = 25
+
+DEFAULT_WAIVER_DURATION: Final = timedelta(days=7)
 
 
 class WaiversPage(Page):
@@ -82,6 +86,7 @@ class WaivableGate(NamedTuple):
     """What a waiver of the gate would accept, and the pending request for it."""
 
     name: str
+    title: str
     message: str
     findings: list[str]
     request: WaiverRequest | None
@@ -98,7 +103,7 @@ class WaiveGate(ChangeRequestFormPage):
         versions = request.release.artifact_versions.select_related("artifact")
         return WaiveGateForm(
             data,
-            gates=get_waivable_gates(request),
+            gates=get_gate_choices(request, include_waived=True),
             versions=[
                 (version.pk, f"{version}, in every request for this environment")
                 for version in versions
@@ -107,6 +112,7 @@ class WaiveGate(ChangeRequestFormPage):
             initial={
                 "statement_digest": request.statement.digest if request.statement else "",
                 "gate": self.request.GET.get("gate"),
+                "expires_at": timezone.now() + DEFAULT_WAIVER_DURATION,
             },
         )
 
@@ -143,7 +149,7 @@ class WaiveGate(ChangeRequestFormPage):
         results = evaluate(request, at=timezone.now()).gates
         pending = WaiverRequest.objects.pending().filter(change_request=request)
         requests = {each.gate: each for each in pending.select_related("requested_by")}
-        gates = []
+        policy, gates = get_evaluated_policy(request), []
         for name, message in get_waivable_gates(request).items():
             findings = [
                 f"{result.item.artifact_version.artifact.name}: {text}" if result.item else text
@@ -152,7 +158,8 @@ class WaiveGate(ChangeRequestFormPage):
                 for text in list_findings(result.violations)
                 if text != result.outcome.message
             ]
-            gates.append(WaivableGate(name, message, findings, requests.get(name)))
+            title = policy.get_gate_title(name) if policy else name
+            gates.append(WaivableGate(name, title, message, findings, requests.get(name)))
         return sorted(gates, key=lambda gate: gate.name != self.request.GET.get("gate"))
 
     def perform_action(self, fields: dict[str, Any]) -> str:

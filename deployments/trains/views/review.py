@@ -46,7 +46,7 @@ class MemberReview(NamedTuple):
     can_approve: bool
     note: str
     notices: list[str]
-    """The warnings that not every member has."""
+    """The warnings that not every member has, and the restrictions that will delay it."""
 
 
 class ReviewTrainPage(FormPage, BaseTrainPage):
@@ -145,6 +145,7 @@ def _build_review(member: TrainMember, user: User, shared_notices: list[str]) ->
         note = _explain_not_approvable(request, user)
     changes, passed_count = _compare_versions(request), len(gates) - len(notable)
     notices = [text for text in request.notices if text not in shared_notices]
+    notices += request.held_by if request.held_until != request.not_before else []
     return MemberReview(member, changes, passed_count, notable, can_approve, note, notices)
 
 

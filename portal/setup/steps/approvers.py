@@ -54,7 +54,9 @@ class ApproversStep(SetupStep):
         results = (
             check_quorum_feasibility(
                 [
-                    QuorumRule(rule.name, rule.required, _get_approver_ids(rule, state))
+                    QuorumRule(
+                        rule.name, rule.required, _get_approver_ids(rule, state), title=rule.title
+                    )
                     for rule in rules
                 ]
             )

@@ -160,6 +160,11 @@ class Policy:
             for gate in self.gates
         )
 
+    def get_gate_title(self, name: str) -> str:
+        """Return the gate's name as pages show it. Built-in gates have no title."""
+        title = next((gate.title for gate in self.gates if gate.name == name), "")
+        return title or name[:1].upper() + name[1:]
+
     def for_model_tiers(self, tiers: Collection[str]) -> "Policy":
         """Return the policy without the approval rules for tiers that the release does not contain."""
 

@@ -49,14 +49,14 @@ def test_preview_lists_eligible_approvers_with_absent_users_last(policy, payment
     assert anna.startswith("Anna (away until ")
     assert page.context["short"] == []
     create_absence(factories.person("sofia"), **until, by=factories.person("sofia"))
-    warning = "Rule security needs one approver, but no user is eligible for it."
+    warning = "Rule “Security” needs one approver, but no user is eligible for it."
     assert browse("admin").get(EDIT).context["short"] == [warning]
 
 
 def test_preview_warns_about_too_few_approvers(policy, browse):
     page = check(browse("admin"), policy_document(approvals=[TWO_OF_SECURITY]))
     assert page.context["short"] == [
-        "Rule security needs 2 approvers, but only one user is eligible for it."
+        "Rule “Security” needs 2 approvers, but only one user is eligible for it."
     ]
     assert "Not enough eligible approvers in this environment" in text_of(page)
 

@@ -61,7 +61,9 @@ def test_failure_names_groups_and_requirement():
         "credit 8: sex: selection_rate is 0.3 for f and 0.5 for m, 60 %; required: the lowest is at least "
         "80 % of the highest."
     )
-    assert "every group has at least 100 cases" in result.satisfied_by
+    assert result.satisfied_by.startswith("Reduce the disparity in a new model version")
+    too_small = evaluate(facts(("f", 50, 0.5), ("m", 500, 0.5)), min_n=100)
+    assert "every group has at least 100 cases" in too_small.satisfied_by
 
 
 def test_displayed_ratio_is_not_rounded_up():
