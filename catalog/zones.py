@@ -52,6 +52,11 @@ def check_zone(name: str) -> None:
 def format_local_time(timestamp: datetime, *, with_seconds: bool = False) -> str:
     """Format a timestamp in the user's time zone, such as ``23 Nov 2026, 15:05 CET``."""
     local = timestamp.astimezone(timezone.get_current_timezone())
+    return format_time(local, with_seconds=with_seconds)
+
+
+def format_time(local: datetime, *, with_seconds: bool = False) -> str:
+    """Format a timestamp in its own time zone."""
     seconds = f":{local:%S}" if with_seconds else ""
     return f"{local.day} {local:%b %Y, %H:%M}{seconds} {get_zone_abbreviation(local)}"
 

@@ -1,9 +1,9 @@
 """Context processor for the navigation bar: menus, section tabs, inbox count and account menu."""
 
 from collections.abc import Callable
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from functools import cache
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from django.http import HttpRequest
 from django.urls import reverse
@@ -18,7 +18,7 @@ from portal.settings_menu.location import build_url, find_entry
 from portal.settings_menu.registry import iter_entries
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True, slots=True, eq=False)
 class MenuEntry:
     """The definition of a navigation link.
 
@@ -36,8 +36,7 @@ class MenuEntry:
     is_shown: Callable[[HttpRequest], bool] | None = None
 
 
-@dataclass(frozen=True, slots=True)
-class MenuItem:
+class MenuItem(NamedTuple):
     """A navigation link as rendered for the current page. The inbox link shows a count."""
 
     url: str
@@ -142,21 +141,28 @@ class Navigation:
     @cached_property
     def main(self) -> tuple[MenuItem, ...]:
         """The top bar's links. Organization settings belong to Settings, whatever their URL."""
-        location = find_entry(self._request.path)
+        path = self._request.path
+        location = find_entry(path)
         if location and location[0] is Scope.ORGANIZATION:
-            return tuple(
-                replace(self._build_item(entry), is_current=entry is SETTINGS_MENU_ENTRY)
-                for entry in MAIN_MENU
+            path = _get_url(SETTINGS_MENU_ENTRY)
+        return tuple(
+            _build_item(
+                entry,
+                is_current=path == "/"
+                if entry is INBOX_MENU_ENTRY
+                else path.startswith(_get_prefixes(entry)),
             )
-        return tuple(self._build_item(entry) for entry in MAIN_MENU)
+            for entry in MAIN_MENU
+        )
 
     @cached_property
     def tabs(self) -> tuple[MenuItem, ...]:
         """The tabs of the current section. Empty unless the current page is one of them."""
+        path = self._request.path
         for section in MAIN_MENU:
-            if any(_get_url(tab) == self._request.path for tab in section.tabs):
+            if path in map(_get_url, section.tabs):
                 return tuple(
-                    self._build_item(tab, is_tab=True)
+                    _build_item(tab, is_current=path == _get_url(tab))
                     for tab in section.tabs
                     if tab.is_shown is None or tab.is_shown(self._request)
                 )
@@ -167,11 +173,8 @@ class Navigation:
         return AccountMenu(
             name=self._user.display_name or self._user.username,
             username=self._user.username,
-            items=tuple(
-                MenuItem(build_url(scope, entry), entry.label, entry.icon)
-                for scope, entry in iter_entries(Scope.PERSONAL)
-            ),
-            logout_url=reverse("account_logout"),
+            items=_get_personal_items(),
+            logout_url=_reverse("account_logout"),
         )
 
     @property
@@ -182,20 +185,11 @@ class Navigation:
 
     @property
     def search_url(self) -> str:
-        return reverse("portal:search")
+        return _reverse("portal:search")
 
     @property
     def search_term(self) -> str:
         return self._request.GET.get("q", "") if self._request.path == self.search_url else ""
-
-    def _build_item(self, entry: MenuEntry, *, is_tab: bool = False) -> MenuItem:
-        url = _get_url(entry)
-        path = self._request.path
-        prefixes = (url, *entry.paths, *map(_get_url, entry.tabs))
-        is_current = path == url if is_tab or url == "/" else path.startswith(prefixes)
-        return MenuItem(
-            url, entry.label, entry.icon, is_current=is_current, is_inbox=entry is INBOX_MENU_ENTRY
-        )
 
     @cached_property
     def pending_count(self) -> int:
@@ -203,9 +197,29 @@ class Navigation:
         return count_pending_tasks(self._user)
 
 
+_reverse: Final = cache(reverse)
+
+
 @cache
 def _get_url(entry: MenuEntry) -> str:
     return reverse(entry.route)
+
+
+@cache
+def _get_prefixes(entry: MenuEntry) -> tuple[str, ...]:
+    return (_get_url(entry), *entry.paths, *map(_get_url, entry.tabs))
+
+
+@cache
+def _build_item(entry: MenuEntry, *, is_current: bool) -> MenuItem:
+    is_inbox = entry is INBOX_MENU_ENTRY
+    return MenuItem(_get_url(entry), entry.label, entry.icon, is_current, is_inbox)
+
+
+@cache
+def _get_personal_items() -> tuple[MenuItem, ...]:
+    entries = iter_entries(Scope.PERSONAL)
+    return tuple(MenuItem(build_url(scope, each), each.label, each.icon) for scope, each in entries)
 
 
 def navigation(request: HttpRequest) -> dict[str, Any]:

@@ -2,13 +2,17 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from datetime import datetime
 
 from django.contrib.auth.models import AnonymousUser
+from django.db.models import QuerySet
 from django.http import HttpRequest
+from django.utils import timezone
 
 from audit.models import Event, EventQuerySet
 from catalog.models import Project, ProjectUserObjectPermission, User
 from catalog.permissions import GlobalPermission, Permission, has_global_permission
+from common.db.compiled_query import compiled_values
 
 
 @dataclass(frozen=True)
@@ -44,9 +48,17 @@ def get_audit_scope(user: User | AnonymousUser) -> AuditScope:
     if has_global_permission(user, GlobalPermission.VIEW_GLOBAL_AUDIT):
         slugs = Project.objects.order_by("slug").values_list("slug", flat=True)
         return AuditScope(is_global=True, projects=tuple(slugs))
-    grants = ProjectUserObjectPermission.objects.granted_to(user, Permission.VIEW_AUDIT.codename)
-    slugs = grants.order_by("content_object__slug").values_list("content_object__slug", flat=True)
-    return AuditScope(is_global=False, projects=tuple(slugs))
+    projects = _load_audited_projects(user.pk, timezone.now())
+    return AuditScope(is_global=False, projects=tuple(slug for (slug,) in projects))
+
+
+@compiled_values
+def _load_audited_projects(user: int, now: datetime) -> "QuerySet[Project, tuple[str]]":
+    grants = ProjectUserObjectPermission.objects.with_permission(
+        Permission.VIEW_AUDIT.codename, now
+    )
+    projects = Project.objects.filter(pk__in=grants.filter(user=user).values("content_object"))
+    return projects.order_by("slug").values_list("slug")
 
 
 def get_request_audit_scope(request: HttpRequest) -> AuditScope:

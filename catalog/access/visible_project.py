@@ -10,7 +10,11 @@ from catalog.access.project_permissions import (
     parse_permissions,
 )
 from catalog.models import Project, User
-from catalog.models.visibility import build_project_is_visible_sql, get_visibility_parameters
+from catalog.models.visibility import (
+    build_project_is_visible_sql,
+    build_visible_project_ids_sql,
+    get_visibility_parameters,
+)
 from common.db.from_json import build_instance
 from common.db.raw_sql import fetch_rows
 
@@ -18,6 +22,10 @@ _FROM_VISIBLE_PROJECT: Final = (
     f"FROM catalog_project p WHERE p.slug = %(slug)s AND {build_project_is_visible_sql('p.id')}"
 )
 _PROJECT_SQL: Final = f"SELECT to_json(p)::text {_FROM_VISIBLE_PROJECT}"
+_ANY_PROJECT_SQL: Final = (
+    "(SELECT id FROM catalog_project WHERE %(sees_everything)s LIMIT 1)"  # noqa: S608 -- constants
+    f" UNION ALL ({build_visible_project_ids_sql()} LIMIT 1)"
+)
 _PROJECT_WITH_PERMISSIONS_SQL: Final = (
     f"SELECT to_json(p)::text, {PROJECT_PERMISSIONS_SQL}::text {_FROM_VISIBLE_PROJECT}"
 )
@@ -43,6 +51,11 @@ def find_project_with_permissions(
     return build_instance(Project, orjson.loads(project)), parse_permissions(
         orjson.loads(granted), caller
     )
+
+
+def has_visible_project(caller: User) -> bool:
+    """Return whether the user can see any project."""
+    return bool(fetch_rows(_ANY_PROJECT_SQL, get_visibility_parameters(caller)))
 
 
 def _build_params(slug: str, caller: User) -> dict[str, object]:

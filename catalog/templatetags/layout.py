@@ -2,14 +2,15 @@
 
 from collections.abc import Iterable, Sequence
 from operator import attrgetter
+from typing import Any
 
 from django import template
 from django.template.loader import render_to_string
-from django.utils.html import format_html, format_html_join
 from django.utils.safestring import SafeString
 
 from catalog.templatetags import ui
 from catalog.views.sorting import SortHeader
+from common.html import format_html
 
 register = template.Library()
 
@@ -58,9 +59,15 @@ def table(
         css,
         format_html(' id="{}"', id) if id else "",
         " data-row-keys" if keys else "",
-        format_html_join("\n", "{}", zip(headers, strict=True)),
+        SafeString("\n".join(headers)),
         content,
     )
+
+
+@register.simple_tag
+def cell(text: object, css: str = "") -> SafeString:
+    """Render a table cell that may be cut off, with the whole text as its tooltip."""
+    return format_html('<td class="{1}" title="{0}">{0}</td>', text, css)
 
 
 @register.filter
@@ -133,3 +140,20 @@ def menu(content: SafeString, label: str = "Actions") -> SafeString:
         ui.icon("chevron-down"),
         content,
     )
+
+
+@register.simple_tag
+def menu_links(links: Iterable[Any], inbox_count: str = "") -> SafeString:
+    """Render the list items of a menu in the top bar, from ``MenuItem`` objects."""
+    items = (
+        format_html(
+            '<li><a href="{}"{}>{} <span>{}</span>{}</a></li>',
+            link.url,
+            SafeString(' aria-current="page"' if link.is_current else ""),
+            ui.icon(link.icon),
+            link.label,
+            inbox_count if link.is_inbox else "",
+        )
+        for link in links
+    )
+    return SafeString("\n".join(items))

@@ -108,10 +108,14 @@ def day(value: object) -> str:
 @register.filter
 def moment_in_full(value: object) -> str:
     """Format a timestamp in both the user's time zone and UTC, which the audit log and the API use."""
-    local = moment(value)
-    with timezone.override(UTC):
-        utc = moment(value)
-    return local if local == utc else f"{local} ({utc})"
+    return append_utc(moment(value), value)
+
+
+def append_utc(local: str, value: object) -> str:
+    """Add the time in UTC to a formatted timestamp, unless it is in UTC already."""
+    if not isinstance(value, datetime) or local.endswith(" UTC"):
+        return local
+    return f"{local} ({zones.format_time(_to_utc(value))})"
 
 
 @register.filter(is_safe=True)

@@ -6,11 +6,11 @@ Pages show hundreds of them, so they are rendered in Python instead of by includ
 from functools import lru_cache
 
 from django import template
-from django.utils.html import format_html
 from django.utils.safestring import SafeString
 
 from catalog.templatetags import ui
 from catalog.templatetags.status_styles import get_status_style
+from common.html import format_html
 
 register = template.Library()
 
@@ -45,12 +45,13 @@ def _render_status(state: str, *, large: bool) -> SafeString:
 @register.simple_tag
 def time(when: object, *, relative: bool = False) -> SafeString:
     """Render a date or time in the user's zone. With ``relative``, scripts show "3 hours ago"."""
+    local = ui.moment(when)
     return format_html(
         '<time datetime="{}" title="{}"{}>{}</time>',
         ui.utc_iso(when),
-        ui.moment_in_full(when),
+        ui.append_utc(local, when),
         " data-relative" if relative else "",
-        ui.moment(when),
+        local,
     )
 
 

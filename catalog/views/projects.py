@@ -144,7 +144,7 @@ class ProjectPage(Page):
 
     def _build_tab(self, label: str, route: str) -> dict[str, Any]:
         url = reverse(route, args=[self.project.slug])
-        return {"label": label, "url": url, "is_current": route == self.tab}
+        return {"label": label, "url": url, "is_current": route == self.tab, "count": None}
 
     def require_permission(self, permission: Permission) -> None:
         """Raise ``NotPermitted`` unless the user has the permission on the project."""

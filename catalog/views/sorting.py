@@ -7,6 +7,7 @@ newest first, so the order is total and no row repeats or disappears between pag
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
+from functools import cached_property
 from typing import Any, Final
 from urllib.parse import urlencode
 
@@ -87,7 +88,7 @@ class Sorting:
         self._name, self._is_descending = selected.removeprefix("-"), selected.startswith("-")
         self._value = columns[self._name].value
 
-    @property
+    @cached_property
     def headers(self) -> dict[str, SortHeader]:
         """The column headers by name. Each links to the first page in its order."""
         return {name: self._build_header(name, column) for name, column in self._columns.items()}

@@ -1,12 +1,14 @@
 """The approved and the running version of a drift finding."""
 
 from dataclasses import dataclass
+from datetime import datetime
 from typing import Any, Final
 
 from django.contrib.postgres.expressions import ArraySubquery
-from django.db.models import F, OuterRef, Value
+from django.db.models import F, OuterRef, QuerySet, Value
 from django.db.models.functions import Coalesce, NullIf
 
+from common.db.compiled_query import compiled_query
 from models_registry.models import Finding
 from releases.models import Approval, ChangeRequest
 from releases.models.change_request import ApprovalDecision
@@ -40,33 +42,37 @@ def compare_versions(finding: Finding) -> VersionComparison | None:
     if "approved" not in facts or "artifact" not in facts:
         return None
     name, _, digest = facts.get("image", "").partition("@")
+    deployments = []
+    if facts["approved"]:
+        deployments = _load_deployment(
+            finding.environment_id, finding.found_at, facts["artifact"], facts["approved"]
+        )
     return VersionComparison(
         artifact=facts["artifact"],
         approved_digest=facts["approved"],
-        deployment=_find_deployment(finding) if facts["approved"] else None,
+        deployment=next(iter(deployments), None),
         running=name or facts.get("value", ""),
         running_digests=[digest] if digest else facts.get("digests", []),
         changed_by=facts.get("by", ""),
     )
 
 
-def _find_deployment(finding: Finding) -> ChangeRequest | None:
+@compiled_query()
+def _load_deployment(
+    environment: int | None, before: datetime, artifact: str, digest: str
+) -> QuerySet[ChangeRequest]:
     approvals = Approval.objects.filter(
         change_request=OuterRef("pk"), decision=ApprovalDecision.APPROVED, voided_at=None
     )
     name = Coalesce(NullIf("person__full_name", Value("")), "person__username")
     requests = ChangeRequest.objects.filter(
-        environment=finding.environment_id,
-        deployed_at__lte=finding.found_at,
-        release__items__artifact_version__digest=finding.facts["approved"],
-        release__items__artifact_version__artifact__name=finding.facts["artifact"],
+        environment=environment,
+        deployed_at__lte=before,
+        release__items__artifact_version__digest=digest,
+        release__items__artifact_version__artifact__name=artifact,
     )
-    return (
-        requests.annotate(
-            version_id=F(_VERSION),
-            version_name=F(f"{_VERSION}__version"),
-            approver_names=ArraySubquery(approvals.order_by("pk").values(name=name)),
-        )
-        .order_by("-deployed_at")
-        .first()
-    )
+    return requests.annotate(
+        version_id=F(_VERSION),
+        version_name=F(f"{_VERSION}__version"),
+        approver_names=ArraySubquery(approvals.order_by("pk").values(name=name)),
+    ).order_by("-deployed_at")[:1]

@@ -7,6 +7,7 @@ from django.contrib.postgres.expressions import ArraySubquery
 from django.db.models import Exists, OuterRef, Q, QuerySet
 
 from catalog.models import Bar, Environment, Project
+from common.db.compiled_query import compiled_values
 from deployments.live_state.deployed_versions import DeployedState, get_deployed_states
 from deployments.models import Deployment
 from releases.models import Release
@@ -28,6 +29,8 @@ def get_quarantines_by_environment(
     """Return the active quarantines by environment ID. Runs at most one query."""
     environment_states = list(states)
     digests = {digest for _, state in environment_states for digest in state.barred}
+    if not digests:
+        return {environment.pk: [] for environment, _ in environment_states}
     projects = Project.objects.filter(
         Exists(Bar.objects.applying_to(OuterRef("pk")).filter(pk=OuterRef(OuterRef("pk")))),
         pk__in={environment.project_id for environment, _ in environment_states},
@@ -58,7 +61,7 @@ def find_quarantined_environments(
 
     If nothing is quarantined, this runs one query and does not call ``projects``.
     """
-    digests = set(Bar.objects.active().values_list("digest", flat=True))
+    digests = {digest for (digest,) in _load_quarantined_digests()}
     if not digests:
         return []
     content = Q(content_digest__in=digests) | Q(artifact_versions__digest__in=digests)
@@ -77,6 +80,11 @@ def find_quarantined_environments(
         for environment, _ in states
         if quarantines[environment.pk]
     ]
+
+
+@compiled_values
+def _load_quarantined_digests() -> "QuerySet[Bar, tuple[str]]":
+    return Bar.objects.active().order_by().values_list("digest")
 
 
 def _get_content_name(state: DeployedState, digest: str) -> str:

@@ -4,12 +4,13 @@ One query reads the scans and findings of all environments. Only candidates need
 """
 
 from collections.abc import Collection
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
-from django.db.models import BooleanField, Exists, OuterRef
+from django.db.models import BooleanField, Exists, OuterRef, QuerySet
 from django.db.models.expressions import RawSQL
 
 from catalog.models import Environment
+from common.db.compiled_query import compiled_query
 from deployments.inventory.exposure import get_exposures, with_exposure
 from deployments.live_state.deployed_versions import LEFT_UNKNOWN_STATE_SQL, get_deployed_states
 from deployments.status.health import PROBLEM_SEVERITIES
@@ -44,15 +45,20 @@ class Problems(NamedTuple):
     critical_vulnerabilities: int
 
 
-def find_problems(project_ids: Collection[int]) -> Problems:
-    """Assess the environments of the projects. Runs two queries, and those of ``get_exposures``."""
+@compiled_query()
+def _load_environments(project_ids: list[int]) -> QuerySet[Environment]:
     findings = Finding.objects.filter(state=FindingState.OPEN, severity__in=PROBLEM_SEVERITIES)
-    environments = with_exposure(
-        Environment.objects.in_use().filter(project__in=project_ids).only("project").order_by()
+    return with_exposure(
+        Environment.objects.in_use().filter(project__in=project_ids).order_by()
     ).annotate(
         has_finding=Exists(findings.filter(environment=OuterRef("pk"))),
         is_candidate=RawSQL(_IS_CANDIDATE_SQL, [], BooleanField()),  # noqa: S611 -- a constant
     )
+
+
+def find_problems(project_ids: Collection[int]) -> Problems:
+    """Assess the environments of the projects. Runs two queries, and those of ``get_exposures``."""
+    environments: list[Any] = _load_environments(list(project_ids))
     exposures = get_exposures(environments)
     certain = {
         each.project_id for each in environments if each.has_finding or exposures[each.pk].critical

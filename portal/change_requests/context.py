@@ -145,7 +145,7 @@ def _build_gates_context(detail: ChangeRequestDetail, tabs: PageTabs) -> dict[st
 
 
 def _build_overview_tab(detail: ChangeRequestDetail) -> dict[str, Any]:
-    rows = build_diff_rows(detail)
+    rows = build_diff_rows(detail, with_metrics=False)
     return {
         "passage": _build_release_summary(detail),
         "doubts": detail.unknown_states,

@@ -34,7 +34,7 @@ class DiffRow:
     note: str = ""
 
 
-def build_diff_rows(detail: ChangeRequestDetail) -> list[DiffRow]:
+def build_diff_rows(detail: ChangeRequestDetail, *, with_metrics: bool = True) -> list[DiffRow]:
     """Return rows for the release's items, then for deployed artifacts that are not in it."""
     running = {run.artifact: run for run in detail.deployed_state.applied}
     workloads = _get_workloads(detail)
@@ -55,7 +55,7 @@ def build_diff_rows(detail: ChangeRequestDetail) -> list[DiffRow]:
         if has_bindings and not workloads[name]:
             row = replace(row, note="Not applied: the target has no binding for this artifact.")
         rows.append(row)
-        rows.extend(_build_metric_rows(detail, version, old))
+        rows.extend(_build_metric_rows(detail, version, old) if with_metrics else ())
     rows.extend(
         _build_unchanged_row(deployed) for name, deployed in running.items() if name not in names
     )

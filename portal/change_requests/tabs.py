@@ -33,7 +33,12 @@ class PageTabs:
     def links(self) -> list[dict[str, object]]:
         """The context of ``components/tabs.html``."""
         return [
-            {"label": name.capitalize(), "url": url, "is_current": name == self.current}
+            {
+                "label": name.capitalize(),
+                "url": url,
+                "is_current": name == self.current,
+                "count": None,
+            }
             for name, url in self.urls.items()
         ]
 

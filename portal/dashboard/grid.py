@@ -3,6 +3,7 @@
 from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
+from datetime import datetime
 from typing import Final
 
 from django.contrib.postgres.expressions import ArraySubquery
@@ -12,6 +13,7 @@ from django.utils import timezone
 
 from catalog.models import Environment, EnvironmentUserObjectPermission, User
 from catalog.permissions import Permission, is_administrator
+from common.db.compiled_query import compiled_query
 from deployments.inventory.exposure import get_exposures, with_exposure
 from deployments.live_state.deployed_versions import DeployedState, get_deployed_states
 from deployments.live_state.quarantined_environments import get_quarantines_by_environment
@@ -91,7 +93,7 @@ class Row:
 
 def load_rows(projects: Sequence[ProjectSummary], user: User) -> list[Row]:
     """Return a row for each of the projects, which the user must be allowed to see."""
-    environments = list(_get_environments(projects, user))
+    environments = _load_environments([project.pk for project in projects], user.pk, timezone.now())
     states = get_deployed_states(environments)
     quarantines = get_quarantines_by_environment(states)
     exposures, now = get_exposures(environments), timezone.now()
@@ -115,13 +117,12 @@ def load_rows(projects: Sequence[ProjectSummary], user: User) -> list[Row]:
     return [Row(project, cells[project.pk]) for project in projects]
 
 
-def _get_environments(projects: Sequence[ProjectSummary], user: User) -> "QuerySet[Environment]":
-    grants = EnvironmentUserObjectPermission.objects.granted_to(
-        user, Permission.SUBMIT_CHANGE.codename
-    )
-    environments = Environment.objects.in_use().filter(
-        project__in=[project.pk for project in projects]
-    )
+@compiled_query("target")
+def _load_environments(projects: list[int], user: int, now: datetime) -> QuerySet[Environment]:
+    grants = EnvironmentUserObjectPermission.objects.with_permission(
+        Permission.SUBMIT_CHANGE.codename, now
+    ).filter(user=user)
+    environments = Environment.objects.in_use().filter(project__in=projects)
     return (
         with_exposure(with_live_status(environments))
         .annotate(

@@ -21,7 +21,7 @@ WITH visible AS MATERIALIZED (
     SELECT t.slug, t.name, array_agg(DISTINCT m.project_id) AS projects
     FROM catalog_membership m JOIN catalog_team t ON t.id = m.team_id
     WHERE m.ended_at IS NULL AND (m.expires_at IS NULL OR m.expires_at > statement_timestamp())
-        AND m.project_id IN (SELECT id FROM visible)
+        AND m.project_id = ANY(ARRAY(SELECT id FROM visible))
     GROUP BY t.id
 ), matching AS MATERIALIZED (
     SELECT * FROM visible

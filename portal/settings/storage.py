@@ -11,7 +11,7 @@ from portal.settings.paths import BASE_DIR
 
 STORAGES: dict[str, Any] = {
     "default": {"BACKEND": "django.core.files.storage.InMemoryStorage"},
-    "staticfiles": {"BACKEND": "whitenoise.storage.CompressedManifestStaticFilesStorage"},
+    "staticfiles": {"BACKEND": "portal.runtime.static_storage.StaticFilesStorage"},
     "evidence": {
         "BACKEND": "releases.evidence.storage.DurableFileSystemStorage",
         "OPTIONS": {

@@ -50,6 +50,7 @@ class ChangesPage(Page):
         table = build_change_table(self.request, self.get_requests(), self.filters)
         return {
             **table,
+            "project": None,
             "filter": self.filter_form,
             "is_filtered": bool(self.filters),
             "collapsed": COLLAPSED_FILTERS,
@@ -64,6 +65,7 @@ class ChangesPage(Page):
                 "label": title,
                 "url": f"{self.request.path}?{urlencode(params | order)}",
                 "is_current": params == self.filters,
+                "count": None,
             }
             for title, params in QUICK_FILTERS.items()
         ]

@@ -7,13 +7,15 @@ from datetime import datetime
 from typing import Any, Final
 from urllib.parse import urlencode
 
+from django.db.models import QuerySet
 from django.urls import reverse
 from django.utils import timezone
 
-from catalog.models import Environment, Project
+from catalog.models import Environment
 from catalog.permissions import Permission
 from catalog.templatetags.status_styles import StatusStyle
 from catalog.views.projects import ProjectPage
+from common.db.compiled_query import compiled_query
 from deployments.inventory.exposure import get_exposures, with_exposure
 from deployments.live_state.deployed_versions import DeployedState, get_deployed_states
 from deployments.live_state.quarantined_environments import get_quarantines_by_environment
@@ -36,7 +38,19 @@ MAX_REQUESTS_PER_CARD: Final = 3
 """The limit for each environment card."""
 
 
-def _load_requests(project: Project) -> list[ChangeRequest]:
+@compiled_query("target")
+def _load_environments(project: int) -> QuerySet[Environment]:
+    environments = Environment.objects.filter(project=project).order_by("position")
+    return with_exposure(with_live_status(environments))
+
+
+@compiled_query("sealed_by")
+def _load_releases(project: int) -> QuerySet[Release]:
+    return Release.objects.filter(project=project).order_by("-id")[:MAX_RECENT_REQUESTS]
+
+
+@compiled_query("release", "requested_by", "review", "review__owner")
+def _load_requests(project: int) -> QuerySet[ChangeRequest]:
     """Return the latest requests, those in progress, and emergency changes awaiting review."""
     newest = ChangeRequest.objects.filter(project=project).order_by("-number").values("pk")
     ids = newest[:MAX_RECENT_REQUESTS].union(
@@ -44,8 +58,7 @@ def _load_requests(project: Project) -> list[ChangeRequest]:
         newest.filter(review__isnull=False, review__reviewed_at=None)[:MAX_RECENT_REQUESTS],
         all=True,
     )
-    requests = ChangeRequest.objects.filter(pk__in=ids).order_by("-number")
-    return list(requests.select_related("release", "requested_by", "review__owner"))
+    return ChangeRequest.objects.filter(pk__in=ids).order_by("-number")
 
 
 @dataclass(kw_only=True)
@@ -81,8 +94,7 @@ class OverviewPage(ProjectPage):
 
     def get_context(self) -> dict[str, Any]:
         """Show the environments and recent activity."""
-        environments = Environment.objects.filter(project=self.project).order_by("position")
-        all_environments = list(with_exposure(with_live_status(environments)))
+        all_environments = _load_environments(self.project.pk)
         states = get_deployed_states(
             environment for environment in all_environments if environment.retired_at is None
         )
@@ -93,7 +105,6 @@ class OverviewPage(ProjectPage):
         in_progress = _group_in_progress(requests)
         exposures, now = get_exposures(all_environments), timezone.now()
         calendars = load_environment_calendars([environment for environment, _ in states], at=now)
-        releases = Release.objects.filter(project=self.project).select_related("sealed_by")
         return {
             **super().get_context(),
             "environments": [
@@ -129,7 +140,7 @@ class OverviewPage(ProjectPage):
                     "by": release.sealed_by.display_name,
                     "kind": get_avatar_kind(release.sealed_by),
                 }
-                for release in releases.order_by("-id")[:MAX_RECENT_REQUESTS]
+                for release in _load_releases(self.project.pk)
             ],
             "may_audit": self.permissions.has(Permission.VIEW_AUDIT),
             "may_manage": self.permissions.has(Permission.MANAGE_PROJECT),
@@ -140,7 +151,7 @@ class OverviewPage(ProjectPage):
 
     def _get_requests(self, all_environments: Iterable[Environment]) -> list[ChangeRequest]:
         """Load the page's requests in one query, reusing the project and environment objects."""
-        requests = _load_requests(self.project)
+        requests = _load_requests(self.project.pk)
         environments = {environment.pk: environment for environment in all_environments}
         for request in requests:
             request.project = self.project

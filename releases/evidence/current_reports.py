@@ -150,6 +150,11 @@ def _load_for_release(release_id: int, versions: list[int], kinds: list[str]) ->
     return _get_current(kinds).filter(Q(is_about_content(versions)) | Q(release=release_id))
 
 
+@compiled_query()
+def _load_for_versions(versions: list[int], kinds: list[str]) -> EvidenceQuerySet:
+    return _get_current(kinds).about_content(versions)
+
+
 def load_current_reports(
     change_request: ChangeRequest, items: Sequence[ReleaseItem], kinds: Collection[str]
 ) -> Mapping[tuple[int, str], CurrentReports]:
@@ -197,7 +202,7 @@ def get_merged_reports(
     """
     now = timezone.now()
     results: dict[tuple[int, str], list[Parsed]] = defaultdict(list)
-    groups = group_by_version(_get_current(kinds).about_content(versions))
+    groups = group_by_version(_load_for_versions(list(versions), list(kinds)))
     for (version, kind), rows in groups.items():
         for row in rows:
             is_expired = row.valid_until is not None and row.valid_until <= now

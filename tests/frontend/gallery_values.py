@@ -464,7 +464,11 @@ def navigation() -> Thing:
         account=Thing(
             name="Ada Nwosu",
             username="ada.nwosu",
-            items=[Thing(label="Change password", icon="key", url="/")],
+            items=[
+                Thing(
+                    label="Change password", icon="key", url="/", is_current=False, is_inbox=False
+                )
+            ],
             logout_url="/logout/",
         ),
     )

@@ -1,12 +1,14 @@
 """Inbox notices for the owners of model cards."""
 
 from collections.abc import Iterator
+from datetime import datetime
 from typing import NamedTuple
 
-from django.db.models import Q
+from django.db.models import Q, QuerySet
 from django.utils import timezone
 
 from catalog.models import User
+from common.db.compiled_query import compiled_values
 from releases.models import ModelCard
 
 
@@ -19,8 +21,7 @@ class ModelCardNotice(NamedTuple):
 
 def get_card_notices(owner: User) -> Iterator[ModelCardNotice]:
     """Yield notices about the user's cards that need action. Runs one query if there are none."""
-    is_due = Q(next_review_at__lte=timezone.now()) | Q(is_sent_back=True)
-    if not ModelCard.objects.filter(is_due, owner=owner).exists():
+    if not _load_due_card(owner.pk, timezone.now()):
         return
     cards = ModelCard.objects.filter(owner=owner).visible_to(owner)
     if count := cards.overdue().count():
@@ -29,6 +30,12 @@ def get_card_notices(owner: User) -> Iterator[ModelCardNotice]:
         yield ModelCardNotice(
             f"{_format_subject(count)} waiting for requested changes.", "sent-back"
         )
+
+
+@compiled_values
+def _load_due_card(owner: int, now: datetime) -> "QuerySet[ModelCard, tuple[int]]":
+    is_due = Q(next_review_at__lte=now) | Q(is_sent_back=True)
+    return ModelCard.objects.filter(is_due, owner=owner).order_by().values_list("pk")[:1]
 
 
 def _format_subject(count: int) -> str:
