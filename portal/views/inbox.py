@@ -1,7 +1,6 @@
 """The home page: the user's inbox across all projects."""
 
 from collections.abc import Sequence
-from functools import cache
 from http import HTTPStatus
 from typing import Any, Final
 from zlib import crc32
@@ -9,6 +8,7 @@ from zlib import crc32
 from django.http import HttpRequest, HttpResponse
 from django.shortcuts import render
 from django.urls import reverse
+from django.utils.functional import SimpleLazyObject
 
 from catalog.access.visible_project import has_visible_project
 from catalog.permissions import GlobalPermission, has_global_permission
@@ -52,11 +52,11 @@ class InboxPage(Page):
     def _get_empty_state_context(self, inbox: Inbox) -> dict[str, Any]:
         if inbox.sections:
             return {"is_first_time": False}
-        # Templates call these functions, so a poll that finds no change does not.
+        # Lazy, so that a poll that finds no change does not load them.
         return {
-            "is_first_time": cache(lambda: not has_visible_project(self.caller)),
+            "is_first_time": SimpleLazyObject(lambda: not has_visible_project(self.caller)),
             "may_create": lambda: has_global_permission(self.caller, GlobalPermission.ADD_PROJECT),
-            "leads": cache(lambda: tuple(get_quick_links(self.caller))),
+            "leads": SimpleLazyObject(lambda: tuple(get_quick_links(self.caller))),
         }
 
 
