@@ -25,7 +25,7 @@ import httpx
 from django.conf import settings
 
 from common.http.proxy import Proxy, get_proxy
-from common.http.tls import get_ssl_context
+from common.http.tls import create_ssl_context, get_ssl_context
 from common.retries import parse_retry_after
 
 CONNECT_TIMEOUT_SECONDS = 5.0
@@ -303,7 +303,7 @@ def _get_ssl_context(ca_file: str) -> ssl.SSLContext:
     if not ca_file:
         return get_ssl_context()
     try:
-        return ssl.create_default_context(cafile=ca_file)
+        return create_ssl_context(ca_file)
     except OSError as error:  # includes SSLError
         raise OutboundHostUnavailable(
             f"Cannot load certificates from {ca_file}: {error}."

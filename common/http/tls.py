@@ -31,10 +31,12 @@ def check_ca_file(path: str) -> None:
         ) from error
 
 
-def create_ssl_context() -> ssl.SSLContext:
-    """Return a new context that the caller may change, for example to add a client certificate."""
-    context = ssl.create_default_context()
-    for path in filter(None, (certifi.where(), settings.EXTRA_CA_FILE)):
+def create_ssl_context(ca_file: str | Path = "") -> ssl.SSLContext:
+    """Return a new context that the caller may change. With ``ca_file``, it trusts only those CAs."""
+    context = ssl.create_default_context(cafile=ca_file or None)
+    # Python 3.13 sets this flag. It rejects CAs without a key usage extension, as older clusters have.
+    context.verify_flags &= ~ssl.VERIFY_X509_STRICT
+    for path in () if ca_file else filter(None, (certifi.where(), settings.EXTRA_CA_FILE)):
         context.load_verify_locations(path)
     return context
 

@@ -4,7 +4,7 @@ import ipaddress
 from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any
+from typing import Any, cast
 from urllib.parse import urlsplit
 
 import yaml
@@ -13,6 +13,7 @@ from kubernetes import client, config
 
 from common.http.proxy import get_proxy
 from common.http.tls import get_ca_bundle
+from common.http.tls_pools import use_tls_connection
 from deployments.clients.cluster import ClusterRejected
 from deployments.clients.kubeconfig import load_kubeconfig
 
@@ -97,7 +98,9 @@ def open_client(connection: ClusterConnection) -> client.ApiClient:
     _reject_plain_http(configuration)
     if connection.server or connection.kubeconfig:  # the pod's own cluster is always direct
         _use_outgoing_proxy(configuration)
-    return client.ApiClient(configuration)
+    api: Any = client.ApiClient(configuration)
+    use_tls_connection(api.rest_client.pool_manager)
+    return cast("client.ApiClient", api)
 
 
 def _use_outgoing_proxy(configuration: Any) -> None:

@@ -9,13 +9,14 @@ from urllib.parse import urlsplit
 
 import requests
 from requests.adapters import HTTPAdapter
-from urllib3.connection import HTTPConnection, HTTPSConnection
+from urllib3.connection import HTTPConnection
 from urllib3.connectionpool import HTTPConnectionPool, HTTPSConnectionPool
 from urllib3.util.connection import create_connection
 
 from common.http.guard import find_route, resolve_host
 from common.http.proxy import get_proxy
 from common.http.tls import get_ca_bundle
+from common.http.tls_pools import TLSConnection, use_tls_connection
 
 POOL_SIZE: Final = 8
 """Connection pool size per process and registry."""
@@ -30,7 +31,7 @@ class _GuardedConnection(HTTPConnection):
         return create_connection((address, self.port), seconds, socket_options=self.socket_options)
 
 
-class _GuardedTLSConnection(HTTPSConnection):
+class _GuardedTLSConnection(TLSConnection):
     """The HTTPS variant. The certificate is verified against the host name."""
 
     _new_conn = _GuardedConnection._new_conn  # noqa: SLF001 -- the same for both
@@ -51,6 +52,11 @@ class GuardedAdapter(HTTPAdapter):
         """Use the guarded connection pools."""
         super().init_poolmanager(*args, **options)
         self.poolmanager.pool_classes_by_scheme = {"http": _Pool, "https": _PoolTLS}
+
+    def proxy_manager_for(self, proxy: str, **options: Any) -> Any:
+        manager = super().proxy_manager_for(proxy, **options)
+        use_tls_connection(manager)
+        return manager
 
     def send(
         self, request: requests.PreparedRequest, *args: Any, **options: Any

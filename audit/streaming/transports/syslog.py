@@ -92,10 +92,8 @@ def _build_message(record: StreamingRecord) -> bytes:
 
 def _build_ssl_context(destination: Destination) -> ssl.SSLContext:
     directory = settings.STREAMING_SECRETS_DIR
-    context = (
-        ssl.create_default_context(cafile=_get_secret_path(directory, destination.ca_file))
-        if destination.ca_file
-        else create_ssl_context()
+    context = create_ssl_context(
+        destination.ca_file and _get_secret_path(directory, destination.ca_file)
     )
     context.minimum_version = ssl.TLSVersion.TLSv1_2
     if destination.certificate_file:
