@@ -36,7 +36,7 @@ def test_waiver_is_shown_to_approvers_and_can_be_revoked(failing, as_):
     form = reverse("portal:waive", args=[failing.number])
     client = as_("rashid")
     assert form in page_text(client.get(page))
-    assert "Tests: " in page_text(client.get(form))
+    assert "All tests passed: " in page_text(client.get(form))
     assert client.post(form, waiver_data(reason="")).status_code == 422
     assert client.post(form, waiver_data(), follow=True).redirect_chain[-1][0] == page
     text = page_text(as_("tom").get(page))
