@@ -265,6 +265,8 @@ def _build_shortfall(tight: Sequence[QuorumRule[ApproverId]]) -> QuorumFeasibili
     needed = sum(rule.required for rule in tight)
     available = len(_all_eligible(tight))
     titles = [f"“{rule.title}”" if rule.title else rule.name for rule in tight]
+    if len(set(titles)) < len(titles):
+        titles = [rule.name for rule in tight]
     return QuorumFeasibility(
         possible=False,
         rules=tuple(rule.name for rule in tight),

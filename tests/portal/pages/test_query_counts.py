@@ -7,7 +7,11 @@ from django.urls import reverse
 
 FEW, MANY = 2, 10
 MAX_QUERIES = 8
-_EXCLUDED = ("django_session", 'FROM "catalog_user" WHERE "catalog_user"."id" =', "SAVEPOINT")
+_EXCLUDED = (
+    "django_session",
+    '"catalog_user" WHERE ("catalog_user"."is_active" AND "catalog_user"."id" =',
+    "SAVEPOINT",
+)
 
 
 def count_page_queries(client, url, left_out=_EXCLUDED) -> int:

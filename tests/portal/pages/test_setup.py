@@ -266,7 +266,7 @@ def test_user_with_two_roles_does_not_satisfy_two_rules(set_up_as_owner):
     factories.member("tom", project, "security")
     page = set_up_as_owner()
     assert get_next_step(page) == "people"
-    assert "Rules “First” and “Second” together need 2 different approvers" in page_text(page)
+    assert "Rules first and second together need 2 different approvers" in page_text(page)
     assert f'href="{reverse("catalog:project-members", args=["orders"])}"' in page_text(page)
     assert "Manage members" in page_text(page)
 
