@@ -392,7 +392,7 @@ def fail_evaluation(request, error):
     """Make the evaluation of this request raise ``error`` when it stores gate results."""
 
     def run(execute, sql, params, many, context):
-        if sql.startswith('DELETE FROM "releases_gateresult"') and request.number in params:
+        if "releases_gateresult" in sql and params == {"number": request.number}:
             raise error
         return execute(sql, params, many, context)
 
