@@ -51,7 +51,7 @@ def take_problems() -> list[str]:
 
 
 def check_and_execute(cursor, query, *args, **kwargs):
-    read, written = parse_tables(str(query))
+    read, written = parse_tables(query.decode() if isinstance(query, bytes) else str(query))
     if new := read - INPUT_TABLES:
         _check_read(new)
     if inputs := written & INPUT_TABLES:
