@@ -20,8 +20,8 @@ UTC_TIMESTAMP_SQL = """to_char({} AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.U
 """SQL template that formats a timestamp as the API does."""
 
 
-def clean_filters(filter_set: type[FilterSet], params: QueryDict) -> dict[str, Any]:
-    """Return the non-empty filter values, or raise ``ValidationError``."""
+def clean_filters(filter_set: Any, params: QueryDict) -> dict[str, Any]:
+    """Return the non-empty values of a ``FilterSet`` class's filters, or raise ``ValidationError``."""
     form = _get_form_class(filter_set, frozenset(params.keys() & filter_set.base_filters))(params)
     if not form.is_valid():
         errors: Any = form.errors
