@@ -14,6 +14,7 @@ from audit.recording.record import record
 from catalog.models import get_system_user
 from common.db.compiled_query import compiled_query, compiled_values
 from common.db.prepared_writes import update_row
+from common.db.raw_sql import fetch_rows
 from common.long_polls.channels import get_request_channel, publish_on_commit
 from deployments.audit_events import DeploymentEvent
 from deployments.executors.work import sanitize_message
@@ -44,6 +45,10 @@ ROLLBACK_TIMEOUT = timedelta(minutes=5)
 """The minimum time allowed for a rollback, however close the deployment is to its deadline."""
 MAX_DEPLOYMENTS_TO_KEEP_UNBOUND_ARTIFACT = 20
 """The number of deployments after which an unbound artifact is no longer listed as deployed."""
+_EARLIER_SUCCESS_SQL = """
+SELECT id FROM deployments_deployment WHERE environment_id = %s AND state = 'succeeded'
+ORDER BY id DESC OFFSET %s LIMIT 1
+"""
 
 
 def mark_succeeded(deployment: Deployment, *, summary: str) -> None:
@@ -77,8 +82,8 @@ def _mark_replaced(deployment: Deployment) -> None:
     """Mark earlier deployments that are fully replaced. Locked rows are marked next time."""
     environment_id = deployment.environment_id
     bound = {name for (name,) in _load_bound_artifacts(environment_id)}
-    newest = [pk for (pk,) in _load_last_successes(environment_id)]
-    since = newest[-1] if len(newest) == MAX_DEPLOYMENTS_TO_KEEP_UNBOUND_ARTIFACT else 0
+    offset = MAX_DEPLOYMENTS_TO_KEEP_UNBOUND_ARTIFACT - 1
+    [(since,)] = fetch_rows(_EARLIER_SUCCESS_SQL, [environment_id, offset]) or [(0,)]
     in_effect = get_effective_deployments(environment_id, bound=bound, since=since)
     for earlier in _lock_replaced(environment_id, deployment.pk, list(in_effect)):
         earlier.replaced_by = deployment.pk
@@ -94,14 +99,6 @@ def _load_rollback_findings(environment_id: int) -> QuerySet[Finding]:
 def _load_bound_artifacts(environment_id: int) -> QuerySet[WorkloadBinding, Any]:
     bindings = WorkloadBinding.objects.filter(target__environment=environment_id)
     return bindings.values_list("artifact__name").order_by()
-
-
-@compiled_values
-def _load_last_successes(environment_id: int) -> QuerySet[Deployment, Any]:
-    succeeded = Deployment.objects.filter(
-        environment=environment_id, state=DeploymentState.SUCCEEDED
-    )
-    return succeeded.values_list("pk")[:MAX_DEPLOYMENTS_TO_KEEP_UNBOUND_ARTIFACT]
 
 
 @compiled_query()
