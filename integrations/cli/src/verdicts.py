@@ -111,9 +111,12 @@ def wait_for_clearance(client: ApiClient, number: int, args: argparse.Namespace)
         if response["summary"] != summary:
             summary = response["summary"]
             client.console.info(summary)
-        if response["decision"] != "pending":
-            return EXIT_SUCCESS if response["decision"] == "approved" else EXIT_FAILURE
-        if get_exit_code(verdict, args) == EXIT_FAILURE:
+        if response["decision"] == "approved":
+            return EXIT_SUCCESS
+        if response["decision"] != "pending" or get_exit_code(verdict, args) == EXIT_FAILURE:
+            print_verdict(
+                client.console, verdict, {text for text in verdict["reasons"] if text in summary}
+            )
             return EXIT_FAILURE
         if time.monotonic() >= deadline:
             return EXIT_PENDING

@@ -9,6 +9,7 @@ from django.core.signals import request_started
 
 from deployments.actions.set_target import TargetSpec, set_target
 from releases.actions.approve import approve
+from releases.actions.reject import reject
 from releases.actions.remove_period import remove_calendar_period
 from releases.models import ChangeRequest
 from tests import factories
@@ -54,6 +55,19 @@ def test_pipeline_waits_for_clearance_deploys_and_reports(run, world, checkout):
     assert run("finish", "staging", "--result", "succeeded", "--run", "37").returncode == 4
     assert run("finish", "staging", "--result", "succeeded", **GITLAB).returncode == 0
     assert ChangeRequest.objects.get().state == "deployed"
+
+
+def test_wait_for_clearance_prints_why_the_request_was_rejected(run, world, checkout):
+    ship(run)
+    request = ChangeRequest.objects.get()
+    reject(
+        request.pk,
+        statement_digest=request.statement.digest,
+        comment="Not before the audit.",
+        by=factories.person("sofia"),
+    )
+    rejected = run("wait", "--for", "clearance", **GITLAB)
+    assert (rejected.returncode, rejected.stdout.count("Not before the audit.")) == (1, 1)
 
 
 @pytest.fixture
