@@ -9,6 +9,7 @@ from django.urls import path
 
 from catalog.models import User
 from portal import urls as portal_urls
+from tests import factories
 
 PASSWORD = "a long walk over the moor"
 
@@ -109,6 +110,8 @@ def test_unknown_url_shows_the_404_page(client, db):
     response = client.get("/no/such/page/")
     assert response.status_code == 404
     assert_card_layout(response)
+    client.force_login(factories.person("tom"))
+    assert "<h1>Page not found</h1>" in client.get("/no/such/page/").text
 
 
 @override_settings(ROOT_URLCONF=__name__)

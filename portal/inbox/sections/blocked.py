@@ -13,7 +13,7 @@ class BlockedRequestsSection(InboxSection):
     """Blocked requests, and recently unsuccessful ones that no later request has superseded."""
 
     name = "stuck"
-    title = "Blocked requests"
+    title = "Blocked or unsuccessful"
     position = 30
     source = """mine JOIN releases_changerequest cr USING (number)
         WHERE (cr.state = 'blocked'

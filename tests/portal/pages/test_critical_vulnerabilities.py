@@ -150,6 +150,6 @@ def test_revert_shows_the_running_image_as_current(world, as_):
 def test_failed_request_leaves_the_inbox_when_it_is_superseded(world):
     failed = world.deployed(result="failed")
     world.deployed(world.request(world.release(world.version("worker"))))
-    assert get_sections("priya")["Blocked requests"] == [failed.label]
+    assert get_sections("priya")["Blocked or unsuccessful"] == [failed.label]
     world.deployed()
-    assert "Blocked requests" not in get_sections("priya")
+    assert "Blocked or unsuccessful" not in get_sections("priya")

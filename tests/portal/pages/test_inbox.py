@@ -91,14 +91,14 @@ def test_pipeline_request_appears_in_commit_authors_inbox(world, pipeline):
         world.release(world.version(authors=COMMITS_OF_TOM), tested=False), by=pipeline
     )
     assert get_sections("tom") == {
-        "Blocked requests": [blocked.label],
+        "Blocked or unsuccessful": [blocked.label],
         "In progress": [waiting.label],
     }
     assert "No JUnit report" in get_row_message("tom", blocked)
     assert get_sections("priya") == {"In progress": [waiting.label]}, "she uploaded its report"
     assert get_sections("vera") == {}
     world.rejected(waiting)
-    assert get_sections("tom") == {"Blocked requests": [blocked.label, waiting.label]}
+    assert get_sections("tom") == {"Blocked or unsuccessful": [blocked.label, waiting.label]}
     assert get_row_message("tom", waiting) == "Not before the audit."
 
 

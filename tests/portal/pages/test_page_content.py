@@ -108,12 +108,12 @@ def test_blocked_requests_show_their_reason_to_the_requester(world, as_):
     ChangeRequest.objects.filter(pk=expired.pk).update(expires_at=timezone.now())
     reevaluate(expired.number, by=get_system_user())
     text = as_("priya").get("/").content.decode()
-    assert "Blocked requests" in text
+    assert "Blocked or unsuccessful" in text
     assert "Not before the audit." in text
     assert "as the runbook says" in text
     assert "No JUnit report" in text
     assert "The request expired before it received all required approvals." in text
-    assert "Blocked requests" not in as_("sofia").get("/").content.decode()
+    assert "Blocked or unsuccessful" not in as_("sofia").get("/").content.decode()
 
 
 def test_user_without_a_role_sees_an_empty_state(world, as_):
