@@ -56,4 +56,4 @@ def test_no_page_fails_or_overflows_for_any_demo_user(
         routes, found = crawl(page)
         assert len(routes) > 40, username
         problems += [f"{username}: {problem}" for problem in found]
-    assert problems == []
+    assert not problems, "\n".join(problems)

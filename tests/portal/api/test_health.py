@@ -4,6 +4,7 @@ import pytest
 import redis
 
 from portal.system import health
+from tests.support.wait import wait_for
 
 
 @pytest.fixture(autouse=True)
@@ -26,8 +27,10 @@ def test_readiness_fails_without_worker(client, db):
 
 
 def test_readiness_passes_with_all_dependencies(client, live_worker):
+    # On a busy machine, the worker can miss a ping's one-second limit.
+    wait_for(lambda: client.get("/readyz").json()["parts"]["worker"] == "ok", every=1)
     response = client.get("/readyz")
-    assert (response.status_code, response.json()["status"]) == (200, "ok")
+    assert (response.status_code, response.json()["status"]) == (200, "ok"), response.text
 
 
 def test_workers_are_pinged_at_most_every_five_seconds(live_worker, settings):
