@@ -19,6 +19,7 @@ from deployments.admission.manifests import GROUP
 from deployments.admission.states import Mode
 from deployments.admission.status import get_enforcement, get_status
 from deployments.models import Target
+from deployments.targets.importing.permissions import IMPORT_PERMISSIONS
 
 
 class BaseEnforcementPage(BaseEnvironmentPage):
@@ -52,6 +53,8 @@ class BaseEnforcementPage(BaseEnvironmentPage):
             "form": self.get_mode_form(),
             "obstacle": next(filter(None, self.obstacles.values()), ""),
             "may_manage": self.permissions.has(Permission.MANAGE_PROJECT),
+            "may_import": self.permissions.has(Permission.SUBMIT_CHANGE, self.environment.pk)
+            and all(map(self.permissions.has, IMPORT_PERMISSIONS)),
             "commands": {
                 name: command.replace(f" {GROUP}/", f" \\\n  {GROUP}/")
                 for name, command in get_commands(row).items()

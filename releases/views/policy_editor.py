@@ -18,6 +18,7 @@ from catalog.views.page import FormPage
 from releases.actions.create_policy import create_policy
 from releases.actions.save_policy_version import find_policy_errors, save_policy_version
 from releases.calendar.environment_calendar import load_environment_calendar
+from releases.calendar.permissions import get_calendar_access
 from releases.evidence.custom_kinds import get_all_kinds
 from releases.forms.policies import (
     SAMPLE_POLICY_PATH,
@@ -161,6 +162,7 @@ class EditPolicyPage(FormPage, PolicyPage):
             "short": warnings,
             "place": preview_form,
             "where": environment,
+            "calendar_access": get_calendar_access(self.caller),
             "times_form": TimeLimitsForm(form.data if form.is_bound else None, document=document),
             "times": describe_draft_time_limits(policy) if policy else [],
             "windows": load_environment_calendar(environment, at=timezone.now()).windows
