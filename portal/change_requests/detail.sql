@@ -32,7 +32,8 @@ SELECT json_build_object(
         SELECT json_agg(json_build_object(
             'gate', to_json(g),
             'evidence', CASE WHEN ev.id IS NOT NULL THEN json_build_object(
-                'id', ev.id, 'kind', ev.kind, 'artifact_version_id', ev.artifact_version_id
+                'id', ev.id, 'kind', ev.kind, 'summary', ev.summary,
+                'artifact_version_id', ev.artifact_version_id
             ) END,
             'uploaders', ARRAY(
                 SELECT json_build_object(

@@ -51,6 +51,7 @@ class GateRow:
     build_url: str = ""
     remedy: str = ""
     expression: str = ""
+    values: str = ""
     evidence_url: str = ""
     evidence_label: str = ""
     reports: list[ReportLine] = field(default_factory=list)
@@ -207,8 +208,11 @@ def _build_gate_row(result: GateResult, title: str, expression: str, release: Re
     item_suffix = f" · {result.item}" if result.item else ""
     evidence = result.evidence
     message = result.detail.removeprefix(f"{result.item}: ")
-    if expression and result.outcome == GateVerdict.PASS:
-        message = message.replace(f", the rule is {expression}", "")
+    values, rule = "", f", the rule is {expression}"
+    if result.outcome == GateVerdict.PASS and rule in message:
+        message = message.replace(rule, "")
+        if evidence and evidence.summary and not result.reports:
+            values, message = message, evidence.summary
     metrics, message = split_metrics(message)
     has_build = evidence and result.outcome != GateVerdict.PASS and not result.manual_uploaders
     return GateRow(
@@ -219,6 +223,7 @@ def _build_gate_row(result: GateResult, title: str, expression: str, release: Re
         build_url=result.item.artifact_version.build_url if has_build and result.item else "",
         remedy=result.satisfied_by,
         expression=expression,
+        values=values,
         evidence_url=(
             _get_report_url(evidence.pk, evidence.artifact_version_id, release)
             if evidence

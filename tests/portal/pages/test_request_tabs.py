@@ -101,6 +101,16 @@ def test_failed_tests_are_named_once_with_the_next_step(world, as_):
     assert "Gate expression" in page
 
 
+def test_passed_gate_shows_the_report_summary_and_keeps_the_values(world, as_):
+    request = world.request()
+    result = request.gate_results.filter(evidence__isnull=False).first()
+    response = as_("tom").get(get_url(request))
+    gate = response.context["passed_gates"][0]
+    assert gate.detail == result.evidence.summary
+    assert "failed is 0" in gate.values
+    assert f"<p>{gate.values}</p>" in response.text
+
+
 def test_numeric_results_become_rows():
     assert split_metrics(
         "auc is 0.7, the requirement is at least 0.75. "
