@@ -1,7 +1,7 @@
 """Create a personal account."""
 
 from django.db import transaction
-from django.db.models import Value
+from django.db.models import QuerySet
 from django.db.models.functions import Lower
 
 from audit.recording.data_subjects import personal_name, personal_text
@@ -14,6 +14,8 @@ from catalog.db.validation import check_fields, reject_duplicates
 from catalog.errors import InvalidInput
 from catalog.models import Identity, IdentityKind, User
 from catalog.permissions import GlobalPermission, require_global_permission
+from common.db.compiled_query import compiled_values
+from common.db.prepared_writes import insert_row
 from common.governance import Exemption, governed
 
 
@@ -73,7 +75,7 @@ def insert_user(person: User, password: str | None, by: User) -> None:
         person.save(force_insert=True)
     if person.email:
         with reject_duplicates("email", "This email address is linked to another account."):
-            Identity.objects.create(user=person, kind=IdentityKind.EMAIL, value=person.email)
+            insert_row(Identity(user=person, kind=IdentityKind.EMAIL, value=person.email))
     record(
         CatalogEvent.PERSON_CREATED,
         subject=person,
@@ -87,7 +89,12 @@ def insert_user(person: User, password: str | None, by: User) -> None:
 
 
 def _check_email_available(person: User) -> None:
+    if person.email and _find_users_with_email(person.email):
+        raise InvalidInput.for_field("email", "Another user already has this email address.")
+
+
+@compiled_values
+def _find_users_with_email(email: str) -> "QuerySet[User, tuple[int]]":
     # Compared as in the unique constraint.
     addresses = User.objects.exclude(email="").alias(address=Lower("email"))
-    if person.email and addresses.filter(address=Lower(Value(person.email))).exists():
-        raise InvalidInput.for_field("email", "Another user already has this email address.")
+    return addresses.filter(address=Lower(email)).order_by().values_list("pk")
