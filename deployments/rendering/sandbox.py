@@ -1,11 +1,13 @@
 """Run a renderer with limits, and without the worker's files, environment or network."""
 
+import mmap
 import os
 import shutil
 import signal
 import subprocess
 import sys
 import tempfile
+import time
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import cache
@@ -17,6 +19,7 @@ import structlog
 from deployments.rendering.manifests import RenderError
 
 MEBIBYTE: Final = 1024 * 1024
+_POLL_SECONDS: Final = 0.01
 _CONFINE: Final = (sys.executable, "-I", "-S", str(Path(__file__).with_name("confine.py")))
 
 log = structlog.get_logger(__name__)
@@ -80,19 +83,18 @@ def run_renderer(
         tempfile.TemporaryFile() as errors,
     ):
         _write_files(Path(directory), files)
-        try:
-            status = subprocess.run(  # noqa: S603 -- no shell; callers validate the arguments
-                [*_CONFINE, *bounds, program, *arguments],
-                cwd=directory,
-                env={**_build_environment(limits), **environment},
-                stdin=subprocess.DEVNULL,
-                stdout=output,
-                stderr=errors,
-                timeout=limits.seconds,
-                check=False,
-            ).returncode
-        except subprocess.TimeoutExpired:
-            status = -signal.SIGKILL
+        with subprocess.Popen(  # noqa: S603 -- no shell; callers validate the arguments
+            [*_CONFINE, *bounds, program, *arguments],
+            cwd=directory,
+            env={**_build_environment(limits), **environment},
+            stdin=subprocess.DEVNULL,
+            stdout=output,
+            stderr=errors,
+        ) as process:
+            try:
+                status = _wait(name, process, limits)
+            finally:
+                process.kill()
         output.seek(0)
         errors.seek(0)
         rendered = output.read()
@@ -105,6 +107,31 @@ def run_renderer(
             message = message.replace(os.path.realpath(directory), ".")
             raise RenderError(_describe_failure(name, status, message, limits))
         return rendered
+
+
+def _wait(name: str, process: subprocess.Popen[bytes], limits: Limits) -> int:
+    """Return the exit status. Raise RenderError if the process exceeds its memory limit.
+
+    RLIMIT_DATA alone lets one allocation of any size through: Go maps memory over address space that it
+    has reserved, and Linux does not count the replaced pages (may_expand_vm in mm/vma.c).
+    """
+    deadline = time.monotonic() + limits.seconds
+    while (status := process.poll()) is None:
+        if time.monotonic() > deadline:
+            return -signal.SIGKILL
+        if _read_memory_use(process.pid) > limits.memory_bytes:
+            raise RenderError(_describe_memory_limit(name, limits))
+        time.sleep(_POLL_SECONDS)
+    return status
+
+
+def _read_memory_use(pid: int) -> int:
+    """Return the resident bytes that no file backs, or 0 on a system without /proc."""
+    try:
+        _, resident, shared, *_ = map(int, Path(f"/proc/{pid}/statm").read_bytes().split())
+    except OSError:
+        return 0
+    return (resident - shared) * mmap.PAGESIZE
 
 
 def _build_environment(limits: Limits) -> dict[str, str]:
@@ -142,6 +169,10 @@ def _describe_failure(name: str, status: int, message: str, limits: Limits) -> s
     if status in {-signal.SIGKILL, -signal.SIGXCPU}:
         return f"{name} did not finish within the limit of {limits.seconds} seconds, or was killed."
     if any(text in message for text in ("out of memory", "cannot allocate memory")):
-        return f"{name} exceeded the memory limit of {limits.memory_bytes // MEBIBYTE} MiB."
+        return _describe_memory_limit(name, limits)
     message = message.partition("Use --debug flag")[0].strip().removeprefix("Error: ")
     return f"{name} failed: {message or f'exit status {status}'}"
+
+
+def _describe_memory_limit(name: str, limits: Limits) -> str:
+    return f"{name} exceeded the memory limit of {limits.memory_bytes // MEBIBYTE} MiB."

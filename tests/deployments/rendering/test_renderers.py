@@ -81,6 +81,15 @@ def test_limits(template, limits, message):
         render({"templates/a.yaml": template}, limits=limits)
 
 
+@pytest.mark.slow
+def test_single_allocation_never_passes_the_memory_limit():
+    """The kernel's limit misses about one in four, depending on where Go places its heap."""
+    chart = {"templates/a.yaml": '{{ repeat 600000000 "x" | len }}'}
+    for _ in range(12):
+        with pytest.raises(RenderError, match="memory limit of 256 MiB"):
+            render(chart, limits=Limits(memory_bytes=256 * MEBIBYTE))
+
+
 def test_renderer_cannot_read_or_write_other_files(tmp_path):
     skip_without("landlock")
     (tmp_path / "kustomization.yaml").write_text("configMapGenerator: [{name: private}]")
