@@ -12,6 +12,7 @@ from functools import cache
 from typing import Any
 
 from deployments.clients import autoscaling, cluster_objects, manifests, rollouts
+from deployments.clients.client_factory import open_client
 from deployments.clients.cluster import (
     DEFAULT_GRACE_PERIOD,
     LISTED_WORKLOAD_KINDS,
@@ -27,7 +28,7 @@ from deployments.clients.cluster import (
     WorkloadMissing,
     WorkloadState,
 )
-from deployments.clients.connection import ClusterConnection, open_client
+from deployments.clients.connection import ClusterConnection
 from deployments.clients.kserve import KServeClient
 from deployments.clients.serving import ServingCluster
 from deployments.clients.watch_client import WatchClient

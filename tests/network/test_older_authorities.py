@@ -11,7 +11,8 @@ import requests
 import urllib3
 
 from common.http.tls import create_ssl_context
-from deployments.clients.connection import ClusterConnection, open_client
+from deployments.clients.client_factory import open_client
+from deployments.clients.connection import ClusterConnection
 from models_registry.clients.guard import guard_session
 
 

@@ -15,7 +15,8 @@ from common.aws import Credentials
 from common.http import guard
 from common.http.proxy import ProxyError, parse_exceptions, parse_proxy, select_proxy
 from common.http.tls import check_ca_file
-from deployments.clients.connection import ClusterConnection, open_client
+from deployments.clients.client_factory import open_client
+from deployments.clients.connection import ClusterConnection
 from models_registry.clients.base import RegistryRejected, RegistryUnavailable
 from models_registry.clients.registries.mlflow.transport import Transport
 from tests.audit.streaming.syslog_server import LogServer

@@ -7,8 +7,9 @@ import yaml
 
 from deployments.clients import kubeconfig
 from deployments.clients.api_server import KubernetesApiClient
+from deployments.clients.client_factory import open_client
 from deployments.clients.cluster import ClusterRejected
-from deployments.clients.connection import ClusterConnection, open_client
+from deployments.clients.connection import ClusterConnection
 from tests.support.closed_port import CLOSED_URL
 from tests.support.fake_rest_api import FakeRestApi
 

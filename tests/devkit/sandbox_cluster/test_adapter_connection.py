@@ -10,13 +10,14 @@ import pytest
 import yaml
 from werkzeug.wrappers import Response
 
+from deployments.clients.client_factory import open_client
 from deployments.clients.cluster import (
     ClusterAccessDenied,
     ClusterRejected,
     ClusterUnavailable,
     Workload,
 )
-from deployments.clients.connection import ClusterConnection, open_client
+from deployments.clients.connection import ClusterConnection
 from deployments.clients.kubernetes import KubernetesCluster, connect
 from tests.devkit.sandbox_cluster.certificates import issue
 from tests.devkit.sandbox_cluster.support import Sandbox

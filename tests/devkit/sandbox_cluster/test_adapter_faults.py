@@ -8,6 +8,7 @@ import kubernetes_validate
 import pytest
 
 from deployments.clients import manifests
+from deployments.clients.client_factory import open_client
 from deployments.clients.cluster import (
     ClusterRejected,
     ClusterUnavailable,
@@ -15,7 +16,7 @@ from deployments.clients.cluster import (
     StuckPod,
     Workload,
 )
-from deployments.clients.connection import ClusterConnection, open_client
+from deployments.clients.connection import ClusterConnection
 from deployments.clients.kubernetes import KubernetesCluster
 from devkit.sandbox_cluster import images, verbs
 from tests.devkit.sandbox_cluster.support import DIGEST, IMAGE, OTHER, deployment, eventually
