@@ -1,10 +1,13 @@
-"""A real S3-compatible store on loopback: SeaweedFS, started once per test process."""
+"""A real S3-compatible store on loopback: SeaweedFS, shared by all processes of a test session.
+
+`tests.support.reaper` ends it.
+"""
 
 import atexit
+import fcntl
 import functools
 import json
 import os
-import shutil
 import socket
 import subprocess
 import tempfile
@@ -27,7 +30,7 @@ requires_object_store = pytest.mark.requires(WEED, reason="SeaweedFS (weed) is n
 
 def create_bucket() -> Bucket:
     """Return an empty place for one installation: a new prefix in the shared bucket."""
-    return replace(_start_server(), prefix=uuid.uuid4().hex[:12])
+    return replace(_get_shared_bucket(), prefix=uuid.uuid4().hex[:12])
 
 
 def get_environment(bucket: Bucket) -> dict[str, str]:
@@ -56,9 +59,29 @@ def use_bucket(settings, bucket: Bucket) -> Bucket:
 
 
 @functools.cache
-def _start_server() -> Bucket:
+def _get_shared_bucket() -> Bucket:
     os.environ["AWS_EC2_METADATA_DISABLED"] = "true"
-    home = Path(tempfile.mkdtemp(prefix="weed-", dir=os.environ["TEST_HOME"]))
+    home = Path(os.environ["TEST_HOME"]) / "seaweedfs"
+    home.mkdir(exist_ok=True)
+    with (home / "port").open("a+") as record:
+        fcntl.flock(record, fcntl.LOCK_EX)
+        record.seek(0)
+        if not (port := record.read()):
+            record.write(port := _start_server(Path(tempfile.mkdtemp(dir=home))))
+    return _build_bucket(port)
+
+
+def _build_bucket(port: str) -> Bucket:
+    return Bucket(
+        name="gatehouse",
+        endpoint=f"http://127.0.0.1:{port}",
+        access_key_id=ACCESS_KEY_ID,
+        secret_access_key=SECRET_ACCESS_KEY,
+    )
+
+
+def _start_server(home: Path) -> str:
+    """Return the S3 port when the bucket is writable."""
     identity = {
         "name": "gatehouse",
         "credentials": [{"accessKey": ACCESS_KEY_ID, "secretKey": SECRET_ACCESS_KEY}],
@@ -86,21 +109,22 @@ def _start_server() -> Bucket:
         "s3.port.iceberg": 0,
     }
     flags = [f"-{name}={value}" for name, value in options.items()]
+    variables = {
+        "WEED_MASTER_VOLUME_GROWTH_COPY_1": "1",  # one volume is enough
+        "GOMAXPROCS": "1",  # halves the CPU time while it is idle
+    }
     with (home / "output").open("w") as output:
         process = subprocess.Popen(
             [WEED, "-logtostderr", "server", "-s3", *flags],
             cwd=home,
-            env={**os.environ, "WEED_MASTER_VOLUME_GROWTH_COPY_1": "1"},  # one volume is enough
+            env=os.environ | variables,
+            stdin=subprocess.DEVNULL,
             stdout=output,
             stderr=subprocess.STDOUT,
         )
-    atexit.register(_stop, process, home)
-    bucket = Bucket(
-        name="gatehouse",
-        endpoint=f"http://127.0.0.1:{ports['s3.port']}",
-        access_key_id=ACCESS_KEY_ID,
-        secret_access_key=SECRET_ACCESS_KEY,
-    )
+    atexit.register(process.poll)  # collecting a running process would cause a ResourceWarning
+    port = str(ports["s3.port"])
+    bucket = _build_bucket(port)
 
     def is_writable() -> bool:
         assert process.poll() is None, (home / "output").read_text()
@@ -117,7 +141,7 @@ def _start_server() -> Bucket:
         return True
 
     wait_for(is_writable, seconds=120)
-    return bucket
+    return port
 
 
 def _find_free_ports(names) -> dict[str, int]:
@@ -126,9 +150,3 @@ def _find_free_ports(names) -> dict[str, int]:
             name: stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1]
             for name in names
         }
-
-
-def _stop(process: subprocess.Popen, home: Path) -> None:
-    process.kill()
-    process.wait()
-    shutil.rmtree(home, ignore_errors=True)

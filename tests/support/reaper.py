@@ -2,8 +2,8 @@
 
 Fixture teardown and `atexit` handlers do not run in a process that is killed, such as a pytest-xdist
 worker that takes ten seconds to exit. The reaper is a separate process that outlives the session.
-It records the session's descendants every second. One that is orphaned sooner is recognized by an
-environment variable.
+It records the session's descendants every ten seconds. One that is orphaned sooner is recognized by
+an environment variable.
 """
 
 import os
@@ -16,7 +16,7 @@ from contextlib import suppress
 import psutil
 
 _VARIABLE = "GATEHOUSE_TEST_SESSION"
-_POLL_SECONDS = 1
+_POLL_SECONDS = 10
 _GRACE_SECONDS = 2
 """After a kill, PostgreSQL gets this long to release its shared memory and remove its files."""
 

@@ -1,16 +1,22 @@
 """A real Celery worker in a separate process, using the test's database and broker."""
 
+import atexit
 import os
 import signal
 import subprocess
 import sys
+import tempfile
 import time
+import uuid
+from contextlib import suppress
 from dataclasses import dataclass, field
+from functools import cache
 from pathlib import Path
 
 import redis
 from django.conf import settings
 
+from devkit.launcher.preloader_client import build_preloaded_command
 from portal.celery import app
 
 CHECKOUT = Path(__file__).resolve().parent.parent.parent
@@ -23,57 +29,73 @@ def environment(**extra: str) -> dict[str, str]:
     return os.environ | {"DJANGO_SETTINGS_MODULE": "portal.settings.test"} | extra
 
 
+@cache
+def _start_preloader(variables: frozenset[tuple[str, str]]) -> str:
+    """Return the socket of a preloader with this environment. Loading Django is most of a worker's start."""
+    path = f"{tempfile.mkdtemp(dir=os.environ['TEST_HOME'])}/preloader"
+    process = subprocess.Popen(
+        [sys.executable, "-m", "devkit.launcher.preloader", path], cwd=CHECKOUT, env=dict(variables)
+    )
+    atexit.register(process.wait)
+    atexit.register(process.kill)
+    return path
+
+
 @dataclass
 class Worker:
-    """`kill()` sends SIGKILL to the whole worker. `start()` starts another one."""
+    """`kill()` sends SIGKILL to the whole worker. `start()` starts another one.
+
+    It is forked from a preloader, as in `make run`. `FullStack` starts workers from nothing.
+    """
 
     log: Path
     concurrency: int = 2
-    processes: list[subprocess.Popen] = field(default_factory=list)
+    processes: dict[subprocess.Popen, int] = field(default_factory=dict)
+    """The preloader's clients, which forward signals, and the process group of each one's worker."""
 
     def start(self) -> subprocess.Popen:
-        name = f"test{len(self.processes)}-{os.getpid()}"
-        command = [sys.executable, "-m", "celery", "-A", "portal", "worker", "-n", f"{name}@%h"]
+        name = f"{uuid.uuid4().hex}@test"
+        command = [sys.executable, "-m", "celery", "-A", "portal", "worker", "-n", name]
         command += ["-c", str(self.concurrency), "-Q", ",".join(QUEUES), "--loglevel", "INFO"]
         command += ["--without-gossip", "--without-mingle"]
+        preloader = _start_preloader(frozenset(environment(PYTEST_CURRENT_TEST="").items()))
         with self.log.open("ab") as log:
             process = subprocess.Popen(
-                command, stdout=log, stderr=log, cwd=CHECKOUT, env=environment(),
-                start_new_session=True,
-            )  # fmt: skip
-        self.processes.append(process)
-        self._wait_until_ready(process, name)
+                build_preloaded_command(preloader, "worker", command), stdout=log, stderr=log
+            )
+        self.processes[process] = os.getpgid(self._wait_for_pid(process, name))
         return process
 
-    def _wait_until_ready(self, process: subprocess.Popen, name: str) -> None:
-        deadline = time.monotonic() + 60
-        while time.monotonic() < deadline:
-            if process.poll() is not None:
-                raise RuntimeError(f"The worker did not start:\n{self.log.read_text()}")
-            if any(
-                name in reply for response in app.control.ping(timeout=0.3) for reply in response
-            ):
-                return
-        raise RuntimeError(f"The worker did not respond within 60 s:\n{self.log.read_text()}")
+    def _wait_for_pid(self, process: subprocess.Popen, name: str) -> int:
+        deadline = time.monotonic() + 120
+        while process.poll() is None and time.monotonic() < deadline:
+            if stats := app.control.inspect([name], timeout=0.3).stats():
+                return stats[name]["pid"]
+        process.kill()
+        process.wait()
+        raise RuntimeError(f"The worker did not start:\n{self.log.read_text()}")
 
     @property
     def alive(self) -> list[subprocess.Popen]:
         return [process for process in self.processes if process.poll() is None]
 
-    def kill(self) -> None:
+    def signal_all(self, number: int) -> None:
+        """Send a signal to every process of the running workers."""
         for process in self.alive:
-            os.killpg(process.pid, signal.SIGKILL)
+            with suppress(ProcessLookupError):
+                os.killpg(self.processes[process], number)
+
+    def kill(self) -> None:
+        self.signal_all(signal.SIGKILL)
+        for process in self.processes:
             process.wait()
 
     def stop(self) -> None:
         for process in self.alive:
             process.terminate()
-        for process in self.processes:
-            try:
+            with suppress(subprocess.TimeoutExpired):
                 process.wait(timeout=20)
-            except subprocess.TimeoutExpired:
-                os.killpg(process.pid, signal.SIGKILL)
-                process.wait()
+        self.kill()
 
     def wait_until_idle(self, seconds: float = 30) -> bool:
         """Wait until no task is queued or running, and return False on timeout.

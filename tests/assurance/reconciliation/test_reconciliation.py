@@ -1,16 +1,11 @@
 """Reconciliation detects differences between the database and the audit log, stream by stream."""
 
-import re
 from datetime import timedelta
-from io import StringIO
 
-import psycopg
 import pytest
-from django.core.management import call_command
 from django.db import connection
 from django.utils import timezone
 
-from assurance.reconciliation import reconcile
 from catalog.actions.add_team_member import add_team_member
 from catalog.actions.create_role import create_role
 from catalog.actions.create_team import create_team
@@ -23,67 +18,20 @@ from catalog.actions.update_role import update_role
 from catalog.models import Role
 from deployments.actions.rename_environment import rename_environment
 from tests import factories
+from tests.assurance.reconciliation.helpers import (
+    execute_without_triggers,
+    get_mismatches,
+    get_only_mismatch,
+)
 from tests.audit.sealed_log import tamper
-from tests.support.audit_log import connected, url
+from tests.support.audit_log import connected
 
 pytestmark = [pytest.mark.django_db(transaction=True), pytest.mark.slow]
 
 
 @pytest.fixture
-def demo(transactional_db, sandbox_cluster, settings, tmp_path):
-    settings.GITOPS_LOCAL_ROOT = str(tmp_path)
-    settings.SANDBOX_CLUSTER_URL = sandbox_cluster.url
-    call_command("load_demo", stdout=StringIO(), stderr=StringIO())
-
-
-@pytest.fixture
 def world(transactional_db, kept_world):
     return kept_world
-
-
-def execute_without_triggers(statement):
-    with psycopg.connect(url("postgres")) as superuser:
-        superuser.execute("SET session_replication_role = replica")
-        superuser.execute(statement)
-
-
-def get_mismatches():
-    return [item.sentence for item in reconcile() if not item.ok]
-
-
-def get_only_mismatch():
-    [message] = get_mismatches()
-    return message
-
-
-def test_demo_data_matches_audit_log_until_tampered_with(demo):
-    assert get_mismatches() == []
-    counted = {item.name: item.rows for item in reconcile()}
-    for name in ("Projects", "Memberships", "Releases", "Approvals", "Deployments", "Evidence"):
-        assert counted[name] > 0
-    assert counted["Deployments approved before they started"] == counted["Deployments"]
-
-    # Insert an approval outside Gatehouse.
-    execute_without_triggers(
-        "INSERT INTO releases_approval (change_request_id, statement_id, person_id, person_name,"
-        " roles, decision, comment, given_at, voided_at, void_reason)"
-        " SELECT change_request_id, statement_id, person_id, person_name, roles, decision, comment,"
-        " given_at, now(), '' FROM releases_approval WHERE decision = 'approved' LIMIT 1"
-    )
-    assert re.match(r"Approvals: \d+ in the database, but", get_only_mismatch())
-    assert "change-request/" in get_only_mismatch()
-    execute_without_triggers(
-        "DELETE FROM releases_approval WHERE id = (SELECT max(id) FROM releases_approval)"
-    )
-    assert get_mismatches() == []
-
-    # Delete a deployment outside Gatehouse.
-    execute_without_triggers(
-        "DELETE FROM deployments_deployment WHERE id = (SELECT min(id) FROM deployments_deployment)"
-    )
-    assert any(
-        re.match(r"Deployments: \d+ in the database, but", item) for item in get_mismatches()
-    )
 
 
 def test_events_recovered_after_restore_need_no_rows(db):

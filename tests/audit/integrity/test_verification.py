@@ -10,6 +10,7 @@ from audit.tlog.merkle import compute_root
 from audit.tlog.tiles import decode_bundle, encode_bundle
 from tests.audit.sealed_log import SealedLog
 from tests.support.audit_log import write
+from tests.support.suites import sample
 
 pytestmark = pytest.mark.django_db(transaction=True)
 
@@ -49,20 +50,21 @@ def test_queued_events_are_not_reported_missing(log):
 
 
 @pytest.mark.slow
-def test_memory_use_does_not_grow_with_log(log):
+@pytest.mark.parametrize("added", sample([6000, 27_000], in_ci=[6000]))
+def test_memory_use_does_not_grow_with_log(log, added):
     write("thing/1", 3000)
     log.seal()
     tracemalloc.start()
     verify_log()
     small = tracemalloc.get_traced_memory()[1]
     tracemalloc.stop()
-    write("thing/1", 27_000)
+    write("thing/1", added)
     log.seal()
     tracemalloc.start()
     verify_log()
     large = tracemalloc.get_traced_memory()[1]
     tracemalloc.stop()
-    assert large < small + 2_000_000
+    assert (large - small) / added < 74, "bytes per event"
 
 
 def test_missing_published_tile_is_reported(log):

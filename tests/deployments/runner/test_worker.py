@@ -70,10 +70,10 @@ def kill_during_a_turn(worker, api) -> None:
     def is_frozen_in_a_turn():
         sweep()
         if leased.exists():
-            os.killpg(worker.alive[0].pid, signal.SIGSTOP)
+            worker.signal_all(signal.SIGSTOP)
             if leased.exists():
                 return True
-            os.killpg(worker.alive[0].pid, signal.SIGCONT)
+            worker.signal_all(signal.SIGCONT)
         return False
 
     wait_for(is_frozen_in_a_turn)

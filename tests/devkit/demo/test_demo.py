@@ -1,6 +1,7 @@
 """The demo loads through the real code paths and leaves the audit log's protection intact."""
 
 import os
+import re
 from datetime import timedelta
 from io import StringIO
 
@@ -9,6 +10,7 @@ from django.core.management import CommandError, call_command
 from django.db import connection
 from django.utils import timezone
 
+from assurance.reconciliation import reconcile
 from audit.models import Erasure, Event, LegalHold
 from audit.reading.descriptions import attach_descriptions
 from catalog.models import ArtifactVersion, Environment, User
@@ -17,6 +19,11 @@ from devkit.demo.users import DEMO_USERS
 from models_registry.models import RetrainingRequest
 from releases.model_review.comparison.pages import compare_in_environment
 from releases.models import BaselinePolicy, ChangeRequest, ModelCard, Validation, Waiver
+from tests.assurance.reconciliation.helpers import (
+    execute_without_triggers,
+    get_mismatches,
+    get_only_mismatch,
+)
 
 FUNCTION_DEFINITION = "SELECT pg_get_functiondef('audit_compose_entry()'::regprocedure)"
 
@@ -53,7 +60,7 @@ def demo(transactional_db, sandbox_cluster, settings):
     return out.getvalue()
 
 
-def test_demo_has_weeks_of_history_and_pending_work_for_every_approver(demo):
+def check_history_and_pending_work(demo):
     states = list(ChangeRequest.objects.values_list("state", flat=True))
     for state in ("deployed", "failed", "rejected", "withdrawn", "blocked", "awaiting_approval"):
         assert state in states
@@ -105,6 +112,42 @@ def test_demo_has_weeks_of_history_and_pending_work_for_every_approver(demo):
 
     with pytest.raises(CommandError, match="already has projects"):
         call_command("load_demo", stdout=StringIO(), stderr=StringIO())
+
+
+def check_reconciliation_until_tampered_with():
+    assert get_mismatches() == []
+    counted = {item.name: item.rows for item in reconcile()}
+    for name in ("Projects", "Memberships", "Releases", "Approvals", "Deployments", "Evidence"):
+        assert counted[name] > 0
+    assert counted["Deployments approved before they started"] == counted["Deployments"]
+
+    # Insert an approval outside Gatehouse.
+    execute_without_triggers(
+        "INSERT INTO releases_approval (change_request_id, statement_id, person_id, person_name,"
+        " roles, decision, comment, given_at, voided_at, void_reason)"
+        " SELECT change_request_id, statement_id, person_id, person_name, roles, decision, comment,"
+        " given_at, now(), '' FROM releases_approval WHERE decision = 'approved' LIMIT 1"
+    )
+    assert re.match(r"Approvals: \d+ in the database, but", get_only_mismatch())
+    assert "change-request/" in get_only_mismatch()
+    execute_without_triggers(
+        "DELETE FROM releases_approval WHERE id = (SELECT max(id) FROM releases_approval)"
+    )
+    assert get_mismatches() == []
+
+    # Delete a deployment outside Gatehouse.
+    execute_without_triggers(
+        "DELETE FROM deployments_deployment WHERE id = (SELECT min(id) FROM deployments_deployment)"
+    )
+    assert any(
+        re.match(r"Deployments: \d+ in the database, but", item) for item in get_mismatches()
+    )
+
+
+def test_demo_has_history_and_pending_work_and_matches_its_audit_log(demo):
+    """One test, because loading the demo takes most of a minute."""
+    check_history_and_pending_work(demo)
+    check_reconciliation_until_tampered_with()
 
 
 @pytest.mark.drill

@@ -16,6 +16,8 @@ from devkit.launcher.layout import ROOT, InstallationPaths
 from devkit.launcher.postgres import PostgresServer
 from tests.support.wait import wait_for
 
+pytestmark = pytest.mark.slow  # each test creates a data directory
+
 
 @pytest.fixture
 def layout(tmp_path):
