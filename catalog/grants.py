@@ -12,7 +12,6 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any, Final
 
-from django.db import connection
 from django.utils import timezone
 
 from catalog.models import Project, UserKind
@@ -23,6 +22,7 @@ from catalog.permissions import (
     Permission,
 )
 from catalog.workers.enqueue import REEVALUATE_PROJECT_TASK, enqueue_task
+from common.db.prepared_statements import run_prepared_statement
 from common.hooks import Hook
 
 ACCESS_REMOVED: Final = Hook[Callable[[list[int]], None]](
@@ -76,6 +76,7 @@ WHERE grants.content_object_id IN ({all_places}) AND NOT EXISTS (
        AND w.permission_id = grants.permission_id
        AND w.content_object_id = grants.content_object_id
 )
+RETURNING 1
 """
 
 
@@ -165,10 +166,8 @@ def sync_grants(*projects: Project) -> None:
         "now": timezone.now(),
     }
     removed = 0
-    with connection.cursor() as cursor:
-        for grants in (PROJECT_GRANTS, ENVIRONMENT_GRANTS):
-            cursor.execute(grants.sync_sql, {**grants.parameters, **params})
-            removed += cursor.rowcount
+    for grants in (PROJECT_GRANTS, ENVIRONMENT_GRANTS):
+        removed += len(run_prepared_statement(grants.sync_sql, {**grants.parameters, **params}))
     if removed:
         handle_access_removed(params["projects"])
     for project in projects:
