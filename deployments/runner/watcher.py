@@ -14,11 +14,12 @@ from datetime import timedelta
 from typing import Any, Final
 
 from django.db import DatabaseError, close_old_connections, transaction
-from django.db.models import Exists, OuterRef, Subquery
+from django.db.models import Exists, OuterRef, QuerySet, Subquery
 from django.utils import timezone
 
 from audit.reading.activity import ActivityMonitor
 from audit.recording.origin import RequestOrigin, use_request_origin
+from common.db.compiled_query import compiled_query
 from common.leases import Lease
 from deployments.actions.record_live_state import record_live_state
 from deployments.actions.record_observation_gap import record_observation_gap
@@ -165,13 +166,7 @@ class WatcherProcess:
         )
 
     def _sync_targets(self) -> None:
-        targets = (
-            Target.objects.exclude(cluster=None)
-            .filter(environment__retired_at=None)
-            .select_related("environment__project", "cluster")
-            .annotate(**_DEPLOYMENT_ANNOTATIONS)
-        )
-        allowed = filter_by_credentials(filter(is_watched, targets))
+        allowed = filter_by_credentials(filter(is_watched, _load_targets()))
         current = {target.pk: target for target in allowed}
         for pk, watched in list(self._watched.items()):
             if pk not in current or current[pk].revision != watched.target.revision:
@@ -210,6 +205,12 @@ class WatcherProcess:
         )
         watch.start()
         return watch
+
+
+@compiled_query("environment", "environment__project", "cluster")
+def _load_targets() -> QuerySet[Target]:
+    targets = Target.objects.exclude(cluster=None).filter(environment__retired_at=None)
+    return targets.annotate(**_DEPLOYMENT_ANNOTATIONS)
 
 
 def _client_factory(target: Target) -> Callable[[], WatchableCluster]:

@@ -26,6 +26,7 @@ QUIET_AFTER_SECONDS: Final = 30.0
 QUIET_INTERVALS: Final = {
     "deployments.sweep": 10.0,
     "models_registry.sweep": 20.0,
+    "models_registry.sweep_retraining": 20.0,
     "admission.sweep": 15.0,
     "trains.sweep": 15.0,
     "audit.index_words": 60.0,

@@ -34,7 +34,7 @@ logger = logging.getLogger(__name__)
 
 RESYNC_SECONDS = 1.0
 """Minimum interval between full resyncs, which catch deadlines that pass without an event."""
-QUIET_AFTER_SECONDS, QUIET_RESYNC_SECONDS = 30.0, 5.0
+QUIET_AFTER_SECONDS, QUIET_RESYNC_SECONDS = 30.0, 15.0
 """A cluster that has not changed for a while resyncs less often."""
 RESYNC_INTERVAL_FACTOR = 10
 """The interval between full resyncs is at least this multiple of a resync's duration."""
