@@ -107,8 +107,8 @@ def install_with_uv(lock: Path, *options: str) -> bool:
     executable = VENV / "bin" / "uv"
     command = [str(executable), "pip", "sync", "-q", "--require-hashes"]
     command += ["--only-binary", ":all:", "--python", str(PYTHON), *options, str(lock)]
-    # `make run` imports few of the installed modules, so it is faster to compile them on first use.
-    if lock.stem != "devkit":
+    # Only the tests import most of the installed modules. Otherwise, compiling on first use is faster.
+    if lock.stem == "dev":
         command.append("--compile-bytecode")
     if not os.access(Path.home(), os.W_OK):
         command.append("--no-cache")  # uv fails if it cannot write its cache
