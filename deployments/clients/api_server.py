@@ -8,15 +8,17 @@ import json
 from collections.abc import Iterator
 from datetime import UTC, datetime
 from email.utils import parsedate_to_datetime
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
-from kubernetes import client
 from urllib3.exceptions import HTTPError
 
 from deployments.clients import cluster_objects, manifests, responses
 from deployments.clients.cluster import FIELD_MANAGER, ClusterRejected, ClusterUnavailable, Workload
 from deployments.clients.connection import CONNECT_TIMEOUT_SECONDS, READ_TIMEOUT_SECONDS
 from deployments.clients.workload_kinds import WORKLOAD_BEHAVIORS
+
+if TYPE_CHECKING:
+    from kubernetes.client import ApiClient
 
 KubernetesObject = dict[str, Any]
 
@@ -26,12 +28,14 @@ PAGE_SIZE = 500
 """Objects per page of a list."""
 
 
+class HandshakeError(Exception):
+    """The TLS handshake with the API server failed."""
+
+
 class KubernetesApiClient:
     """Base class with the HTTP operations that the cluster clients share."""
 
-    def __init__(
-        self, api: client.ApiClient, *, read_seconds: float = READ_TIMEOUT_SECONDS
-    ) -> None:
+    def __init__(self, api: "ApiClient", *, read_seconds: float = READ_TIMEOUT_SECONDS) -> None:
         self._api = api
         self._read_seconds = read_seconds
         self._host: str = api.configuration.host
@@ -122,11 +126,8 @@ class KubernetesApiClient:
             raw = response.read()
         except HTTPError as error:
             raise responses.build_connection_error(self._host, error) from error
-        except client.ApiException as error:
-            # The client wraps a failed TLS handshake in this exception.
-            raise ClusterRejected(
-                f"Could not connect to the cluster at {self._host}: {error.reason}"
-            ) from error
+        except HandshakeError as error:
+            raise ClusterRejected(str(error)) from error
         self._record_server_time(response.getheader("date"))
         text = (raw or b"").decode("utf-8", "replace")
         if not 200 <= response.status < 300:  # noqa: PLR2004 -- the statuses of success
@@ -155,6 +156,8 @@ class KubernetesApiClient:
         content_type: str = JSON_CONTENT_TYPE,
         read_seconds: float | None = None,
     ) -> Any:
+        from kubernetes.client import ApiException  # noqa: PLC0415 -- slow to import
+
         headers = {"Accept": JSON_CONTENT_TYPE}
         if body is not None:
             headers["Content-Type"] = content_type
@@ -167,7 +170,12 @@ class KubernetesApiClient:
             auth_settings=["BearerToken"],
         )
         timeout = (CONNECT_TIMEOUT_SECONDS, read_seconds or self._read_seconds)
-        return self._api.call_api(*request, _request_timeout=timeout)
+        try:
+            return self._api.call_api(*request, _request_timeout=timeout)
+        except ApiException as error:
+            raise HandshakeError(
+                f"Could not connect to the cluster at {self._host}: {error.reason}"
+            ) from error
 
     def _record_server_time(self, date: str | None) -> None:
         """Store the server's time, so that pod ages are measured by the cluster's clock."""

@@ -10,11 +10,10 @@ from collections.abc import Callable, Iterator
 from http import HTTPStatus
 from typing import Final
 
-from kubernetes import client
 from urllib3.exceptions import HTTPError
 
 from deployments.clients import autoscaling, manifests, responses
-from deployments.clients.api_server import PAGE_SIZE, KubernetesApiClient
+from deployments.clients.api_server import PAGE_SIZE, HandshakeError, KubernetesApiClient
 from deployments.clients.cluster import ClusterUnavailable, WorkloadKind
 from deployments.clients.watching import (
     CONFIG_MAP_KIND,
@@ -72,10 +71,8 @@ class WatchClient(KubernetesApiClient):
             )
         except HTTPError as error:
             raise responses.build_connection_error(self._host, error) from error
-        except client.ApiException as error:
-            raise ClusterUnavailable(
-                f"Could not connect to the cluster at {self._host}: {error.reason}"
-            ) from error
+        except HandshakeError as error:
+            raise ClusterUnavailable(str(error)) from error
         try:
             if response.status != HTTPStatus.OK:
                 text = (response.read() or b"").decode("utf-8", "replace")
