@@ -67,7 +67,7 @@ class Worker:
         return process
 
     def _wait_for_pid(self, process: subprocess.Popen, name: str) -> int:
-        deadline = time.monotonic() + 120
+        deadline = time.monotonic() + 60
         while process.poll() is None and time.monotonic() < deadline:
             if stats := app.control.inspect([name], timeout=0.3).stats():
                 return stats[name]["pid"]
