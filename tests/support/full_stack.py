@@ -27,6 +27,7 @@ from devkit.launcher.programs import WEB_WORKER_CLASS
 from devkit.launcher.unprivileged import postgres_identity
 from devkit.launcher.valkey import ValkeyServer
 from tests.support import migration_cache, plain_http
+from tests.support.wait import wait_for_exit
 
 CHECKOUT = Path(__file__).resolve().parent.parent.parent
 DATABASE = "test_main"
@@ -240,6 +241,8 @@ class FullStack:
             process = self.processes[name]
             (os.killpg if with_children else os.kill)(process.pid, signal.SIGKILL)
             self._reap(process)
+            if with_children:
+                wait_for_exit(process.pid)
 
     def stop(self, name: str, number: int = signal.SIGTERM) -> None:
         process = self.processes[name]

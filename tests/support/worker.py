@@ -18,6 +18,7 @@ from django.conf import settings
 
 from devkit.launcher.preloader_client import build_preloaded_command
 from portal.celery import app
+from tests.support.wait import wait_for_exit
 
 CHECKOUT = Path(__file__).resolve().parent.parent.parent
 QUEUES = ("default", "carry_out")
@@ -86,9 +87,12 @@ class Worker:
                 os.killpg(self.processes[process], number)
 
     def kill(self) -> None:
+        groups = [self.processes[process] for process in self.alive]
         self.signal_all(signal.SIGKILL)
         for process in self.processes:
             process.wait()
+        for group in groups:
+            wait_for_exit(group)
 
     def stop(self) -> None:
         for process in self.alive:
