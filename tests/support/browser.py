@@ -1,6 +1,5 @@
 """Headless Chromium for Playwright. Uses the system's browser and never downloads one."""
 
-import os
 import shutil
 from collections.abc import Iterable
 from itertools import cycle
@@ -9,7 +8,7 @@ from pathlib import Path
 import axe_playwright_python
 from playwright.sync_api import expect
 
-from tests.support.suites import require
+from tests.support.suites import IS_DRILL, require
 
 # The headless shell is Chromium without the browser UI, which every new context would start.
 CANDIDATES = ("chromium-headless-shell", "chromium", "chromium-browser", "google-chrome")
@@ -22,6 +21,7 @@ FLAGS = [
 # Contrast does not depend on the width, and overflow does not depend on the theme.
 _VIEWS = [(1440, "light"), (390, "dark")]
 _ALL_VIEWS = [*_VIEWS, (1440, "dark"), (390, "light")]
+_PAGES_PER_AXE_RUN = 3
 _OVERFLOW = "document.documentElement.scrollWidth - document.documentElement.clientWidth"
 _AXE = next(Path(axe_playwright_python.__file__).parent.rglob("axe.min.js"))
 _RUN_AXE = """async () => (await axe.run(document, {resultTypes: ["violations"]})).violations.map(
@@ -47,16 +47,18 @@ def axe_violations(page) -> list[str]:
 def find_page_problems(page, urls: Iterable[str]) -> list[str]:
     """Open each page, and report accessibility violations and horizontal overflow.
 
-    Overflow is checked at both widths. axe is slow, so the pages take turns between a light desktop
-    and a dark phone. `make drills` runs it on every page at both widths and in both themes.
+    Every page is checked for overflow at both widths. axe is slow, so CI runs it on every third page,
+    in turn on a light desktop and a dark phone. Give the test the `drill` mark: `make drills` runs axe
+    on every page at both widths and in both themes.
     """
     problems = []
-    for url, view in zip(urls, cycle(_VIEWS), strict=False):
-        for width, theme in _ALL_VIEWS if "GATEHOUSE_TORTURE" in os.environ else [view]:
+    for index, (url, view) in enumerate(zip(urls, cycle(_VIEWS), strict=False)):
+        for width, theme in _ALL_VIEWS if IS_DRILL else [view]:
             page.set_viewport_size({"width": width, "height": 900})
             page.emulate_media(color_scheme=theme)
             page.goto(url)
-            problems += [f"{url}, {width} px, {theme}: {item}" for item in axe_violations(page)]
+            if IS_DRILL or index % _PAGES_PER_AXE_RUN == 0:
+                problems += [f"{url}, {width} px, {theme}: {item}" for item in axe_violations(page)]
         problems += find_overflow(page, url)
     return problems
 

@@ -4,6 +4,7 @@
 """
 
 import os
+import zlib
 from itertools import cycle, islice
 
 import pytest
@@ -13,9 +14,11 @@ MARKERS = (
     "requires(found, reason): needs an external program; if not found, fails in CI and skips elsewhere",
 )
 
+IS_DRILL = "GATEHOUSE_TORTURE" in os.environ
+
 DRILL_ONLY = [
     pytest.mark.drill,
-    pytest.mark.skipif("GATEHOUSE_TORTURE" not in os.environ, reason="runs in `make drills`"),
+    pytest.mark.skipif(not IS_DRILL, reason="runs in `make drills`"),
 ]
 """Marks for a `pytest.param` that repeats, at length, what another case checks in CI."""
 
@@ -35,6 +38,14 @@ def sample(cases, in_ci) -> list:
         )
         for case in cases
     ]
+
+
+def is_sampled(name: str, *, one_in: int) -> bool:
+    """Return whether a test with the `drill` mark tries this case. `make drills` tries them all.
+
+    The answer depends only on the name, so every run of CI tries the same cases.
+    """
+    return IS_DRILL or zlib.crc32(name.encode()) % one_in == 0
 
 
 def cover(*dimensions) -> list[tuple]:

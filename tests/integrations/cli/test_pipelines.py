@@ -30,6 +30,7 @@ from tests.integrations.cli.test_client import git
 from tests.integrations.cli.test_deploy import approve_newest
 from tests.support.api_scenario import JUNIT
 from tests.support.oidc_issuer import AUDIENCE, Issuer
+from tests.support.suites import sample
 
 __all__ = ["fake_api"]
 
@@ -161,7 +162,7 @@ def check_deployed_once(tmp_path):
     assert ChangeRequest.objects.first().state == "deployed"
 
 
-@pytest.mark.parametrize("kind", list(TRUSTS))
+@pytest.mark.parametrize("kind", sample(TRUSTS, in_ci=["github", "gitlab"]))
 def test_sample_pipeline_survives_a_rerun_and_a_second_tag(kind, run_job, world, source, tmp_path):
     def reject(request):
         priya = world.as_("priya")

@@ -13,7 +13,7 @@ from tests import factories
 from tests.models_registry.retraining_scenario import make_requests_due, reload_request
 from tests.models_registry.scenario import create_model
 from tests.support.api_clients import create_api_client
-from tests.support.browser import axe_violations
+from tests.support.browser import find_page_problems
 
 TRIGGER_FORM = {
     "kind": "webhook",
@@ -288,6 +288,7 @@ def test_api_updates_trigger_without_exposing_secret(staffed, tokens):
 
 
 @pytest.mark.browser
+@pytest.mark.drill
 @pytest.mark.django_db(transaction=True)
 def test_pages_have_no_accessibility_violations(kept_credit, add_bench, page, live_server):
     staffed = add_bench("gitlab_trigger", create_model(kept_credit))
@@ -299,13 +300,9 @@ def test_pages_have_no_accessibility_violations(kept_credit, add_bench, page, li
     client.force_login(factories.person("oskar"))
     cookie = client.cookies["sessionid"].value
     page.context.add_cookies([{"name": "sessionid", "value": cookie, "url": live_server.url}])
-    for width, theme in ((1440, "light"), (390, "dark")):
-        page.set_viewport_size({"width": width, "height": 900})
-        page.emulate_media(color_scheme=theme)
-        for address in (
-            url_for("model", staffed.model.pk),
-            url_for("retraining", request.pk),
-            url_for("model-trigger", staffed.model.pk),
-        ):
-            page.goto(address)
-            assert axe_violations(page) == [], address
+    urls = [
+        url_for("model", staffed.model.pk),
+        url_for("retraining", request.pk),
+        url_for("model-trigger", staffed.model.pk),
+    ]
+    assert find_page_problems(page, urls) == []

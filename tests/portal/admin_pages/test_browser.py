@@ -88,7 +88,7 @@ def personal_data():
 
 
 @pytest.mark.drill
-@pytest.mark.timeout(1800)  # `make drills` runs axe four times as often
+@pytest.mark.timeout(1800)  # `make drills` runs axe twelve times as often
 def test_pages_are_accessible_and_do_not_overflow(furnished, signed_in):
     assert find_page_problems(signed_in("admin"), get_all_urls()) == []
 

@@ -1,4 +1,7 @@
-"""Call every operation with generated values, and check that responses match the OpenAPI schema."""
+"""Call operations with generated values, and check that responses match the OpenAPI schema.
+
+CI calls a sample of the operations, and `make drills` calls all of them.
+"""
 
 import pytest
 import schemathesis
@@ -12,6 +15,7 @@ from schemathesis.specs.openapi import checks
 from portal.wsgi import application
 from tests import factories
 from tests.support.api_clients import create_api_token
+from tests.support.suites import is_sampled
 
 EXAMPLES = 3
 CHECKS = [
@@ -48,6 +52,7 @@ def _one_connection(real):
 
 
 @pytest.mark.slow
+@pytest.mark.drill
 @pytest.mark.filterwarnings(
     "ignore::pytest.PytestUnraisableExceptionWarning"
 )  # the Schemathesis client does not close downloads
@@ -58,8 +63,9 @@ def test_operations_conform_to_schema_without_server_errors(real):
     tried = []
     for result in schema.get_all_operations():
         operation = result.ok()
-        tried.append(operation.label)
-        _fuzz_operation(operation, headers, real)
+        if is_sampled(operation.label, one_in=4):
+            tried.append(operation.label)
+            _fuzz_operation(operation, headers, real)
     assert len(tried) > 60
 
 

@@ -14,6 +14,7 @@ from tests.portal.pages.test_query_counts import count_page_queries
 from tests.releases.model_review.test_comparison import add_registry_record
 from tests.releases.model_review.test_data_changes import ONE, lock
 from tests.support.browser import axe_violations
+from tests.support.suites import IS_DRILL, cover
 
 __all__ = ["sign_in"]
 
@@ -88,13 +89,14 @@ def test_lineage_query_count_is_constant(world, as_):
 
 
 @pytest.mark.browser
+@pytest.mark.drill
 def test_lineage_pages_are_accessible(shared_world, sign_in):
     """Check both sizes and themes in one test, because the setup is slower than the checks."""
     version, record = create_trained_model(shared_world)
     release = shared_world.release(version, shared_world.version())
     shared_world.deployed(shared_world.request(release))
     _, graph, environment = lineage_urls(version, record)
-    for size, theme in product((DESKTOP, PHONE), ("light", "dark")):
+    for size, theme in (product if IS_DRILL else cover)((DESKTOP, PHONE), ("light", "dark")):
         page = sign_in("vera", size)
         page.emulate_media(color_scheme=theme)
         for url in (graph, environment):

@@ -12,7 +12,7 @@ from releases.models import CardRevision, ModelCard
 from tests import factories
 from tests.portal.pages.test_query_counts import count_page_queries
 from tests.support.api_scenario import upload
-from tests.support.browser import axe_violations
+from tests.support.browser import find_page_problems
 from tests.support.cached_fixtures import cached_fixture
 
 README = b"---\nlicense: mit\nlanguage: en\n---\n## Direct Use\n\nConsumer loans.\n"
@@ -424,15 +424,9 @@ def test_rows_can_be_added_and_removed_without_a_reload(shared_world, page, live
     }  # fmt: skip
 
 
-DESKTOP = {"width": 1440, "height": 900}
-PHONE = {"width": 390, "height": 844}
-
-
 @pytest.mark.browser
-@pytest.mark.parametrize(
-    ("size", "theme"), [(DESKTOP, "light"), (PHONE, "dark")], ids=["desktop-light", "phone-dark"]
-)
-def test_model_card_pages_are_accessible(size, theme, shared_world, page, live_server):
+@pytest.mark.drill
+def test_model_card_pages_are_accessible(shared_world, page, live_server):
     version = model_version(shared_world)
     client = Client()
     client.force_login(factories.person("mei"))
@@ -442,17 +436,12 @@ def test_model_card_pages_are_accessible(size, theme, shared_world, page, live_s
     client.force_login(factories.person("viktor"))
     cookie = client.cookies["sessionid"].value
     page.context.add_cookies([{"name": "sessionid", "value": cookie, "url": live_server.url}])
-    page.set_viewport_size(size)
-    page.emulate_media(color_scheme=theme)
-    for url in [
+    urls = [
         card_url(version),
         card_url(version, "edit-card"),
         card_url(version, "import-card"),
         f"{card_url(version, 'compare-card')}?old=1&new=2",
         reverse("releases:cards"),
         reverse("releases:artifact-version", args=[version.pk]),
-    ]:
-        page.goto(url)
-        assert axe_violations(page) == [], url
-        width = page.evaluate("document.documentElement.scrollWidth")
-        assert width <= size["width"], f"{url} is wider than the screen"
+    ]
+    assert find_page_problems(page, urls) == []
