@@ -60,17 +60,18 @@ test: dev  ## Run the fast tests, or only some tests: make test TESTS="tests/aud
 test-slow: dev  ## Run the slow tests: browser, workers, faults and upgrades
 	@$(PY) -m pytest -n $(WORKERS) -m slow
 
-# The other lanes often wait, so they run in the background, one after the other. A failure does not
-# stop the rest. KUBECONFIG is cleared so that this target never touches your own cluster.
+# The other lanes often wait, so they run beside the main one, one after the other. The pipe only starts
+# both sides at once: a background job would ignore Ctrl-C. A failure does not stop the rest.
+# KUBECONFIG is cleared so that this target never touches your own cluster.
 # ALONGSIDE names more targets: CI runs the linters there.
 ALONGSIDE ?=
+lanes = .gatehouse/test-lanes
 test-all: dev  ## Run the fast tests and the slow ones: browser, workers, faults, upgrades, MLflow, Kubernetes
-	@unset KUBECONFIG; status=0; \
-	  $(MAKE) --no-print-directory --keep-going KUBECONFIG= $(ALONGSIDE) test-cluster test-mlflow \
-	    > .gatehouse/test-lanes.log 2>&1 & lanes=$$!; \
-	  $(PY) -m pytest -n $(WORKERS) || status=1; \
-	  wait $$lanes || status=1; cat .gatehouse/test-lanes.log; \
-	  [ $$status -eq 0 ] || { echo "gatehouse: some checks failed; see the summaries above." >&2; exit 1; }
+	@unset KUBECONFIG; rm -f $(lanes).passed; \
+	  { $(MAKE) --no-print-directory --keep-going KUBECONFIG= $(ALONGSIDE) test-cluster test-mlflow \
+	    > $(lanes).log 2>&1 && touch $(lanes).passed; } | $(PY) -m pytest -n $(WORKERS); \
+	  status=$$?; cat $(lanes).log; [ $$status -eq 0 ] && [ -f $(lanes).passed ] \
+	  || { echo "gatehouse: some checks failed; see the summaries above." >&2; exit 1; }
 
 # $(call missing,REASON): a missing component fails in CI, and skips the target elsewhere.
 missing = if [ -n "$$CI" ]; then echo "gatehouse: $(1)." >&2; exit 1; fi; \

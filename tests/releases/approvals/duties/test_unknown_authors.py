@@ -22,13 +22,13 @@ def test_new_address_unblocks_requests_without_a_sweep(shared_scene, live_worker
     scene.use_policy(separation_of_duties=STRICT)
     bot = create_service_account(scene.project, username="renovate", by=scene.admin).user
     request = scene.request(scene.release(scene.version(authors=[FORMER])))
-    live_worker.wait_until_idle()
+    assert live_worker.wait_until_idle()
     assert request.state == "blocked"
     if account == "bot":
         add_identity(bot, kind="email", value=FORMER["email"], by=scene.admin)
     else:
         create_user(username="former", full_name="Former", email=FORMER["email"], by=scene.admin)
-    live_worker.wait_until_idle()
+    assert live_worker.wait_until_idle()
     request.refresh_from_db()
     assert request.state == "awaiting_approval"
 
