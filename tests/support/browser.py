@@ -2,11 +2,12 @@
 
 import shutil
 from collections.abc import Iterable
+from functools import wraps
 from itertools import cycle
 from pathlib import Path
 
 import axe_playwright_python
-from playwright.sync_api import expect
+from playwright.sync_api import Locator, Page, expect
 
 from tests.support.suites import IS_DRILL, require
 
@@ -31,6 +32,24 @@ _RUN_AXE = """async () => (await axe.run(document, {resultTypes: ["violations"]}
 expect.set_options(timeout=30_000)
 
 
+def _on_loaded_page(action):
+    @wraps(action)
+    def act(target, *args, **kwargs):
+        page = target if isinstance(target, Page) else target.page
+        page.wait_for_load_state()  # a script may have started a navigation
+        action(target, *args, **kwargs)
+        page.wait_for_load_state()
+
+    return act
+
+
+# These return as soon as the next page starts to arrive. The test would then read fields that are not
+# parsed yet, and select buttons whose scripts have not run.
+for _target in (Locator, Page):
+    _target.click = _on_loaded_page(_target.click)
+    _target.press = _on_loaded_page(_target.press)
+
+
 def executable() -> str:
     """Return the browser's path. If it is missing, the test fails in CI and is skipped elsewhere."""
     path = next(filter(None, map(shutil.which, CANDIDATES)), None)
@@ -40,6 +59,7 @@ def executable() -> str:
 
 def axe_violations(page) -> list[str]:
     """Return one message for each accessibility violation that axe finds on the page."""
+    page.wait_for_load_state()
     page.evaluate(_AXE.read_text(encoding="utf-8"))
     return page.evaluate(_RUN_AXE)
 

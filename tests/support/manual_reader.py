@@ -121,7 +121,6 @@ class Reader:
         name = re.compile(rf"^\s*{re.escape(label)}(?!\w)")
         link, button = (self.page.get_by_role(role, name=name) for role in ("link", "button"))
         link.or_(button).first.click()
-        self.page.wait_for_load_state()
         expect(self.page.locator("form.htmx-request")).to_have_count(0, timeout=90_000)
 
     def expect_text(self, text: str) -> None:
