@@ -38,7 +38,7 @@ class ActivityMonitor:
     """
 
     active_seconds: float = 10
-    idle_seconds: float = 5
+    idle_seconds: float = 10
     reuse_seconds: float = 0.45
     _seen_event: int | None = -1
     _active_until: float = 0

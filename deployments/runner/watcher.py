@@ -36,6 +36,8 @@ from deployments.observation.namespace_watch import NamespaceWatch, WatchInterva
 
 POLL_INTERVAL_SECONDS: Final = 1.0
 """Seconds between checks for added, changed or removed targets. Cluster events wake the loop immediately."""
+QUIET_POLL_SECONDS: Final = 5.0
+"""The same while no audit event is recorded. A standby notices an expired lease this much later."""
 BATCH_WINDOW_SECONDS: Final = 0.1
 """The minimum seconds between iterations. The first change is written at once, and later ones are batched."""
 LEADER_LEASE_DURATION: Final = timedelta(seconds=30)
@@ -110,7 +112,7 @@ class WatcherProcess:
 
     def run(self) -> None:
         """Run the main loop."""
-        activity = ActivityMonitor()
+        activity = ActivityMonitor(idle_seconds=QUIET_POLL_SECONDS)
         with use_request_origin(RequestOrigin("worker")):
             while not self.stopping.is_set():
                 was_woken = self.woken.is_set()

@@ -27,7 +27,7 @@ from devkit.launcher.postgres import PostgresServer
 from devkit.launcher.progress import print_status, report_progress
 from devkit.launcher.supervision import Supervisor
 
-_WATCH_SECONDS = 2.0
+_WATCH_SECONDS = 5.0
 
 
 class StopRequested(BaseException):

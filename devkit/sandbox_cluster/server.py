@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import socket
+import threading
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import asynccontextmanager, contextmanager
 from dataclasses import dataclass, field
@@ -44,6 +45,7 @@ class _UvicornServer(uvicorn.Server):
     """
 
     ready: Callable[[], None]
+    stopping: threading.Event
 
     @contextmanager
     def capture_signals(self) -> Iterator[None]:
@@ -53,6 +55,12 @@ class _UvicornServer(uvicorn.Server):
         await super().startup(sockets)
         if self.started:
             self.ready()
+
+    async def main_loop(self) -> None:
+        """Update the Date header once a second. uvicorn's own loop wakes ten times as often."""
+        while not self.stopping.is_set():
+            await self.on_tick(0)
+            await asyncio.to_thread(self.stopping.wait, 1)
 
     async def shutdown(self, sockets: list[socket.socket] | None = None) -> None:
         await super().shutdown(sockets)
@@ -89,6 +97,7 @@ class Server:
             ssl_keyfile=settings.key,
         )
         self._uvicorn = _UvicornServer(config)
+        self._uvicorn.stopping = threading.Event()
 
     @property
     def url(self) -> str:
@@ -114,7 +123,7 @@ class Server:
             self.snapshot.save_sync()
 
     def stop(self) -> None:
-        self._uvicorn.should_exit = True
+        self._uvicorn.stopping.set()
 
 
 def _bind(host: str, port: int) -> socket.socket:

@@ -25,13 +25,15 @@ POLL_INTERVAL_SECONDS: Final = 5.0
 QUIET_AFTER_SECONDS: Final = 30.0
 QUIET_INTERVALS: Final = {
     "deployments.sweep": 10.0,
-    "models_registry.sweep": 20.0,
-    "models_registry.sweep_retraining": 20.0,
+    "models_registry.sweep": 30.0,
+    "models_registry.sweep_retraining": 30.0,
     "admission.sweep": 15.0,
     "trains.sweep": 15.0,
     "audit.index_words": 60.0,
-    "audit.sweep_packs": 30.0,
+    "audit.sweep_packs": 60.0,
     "audit.sweep_receipts": 60.0,
+    "catalog.sweep_erasures": 60.0,
+    "signals.sweep": 60.0,
 }
 """Longer intervals while no audit event is recorded. Actions record one when they send a message,
 so a lost message is still recovered at the usual interval."""
