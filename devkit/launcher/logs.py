@@ -9,6 +9,8 @@ from devkit.launcher.progress import print_line
 
 _COLORS = (36, 33, 35, 32, 34, 31)
 _POLL_SECONDS = 0.5
+_CELERY_STOP_LINES = (b"worker: Hitting Ctrl+C again", b"worker: Cold shutdown")
+"""Celery writes these at every stop, but the worker never receives the terminal's Ctrl-C."""
 
 
 class LogFollower(threading.Thread):
@@ -56,7 +58,7 @@ class LogFollower(threading.Thread):
             text = self._partial[name] + log.read()
             self._offsets[name] = log.tell()
         *lines, self._partial[name] = text.split(b"\n")
-        return lines
+        return [line for line in lines if line and not line.startswith(_CELERY_STOP_LINES)]
 
     def _format_label(self, name: str) -> str:
         label = f"{name:<{self._width}} |"

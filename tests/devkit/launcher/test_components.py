@@ -288,6 +288,12 @@ def test_only_new_complete_log_lines_are_shown_with_process_name(tmp_path):
     assert out.getvalue() == "web    | one\nweb    | two\n"
 
 
+def test_celerys_advice_to_press_ctrl_c_again_is_not_shown(tmp_path):
+    advice = "\nworker: Hitting Ctrl+C again will terminate all running tasks!\n"
+    follow(tmp_path, out := io.StringIO(), advice, "Task failed\n")
+    assert out.getvalue() == "web    | Task failed\n"
+
+
 def test_truncated_log_is_followed_from_start(tmp_path):
     out = io.StringIO()
     (tmp_path / "web.log").write_text("a long first line\n")
