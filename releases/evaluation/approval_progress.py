@@ -7,7 +7,7 @@ from releases.evaluation.evaluator import ChangeRequestEvaluation
 from releases.policy.quorum import find_needed_approvers, get_delegation_partners
 
 SHARED_DELEGATE_APPROVAL_MESSAGE: Final = (
-    "share one approval with a user who has already approved, because of a delegation"
+    "would share one approval with a user who has already approved, because of a delegation"
 )
 
 
