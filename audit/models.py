@@ -24,10 +24,6 @@ class TransactionIdField(models.BigIntegerField):  # type: ignore[type-arg]  # n
 
 
 class EventQuerySet(models.QuerySet["Event"]):
-    def in_log_order(self) -> "EventQuerySet":
-        """Order by leaf index, oldest first, followed by unsealed events in ID order."""
-        return self.order_by(models.F("leaf__idx").asc(nulls_last=True), "pk")
-
     def for_stream(self, stream: str) -> "EventQuerySet":
         """Return the events of one stream in sequence order."""
         return self.filter(stream=stream).order_by("stream_seq")

@@ -224,13 +224,6 @@ def get_permitted_environment_ids(user: User, permission: Permission) -> QuerySe
     return grants.values_list("content_object_id", flat=True)
 
 
-def get_permission_rows() -> dict[str, PermissionRow]:
-    """Return Django's permission rows by codename."""
-    codenames = [permission.codename for permission in Permission]
-    rows = PermissionRow.objects.filter(content_type__app_label="catalog", codename__in=codenames)
-    return {row.codename: row for row in rows}
-
-
 PERMISSION_LABELS = {
     Permission.VIEW_PROJECT: "view the project",
     Permission.MANAGE_PROJECT: "change settings",

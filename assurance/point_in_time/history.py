@@ -72,11 +72,3 @@ def get_event_data(event: Event) -> dict[str, Any]:
 
 def get_event_object_id(event: Event) -> Any:
     return get_facts_section(event.facts, "object").get("id")
-
-
-def group_by_stream(events: Iterable[Event]) -> dict[str, list[Event]]:
-    """Group events by stream, preserving their order."""
-    groups: dict[str, list[Event]] = {}
-    for event in events:
-        groups.setdefault(event.stream, []).append(event)
-    return groups

@@ -1,7 +1,8 @@
 """Compliance checks: SQL queries that test one rule over a period.
 
 A check returns one row per record, with a flag for whether the record passes. The counts give the
-status, failing rows are the exceptions, and evidence packs include the rows unchanged.
+status, failing rows are the exceptions, and evidence packs include the rows unchanged. Its
+parameters are ``projects`` (slugs), ``environment`` (a name), ``since`` and ``until``. Each can be NULL.
 
 A check over many records finds its exceptions as a set and attaches them with FULL JOIN. They are a
 subset of the records, so this equals a LEFT JOIN. However, PostgreSQL never runs it as a nested loop,
@@ -14,9 +15,6 @@ the filter is not set.
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Final
-
-CHECK_SQL_PARAMETERS: Final = ("projects", "environment", "since", "until")
-"""The SQL parameters: project slugs, an environment name and the period. Each can be NULL."""
 
 CHECK_RESULT_COLUMNS: Final = ("about", "id", "label", "at", "holds", "why", "cases")
 """The result columns: object type, key, label, time, pass flag, failure reason and case count."""

@@ -1,10 +1,9 @@
 """Check every few minutes that the log is being written, sealed, signed, witnessed and verified."""
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from datetime import datetime, timedelta
-from typing import Final, NamedTuple
+from typing import Final
 
-from django.db import connection
 from django.utils import timezone
 
 from audit.integrity.alerts import raise_integrity_alert, resolve_integrity_alert
@@ -146,25 +145,3 @@ def get_signed_size(origin: str) -> int:
         Checkpoint.objects.filter(origin=origin).order_by("-size").values_list("size", flat=True)
     )
     return sizes.first() or 0
-
-
-class HeartbeatGap(NamedTuple):
-    """A period without any events, including heartbeats."""
-
-    since: datetime
-    until: datetime
-
-
-_HEARTBEAT_GAPS_SQL: Final = """
-SELECT before, recorded_at FROM (
-    SELECT recorded_at, lag(recorded_at) OVER (ORDER BY recorded_at) AS before
-    FROM audit_event WHERE recorded_at >= %s AND recorded_at < %s
-) AS each WHERE recorded_at - before > make_interval(secs => %s) ORDER BY before
-"""
-
-
-def find_heartbeat_gaps(since: datetime, until: datetime) -> Iterator[HeartbeatGap]:
-    """Yield the periods without heartbeats, in which Gatehouse was down or events were lost."""
-    with connection.cursor() as cursor:
-        cursor.execute(_HEARTBEAT_GAPS_SQL, [since, until, MAX_HEARTBEAT_GAP.total_seconds()])
-        yield from map(HeartbeatGap._make, cursor.fetchall())

@@ -207,9 +207,3 @@ def _get_widget_classes(field: forms.BoundField) -> str:
 
 def _to_utc(value: datetime) -> datetime:
     return value.replace(tzinfo=UTC) if timezone.is_naive(value) else value.astimezone(UTC)
-
-
-def _to_count(amount: object) -> int:
-    if isinstance(amount, int):
-        return amount
-    return len(amount) if isinstance(amount, (list, tuple, set)) else 0

@@ -260,12 +260,6 @@ class RunningDigests:
         """The containers of pods that remain from earlier revisions."""
         return tuple(running for running in self.containers if not running.new)
 
-    def digests_of(self, container: str) -> frozenset[str | None]:
-        """Return the container's digests across all pods. ``None`` means not reported."""
-        return frozenset(
-            running.digest for running in self.containers if running.container == container
-        )
-
 
 @dataclass(frozen=True)
 class ClusterCheck:

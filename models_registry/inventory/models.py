@@ -27,10 +27,6 @@ class InventoryModelQuerySet(models.QuerySet["InventoryModel"]):
         """Return the records in projects that the user can view."""
         return self.filter(project__in=Project.objects.visible_to(user))
 
-    def in_service(self) -> "InventoryModelQuerySet":
-        """Return the records of models that are not retired."""
-        return self.exclude(lifecycle=Lifecycle.RETIRED)
-
 
 class InventoryModel(models.Model):
     """A model across all its versions. Never deleted or unlinked, so its tier cannot be shed.

@@ -7,7 +7,7 @@ from django.db.models import Q, QuerySet
 from django.utils import timezone
 
 from audit.recording.record import record
-from catalog.models import ArtifactVersion, Environment, Tier, User, get_system_user
+from catalog.models import Environment, Tier, User, get_system_user
 from catalog.models.project import EnvironmentQuerySet
 from common.db.compiled_query import compiled_query
 from models_registry.audit_events import ModelEvent
@@ -218,10 +218,6 @@ def supersede_alias_update(order: AliasOrder, alias: str) -> None:
     if alias and not same.filter(change_request__gt=order.change_request).exists():
         order.version.model = order.model
         _create_order(order.version, order.environment, alias, order.change_request)
-
-
-def is_model_version(version: ArtifactVersion) -> bool:
-    return ModelVersion.objects.filter(artifact_version=version).exists()
 
 
 def _describe_order(order: AliasOrder, model: RegisteredModel) -> str:

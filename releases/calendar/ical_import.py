@@ -110,11 +110,6 @@ def read_calendar(content: bytes, *, zone: str) -> ImportedCalendar:
     return result
 
 
-def parse_freezes(content: bytes, *, zone: str) -> list[dict[str, Any]]:
-    """Parse a calendar and return only its freezes."""
-    return read_calendar(content, zone=zone).freezes
-
-
 def _group_by_uid(components: Sequence[Any]) -> dict[str, list[Any]]:
     """Group the latest revision of each series with its moved dates (RFC 5545, 3.8.4.4 and 3.8.7.4)."""
     revisions = defaultdict(list)

@@ -21,15 +21,6 @@ from releases.recurrence.rules import get_series_end, normalize_rule
 EXEMPTABLE_KINDS: Final = (ChangeKind.ROLLBACK, ChangeKind.EMERGENCY)
 """The change kinds that a freeze can exempt."""
 
-AUDITED_PERIOD_FIELDS: Final = (
-    "name", "starts_at", "ends_at", "recurrence", "time_zone", "projects", "tiers", "environments",
-    "allows", "under_way",
-)  # fmt: skip
-"""The fields recorded in the audit log.
-
-The reason is stored separately because it can contain personal data.
-"""
-
 
 def require_calendar_permission(project_ids: Iterable[int], by: User) -> None:
     """Check that the user can manage the calendar of these projects, or of all if none are given.

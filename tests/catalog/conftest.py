@@ -40,10 +40,12 @@ def events(db):
     """Return a function that lists the descriptions of audit events recorded after fixture setup."""
     from audit.models import Event  # noqa: PLC0415 -- needs Django
     from audit.reading.descriptions import attach_descriptions  # noqa: PLC0415 -- needs Django
+    from tests.support.audit_log import LOG_ORDER  # noqa: PLC0415 -- needs Django
 
     newest = Event.objects.order_by("-pk").values_list("pk", flat=True).first() or 0
     return lambda: [
-        e.sentence for e in attach_descriptions(Event.objects.filter(pk__gt=newest).in_log_order())
+        e.sentence
+        for e in attach_descriptions(Event.objects.filter(pk__gt=newest).order_by(*LOG_ORDER))
     ]
 
 

@@ -14,6 +14,7 @@ from deployments.clients.cluster import (
     WorkloadMissing,
 )
 from tests.contract.support import AFTER, BEFORE, MISSING, deployment, eventually
+from tests.support.cluster import get_container_digests
 
 NO_GRACE_PERIOD = timedelta(0)
 
@@ -96,7 +97,7 @@ def test_rollout_ends_with_approved_digest_running(cluster, made):
     assert len(new) == 2
     assert {container.digest for container in new} == {digest}
     assert all(container.ready and container.started_at for container in new)
-    eventually(lambda: cluster.running_digests(made).digests_of("main") == {digest})
+    eventually(lambda: get_container_digests(cluster.running_digests(made), "main") == {digest})
 
 
 def test_repeated_apply_changes_nothing(cluster, made):

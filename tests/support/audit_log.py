@@ -4,6 +4,7 @@ import os
 from contextlib import contextmanager
 
 import psycopg
+from django.db.models import F
 
 from audit.publishing.reader import LogFiles
 from audit.sequencer.batch import sequence_batch
@@ -15,6 +16,8 @@ from audit.tlog.keys import SigningKey
 from audit.tlog.notes import open_checkpoint
 
 ORIGIN = "log.example/gatehouse"
+LOG_ORDER = (F("leaf__idx").asc(nulls_last=True), "pk")
+"""Oldest first, followed by unsealed events."""
 BODY = (
     '{{"actor":{{"id":"usr_1"}},"data":{{"n":{}}},'
     '"object":{{"id":1,"label":"x","type":"x"}},"type":"tests.plain"}}'

@@ -106,3 +106,8 @@ def _serve(log: Path, state: Path | None, output: Connection) -> None:
 def _drain(output) -> None:
     with output:
         output.read()
+
+
+def get_container_digests(running, name: str) -> set[str | None]:
+    """Return a container's digests across all pods. ``None`` means not reported."""
+    return {status.digest for status in running.containers if status.container == name}

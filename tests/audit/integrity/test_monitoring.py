@@ -1,7 +1,5 @@
 """Log monitoring raises an alert for delays and missing heartbeats, and resolves it on recovery."""
 
-# ruff: noqa: S608 -- the statements are this file's own
-
 from datetime import timedelta
 
 import pytest
@@ -13,7 +11,7 @@ from assurance.tasks import verification as verifying
 from audit.integrity import monitoring as watching
 from audit.integrity.alerts import get_open_integrity_alerts
 from audit.integrity.models import VerificationRun
-from audit.integrity.monitoring import check_log_health, find_heartbeat_gaps
+from audit.integrity.monitoring import check_log_health
 from audit.models import Event, Halt
 from audit.tasks.maintenance import heartbeat
 from tests.audit.sealed_log import SealedLog, tamper
@@ -130,15 +128,3 @@ def test_missing_cosignatures_raise_alert_when_policy_requires_them(
 def test_unreadable_witness_policy_raises_alert(log, settings, tmp_path):
     settings.WITNESS_POLICY_FILE = str(tmp_path / "missing")
     assert "witness policy" in check_alerts()["unwitnessed"]
-
-
-def test_heartbeat_gaps_are_listed_for_period(log):
-    write("thing/1", 4)
-    now = timezone.now()
-    for hours, ordinal in ((10, 1), (9, 2), (4, 3)):
-        tamper(
-            f"UPDATE audit_event SET recorded_at = now() - interval '{hours} hours'"
-            f" WHERE stream_seq = {ordinal}"
-        )
-    gaps = list(find_heartbeat_gaps(now - timedelta(days=1), now + timedelta(days=1)))
-    assert [round((gap.until - gap.since).total_seconds() / 3600) for gap in gaps] == [5, 4]

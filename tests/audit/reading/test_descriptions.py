@@ -14,6 +14,7 @@ from audit.reading.descriptions import (
 from audit.recording.event_types import EventName
 from audit.recording.record import record
 from tests.audit.conftest import SampleActor, SampleEvent, SampleSubject
+from tests.support.audit_log import LOG_ORDER
 from tests.support.erasure_events import record_pruned
 
 EVENT_ENUMS = get_event_enums()
@@ -100,7 +101,7 @@ def test_unknown_event_type_falls_back_to_type_name(named):
 def test_descriptions_take_one_query(django_assert_num_queries, event_names):
     for _ in range(20):
         record(SampleEvent.PLAIN, subject=SampleSubject(), by=SampleActor())
-    events = list(Event.objects.in_log_order())
+    events = list(Event.objects.order_by(*LOG_ORDER))
     with django_assert_num_queries(1):
         described = attach_descriptions(events)
     assert {event.sentence for event in described} == {"Priya Raman did it."}

@@ -24,6 +24,7 @@ from tests.assurance.reconciliation.helpers import (
     get_mismatches,
     get_only_mismatch,
 )
+from tests.support.audit_log import LOG_ORDER
 
 FUNCTION_DEFINITION = "SELECT pg_get_functiondef('audit_compose_entry()'::regprocedure)"
 
@@ -75,7 +76,7 @@ def check_history_and_pending_work(demo):
     assert [card.artifact_version.version for card in ModelCard.objects.overdue()] == ["8"]
     assert ModelCard.objects.filter(is_complete=True, reviewed_at__isnull=False).count() == 2
 
-    events = attach_descriptions(Event.objects.in_log_order())
+    events = attach_descriptions(Event.objects.order_by(*LOG_ORDER))
     assert events[0].recorded_at < timezone.now() - timedelta(days=30)
     assert [e.recorded_at for e in events] == sorted(e.recorded_at for e in events)
     assert events[-1].type == "portal.demo_loaded"
@@ -159,6 +160,6 @@ def test_company_has_its_deployed_projects(transactional_db, sandbox_cluster, se
     deployed = ChangeRequest.objects.filter(state="deployed", environment__tier="production")
     assert deployed.values("project").distinct().count() == 41
     assert Environment.objects.filter(project__slug="edge-gateway", tier="production").count() == 6
-    times = list(Event.objects.in_log_order().values_list("recorded_at", flat=True))
+    times = list(Event.objects.order_by(*LOG_ORDER).values_list("recorded_at", flat=True))
     assert times == sorted(times)
     assert times[-1] <= timezone.now()

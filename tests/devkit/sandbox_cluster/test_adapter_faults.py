@@ -20,6 +20,7 @@ from deployments.clients.connection import ClusterConnection
 from deployments.clients.kubernetes import KubernetesCluster
 from devkit.sandbox_cluster import images, verbs
 from tests.devkit.sandbox_cluster.support import DIGEST, IMAGE, OTHER, deployment, eventually
+from tests.support.cluster import get_container_digests
 
 API = Workload("default", "api")
 NO_GRACE = timedelta(0)
@@ -143,8 +144,10 @@ def test_pod_running_another_digest_is_detected(sandbox, cluster, deployed):
     sandbox.fault(kind="wrong_digest", digest=OTHER)
     cluster.apply(API, {"main": f"registry.example/shop/api@{OTHER}"})
     assert wait_for_rollout(cluster).done
-    assert cluster.running_digests(API).digests_of("main") >= {images.derive_digest(OTHER)}
-    assert OTHER not in cluster.running_digests(API).digests_of("main")
+    assert get_container_digests(cluster.running_digests(API), "main") >= {
+        images.derive_digest(OTHER)
+    }
+    assert OTHER not in get_container_digests(cluster.running_digests(API), "main")
 
 
 def test_paused_rollout_is_reported(sandbox, cluster, deployed):

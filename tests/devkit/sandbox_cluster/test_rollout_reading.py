@@ -7,6 +7,7 @@ import pytest
 from deployments.clients import cluster_objects, rollouts
 from deployments.clients.cluster import PodProblem, RolloutPhase
 from tests.devkit.sandbox_cluster.support import DIGEST, OTHER, deployment
+from tests.support.cluster import get_container_digests
 
 NOW = datetime(2030, 1, 1, tzinfo=UTC)
 
@@ -153,7 +154,7 @@ def test_running_digests_are_split_into_new_and_old():
     result = cluster_objects.parse_running_digests(None, pods, pods[:1])
     assert [item.pod for item in result.new] == ["new"]
     assert [item.pod for item in result.old] == ["old", "waits"]
-    assert result.digests_of("c") == {DIGEST, OTHER, None}
+    assert get_container_digests(result, "c") == {DIGEST, OTHER, None}
 
 
 def test_warnings_are_filtered_deduplicated_and_newest_first():

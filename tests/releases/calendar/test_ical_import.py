@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from catalog.errors import InvalidInput
-from releases.calendar.ical_import import parse_freezes
+from releases.calendar import ical_import
 from releases.recurrence.rules import TimeSpan, get_series
 
 NOW = datetime(2026, 12, 23, tzinfo=UTC)
@@ -17,6 +17,10 @@ WINDOWS = b"W. Europe Standard Time"
 @pytest.fixture(autouse=True)
 def _today(monkeypatch):
     monkeypatch.setattr("django.utils.timezone.now", lambda: NOW)
+
+
+def parse_freezes(content, zone):
+    return ical_import.read_calendar(content, zone=zone).freezes
 
 
 def read_calendar(program):

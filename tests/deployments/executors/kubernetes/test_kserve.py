@@ -66,10 +66,8 @@ def deploy_with_canary(ground, api, mode, *percents, **options):
 
 
 def event_types() -> list[str]:
-    events = (
-        Event.objects.in_log_order() if hasattr(Event.objects, "in_log_order") else Event.objects
-    )
-    return [event.type for event in events.order_by("id") if event.type.startswith("deployments.")]
+    events = Event.objects.order_by("id")
+    return [event.type for event in events if event.type.startswith("deployments.")]
 
 
 def test_approved_model_is_served_with_its_uri_and_digest(fraud, api):
