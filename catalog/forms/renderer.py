@@ -10,9 +10,8 @@ from typing import Any, Final
 
 from django.forms.renderers import DjangoTemplates
 from django.http import HttpRequest
+from django.utils.html import conditional_escape
 from django.utils.safestring import SafeString, mark_safe
-
-from common.html import conditional_escape
 
 WidgetContext = Mapping[str, Any]
 

@@ -6,11 +6,11 @@ from typing import Any
 
 from django import template
 from django.template.loader import render_to_string
+from django.utils.html import format_html
 from django.utils.safestring import SafeString
 
 from catalog.templatetags import ui
 from catalog.views.sorting import SortHeader
-from common.html import format_html
 
 register = template.Library()
 

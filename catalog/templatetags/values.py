@@ -6,11 +6,11 @@ Pages show hundreds of them, so they are rendered in Python instead of by includ
 from functools import lru_cache
 
 from django import template
+from django.utils.html import format_html
 from django.utils.safestring import SafeString
 
 from catalog.templatetags import ui
 from catalog.templatetags.status_styles import get_status_style
-from common.html import format_html
 
 register = template.Library()
 

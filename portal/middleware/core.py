@@ -14,18 +14,14 @@ from django.contrib.messages import middleware as message_middleware
 from django.contrib.sessions import middleware as session_middleware
 from django.http import HttpRequest, HttpResponse
 from django.template import loader
-from django.utils.functional import SimpleLazyObject
 
 from audit.recording.origin import RequestOrigin, use_request_origin
 from catalog.api.body_limits import drain_request_body
 from portal.api import errors
 from portal.api.idempotency import authenticate_request
 from portal.api.parsers import MAX_JSON_BODY_BYTES
-from portal.middleware.session_user import get_session_user
 from report_formats.parsing.bounded_read import format_byte_size
 
-LOADED_USER_ATTRIBUTE: Final = "loaded_user"
-"""Set on the request once the lazy ``request.user`` has been loaded."""
 _MULTIPART_OVERHEAD_BYTES: Final = 1024 * 1024
 """Allowance for the other fields and boundaries of a multipart upload."""
 _GUNICORN_DRAIN_BYTES: Final = 64 * 1024
@@ -76,17 +72,7 @@ class SessionMiddleware(session_middleware.SessionMiddleware):
 
 
 class AuthenticationMiddleware(auth_middleware.AuthenticationMiddleware):
-    """Django's authentication middleware with a faster query, skipped for token requests."""
-
-    def process_request(self, request: HttpRequest) -> None:
-        """Load the user on first use."""
-        super().process_request(request)
-
-        def load_user() -> Any:
-            user = vars(request)[LOADED_USER_ATTRIBUTE] = get_session_user(request)
-            return user
-
-        request.user = SimpleLazyObject(load_user)  # type: ignore[assignment]  # a proxy
+    """Django's authentication middleware, skipped for token requests."""
 
     def __call__(self, request: HttpRequest) -> Any:
         if has_bearer_token(request):

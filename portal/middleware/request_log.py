@@ -12,8 +12,6 @@ from django.http import HttpRequest, HttpResponse
 from django.utils.functional import SimpleLazyObject
 from django_structlog.middlewares import RequestMiddleware
 
-from portal.middleware.core import LOADED_USER_ATTRIBUTE
-
 START_TIME_ATTRIBUTE: Final = "_started_at"
 POLLED_PATHS: Final = ("/verdict/", "/inbox/", "/livez", "/readyz")
 """Suffixes of frequently polled paths. Successful responses are logged only at DEBUG level."""
@@ -54,7 +52,8 @@ class RequestLogMiddleware(RequestMiddleware):
     @staticmethod
     def bind_user_id(request: HttpRequest) -> None:
         """Bind the user ID only if the user is already loaded, to avoid an extra query."""
-        user: Any = vars(request).get(LOADED_USER_ATTRIBUTE) or vars(request).get("user")
+        # Django caches the loaded user in _cached_user. Accessing the lazy object would load it.
+        user: Any = vars(request).get("_cached_user") or vars(request).get("user")
         if user is not None and type(user) is not SimpleLazyObject:
             structlog.contextvars.bind_contextvars(user_id=user.pk)
 
