@@ -15,7 +15,6 @@ from catalog.errors import InvalidInput
 from catalog.models import Identity, IdentityKind, User
 from catalog.permissions import GlobalPermission, require_global_permission
 from common.db.compiled_query import compiled_values
-from common.db.prepared_writes import insert_row
 from common.governance import Exemption, governed
 
 
@@ -75,7 +74,7 @@ def insert_user(person: User, password: str | None, by: User) -> None:
         person.save(force_insert=True)
     if person.email:
         with reject_duplicates("email", "This email address is linked to another account."):
-            insert_row(Identity(user=person, kind=IdentityKind.EMAIL, value=person.email))
+            Identity.objects.create(user=person, kind=IdentityKind.EMAIL, value=person.email)
     record(
         CatalogEvent.PERSON_CREATED,
         subject=person,

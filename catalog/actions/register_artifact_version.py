@@ -33,7 +33,6 @@ from catalog.models import (
 )
 from catalog.permissions import Permission, require_permission
 from common.db.prepared_statements import run_prepared_statement
-from common.db.prepared_writes import insert_row
 from common.governance import Safeguard, governed
 
 Author = Mapping[str, str]
@@ -128,7 +127,7 @@ def register_artifact_version(  # noqa: PLR0913 -- one argument per API field
     if existing:
         _check_matches_existing(existing, new_version)
         return existing, False
-    insert_row(new_version)
+    new_version.save()
     if document:
         Definition.objects.create(version=new_version, document=document)
     if commit_list:

@@ -11,7 +11,6 @@ from audit.integrity.restores import get_restore_blocker
 from audit.recording.record import record
 from catalog.models import Environment, User, get_system_user
 from common.db.compiled_query import compiled_query, compiled_values
-from common.db.prepared_writes import insert_row
 from common.governance import Safeguard, governed
 from common.leases import generate_holder_name
 from deployments.audit_events import DeploymentEvent
@@ -125,28 +124,27 @@ def _start_deployment(change_request: ChangeRequest, holder: str, *, by: User) -
         if target
         else FALLBACK_DEPLOYMENT_TIMEOUT
     )
-    deployment = Deployment(
+    deployment = Deployment.objects.create(
         change_request=change_request,
         environment=change_request.environment,
         give_up_at=timezone.now() + timeout,
         lease_holder=holder,
         lease_until=get_lease_expiry() if holder else timezone.now(),
     )
-    insert_row(deployment)
     steps = (
         get_request_executor(change_request, target).steps(change_request, target) if target else []
     )
-    for position, step in enumerate(steps, start=1):
-        insert_row(
-            DeploymentStep(
-                deployment=deployment,
-                position=position,
-                verb=step.verb,
-                workload=step.workload,
-                title=step.title,
-                record=step.record,
-            )
+    DeploymentStep.objects.bulk_create(
+        DeploymentStep(
+            deployment=deployment,
+            position=position,
+            verb=step.verb,
+            workload=step.workload,
+            title=step.title,
+            record=step.record,
         )
+        for position, step in enumerate(steps, start=1)
+    )
     transitions.mark_deploying(change_request, by=by)
     worker = deployment.worker or "A CI gate"
     record(DeploymentEvent.STARTED, subject=deployment, by=by, worker=worker)

@@ -5,7 +5,6 @@ from django.utils import timezone
 
 from audit.recording.record import record
 from catalog.models import get_system_user
-from common.db.prepared_writes import update_row
 from common.governance import Safeguard, governed
 from deployments.audit_events import DeploymentEvent
 from deployments.executors.work import Work, deployment_lease
@@ -29,7 +28,7 @@ def wait_for_result(work: Work) -> None:
         if step.verb == StepType.ATTEST:
             step.state, step.started_at = StepState.RUNNING, now
             step.sentence = f"Waiting until {deployment.give_up_at:%Y-%m-%d %H:%M} UTC."
-            update_row(step, "state", "started_at", "sentence")
+            step.save(update_fields=["state", "started_at", "sentence"])
     record(
         DeploymentEvent.WAITING,
         subject=deployment,

@@ -31,7 +31,7 @@ def record_waiting_run(change_request: ChangeRequest) -> None:
     """Keep a locked request's place in the queue, because a run is waiting to deploy it."""
     if has_pipeline_target(change_request):
         change_request.run_waiting_at = timezone.now()
-        change_request.save_fields("run_waiting_at")
+        change_request.save(update_fields=["run_waiting_at"])
 
 
 def assign_to_pipeline_run(change_request: ChangeRequest, account: User | None) -> None:
@@ -41,7 +41,9 @@ def assign_to_pipeline_run(change_request: ChangeRequest, account: User | None) 
     change_request.run_cleared_at = timezone.now()
     change_request.run_account = change_request.run_account or account
     change_request.held_by, change_request.check_again_at = [], None
-    change_request.save_fields("run_cleared_at", "run_account", "held_by", "check_again_at")
+    change_request.save(
+        update_fields=["run_cleared_at", "run_account", "held_by", "check_again_at"]
+    )
 
 
 def unassign_pipeline_run(change_request: ChangeRequest) -> None:

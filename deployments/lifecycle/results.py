@@ -9,7 +9,6 @@ from audit.recording.record import record
 from catalog.db.validation import check_text
 from catalog.errors import InvalidInput
 from catalog.models import User, get_system_user
-from common.db.prepared_writes import update_row
 from deployments.checks.base import CHECK_KEY
 from deployments.errors import NotAwaitingResult
 from deployments.lifecycle import transitions
@@ -80,7 +79,7 @@ def record_result(
             if step.verb == StepType.ATTEST:
                 step.state, step.finished_at = StepState.DONE, timezone.now()
                 step.sentence = f"{reporter} reported success. {comment}".strip()
-                update_row(step, "state", "finished_at", "sentence")
+                step.save(update_fields=["state", "finished_at", "sentence"])
         if any(step.verb == StepType.VERIFY for step in steps):
             _start_verification(deployment)
         else:

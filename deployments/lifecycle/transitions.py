@@ -13,7 +13,6 @@ from django.utils import timezone
 from audit.recording.record import record
 from catalog.models import get_system_user
 from common.db.compiled_query import compiled_query, compiled_values
-from common.db.prepared_writes import update_row
 from common.db.raw_sql import fetch_rows
 from common.long_polls.channels import get_request_channel, publish_on_commit
 from deployments.audit_events import DeploymentEvent
@@ -87,7 +86,7 @@ def _mark_replaced(deployment: Deployment) -> None:
     in_effect = get_effective_deployments(environment_id, bound=bound, since=since)
     for earlier in _lock_replaced(environment_id, deployment.pk, list(in_effect)):
         earlier.replaced_by = deployment.pk
-        update_row(earlier, "replaced_by")
+        earlier.save(update_fields=["replaced_by"])
 
 
 @compiled_query()
@@ -210,4 +209,4 @@ def _close(deployment: Deployment, state: DeploymentState, *, reason: str = "") 
     deployment.lease_until = deployment.finished_at
     deployment.try_again_at = None
     deployment.callback_digest = ""
-    update_row(deployment)
+    deployment.save()

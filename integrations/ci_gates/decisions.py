@@ -9,7 +9,6 @@ from django.utils import timezone
 from audit.recording.record import record
 from catalog.models import get_system_user
 from common.db.compiled_query import compiled_values
-from common.db.prepared_writes import update_row
 from deployments.actions.claim import lock_for_deployment_start, start_deployment_if_allowed
 from deployments.admission.hooks import request_admission
 from deployments.lifecycle.pipeline_runs import (
@@ -79,7 +78,7 @@ def decide_gate_request(gate_request: GateRequest) -> GateMatch:
             )
     if gate_request.state == GateState.WAITING:
         gate_request.change_request = match.request
-        update_row(gate_request, "change_request", "has_claimed")
+        gate_request.save(update_fields=["change_request", "has_claimed"])
     return match
 
 

@@ -11,7 +11,6 @@ from django.utils import timezone
 
 from catalog.models import Environment, Project, User
 from common.db.compiled_query import compiled_query
-from common.db.prepared_writes import update_row
 from integrations.outbound.connection_lease import LeasedConnection
 from releases.models import ChangeRequest
 
@@ -185,7 +184,9 @@ class GateRequest(models.Model):
         """Set the final state, and clear the callback token in the same write."""
         self.state, self.said, self.answered_at = state, message, timezone.now()
         self.lent = ""
-        update_row(self, "change_request", "has_claimed", "state", "said", "answered_at", "lent")
+        self.save(
+            update_fields=["change_request", "has_claimed", "state", "said", "answered_at", "lent"]
+        )
 
 
 @compiled_query()

@@ -14,7 +14,6 @@ from django.utils.crypto import salted_hmac
 
 from common.db.compiled_query import compiled_query
 from common.db.prepared_statements import run_prepared_statement
-from common.db.prepared_writes import insert_row
 from portal.models import IdempotencyKey
 
 IDEMPOTENCY_KEY_TTL: Final = timedelta(hours=24)
@@ -25,10 +24,6 @@ REPLAYED_HEADERS: Final = ("Content-Type", "Location", "ETag", "Retry-After")
 _LOCK_SQL: Final = """
 SELECT set_config('idle_in_transaction_session_timeout', '60s', true),
     pg_try_advisory_xact_lock(hashtextextended(%(key)s, %(account)s))
-"""
-_REPLACE_EXPIRED_SQL: Final = """(account_id, key) DO UPDATE SET
-    path = excluded.path, body_sha256 = excluded.body_sha256, claimed_at = excluded.claimed_at,
-    status = excluded.status, headers = excluded.headers, body = excluded.body
 """
 
 
@@ -97,7 +92,13 @@ def save_idempotent_response(call: IdempotentRequest, response: HttpResponse) ->
         headers={name: response[name] for name in REPLAYED_HEADERS if name in response},
         body=response.content if replacement is None else orjson.dumps(replacement),
     )
-    insert_row(row, on_conflict=_REPLACE_EXPIRED_SQL)
+    # An expired response may still be stored under the key.
+    IdempotencyKey.objects.bulk_create(
+        [row],
+        update_conflicts=True,
+        unique_fields=["account", "key"],
+        update_fields=["path", "body_sha256", "claimed_at", "status", "headers", "body"],
+    )
 
 
 def replay_idempotent_response(row: IdempotencyKey) -> HttpResponse:

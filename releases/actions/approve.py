@@ -14,7 +14,6 @@ from catalog.errors import DomainError
 from catalog.models import User
 from catalog.permissions import Permission, require_permission
 from common.db.compiled_query import compiled_values
-from common.db.prepared_writes import insert_row
 from common.governance import Safeguard, governed
 from releases.audit_events import ReleaseEvent
 from releases.changes.locking import lock_change_request
@@ -109,7 +108,7 @@ def _approve(
     statement = _get_pending_statement(change_request)
     _check_reauthentication(change_request, evaluation, reauthentication)
     roles = list(evaluation.approvers.roles.get(by.pk, ())) if evaluation.approvers else []
-    approval = Approval(
+    approval = Approval.objects.create(
         change_request=change_request,
         statement=statement,
         person=by,
@@ -119,7 +118,6 @@ def _approve(
         comment=comment,
         reauthentication=reauthentication,
     )
-    insert_row(approval)
     # Omit the field when there is no method, so that other entries keep their format.
     method: dict[str, Any] = {"reauthentication": reauthentication} if reauthentication else {}
     record(

@@ -9,7 +9,6 @@ from catalog.db.validation import check_text
 from catalog.errors import InvalidInput, InvalidState
 from catalog.models import Membership, Role, User
 from catalog.permissions import Permission, has_permission, require_permission
-from common.db.prepared_writes import insert_row
 from releases.audit_events import ReleaseEvent
 from releases.changes.locking import lock_change_request
 from releases.models import ChangeRequest, Comment, CommentKind
@@ -60,7 +59,7 @@ def add_comment(
         if change_request.is_final:
             raise InvalidState(f"Cannot request changes because {change_request.label} is closed.")
     parent = _get_parent(change_request, answers)
-    new_comment = Comment(
+    new_comment = Comment.objects.create(
         change_request=change_request,
         kind=kind,
         text=body,
@@ -69,7 +68,6 @@ def add_comment(
         role=role,
         answers=parent,
     )
-    insert_row(new_comment)
     recipient = {"whom": personal_name(person)} if person else {}
     record(
         _EVENTS[CommentKind(kind)],

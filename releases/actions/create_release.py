@@ -13,7 +13,6 @@ from catalog.models import ArtifactVersion, Project, User
 from catalog.permissions import Permission, require_permission
 from common.canonical import canonical_digest
 from common.db.compiled_query import compiled_query
-from common.db.prepared_writes import insert_row
 from common.governance import Safeguard, governed
 from releases.audit_events import ReleaseEvent
 from releases.errors import InvalidRelease
@@ -57,7 +56,7 @@ def create_release(
     )
     release.confirmation_ids = list(by.confirmation_ids)
     check_fields(release, "version", "notes")
-    insert_row(release)
+    release.save()
     ReleaseItem.objects.bulk_create(
         ReleaseItem(release=release, artifact_version=item) for item in versions
     )

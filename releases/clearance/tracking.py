@@ -15,7 +15,7 @@ def store_clearance(change_request: ChangeRequest, clearance: Clearance) -> None
     if evaluation := clearance.evaluation:
         times = (evaluation.next_check_at, evaluation.start.next_check_at)
         change_request.check_again_at = min(time for time in times if time is not None)
-    change_request.save_fields("held_by", "check_again_at")
+    change_request.save(update_fields=["held_by", "check_again_at"])
 
 
 def refresh_clearance(change_request: ChangeRequest) -> None:

@@ -9,7 +9,6 @@ import orjson
 from django.db import connection
 from django.db.models import Model
 
-from common.db.prepared_writes import insert_row
 from releases.evidence.package_identity import PackageIdentity, clean_text, identify_package
 from releases.models import Evidence
 from releases.models.inventory import (
@@ -66,7 +65,7 @@ def index_report(evidence: Evidence, inventory: Inventory, *, is_complete: bool 
     _insert(Vulnerability, ({"id": pk, **vulnerabilities[pk]} for pk in sorted(vulnerabilities)))
     _insert(ReportComponent, _iter_components(evidence, identities.values(), ids))
     _insert(ReportFinding, findings)
-    insert_row(IndexedReport(evidence=evidence, is_complete=is_complete, format=INDEX_FORMAT))
+    IndexedReport.objects.create(evidence=evidence, is_complete=is_complete, format=INDEX_FORMAT)
 
 
 def remove_from_index(evidence_ids: Collection[int]) -> None:

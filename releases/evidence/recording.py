@@ -10,7 +10,6 @@ from audit.recording.record import record
 from catalog.artifacts.identity import has_any_digest, prefetch_same_content
 from catalog.models import ArtifactVersion, User
 from common.db.compiled_query import compiled_values
-from common.db.prepared_writes import insert_row
 from releases.audit_events import ReleaseEvent
 from releases.changes.queue import enqueue_version_recheck
 from releases.changes.reevaluation import mark_for_evaluation
@@ -41,7 +40,7 @@ def record_evidence(
         )
     evidence.added_at = timezone.now()  # the classification reads it before the row is saved
     evidence.is_monitoring = is_monitoring_report(evidence)
-    insert_row(evidence)
+    evidence.save()
     replaced = [report.pk for report in replace_earlier_reports(evidence, parsed, upload)]
     if evidence.kind in INDEXED_KINDS:
         index_report(evidence, parsed.inventory)

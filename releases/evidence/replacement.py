@@ -15,7 +15,6 @@ from django.db.models import Q, Value
 from django.db.models.functions import Coalesce
 
 from common.db.compiled_query import compiled_query
-from common.db.prepared_writes import insert_row
 from releases.errors import EvidenceLost
 from releases.evidence.current_reports import get_effective_results, get_report_label
 from releases.evidence.report_names import is_rerun_name, parse_shard_name
@@ -68,7 +67,7 @@ def replace_earlier_reports(
     """
     earlier = _get_sibling_reports(evidence)
     evidence.run = _build_run(evidence, parsed, path=upload.path)
-    insert_row(evidence.run)
+    evidence.run.save(force_insert=True)
     replaced = _get_withdrawn(earlier, evidence, upload.replaces)
     candidates = [
         report

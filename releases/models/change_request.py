@@ -9,7 +9,6 @@ from django.db import models
 
 from catalog.models import DIGEST, Confirmable, Environment, Project
 from catalog.models.project import in_visible_project
-from common.db.prepared_writes import update_row
 from common.long_polls.channels import get_queue_channel, get_request_channel, publish_on_commit
 from releases.errors import IllegalTransition
 from releases.models.evidence import Evidence
@@ -264,14 +263,6 @@ class ChangeRequest(Confirmable):
     def save(self, *args: Any, **kwargs: Any) -> None:
         """Save, and after the commit wake the long polls for this request and for its queue."""
         super().save(*args, **kwargs)
-        self._wake_long_polls()
-
-    def save_fields(self, *names: str) -> None:
-        """Like ``save``, with a prepared statement. Writes the named fields, or all of them."""
-        update_row(self, *names)
-        self._wake_long_polls()
-
-    def _wake_long_polls(self) -> None:
         publish_on_commit(get_request_channel(self.number), get_queue_channel(self.environment_id))
 
     @classmethod

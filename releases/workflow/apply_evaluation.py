@@ -15,7 +15,6 @@ from audit.recording.record import record
 from catalog.models import User
 from common.db.compiled_query import compiled_query
 from common.db.prepared_statements import run_prepared_statement
-from common.db.prepared_writes import insert_row
 from releases.approvals.statement import describe_statement_changes
 from releases.audit_events import ReleaseEvent
 from releases.blockers.start_check import DeploymentStartCheck
@@ -87,7 +86,7 @@ def apply_evaluation(
     elif not _queue_or_wait(change_request, evaluation.start, by=by):
         # State, statement and policy are unchanged. Naming them in the UPDATE would fire the
         # trigger that requires an audit event.
-        change_request.save_fields(*_EVALUATION_FIELDS)
+        change_request.save(update_fields=_EVALUATION_FIELDS)
     return evaluation
 
 
@@ -207,8 +206,8 @@ def _get_or_create_statement(
     for earlier in _load_statement(change_request.pk, evaluation.digest):
         return earlier
     document = dict(evaluation.document)
-    return insert_row(
-        Statement(change_request=change_request, digest=evaluation.digest, document=document)
+    return Statement.objects.create(
+        change_request=change_request, digest=evaluation.digest, document=document
     )
 
 

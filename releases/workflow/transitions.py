@@ -62,10 +62,10 @@ def apply_transition(
         change_request.held_until = None
         change_request.check_again_at = None
     if changed is None:
-        change_request.save_fields()
+        change_request.save()
     else:
         cleared = _CLEARED_FIELDS if change_request.is_final else ()
-        change_request.save_fields("state", "state_since", *changed, *cleared)
+        change_request.save(update_fields=["state", "state_since", *changed, *cleared])
     return record(
         event,
         subject=change_request,

@@ -5,7 +5,6 @@ from django.utils import timezone
 
 from catalog.models import User
 from catalog.models.project import find_environment
-from common.db.prepared_writes import insert_row
 from integrations.ci_gates.base import GateRequestInput
 from integrations.ci_gates.callback_tokens import encrypt_callback_token
 from integrations.ci_gates.models import GateConnection, GateRequest, find_gate_request
@@ -39,6 +38,5 @@ def record_gate_request(
         needless=gate_input.exempt_reason,
         expires_at=timezone.now() + get_ci_systems()[connection.system].timeout,
     )
-    if insert_row(gate_request, on_conflict="(connection_id, external_id) DO NOTHING").pk:
-        return gate_request
+    GateRequest.objects.bulk_create([gate_request], ignore_conflicts=True)
     return find_gate_request(connection, gate_input.external_id) or gate_request

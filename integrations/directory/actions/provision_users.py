@@ -27,7 +27,6 @@ from catalog.errors import AlreadyExists, DomainError, NotFound
 from catalog.models import User, UserKind, get_system_user
 from catalog.protection.access import find_controlled_environments
 from catalog.protection.errors import ApprovalRequired
-from common.db.prepared_writes import insert_row
 from common.governance import Exemption, governed
 from integrations.directory import accounts
 from integrations.directory.audit_events import DirectoryEvent
@@ -76,7 +75,7 @@ def provision_user(token: ScimToken, attributes: Mapping[str, Any]) -> Directory
         insert_user(user, None, system)
         entry.user = user
     with reject_duplicates("userName", _DUPLICATE):
-        insert_row(entry)
+        entry.save()
     _record(DirectoryEvent.USER_LINKED, token, entry, system)
     if existing:
         sync_team_members([existing.pk], by=system)

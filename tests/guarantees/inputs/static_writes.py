@@ -16,7 +16,6 @@ from django.apps import apps
 from django.utils.module_loading import import_string
 
 from audit.privacy.erasers import load_erasure_handlers
-from common.db.prepared_writes import insert_row, update_row
 from common.hooks import Hook, HookList
 from common.leases import Lease
 from tests.guarantees.inputs.actions import APPS
@@ -161,7 +160,7 @@ class _Body:
         return None
 
     def _visit(self, node) -> None:
-        if isinstance(node, ast.Call) and self._infer(node.func) in (Lease, insert_row, update_row):
+        if isinstance(node, ast.Call) and self._infer(node.func) is Lease:
             self._add_write(self._infer(node.args[0]))
         if isinstance(node, ast.Attribute):
             self._visit_method(node)
