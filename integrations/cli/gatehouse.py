@@ -2982,7 +2982,7 @@ class DeploymentJob:
 
 # ── main.py ───────────────────────────────────────────────────────────────────────────────────────
 
-VERSION = "0.4.0"
+VERSION = "0.5.0"
 
 
 def parse_arguments(argv: Sequence[str] | None) -> argparse.Namespace:

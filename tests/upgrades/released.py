@@ -10,7 +10,9 @@ GUIDE = "ci-authors.md"
 CLIENT = "gatehouse.py.gz"
 SOURCE = "source.tar.xz"
 
-RELEASED = sorted(path.parent.name for path in HERE.glob(f"*/{SCHEMA}"))
+DATA_FORMATS = {1: "5b7fbe4", 2: "fa761d8", 3: "99c30c40", 4: "b2e28b56"}
+"""The release that wrote each data format."""
+RELEASED = list(DATA_FORMATS.values())
 WITH_CLIENT = [version for version in RELEASED if (HERE / version / CLIENT).exists()]
-PREVIOUS = "99c30c40"
+PREVIOUS = DATA_FORMATS[max(DATA_FORMATS)]
 """The release that must keep running on the current schema."""

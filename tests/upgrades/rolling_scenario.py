@@ -61,7 +61,7 @@ def approve_in_both(path: str, *, old: ApiClient, new: APIClient) -> None:
 
 
 def use_new_features(admin: APIClient) -> None:
-    """Write rows and audit events that the previous release does not know."""
+    """Write the newest kinds of rows and audit events, which the previous release must tolerate."""
     stricter = POLICY | {"reauthentication": "passkey"}
     release = Release.objects.get(project__slug="rolling")
     expires_at = timezone.now() + timedelta(days=1)

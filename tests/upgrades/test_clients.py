@@ -19,6 +19,7 @@ CURRENT_SCHEMA = Path(__file__).parents[2] / "docs" / "openapi.json"
 CLI_SECTIONS = {
     "fa761d8": ("Register what was built", "Seal and ask"),
     "99c30c40": ("Register artifacts", "Create a release and submit a request"),
+    "b2e28b56": ("Register artifacts", "Create a release and submit a request"),
 }
 """The sections of each version's CI guide that lead from a build to a change request."""
 

@@ -69,7 +69,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
 
-VERSION = "0.4.0"
+VERSION = "0.5.0"
 
 
 def parse_arguments(argv: Sequence[str] | None) -> argparse.Namespace:
