@@ -1,7 +1,7 @@
 """Create a personal account."""
 
 from django.db import transaction
-from django.db.models import QuerySet
+from django.db.models import Value
 from django.db.models.functions import Lower
 
 from audit.recording.data_subjects import personal_name, personal_text
@@ -14,7 +14,6 @@ from catalog.db.validation import check_fields, reject_duplicates
 from catalog.errors import InvalidInput
 from catalog.models import Identity, IdentityKind, User
 from catalog.permissions import GlobalPermission, require_global_permission
-from common.db.compiled_query import compiled_values
 from common.governance import Exemption, governed
 
 
@@ -88,12 +87,7 @@ def insert_user(person: User, password: str | None, by: User) -> None:
 
 
 def _check_email_available(person: User) -> None:
-    if person.email and _find_users_with_email(person.email):
-        raise InvalidInput.for_field("email", "Another user already has this email address.")
-
-
-@compiled_values
-def _find_users_with_email(email: str) -> "QuerySet[User, tuple[int]]":
     # Compared as in the unique constraint.
     addresses = User.objects.exclude(email="").alias(address=Lower("email"))
-    return addresses.filter(address=Lower(email)).order_by().values_list("pk")
+    if person.email and addresses.filter(address=Lower(Value(person.email))).exists():
+        raise InvalidInput.for_field("email", "Another user already has this email address.")

@@ -14,10 +14,10 @@ from functools import reduce
 from typing import Final, NamedTuple, TypeAlias
 from urllib.parse import unquote
 
-from django.db.models import BooleanField, Expression, Func, Q, QuerySet
+from django.db.models import BooleanField, Func, Q, QuerySet
 
 from catalog.models import ArtifactKind, ArtifactVersion, Definition
-from common.db.compiled_query import compiled_query
+from common.db.compiled_query import Placeholder, compiled_query
 from common.http.addresses import normalize_url
 
 SameContent: TypeAlias = Mapping[int, Sequence[ArtifactVersion]]
@@ -95,7 +95,7 @@ def has_any_digest(digests: Collection[str]) -> Q:
 
 def has_any_platform_digest(digests: Collection[str]) -> Q:
     """Return a filter for the multi-platform images that list one of the digests."""
-    if not isinstance(digests, Expression):
+    if not isinstance(digests, Placeholder):
         return Q(platform_digests__has_any_keys=list(digests))
     # `has_any_keys` does not accept the parameter of a compiled query.
     return Q(

@@ -31,7 +31,7 @@ class AbsenceQuerySet(models.QuerySet["Absence"]):
 
     def current_or_upcoming(self, at: "datetime | None" = None) -> "AbsenceQuerySet":
         """Return the absences that are current or upcoming at ``at`` (default: now)."""
-        return self.filter(ended_at=None, ends_at__gt=at or timezone.now())
+        return self.filter(ended_at=None, ends_at__gt=timezone.now() if at is None else at)
 
 
 class Absence(models.Model):

@@ -94,7 +94,7 @@ class MembershipQuerySet(models.QuerySet["Membership"]):
 
     def active(self, at: "datetime | None" = None) -> "MembershipQuerySet":
         """Return the memberships that are active at ``at`` (default: now)."""
-        timestamp = at or timezone.now()
+        timestamp = timezone.now() if at is None else at
         return self.filter(ended_at=None).filter(
             models.Q(expires_at=None) | models.Q(expires_at__gt=timestamp)
         )

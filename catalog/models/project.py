@@ -267,7 +267,8 @@ class GrantQuerySet(models.QuerySet[Any]):
     def with_permission(self, codename: str, at: "datetime | None" = None) -> "GrantQuerySet":
         """Return the unexpired grants of one permission to active users."""
         return self.filter(
-            models.Q(expires_at=None) | models.Q(expires_at__gt=at or timezone.now()),
+            models.Q(expires_at=None)
+            | models.Q(expires_at__gt=timezone.now() if at is None else at),
             user__is_active=True,
             permission__codename=codename,
         )

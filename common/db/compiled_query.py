@@ -5,8 +5,8 @@ import re
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from datetime import date
-from functools import cache, cached_property
-from typing import Any, Generic, ParamSpec, TypeVar
+from functools import cached_property
+from typing import Any, Generic, NoReturn, ParamSpec, TypeVar
 
 from django.db import DEFAULT_DB_ALIAS, connections
 from django.db.models import Field, Model, QuerySet
@@ -16,52 +16,97 @@ from common.db.raw_sql import fetch_rows
 
 P = ParamSpec("P")
 M = TypeVar("M", bound=Model)
+RowT = TypeVar("RowT")
 
 
 def compiled_query(*related: str) -> Callable[[Callable[P, QuerySet[M]]], Callable[P, list[M]]]:
     """Turn a function that returns a queryset into one that returns its rows.
 
-    The function runs once, with an expression for each argument, so it may only pass its arguments
+    The function runs once, with a ``Placeholder`` for each argument, so it may only pass its arguments
     to lookups. Callers pass plain values: IDs instead of instances, and lists for ``__in``.
+
+    A call raises ``TypeError`` if the function branches on an argument, or if an argument is None: the
+    ORM would write ``IS NULL``, which is another query. For an optional value, pass a list to ``__in``.
 
     Args:
         related: as for ``select_related``, with each relation after the one that leads to it.
     """
-    return lambda build: _CompiledQuery(build, related)
+    return lambda build: _ModelQuery(build, related)
 
 
 def compiled_values(build: Callable[P, QuerySet[Any, Any]]) -> Callable[P, list[tuple[Any, ...]]]:
     """Like ``compiled_query``, for a function that returns a ``values_list()`` without JSON columns."""
-
-    @cache
-    def get_sql() -> str:
-        return _compile(build, _call_with_placeholders(build))
-
-    names = _get_parameter_names(build)
-
-    def run(*args: P.args, **kwargs: P.kwargs) -> list[tuple[Any, ...]]:
-        return fetch_rows(get_sql(), dict(zip(names, args, strict=False)) | kwargs)
-
-    return run
+    return CompiledQuery(build)
 
 
-def _get_parameter_names(build: Callable[..., Any]) -> list[str]:
-    return list(inspect.signature(build).parameters)
+class Placeholder:
+    """Replaces an argument while the SQL is built. Any attempt to read its value raises ``TypeError``."""
+
+    def __init__(self, function: str, argument: str) -> None:
+        self._function, self._argument = function, argument
+
+    def resolve_expression(self, *args: Any, **kwargs: Any) -> RawSQL:
+        return RawSQL(f"@@{self._argument}@@", ())  # noqa: S611 -- a parameter name
+
+    def _reject(self, *args: object) -> NoReturn:
+        raise TypeError(
+            f"{self._function} is compiled once, so it cannot branch on {self._argument!r} or read its "
+            "value. Pass the argument to a lookup, or use a plain queryset."
+        )
+
+    __bool__ = __eq__ = __lt__ = __le__ = __gt__ = __ge__ = _reject
+    __hash__ = __len__ = __contains__ = __str__ = _reject
 
 
-def _call_with_placeholders(build: Callable[..., Any]) -> Any:
-    return build(**{name: RawSQL(f"@@{name}@@", ()) for name in _get_parameter_names(build)})  # noqa: S611 -- a parameter name
+@dataclass
+class CompiledQuery(Generic[P, RowT]):
+    """Runs the SQL of the queryset that ``build`` returns."""
 
+    build: Callable[P, QuerySet[Any, Any]]
 
-def _compile(build: Callable[..., Any], queryset: QuerySet[Any, Any]) -> str:
-    sql, constants = queryset.query.sql_with_params()
-    if any(isinstance(value, date) for value in constants):
-        raise TypeError(f"{build.__name__} must take the current time as an argument.")
-    # With the constants in the text, a generic plan can still use partial indexes.
-    operations: Any = connections[DEFAULT_DB_ALIAS].ops
-    sql = operations.compose_sql(sql, constants).replace("%", "%%")
-    sql = re.sub(r"IN \((@@\w+@@)\)", r"= ANY(\1)", sql)
-    return re.sub(r"@@(\w+)@@", r"%(\1)s", sql)
+    def __call__(self, *args: P.args, **kwargs: P.kwargs) -> list[RowT]:
+        values = dict(zip(self._names, args, strict=False)) | kwargs
+        for name, value in values.items():
+            if value is None:
+                raise TypeError(
+                    f"{self.build.__name__} is compiled, so {name!r} cannot be None. Handle None in the "
+                    "caller, or pass a list to an __in lookup."
+                )
+            if isinstance(value, list) and None in value:  # the ORM's __in ignores None too
+                values[name] = [item for item in value if item is not None]
+        return [self._load(row) for row in fetch_rows(self._sql, values)]
+
+    @cached_property
+    def _names(self) -> list[str]:
+        return list(inspect.signature(self.build).parameters)
+
+    @cached_property
+    def _queryset(self) -> QuerySet[Any, Any]:
+        build: Callable[..., QuerySet[Any, Any]] = self.build
+        return build(**{name: Placeholder(build.__name__, name) for name in self._names})
+
+    @cached_property
+    def _sql(self) -> str:
+        sql, constants = self._select(self._queryset).query.sql_with_params()
+        if any(isinstance(value, date) for value in constants):
+            raise TypeError(f"{self.build.__name__} must take the current time as an argument.")
+        # A placeholder cannot intercept `flag is True` or `isinstance(key, int)`.
+        if unused := [name for name in self._names if f"@@{name}@@" not in sql]:
+            raise TypeError(
+                f"{self.build.__name__} is compiled once, so it cannot branch on {unused[0]!r} or "
+                "ignore it. Pass the argument to a lookup, or use a plain queryset."
+            )
+        # With the constants in the text, a generic plan can still use partial indexes.
+        operations: Any = connections[DEFAULT_DB_ALIAS].ops
+        sql = operations.compose_sql(sql, constants).replace("%", "%%")
+        sql = re.sub(r"IN \((@@\w+@@)\)", r"= ANY(\1)", sql)
+        return re.sub(r"@@(\w+)@@", r"%(\1)s", sql)
+
+    def _select(self, queryset: QuerySet[Any, Any]) -> QuerySet[Any, Any]:
+        return queryset
+
+    def _load(self, values: tuple[Any, ...]) -> Any:
+        return values
 
 
 @dataclass
@@ -77,22 +122,10 @@ class _Part:
 
 
 @dataclass
-class _CompiledQuery(Generic[P, M]):
-    build: Callable[P, QuerySet[M]]
+class _ModelQuery(CompiledQuery[P, M]):
+    """Turns each row into a model instance with its related instances."""
+
     related: Sequence[str]
-
-    def __call__(self, *args: P.args, **kwargs: P.kwargs) -> list[M]:
-        values = dict(zip(self._names, args, strict=False)) | kwargs
-        return [self._load(list(row)) for row in fetch_rows(self._sql, values)]
-
-    @cached_property
-    def _names(self) -> list[str]:
-        return _get_parameter_names(self.build)
-
-    @cached_property
-    def _queryset(self) -> QuerySet[M]:
-        queryset: QuerySet[M] = _call_with_placeholders(self.build)
-        return queryset
 
     @cached_property
     def _parts(self) -> dict[str, _Part]:
@@ -123,9 +156,8 @@ class _CompiledQuery(Generic[P, M]):
         }
         return fields | {name: value.output_field for name, value in self._annotations.items()}
 
-    @cached_property
-    def _sql(self) -> str:
-        return _compile(self.build, self._queryset.values_list(*self._columns))
+    def _select(self, queryset: QuerySet[Any, Any]) -> QuerySet[Any, Any]:
+        return queryset.values_list(*self._columns)
 
     @cached_property
     def _converters(self) -> list[tuple[int, Callable[..., Any]]]:
@@ -135,7 +167,8 @@ class _CompiledQuery(Generic[P, M]):
             if (convert := getattr(field, "from_db_value", None))
         ]
 
-    def _load(self, row: list[Any]) -> M:
+    def _load(self, values: tuple[Any, ...]) -> M:
+        row = list(values)
         if self._converters:
             connection = connections[DEFAULT_DB_ALIAS]
             for index, convert in self._converters:

@@ -5,10 +5,9 @@ from datetime import datetime
 from typing import Any, Final
 
 from django.contrib.postgres.expressions import ArraySubquery
-from django.db.models import F, OuterRef, QuerySet, Value
+from django.db.models import F, OuterRef, Value
 from django.db.models.functions import Coalesce, NullIf
 
-from common.db.compiled_query import compiled_query
 from models_registry.models import Finding
 from releases.models import Approval, ChangeRequest
 from releases.models.change_request import ApprovalDecision
@@ -57,10 +56,9 @@ def compare_versions(finding: Finding) -> VersionComparison | None:
     )
 
 
-@compiled_query()
 def _load_deployment(
     environment: int | None, before: datetime, artifact: str, digest: str
-) -> QuerySet[ChangeRequest]:
+) -> list[ChangeRequest]:
     approvals = Approval.objects.filter(
         change_request=OuterRef("pk"), decision=ApprovalDecision.APPROVED, voided_at=None
     )
@@ -71,8 +69,10 @@ def _load_deployment(
         release__items__artifact_version__digest=digest,
         release__items__artifact_version__artifact__name=artifact,
     )
-    return requests.annotate(
-        version_id=F(_VERSION),
-        version_name=F(f"{_VERSION}__version"),
-        approver_names=ArraySubquery(approvals.order_by("pk").values(name=name)),
-    ).order_by("-deployed_at")[:1]
+    return list(
+        requests.annotate(
+            version_id=F(_VERSION),
+            version_name=F(f"{_VERSION}__version"),
+            approver_names=ArraySubquery(approvals.order_by("pk").values(name=name)),
+        ).order_by("-deployed_at")[:1]
+    )

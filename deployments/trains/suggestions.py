@@ -5,11 +5,10 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Any, Final, NamedTuple
 
-from django.db.models import F, Q, QuerySet, Window
+from django.db.models import F, Q, Window
 from django.db.models.functions import RowNumber
 
 from catalog.models import Environment
-from common.db.compiled_query import compiled_values
 from releases.models import ChangeKind, ChangeRequest, Release
 from releases.states import ChangeRequestState
 
@@ -89,13 +88,12 @@ class _Request(NamedTuple):
     position: int
 
 
-@compiled_values
-def _load_requests(projects: list[int]) -> QuerySet[Any, Any]:
+def _load_requests(projects: list[int]) -> list[Any]:
     """Return the running request of each environment, and the open promotions."""
     requests = ChangeRequest.objects.filter(project__in=projects)
     columns = (*_Request._fields[:-2], "environment__name", "environment__position")
     promotions = requests.open().filter(kind=ChangeKind.PROMOTION).order_by().values_list(*columns)
-    return promotions.union(requests.running().values_list(*columns), all=True)
+    return list(promotions.union(requests.running().values_list(*columns), all=True))
 
 
 def _load_releases(projects: list[int], ids: list[int]) -> list[Release]:

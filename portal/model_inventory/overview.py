@@ -2,13 +2,12 @@
 
 from typing import Any, Final
 
-from django.db.models import Exists, OuterRef, QuerySet, prefetch_related_objects
+from django.db.models import Exists, OuterRef
 
 from catalog.display.timeline import build_timeline
 from catalog.errors import DomainError
 from catalog.models import User
 from catalog.permissions import Permission, has_permission
-from common.db.compiled_query import compiled_query
 from deployments.findings.display import SEVERITY_ORDER, FindingRow
 from models_registry.inventory.models import InventoryModel
 from models_registry.inventory.permissions import can_edit_inventory
@@ -28,9 +27,14 @@ _MAX_ROWS: Final = 50
 
 def build_overview(record: InventoryModel, user: User) -> dict[str, Any]:
     """Return the validations, conditions, findings, dependencies and history, in constant queries."""
-    validations = _load_validations(record.pk)[:_MAX_ROWS]
-    prefetch_related_objects(validations, "documents")
-    conditions = _load_conditions(record.pk, record.artifact_id, record.project_id)
+    validations = list(
+        Validation.objects.filter(inventory_model=record)
+        .select_related("validated_by", "artifact_version")
+        .prefetch_related("documents")[:_MAX_ROWS]
+    )
+    conditions = Condition.objects.filter(
+        build_condition_filter(record.pk, record.artifact_id), project=record.project_id
+    ).select_related("project", "owner", "set_by", "closed_by", "inventory_model", "change_request")
     open_conditions = [row for row in conditions if row.is_open]
     due_dates = [row.due_on for row in open_conditions]
     related = _load_related_records(record.pk)
@@ -55,18 +59,7 @@ def build_overview(record: InventoryModel, user: User) -> dict[str, Any]:
     }
 
 
-@compiled_query("validated_by", "artifact_version")
-def _load_validations(record: int) -> QuerySet[Validation]:
-    return Validation.objects.filter(inventory_model=record)
-
-
-@compiled_query("project", "owner", "set_by", "closed_by", "inventory_model", "change_request")
-def _load_conditions(record: int, artifact: int | None, project: int) -> QuerySet[Condition]:
-    return Condition.objects.filter(build_condition_filter(record, artifact), project=project)
-
-
-@compiled_query()
-def _load_related_records(record: int) -> QuerySet[InventoryModel]:
+def _load_related_records(record: int) -> list[InventoryModel]:
     """Return the record itself, its dependencies and its dependents."""
     records = InventoryModel.objects
     dependencies, dependents = (
@@ -80,22 +73,19 @@ def _load_related_records(record: int) -> QuerySet[InventoryModel]:
             dependents.order_by().values("pk"), records.filter(pk=record).order_by().values("pk")
         )
     )
-    return with_environments(records.filter(pk__in=ids)).annotate(
-        is_dependency=Exists(dependencies.filter(pk=OuterRef("pk"))),
-        is_dependent=Exists(dependents.filter(pk=OuterRef("pk"))),
+    return list(
+        with_environments(records.filter(pk__in=ids)).annotate(
+            is_dependency=Exists(dependencies.filter(pk=OuterRef("pk"))),
+            is_dependent=Exists(dependents.filter(pk=OuterRef("pk"))),
+        )
     )
-
-
-@compiled_query("environment")
-def _load_findings(record: int) -> QuerySet[Finding]:
-    findings = Finding.objects.unsettled().filter(inventory_model=record)
-    return findings.order_by(SEVERITY_ORDER, "-pk")
 
 
 def _get_distinct_findings(record: InventoryModel) -> list[Finding]:
     """An overdue condition or validation has a finding in each environment. List it once."""
     distinct: dict[object, Finding] = {}
-    for row in _load_findings(record.pk):
+    findings = Finding.objects.unsettled().filter(inventory_model=record)
+    for row in findings.select_related("environment").order_by(SEVERITY_ORDER, "-pk"):
         key = (row.kind, row.sentence, row.state) if row.kind in OVERDUE_KINDS else row.pk
         distinct.setdefault(key, row)
     return list(distinct.values())

@@ -12,7 +12,6 @@ from django.db.models.functions import JSONArray
 from django.utils import timezone
 
 from catalog.models import ArtifactVersion, Environment, RiskTier, Tier
-from common.db.compiled_query import compiled_query
 from deployments.live_state.deployed_versions import DeployedVersion, get_deployed_states
 from models_registry.inventory.models import InventoryModel
 from releases.models import Condition, ReleaseItem, Validation
@@ -108,8 +107,7 @@ def load_summaries(ids: list[int]) -> list[ModelSummary]:
     ]
 
 
-@compiled_query("project", "owner")
-def _load_records(ids: list[int]) -> QuerySet[InventoryModel]:
+def _load_records(ids: list[int]) -> list[InventoryModel]:
     validations = Validation.objects.filter(inventory_model=OuterRef("pk")).values(
         json=JSONArray("outcome", "expires_on", "validated_by", "artifact_version__digest")
     )
@@ -117,9 +115,13 @@ def _load_records(ids: list[int]) -> QuerySet[InventoryModel]:
         build_condition_filter(OuterRef("pk"), OuterRef(OuterRef("artifact"))),
         project=OuterRef("project"),
     )
-    return with_environments(InventoryModel.objects.filter(pk__in=ids)).annotate(
-        validation_values=ArraySubquery(validations),
-        due_dates=ArraySubquery(conditions.values("due_on")),
+    return list(
+        with_environments(InventoryModel.objects.filter(pk__in=ids))
+        .annotate(
+            validation_values=ArraySubquery(validations),
+            due_dates=ArraySubquery(conditions.values("due_on")),
+        )
+        .select_related("project", "owner")
     )
 
 

@@ -7,7 +7,6 @@ from datetime import datetime
 from typing import Any, Final
 from urllib.parse import urlencode
 
-from django.db.models import QuerySet
 from django.urls import reverse
 from django.utils import timezone
 
@@ -15,7 +14,6 @@ from catalog.models import Environment
 from catalog.permissions import Permission
 from catalog.templatetags.status_styles import StatusStyle
 from catalog.views.projects import ProjectPage
-from common.db.compiled_query import compiled_query
 from deployments.inventory.exposure import get_exposures, with_exposure
 from deployments.live_state.deployed_versions import DeployedState, get_deployed_states
 from deployments.live_state.quarantined_environments import get_quarantines_by_environment
@@ -38,19 +36,20 @@ MAX_REQUESTS_PER_CARD: Final = 3
 """The limit for each environment card."""
 
 
-@compiled_query("target")
-def _load_environments(project: int) -> QuerySet[Environment]:
+def _load_environments(project: int) -> list[Environment]:
     environments = Environment.objects.filter(project=project).order_by("position")
-    return with_exposure(with_live_status(environments))
+    return list(with_exposure(with_live_status(environments)).select_related("target"))
 
 
-@compiled_query("sealed_by")
-def _load_releases(project: int) -> QuerySet[Release]:
-    return Release.objects.filter(project=project).order_by("-id")[:MAX_RECENT_REQUESTS]
+def _load_releases(project: int) -> list[Release]:
+    return list(
+        Release.objects.filter(project=project)
+        .order_by("-id")
+        .select_related("sealed_by")[:MAX_RECENT_REQUESTS]
+    )
 
 
-@compiled_query("release", "requested_by", "review", "review__owner")
-def _load_requests(project: int) -> QuerySet[ChangeRequest]:
+def _load_requests(project: int) -> list[ChangeRequest]:
     """Return the latest requests, those in progress, and emergency changes awaiting review."""
     newest = ChangeRequest.objects.filter(project=project).order_by("-number").values("pk")
     ids = newest[:MAX_RECENT_REQUESTS].union(
@@ -58,7 +57,11 @@ def _load_requests(project: int) -> QuerySet[ChangeRequest]:
         newest.filter(review__isnull=False, review__reviewed_at=None)[:MAX_RECENT_REQUESTS],
         all=True,
     )
-    return ChangeRequest.objects.filter(pk__in=ids).order_by("-number")
+    return list(
+        ChangeRequest.objects.filter(pk__in=ids)
+        .order_by("-number")
+        .select_related("release", "requested_by", "review", "review__owner")
+    )
 
 
 @dataclass(kw_only=True)

@@ -2,9 +2,9 @@
 
 import re
 from functools import partial
-from typing import Any, Final
+from typing import Final
 
-from django.db.models import QuerySet
+from django.db.models import Q
 from django.http import HttpResponse, HttpResponseNotModified
 from rest_framework.exceptions import ValidationError
 from rest_framework.request import Request
@@ -18,7 +18,6 @@ from catalog.models import Project
 from catalog.models import TokenScope as Scope
 from catalog.models.project import find_environment
 from catalog.models.visibility import build_project_is_visible_sql, get_visibility_parameters
-from common.db.compiled_query import compiled_query
 from common.db.raw_sql import fetch_rows
 from common.long_polls.hold import ENVIRON_KEY
 from releases.actions.approve import approve
@@ -357,8 +356,8 @@ def _parse_wait(value: str | None) -> float:
 
 def get_release_by_reference(project: Project, reference: int | str) -> Release:
     """Return the project's release with the given ID or version."""
-    load = _load_release_by_id if isinstance(reference, int) else _load_release_by_version
-    release = next(iter(load(project.pk, reference)), None)
+    lookup = Q(pk=reference) if isinstance(reference, int) else Q(version=reference)
+    release = Release.objects.filter(lookup, project=project).first()
     if release is None:
         raise InvalidInput.for_field(
             "release", f"Project {project.slug} has no release {reference!r:.80}."
@@ -366,16 +365,6 @@ def get_release_by_reference(project: Project, reference: int | str) -> Release:
     if isinstance(reference, str) and _ID_PATTERN.fullmatch(reference):
         _reject_ambiguous_version(release)
     return release
-
-
-@compiled_query()
-def _load_release_by_id(project_id: int, pk: Any) -> QuerySet[Release]:
-    return Release.objects.filter(project=project_id, pk=pk)
-
-
-@compiled_query()
-def _load_release_by_version(project_id: int, version: Any) -> QuerySet[Release]:
-    return Release.objects.filter(project=project_id, version=version).order_by()
 
 
 def _reject_ambiguous_version(release: Release) -> None:

@@ -136,12 +136,12 @@ def backfill_report_identity(evidence: Evidence) -> None:
 
 
 def _get_reports(
-    kind: str, versions: list[int], release: int | None, other_than: int, *, is_monitoring: bool
+    kind: str, versions: list[int], releases: list[int], other_than: int, *, is_monitoring: bool
 ) -> EvidenceQuerySet:
     reports = Evidence.objects.current().alias(
         monitors=Coalesce("is_monitoring", Value(value=False))
     )
-    about = Q(is_about_content(versions)) | Q(release=release)
+    about = Q(is_about_content(versions)) | Q(release__in=releases)
     return reports.filter(about, kind=kind, monitors=is_monitoring).exclude(pk=other_than)
 
 
@@ -150,9 +150,9 @@ _load_reports = compiled_query("run", "added_by")(_get_reports)
 
 @compiled_query("run")
 def _load_unidentified(
-    kind: str, versions: list[int], release: int | None, other_than: int, *, is_monitoring: bool
+    kind: str, versions: list[int], releases: list[int], other_than: int, *, is_monitoring: bool
 ) -> EvidenceQuerySet:
-    reports = _get_reports(kind, versions, release, other_than, is_monitoring=is_monitoring)
+    reports = _get_reports(kind, versions, releases, other_than, is_monitoring=is_monitoring)
     return reports.filter(run__tools=None, is_kept=True, signatures=[])
 
 
@@ -160,7 +160,8 @@ def _get_sibling_reports(
     evidence: Evidence, load: Callable[..., list[Evidence]] = _load_reports
 ) -> list[Evidence]:
     versions = [evidence.artifact_version_id] if evidence.artifact_version_id else []
-    subject = (evidence.kind, versions, evidence.release_id)
+    releases = [evidence.release_id] if evidence.release_id else []
+    subject = (evidence.kind, versions, releases)
     return load(*subject, evidence.pk or 0, is_monitoring=bool(evidence.is_monitoring))
 
 

@@ -12,6 +12,7 @@ from django.db.models.functions import JSONObject
 from django.utils import timezone
 
 from catalog.models import ArtifactVersion, Confirmable, Project
+from common.db.compiled_query import Placeholder
 from releases.models.release import Release
 from report_formats.outcomes import EvidenceOutcome
 
@@ -45,7 +46,7 @@ def is_about_content(versions: Iterable[int]) -> models.Func:
     """Return the condition that a report is about one of the versions, or another label of its digest."""
     return models.Func(
         models.F("artifact_version"),
-        versions if isinstance(versions, models.Expression) else models.Value(list(versions), _IDS),
+        versions if isinstance(versions, Placeholder) else models.Value(list(versions), _IDS),
         template="%(expressions)s)))",
         arg_joiner=f" = ANY ({_LABELS_SQL}ANY (",
         output_field=models.BooleanField(),

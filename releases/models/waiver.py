@@ -25,7 +25,7 @@ class WaiverQuerySet(models.QuerySet["Waiver"]):
 
     def active(self, at: "datetime | None" = None) -> "WaiverQuerySet":
         """Return the waivers that are active at that time (default: now)."""
-        return self.filter(ended_at=None, expires_at__gt=at or timezone.now())
+        return self.filter(ended_at=None, expires_at__gt=timezone.now() if at is None else at)
 
 
 class Waiver(models.Model):

@@ -8,6 +8,8 @@ from catalog.models import ArtifactVersion, Environment, Membership, User
 from common.db.compiled_query import compiled_query, compiled_values
 from tests import factories
 
+pytestmark = pytest.mark.core
+
 
 def describe(row):
     return row and {key: value for key, value in vars(row).items() if key != "_state"}
@@ -63,3 +65,49 @@ def test_missing_reverse_one_to_one_relation_needs_no_query(
         found = {row.pk: hasattr(row, "target") for row in load(kept_payments.pk)}
     assert found == {row.pk: hasattr(row, "target") for row in kept_payments.environments.all()}
     assert False in found.values()
+
+
+@pytest.mark.parametrize(
+    "condition",
+    [
+        lambda value: value,
+        lambda value: value == "all",
+        lambda value: value != "all",
+        lambda value: value > 0,
+        lambda value: value in {"all", "any"},
+        lambda value: "all" in value,
+        lambda value: len(value) > 1,
+        lambda value: f"{value}" == "all",
+    ],
+    ids=["truth", "equal", "not equal", "order", "in a set", "contains", "length", "text"],
+)
+@pytest.mark.parametrize("compile_query", [compiled_query(), compiled_values])
+def test_branching_on_an_argument_is_rejected(db, compile_query, condition):
+    def find(name):
+        users = User.objects.filter(username=name)
+        return users if condition(name) else users.filter(is_active=True)
+
+    with pytest.raises(TypeError, match="find is compiled once, so it cannot branch on 'name'"):
+        compile_query(find)("tom")
+
+
+def test_argument_that_only_selects_a_branch_is_rejected(db):
+    def find(flag):
+        return User.objects.filter(is_active=True) if flag is False else User.objects.all()
+
+    with pytest.raises(TypeError, match="cannot branch on 'flag'"):
+        compiled_query()(find)(flag=False)
+
+
+@pytest.mark.parametrize("compile_query", [compiled_query(), compiled_values])
+def test_none_is_rejected(db, compile_query):
+    load = compile_query(lambda team: Membership.objects.filter(team=team))
+    with pytest.raises(TypeError, match="'team' cannot be None"):
+        load(None)
+
+
+def test_none_in_a_list_is_ignored_as_in_the_orm(kept_payments):
+    def find(usernames):
+        return User.objects.exclude(username__in=usernames).order_by("pk")
+
+    assert compiled_query()(find)(["tom", None]) == list(find(["tom", None])) != []
