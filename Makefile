@@ -27,10 +27,11 @@ found_python = python=$$($(find_python)); \
 ready = $(found_python) requirements/install.py
 
 .PHONY: help base dev mlflow run run-mlflow stop test test-slow test-all test-mlflow coverage lint format schema bench \
-	test-cluster soak drills lock reset
+	test-cluster soak drills lock reset test-integration test-sandbox test-programs test-system test-browser \
+	test-faults test-upgrades test-journeys test-smoke
 
 help:  ## List the targets
-	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:[^#]*## /\t/' | expand -t 16
+	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:[^#]*## /\t/' | expand -t 18
 
 base:  ## Install the runtime dependencies
 	@$(ready) devkit
@@ -50,44 +51,73 @@ run-mlflow: mlflow run  ## Start Gatehouse with an MLflow server that holds the 
 stop:  ## Stop the Gatehouse instance started from this checkout
 	@test -x $(PY) || exit 0; exec $(PY) -m devkit.launcher stop
 
-# Tests often wait for other processes, so it takes three workers to keep two cores busy. With more
-# cores, use for example `make test WORKERS=8`. TESTS runs the given tests, slow or not.
-WORKERS ?= 3
+# With more cores, use for example `make test WORKERS=8`. TESTS runs the given tests, whatever their
+# lane, and ARGS adds pytest options. tests/support/lanes.py assigns the tests to lanes.
+WORKERS ?= 2
 TESTS ?=
-test: dev  ## Run the fast tests, or only some tests: make test TESTS="tests/audit -x"
-	@$(PY) -m pytest -n $(WORKERS) $(or $(TESTS),-m "not slow")
+pytest = $(PY) -m pytest --rerun-flaky $(ARGS)
+# KUBECONFIG is cleared so that a lane never touches your own cluster.
+lane = unset KUBECONFIG; $(pytest) -n $(WORKERS) --lane $(@:test-%=%)
 
-test-slow: dev  ## Run the slow tests: browser, workers, faults and upgrades
-	@$(PY) -m pytest -n $(WORKERS) -m slow
+test: dev  ## Run the core tests, or only some tests: make test TESTS="tests/audit -x"
+	@$(PY) -m pytest $(ARGS) -n $(WORKERS) $(or $(TESTS),--lane core)
 
-# The other lanes often wait, so they run beside the main one, one after the other. The pipe only starts
-# both sides at once: a background job would ignore Ctrl-C. A failure does not stop the rest.
-# KUBECONFIG is cleared so that this target never touches your own cluster.
-# ALONGSIDE names more targets: CI runs the linters there.
+test-integration: dev  ## Run the other in-process tests, the guarantees and the upgrade from the last release
+	@$(lane)
+
+test-sandbox: dev  ## Run the deployments to the sandbox cluster
+	@$(lane)
+
+test-programs: dev  ## Run the tests that need outside programs, such as Helm and identity providers
+	@$(lane)
+
+test-system: dev  ## Run the tests of workers, the CLI and the launcher, and other slow tests
+	@$(lane)
+
+test-browser: dev  ## Run the page tests in Chromium
+	@$(lane)
+
+test-faults: dev  ## Run the tests that kill and suspend processes
+	@$(lane) tests/faults
+
+test-upgrades: dev  ## Run the upgrades from older releases
+	@$(lane) tests/upgrades
+
+# Each journey starts a whole installation, so they run one at a time.
+test-journeys: dev  ## Run the user journeys, which start from an empty installation
+	@$(pytest) tests/journeys
+
+# $(call in_turn,TARGETS,VARIABLES): runs one target after the other. A failure does not stop the rest.
+in_turn = unset KUBECONFIG; $(MAKE) --no-print-directory --keep-going --jobs 1 KUBECONFIG= $(2) $(1) \
+	|| { echo "gatehouse: some checks failed; see the summaries above." >&2; exit 1; }
+
+test-smoke:  ## Run the first journey, and one test each with real MLflow and Kubernetes
+	+@$(call in_turn,test-journeys test-mlflow test-cluster,ARGS="-m smoke $(ARGS)" WORKERS=0 MLFLOW_VENVS=mlflow)
+
+LANES = test test-integration test-sandbox test-programs test-system test-browser test-faults \
+	test-upgrades test-journeys test-mlflow test-cluster
+# ALONGSIDE names more targets, such as lint.
 ALONGSIDE ?=
-lanes = .gatehouse/test-lanes
-test-all: dev  ## Run the fast tests and the slow ones: browser, workers, faults, upgrades, MLflow, Kubernetes
-	@unset KUBECONFIG; rm -f $(lanes).passed; \
-	  { $(MAKE) --no-print-directory --keep-going KUBECONFIG= $(ALONGSIDE) test-cluster test-mlflow \
-	    > $(lanes).log 2>&1 && touch $(lanes).passed; } | $(PY) -m pytest -n $(WORKERS); \
-	  status=$$?; cat $(lanes).log; [ $$status -eq 0 ] && [ -f $(lanes).passed ] \
-	  || { echo "gatehouse: some checks failed; see the summaries above." >&2; exit 1; }
+test-all:  ## Run every lane, one after the other
+	+@$(call in_turn,$(ALONGSIDE) $(LANES),TESTS=)
+
+test-slow: dev  ## Run the tests of all lanes that are marked slow
+	@$(pytest) -n $(WORKERS) -m slow
 
 # $(call missing,REASON): a missing component fails in CI, and skips the target elsewhere.
 missing = if [ -n "$$CI" ]; then echo "gatehouse: $(1)." >&2; exit 1; fi; \
 	echo "gatehouse: skipped: $(1)."; exit 0
 
+MLFLOW_VENVS = mlflow model-tools
 test-mlflow: dev  ## Run the model registry tests against a real MLflow server and model tools
-	@$(found_python) requirements/install_separate.py mlflow \
-	  || { $(call missing,the MLflow server could not be installed); }; \
-	  $(found_python) requirements/install_separate.py model-tools \
-	  || { $(call missing,the model tools could not be installed); }; \
+	@for name in $(MLFLOW_VENVS); do $(found_python) requirements/install_separate.py $$name \
+	  || { $(call missing,$$name could not be installed); }; done; \
 	  MLFLOW_PYTHON="$(CURDIR)/.venv-mlflow/bin/python" \
-	  MODEL_TOOLS_BIN="$(CURDIR)/.venv-model-tools/bin" $(PY) -m pytest tests/mlflow $(ARGS)
+	  MODEL_TOOLS_BIN="$(CURDIR)/.venv-model-tools/bin" $(pytest) tests/mlflow
 
 # Without KUBECONFIG, starts a temporary control plane. Exit status 69 means that the Kubernetes
 # binaries are in neither KUBERNETES_BIN nor PATH.
-contract = $(PY) -m pytest -n 2 --force-enable-socket tests/contract
+contract = $(pytest) -n $(WORKERS) --force-enable-socket tests/contract
 test-cluster: dev  ## Run the contract tests against a real Kubernetes API server, or the cluster in KUBECONFIG
 	@if [ -n "$(KUBECONFIG)" ]; then KUBECONFIG="$(KUBECONFIG)" $(contract); \
 	else CONTRACT_SERVING_MODES= $(PY) -m devkit.control_plane $(contract) tests/cluster; status=$$?; \
@@ -102,7 +132,7 @@ soak: dev  ## Test the guarantees with random sequences of actions: make soak SO
 
 # How many times each drill kills the audit log's processes.
 GATEHOUSE_TORTURE ?= 100
-drills: soak  ## Run the failure and scale drills that take too long for CI
+drills: soak  ## Run the failure and scale drills that take too long for a lane
 	@GATEHOUSE_TORTURE=$(GATEHOUSE_TORTURE) SOAK_SEED=$(SOAK_SEED) \
 	  $(PY) -m pytest -n 2 -m drill tests/guarantees/one_person
 	@GATEHOUSE_TORTURE=$(GATEHOUSE_TORTURE) $(PY) -m pytest -m drill --ignore tests/guarantees/one_person
@@ -110,7 +140,7 @@ drills: soak  ## Run the failure and scale drills that take too long for CI
 	@GATEHOUSE_TORTURE=$(GATEHOUSE_TORTURE) SOAK_SEED=$(SOAK_SEED) $(PY) -m devkit.control_plane \
 	  $(PY) -m pytest -n 2 --force-enable-socket -m drill tests/cluster
 
-coverage: dev  ## Run the fast and slow tests; fail below 95% line and branch coverage
+coverage: dev  ## Run all lanes except MLflow and Kubernetes; fail below 95% line and branch coverage
 	@$(PY) -m pytest -n $(WORKERS) --cov --cov-report=term:skip-covered
 
 templates = $$(find templates -name '*.html')

@@ -23,8 +23,13 @@ from tests.support.services import Services
 _SERVICES = pytest.StashKey[Services]()
 _FILE = pytest.StashKey[Path]()
 
-# Per-example deadlines depend on machine load. Tests are limited by `timeout` instead.
-hypothesis.settings.register_profile("steady", deadline=None)
+# Deadlines and the `too_slow` check depend on machine load. Tests are limited by `timeout` instead.
+hypothesis.settings.register_profile(
+    "steady",
+    deadline=None,
+    derandomize=True,
+    suppress_health_check=[hypothesis.HealthCheck.too_slow],
+)
 hypothesis.settings.load_profile("steady")
 # Hypothesis parses every imported module for literals to draw, and filters them for each strategy. That
 # is slow, and makes the examples depend on which tests ran before. Its own edge cases are still drawn.
@@ -46,8 +51,6 @@ def pytest_configure(config):
     os.environ["DJANGO_ALLOW_ASYNC_UNSAFE"] = "1"
     # pytest-django sets Django up after this hook, if its settings are loaded by then.
     _ = settings.DATABASES
-    for marker in suites.MARKERS:
-        config.addinivalue_line("markers", marker)
 
 
 def _plan_path() -> Path:
@@ -112,7 +115,7 @@ def pytest_runtest_setup(item):
             fixture_cache.start_file(item)
     item.config.stash[_FILE] = item.path
     for marker in item.iter_markers("requires"):
-        suites.require(*marker.args, **marker.kwargs)
+        suites.require(*marker.args, reason=marker.kwargs["reason"])
 
 
 @pytest.hookimpl(tryfirst=True)
@@ -153,8 +156,10 @@ def _worker(tmp_path_factory):
 @pytest.fixture
 def live_worker(_worker, transactional_db):
     """A real Celery worker on the test's database: `kill()`, `start()`, `wait_until_idle()`."""
-    from tests.support.worker import empty_queues  # noqa: PLC0415 -- needs Django
+    from tests.support.worker import empty_queues, get_timeouts  # noqa: PLC0415 -- needs Django
 
+    if _worker.timeouts != get_timeouts():
+        _worker.kill()
     empty_queues()
     if not _worker.alive:
         _worker.start()

@@ -2,34 +2,42 @@ name: CI
 
 on:
   push:
-    branches: [main]
   pull_request:
+  schedule:
+    - cron: "17 2 * * *"
 
 permissions:
   contents: read
 
 concurrency:
-  group: ci-${{ github.ref }}
+  group: ci-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
   test:
+    if: github.event_name != 'schedule'
     name: ${{ matrix.target }} (Python ${{ matrix.python }})
     runs-on: ubuntu-24.04
     strategy:
       fail-fast: false
       matrix:
         python: ["3.11", "3.13"]  # the oldest supported version, and the image's
-        target: [lint, test, test-slow, test-mlflow, test-cluster]
+        target:
+          - lint
+          - test
+          - test-integration
+          - test-sandbox
+          - test-programs
+          - test-system
+          - test-browser
+          - test-faults
+          - test-upgrades
+          - test-journeys
+          - test-mlflow
+          - test-cluster
         exclude:
           - { target: lint, python: "3.13" }
-        include:
-          - { target: lint, minutes: 15 }
-          - { target: test, minutes: 45 }
-          - { target: test-slow, minutes: 60 }
-          - { target: test-mlflow, minutes: 20 }
-          - { target: test-cluster, minutes: 25 }
-    timeout-minutes: ${{ matrix.minutes }}
+    timeout-minutes: 35
     steps:
       - uses: actions/checkout@v4
         with:
@@ -38,6 +46,29 @@ jobs:
         with:
           python-version: ${{ matrix.python }}
       # .ci/run installs the Kubernetes binaries with micromamba.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: .ci/run ${{ matrix.target }}
+        env:
+          PYTHON: python3
+
+  nightly:
+    if: github.event_name == 'schedule'
+    name: ${{ matrix.target }}
+    runs-on: ubuntu-24.04
+    strategy:
+      fail-fast: false
+      matrix:
+        target: [drills, coverage]
+    timeout-minutes: 360
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-python@v5
+        with:
+          python-version: "3.13"
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none

@@ -35,7 +35,5 @@ STORAGES = {
 COMPARE_REPLICAS = False  # tests change the storage and keys of a running process
 WHITENOISE_AUTOREFRESH = True  # nothing is collected for tests
 OUTGOING_ALLOWED_HOSTS = ["127.0.0.1", "localhost"]
-CARRY_OUT_LEASE_SECONDS = 3
 CARRY_OUT_RETRY_SECONDS = 0
-CARRY_OUT_PATIENCE_SECONDS = 2
 CARRY_OUT_STEADY_SECONDS = 0

@@ -10,6 +10,8 @@ from audit.models import Event
 from audit.recording.record import record
 from tests.audit.conftest import SampleActor, SampleEvent, SampleSubject, connected_as
 
+pytestmark = pytest.mark.core
+
 BODY = '{"actor":{"id":"usr_1"},"type":"t"}'
 DENIED_ERRORS = (ProgrammingError, InternalError, NotSupportedError)
 

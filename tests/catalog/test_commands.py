@@ -12,6 +12,8 @@ from audit.models import Event
 from catalog.accounts.tokens import TOKEN_PATTERN, hash_token
 from catalog.models import ApiToken, TokenScope, User
 
+pytestmark = pytest.mark.core
+
 
 def issue_token(*arguments):
     stdout, stderr = StringIO(), StringIO()

@@ -78,6 +78,7 @@ def test_liveness_survives_an_outage_but_fails_for_a_stopped_process(pods, name)
         pod.send_signal(signal.SIGCONT)
 
 
+@pytest.mark.no_rerun
 def test_worker_stays_live_when_the_broker_comes_and_goes(pods, broker):
     worker = pods["worker-default"]
     with subprocess.Popen(broker.command(), stdout=subprocess.DEVNULL) as server:

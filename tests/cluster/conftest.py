@@ -15,12 +15,10 @@ from tests.support.programs import find_program
 
 KUBECONFIG = os.environ.get("TEMPORARY_KUBECONFIG", "")
 
-collect_ignore_glob = [] if KUBECONFIG else ["*"]
-
 
 @pytest.fixture(scope="session", autouse=True)
 def _require_control_plane():
-    """A file named on the command line is collected anyway, and kubectl would use its default cluster."""
+    """Without it, kubectl would use its default cluster."""
     if not KUBECONFIG:
         pytest.skip("Needs a temporary control plane:  make test-cluster")
 

@@ -108,6 +108,7 @@ def find_findings():
     return sorted(Finding.objects.unsettled().values_list("kind", "place"))
 
 
+@pytest.mark.smoke
 def test_import_then_upgrade_and_roll_back(
     kept_ground, read_only_cluster, namespace, kubectl, helm_upgrade
 ):

@@ -57,6 +57,7 @@ def create_workload(kubectl, namespace, **pod):
     kubectl("create", "-n", namespace, "-f-", stdin=json.dumps(body))
 
 
+@pytest.mark.no_rerun
 def test_job_runs_once_before_the_rollout(ground, kubectl, namespace, read):
     create_workload(kubectl, namespace)
     version = ground.version()

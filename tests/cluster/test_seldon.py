@@ -59,7 +59,6 @@ def team(kept_ground, real_cluster, kubectl, namespace, settings):
     def scoped(*arguments, **options):
         return kubectl(f"--namespace={namespace}", *arguments, **options)
 
-    settings.CARRY_OUT_LEASE_SECONDS = 30
     for kind in STATUSES:
         kubectl("apply", "-f", "-", stdin=json.dumps(build_definition(kind)))
     scoped("create", "serviceaccount", "gatehouse")

@@ -6,11 +6,13 @@ from tempfile import TemporaryDirectory
 from typing import Any
 
 import pytest
+from django.test import override_settings
 
 from deployments.executors.kubernetes.images import ContainerWorkloadDeployer
 from deployments.models import Cluster
 from tests.deployments.scenario import DeploymentScenario, SandboxApi, run
 from tests.support.cluster import ForkedSandbox
+from tests.support.timeouts import SHORT_GRACE_PERIOD_SECONDS
 
 
 @dataclass
@@ -63,6 +65,7 @@ def save_deployed_bundle(ground, _api):
 
 
 @saved
+@override_settings(CARRY_OUT_PATIENCE_SECONDS=SHORT_GRACE_PERIOD_SECONDS)
 def save_failed_rollback(ground, api):
     """Deploy a bundle, then one whose model fails and whose image the cluster refuses to roll back."""
     ground.bind_model()

@@ -34,10 +34,11 @@ from tests.support.services import Services
 from tests.support.wait import wait_for
 
 pytestmark = [
+    pytest.mark.no_rerun,
     chart.requires_helm,
     requires_glewlwyd,
     requires_object_store,
-    pytest.mark.requires(PGBOUNCER, reason="PgBouncer is not installed"),
+    pytest.mark.requires(PGBOUNCER, reason="PgBouncer is not installed", is_server=True),
     pytest.mark.slow,
     pytest.mark.timeout(900),
 ]

@@ -71,6 +71,7 @@ def test_production_is_blocked_until_release_is_verified_in_staging(firm):
     assert "has not been deployed to staging" in " ".join(request["blocking"])
 
 
+@pytest.mark.usefixtures("short_grace_period")
 def test_crashing_image_fails_and_previous_release_is_restored(firm):
     good = firm.release("1.0.0")
     firm.bind()

@@ -10,6 +10,7 @@ from tests.e2e.api_client import ApiClient
 from tests.faults.test_clock import expire_token
 from tests.faults.test_evidence_store import suite
 from tests.support import plain_http
+from tests.support.api_clients import assert_problem
 
 pytestmark = pytest.mark.slow
 
@@ -45,77 +46,6 @@ def memory_of(house):
 
 def cpu_seconds_of(house):
     return sum(sum(process.cpu_times()[:2]) for process in web_processes(house))
-
-
-def assert_problem(response, *statuses):
-    assert response.status_code in statuses, response.text[:500]
-    assert response.headers["content-type"] == "application/problem+json", response.text[:200]
-    return response.json()
-
-
-@pytest.mark.usefixtures("untouched")
-@pytest.mark.parametrize(
-    ("raw", "expected"),
-    [
-        (b"", "required"),
-        (b"{", "line 1"),
-        (b"null", ""),
-        (b"[]", ""),
-        (b'"text"', ""),
-        (b'{"slug": NaN}', "NaN"),
-        (b'{"slug": Infinity}', "Infinity"),
-        (b'{"slug": "a\\u0000b", "name": "n", "risk_tier": "low"}', "NUL"),
-        (b'{"slug": "a\x00b"}', ""),
-        (b'{"slug": "\xff\xfe"}', "UTF-8"),
-        (b'{"slug": "\\ud800"}', "surrogate"),
-        (b"[" * 100_000, "deep"),
-        (b'{"a":' * 5000 + b"1" + b"}" * 5000, "deep"),
-        (b'{"slug": ' + b"9" * 100_000 + b"}", "digits"),
-        (b'{"slug": "a", "slug": "b"}', "twice"),
-        ('{"slug": "a"}'.encode("utf-16"), "UTF-8"),
-    ],
-    ids=lambda value: repr(value[:24]),
-)
-def test_body_that_is_not_json_object_is_rejected(firm, raw, expected):
-    response = firm.admin.http.post(
-        "projects/", content=raw, headers={"content-type": "application/json"}
-    )
-    assert expected in assert_problem(response, 400)["detail"] + str(
-        response.json().get("errors", "")
-    )
-
-
-@pytest.mark.usefixtures("untouched")
-@pytest.mark.parametrize(
-    "kind",
-    [
-        "application/xml",
-        "text/plain",
-        "application/x-www-form-urlencoded",
-        "multipart/form-data",
-        "",
-    ],
-)
-def test_unsupported_content_type_returns_415(firm, kind):
-    response = firm.admin.http.post(
-        "projects/", content=b"slug=a&name=b", headers={"content-type": kind}
-    )
-    assert assert_problem(response, 415)["code"] == "unsupported_media_type"
-
-
-@pytest.mark.usefixtures("untouched")
-@pytest.mark.parametrize(
-    "headers",
-    [
-        {"content-type": "multipart/form-data; boundary=x"},
-        {"content-type": "multipart/form-data; boundary=" + "x" * 300},
-        {"content-type": "multipart/form-data"},
-        {"content-type": "multipart/form-data; boundary=\xff".encode("latin-1")},
-    ],
-)
-def test_malformed_multipart_body_is_rejected(firm, reports, headers):
-    response = firm.ci.http.post(reports, content=b"--x\r\nno", headers=headers)
-    assert_problem(response, 400, 415)
 
 
 @pytest.mark.usefixtures("untouched")

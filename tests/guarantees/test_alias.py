@@ -87,7 +87,6 @@ class AliasMachine(GuaranteeMachine):
 def test_no_action_sequence_allows_an_uncleared_move(db, settings, request):
     company, counts, mlflow = Company(), Counter(), FakeMlflow()
     request.addfinalizer(mlflow.stop)
-    settings.CARRY_OUT_LEASE_SECONDS = 30
     settings.OUTGOING_ALLOWED_HOSTS = ["127.0.0.1"]
 
     def reject_moves(call, params):

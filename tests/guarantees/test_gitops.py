@@ -78,9 +78,8 @@ class GitOpsMachine(GuaranteeMachine):
 @pytest.mark.drill
 @pytest.mark.skipif("GATEHOUSE_TORTURE" not in os.environ, reason="Takes minutes:  make drills")
 @pytest.mark.timeout(1800)
-def test_no_action_sequence_allows_an_uncleared_merge(db, settings, tmp_path):
+def test_no_action_sequence_allows_an_uncleared_merge(db, tmp_path):
     company, counts = Company(), Counter()
-    settings.CARRY_OUT_LEASE_SECONDS = 30
 
     with FakeForge(tmp_path) as forge:
         fields = {"executor": "gitops", "repository_url": forge.url, "git_secret": "git", **PLAIN}

@@ -89,9 +89,8 @@ class PlatformMachine(GuaranteeMachine):
 @pytest.mark.skipif("GATEHOUSE_TORTURE" not in os.environ, reason="Takes minutes:  make drills")
 @pytest.mark.timeout(1800)
 @pytest.mark.parametrize("executor", EXECUTORS)
-def test_no_action_sequence_allows_an_uncleared_move(db, settings, request, executor):
+def test_no_action_sequence_allows_an_uncleared_move(db, request, executor):
     company, counts = Company(), Counter()
-    settings.CARRY_OUT_LEASE_SECONDS = 30
 
     platform = start_platform(executor, request)
     fields = {"executor": executor, **platform.get_fields(company.project, oracle.ARTIFACT)}

@@ -18,6 +18,8 @@ from tests.models_registry.retraining.test_version_linking import approve_as
 from tests.models_registry.scenario import register_trained_version
 from tests.releases.scenario import ENGINEERING
 
+pytestmark = pytest.mark.core
+
 NAME = "credit-monitored"
 
 

@@ -59,6 +59,7 @@ def anna(real_mlflow):
     writer.close()
 
 
+@pytest.mark.smoke
 def test_real_model_is_imported_with_all_metadata(lab, trained):
     assert lab.sync().sentence == "Sync complete: 1 new versions."
     version = lab.version(trained)

@@ -17,7 +17,7 @@ from tests import factories
 from tests.models_registry.scenario import register_trained_version
 from tests.support.erasure_events import record_pruned
 
-pytestmark = pytest.mark.django_db
+pytestmark = [pytest.mark.core, pytest.mark.django_db]
 
 
 def tables_containing(word):

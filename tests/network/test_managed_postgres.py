@@ -92,7 +92,9 @@ def test_roles_need_no_superuser(empty_server):
 @pytest.mark.drill
 @pytest.mark.skipif("GATEHOUSE_TORTURE" not in os.environ, reason="runs in `make drills`")
 @pytest.mark.timeout(600)
-@pytest.mark.requires(PGBOUNCER, reason="PgBouncer is not installed: apt-get install pgbouncer")
+@pytest.mark.requires(
+    PGBOUNCER, reason="PgBouncer is not installed: apt-get install pgbouncer", is_server=True
+)
 def test_installation_without_superuser_migrates_through_pgbouncer(empty_server):
     set_up_without_superuser(empty_server.postgres)
     with run_pgbouncer(empty_server.postgres) as pooler:

@@ -15,6 +15,8 @@ from deployments.clients.client_factory import open_client
 from deployments.clients.connection import ClusterConnection
 from models_registry.clients.guard import guard_session
 
+pytestmark = pytest.mark.integration
+
 
 class Handler(BaseHTTPRequestHandler):
     def do_GET(self):

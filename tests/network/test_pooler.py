@@ -12,8 +12,11 @@ from tests.support import database
 from tests.support.pgbouncer import PGBOUNCER, run_pgbouncer
 
 pytestmark = [
+    pytest.mark.no_rerun,
     pytest.mark.django_db,
-    pytest.mark.requires(PGBOUNCER, reason="PgBouncer is not installed: apt-get install pgbouncer"),
+    pytest.mark.requires(
+        PGBOUNCER, reason="PgBouncer is not installed: apt-get install pgbouncer", is_server=True
+    ),
 ]
 SETTINGS = ("statement_timeout", "lock_timeout", "synchronous_commit", "plan_cache_mode", "jit")
 

@@ -22,6 +22,8 @@ from releases.policy.document.validate import validate
 from releases.policy_presets import get_policy_presets
 from tests.releases.scenario import make_scene
 
+pytestmark = pytest.mark.core
+
 PRESET = get_policy_presets()["llm-application"]["document"]
 TEXT = "Never promise refunds."
 HOSTED = {"provider": "Example", "model_id": "chat-2"}

@@ -123,6 +123,7 @@ def test_only_the_signer_role_can_keep_a_signer_waiting(transactional_db):
         wait_for(lambda: is_only_signer(connection))
 
 
+@pytest.mark.no_rerun
 def test_second_signer_process_waits_for_the_first_to_disconnect(signed, bucket, tmp_path):
     environment = os.environ | signed.environment | get_environment(bucket)
     del environment["LOG_ROOT"]

@@ -17,7 +17,7 @@ from tests.support.audit_log import sequence, write
 from tests.support.object_store import create_bucket, requires_object_store, use_bucket
 from tests.support.wait import wait_for
 
-pytestmark = pytest.mark.usefixtures("db", "local_directories")
+pytestmark = [pytest.mark.core, pytest.mark.usefixtures("db", "local_directories")]
 
 OLD, NEW = "old" * 12, "new" * 12
 

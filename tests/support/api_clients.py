@@ -33,3 +33,9 @@ class TokenClient(APIClient):
 def create_api_client(user, scopes=tuple(TokenScope.values)):
     """An API client that sends the account's token."""
     return TokenClient(create_api_token(user, scopes))
+
+
+def assert_problem(response, *statuses):
+    assert response.status_code in statuses, response.text[:500]
+    assert response.headers["content-type"] == "application/problem+json", response.text[:200]
+    return response.json()

@@ -19,7 +19,7 @@ from pytest_django.fixtures import validate_django_db
 from tests.support import database
 
 MAX_AGE_SECONDS = 60
-"""Fixtures are created again after this time, so that their timestamps are always recent."""
+"""Older fixtures are created again for the next file, so that their timestamps stay recent."""
 
 COMMITTING_FIXTURES = {"transactional_db", "live_server", "django_db_reset_sequences"}
 
@@ -134,7 +134,7 @@ class FixtureCache:
     def _commit(self, chain: Chain) -> Saved:
         """Commit the chain's rows from its snapshot, or run the factories that have none."""
         saved = self.snapshots.get(chain, _EMPTY)
-        if not chain or saved.is_recent:
+        if saved.chain == chain:
             database.restore(saved.snapshot or "migrated")
             return saved
         self.snapshots[chain] = saved = self._commit(chain[:-1]).extend(chain[-1])
@@ -164,9 +164,7 @@ class FixtureCache:
 
     def _is_usable(self) -> bool:
         return not self.layers or (
-            self.layers[-1].is_recent
-            and self.connection is connections["default"]
-            and not self.connection.closed_in_transaction
+            self.connection is connections["default"] and not self.connection.closed_in_transaction
         )
 
     def _roll_back(self) -> None:
@@ -183,11 +181,13 @@ class FixtureCache:
             self._roll_back()
 
     def start_file(self, item) -> None:
-        """Reset the sequences between files, so that results do not depend on file order."""
+        """Expire old fixtures, and reset the sequences so that results do not depend on file order."""
+        self.snapshots = {key: saved for key, saved in self.snapshots.items() if saved.is_recent}
         if not self.has_rolled_back:
             return
         chain = () if commits(item) or has_shared_fixtures(item) else get_chain(item)
-        if self.layers and self._is_usable() and self.layers[0].chain == chain[:1]:
+        first = self.layers[0] if self.layers else _EMPTY
+        if first.is_recent and first.chain == chain[:1] and self._is_usable():
             while len(self.layers) > 1:
                 self._roll_back()
             database.set_sequences(self.sequences)

@@ -1,4 +1,4 @@
-"""Record how long each test takes, and print the slowest of all sessions in a CI run.
+"""Record how long each test takes, and print the slowest and the flaky tests of all sessions in a CI run.
 
 A session writes one file to the directory in TEST_DURATIONS, if that is set. To print the summary:
 `python -m tests.support.durations DIRECTORY`.
@@ -11,13 +11,21 @@ import time
 from collections import Counter
 from pathlib import Path
 
-SLOWEST = 25
+VARIABLE = "TEST_DURATIONS"
+SLOWEST = 15
+_FLAKY_FILE = "flaky.txt"
 
 
 def pytest_configure(config) -> None:
     # Removed, so that pytest-xdist workers and sessions started by tests record nothing.
-    if directory := os.environ.pop("TEST_DURATIONS", ""):
-        config.pluginmanager.register(Recorder(Path(directory), " ".join(config.args)))
+    if directory := os.environ.pop(VARIABLE, ""):
+        lane = " ".join(config.getoption("lane", None) or config.args)
+        config.pluginmanager.register(Recorder(Path(directory), lane))
+
+
+def record_flaky_tests(directory: str, names: list[str]) -> None:
+    with Path(directory, _FLAKY_FILE).open("a") as file:
+        file.writelines(f"{name}\n" for name in names)
 
 
 class Recorder:
@@ -48,6 +56,8 @@ def summarize(directory: Path) -> list[str]:
     for title, durations in (("files", files), ("tests", tests)):
         lines.append(f"Slowest {title}, with their fixtures:")
         lines += [f"{seconds:6.0f} s  {name}" for name, seconds in durations.most_common(SLOWEST)]
+    if (flaky := directory / _FLAKY_FILE).exists():
+        lines += [f"FLAKY: {name}" for name in flaky.read_text().splitlines()]
     return lines
 
 

@@ -26,7 +26,8 @@ from devkit.launcher.postgres import PostgresServer
 from devkit.launcher.programs import WEB_WORKER_CLASS
 from devkit.launcher.unprivileged import postgres_identity
 from devkit.launcher.valkey import ValkeyServer
-from tests.support import migration_cache, plain_http
+from tests.support import migration_cache, plain_http, timeouts
+from tests.support.row_counts import count_rows
 from tests.support.wait import wait_for_exit
 
 CHECKOUT = Path(__file__).resolve().parent.parent.parent
@@ -126,6 +127,9 @@ class FullStack:
             "TEST_VALKEY_URL": self.valkey.url(0).rpartition("/")[0],
             "DJANGO_SETTINGS_MODULE": "portal.settings.test",
             "PYTHONUNBUFFERED": "1",
+            # The fault tests wait for the leases of killed workers, and for crashing pods.
+            "CARRY_OUT_LEASE_SECONDS": str(timeouts.SHORT_LEASE_SECONDS),
+            "CARRY_OUT_PATIENCE_SECONDS": str(timeouts.SHORT_GRACE_PERIOD_SECONDS),
         }
         shared = {k: v for k, v in os.environ.items() if k != "PYTEST_XDIST_WORKER"}
         return shared | overrides
@@ -323,12 +327,7 @@ class Rows:
 
     def counts(self) -> dict[str, int]:
         """Return the row count of each table."""
-        tables = self.all(
-            "SELECT relname FROM pg_class JOIN pg_namespace n ON n.oid = relnamespace "
-            "WHERE relkind = 'r' AND nspname = 'public' ORDER BY relname"
-        )
-        counted = (f"SELECT '{name}', count(*) FROM \"{name}\"" for (name,) in tables)  # noqa: S608 -- names from pg_class
-        return dict(self.all(" UNION ALL ".join(counted)))
+        return count_rows(self.all)
 
     def expire_deployment(self, number: int) -> None:
         """Move the deployment's deadline one hour into the past."""

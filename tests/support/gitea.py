@@ -10,9 +10,10 @@ from pathlib import Path
 
 import httpx
 
+from devkit.launcher.ports import free_port
 from devkit.launcher.unprivileged import NOBODY_UID
 from tests.support.git_repository import FILES
-from tests.support.loopback_server import find_free_port, run_server
+from tests.support.loopback_server import run_server
 from tests.support.programs import find_program
 from tests.support.wait import wait_for
 
@@ -89,7 +90,7 @@ class Gitea:
 @contextmanager
 def run_gitea():
     """Start Gitea. It does not run as root, so it gets a directory that another user can own."""
-    port, prefix = find_free_port(), []
+    port, prefix = free_port(), []
     with tempfile.TemporaryDirectory(prefix="gatehouse-gitea-") as directory:
         home = Path(directory)
         (home / "app.ini").write_text(_CONFIG.format(port=port))

@@ -16,12 +16,15 @@ import pytest
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import rsa
 
-from tests.support.loopback_server import find_free_port, run_server
+from devkit.launcher.ports import free_port
+from tests.support.loopback_server import run_server
 from tests.support.programs import find_program
 
 PROGRAM = find_program("glewlwyd")
 requires_glewlwyd = pytest.mark.requires(
-    PROGRAM, reason="Glewlwyd is not installed: apt-get install glewlwyd dbconfig-no-thanks"
+    PROGRAM,
+    reason="Glewlwyd is not installed: apt-get install glewlwyd dbconfig-no-thanks",
+    is_server=True,
 )
 CLIENT_ID, CLIENT_SECRET, PASSWORD = "gatehouse", "glewlwyd-client-secret", "password"
 _SCHEMA = Path("/usr/share/dbconfig-common/data/glewlwyd/install/sqlite3")
@@ -151,7 +154,7 @@ def _create_database(path):
 @contextmanager
 def run_glewlwyd(directory: Path, redirect_uris):
     """Start a provider that keeps its files in the directory."""
-    port, database = find_free_port(), directory / "glewlwyd.db"
+    port, database = free_port(), directory / "glewlwyd.db"
     _create_database(database)
     (directory / "login.html").write_text(_LOGIN_PAGE)
     configuration = directory / "glewlwyd.conf"

@@ -7,12 +7,6 @@ from contextlib import contextmanager
 from tests.support.wait import wait_for
 
 
-def find_free_port() -> int:
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
-
-
 @contextmanager
 def run_server(command, port, log_file, environment=None):
     """Start the command, wait until it listens on the port, and stop it afterwards."""

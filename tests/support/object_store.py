@@ -12,20 +12,22 @@ import socket
 import subprocess
 import tempfile
 import uuid
-from contextlib import ExitStack
 from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
 from common.storage.bucket import Bucket, translate_errors
+from devkit.launcher.ports import free_port
 from tests.support.programs import find_program
 from tests.support.wait import wait_for
 
 WEED = find_program("weed")
 ACCESS_KEY_ID, SECRET_ACCESS_KEY = "only-for-tests", "only-for-tests-0123456789"
 
-requires_object_store = pytest.mark.requires(WEED, reason="SeaweedFS (weed) is not installed")
+requires_object_store = pytest.mark.requires(
+    WEED, reason="SeaweedFS (weed) is not installed", is_server=True
+)
 
 
 def create_bucket() -> Bucket:
@@ -88,11 +90,11 @@ def _start_server(home: Path) -> str:
         "actions": ["Admin", "Read", "Write", "List"],
     }
     (home / "s3.json").write_text(json.dumps({"identities": [identity]}))
-    ports = _find_free_ports(
-        f"{service}.port{suffix}"
+    ports = {
+        f"{service}.port{suffix}": free_port()
         for service in ("master", "volume", "filer", "s3")
         for suffix in ("", ".grpc")
-    )
+    }
     options = {
         **ports,
         "dir": home,
@@ -142,11 +144,3 @@ def _start_server(home: Path) -> str:
 
     wait_for(is_writable, seconds=120)
     return port
-
-
-def _find_free_ports(names) -> dict[str, int]:
-    with ExitStack() as stack:
-        return {
-            name: stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1]
-            for name in names
-        }

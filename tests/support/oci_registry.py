@@ -23,11 +23,14 @@ import pytest
 import yaml
 
 from catalog.models import OciRegistry
-from tests.support.loopback_server import find_free_port, run_server
+from devkit.launcher.ports import free_port
+from tests.support.loopback_server import run_server
 from tests.support.programs import find_program
 
 DOCKER_REGISTRY = find_program("docker-registry")
-requires_registry = pytest.mark.requires(DOCKER_REGISTRY, reason="docker-registry is not installed")
+requires_registry = pytest.mark.requires(
+    DOCKER_REGISTRY, reason="docker-registry is not installed", is_server=True
+)
 
 MANIFEST = "application/vnd.oci.image.manifest.v1+json"
 INDEX = "application/vnd.oci.image.index.v1+json"
@@ -142,7 +145,7 @@ def get_registry() -> Registry:
 def start_registry(storage: Path | None = None, **configuration) -> Registry:
     """Start another registry, such as one with ``auth`` over the shared registry's ``storage``."""
     home = Path(tempfile.mkdtemp(prefix="registry-", dir=os.environ["TEST_HOME"]))
-    port, storage = find_free_port(), storage or home / "storage"
+    port, storage = free_port(), storage or home / "storage"
     document = {
         "version": "0.1",
         "log": {"level": "error"},

@@ -14,7 +14,8 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import rsa
 
-from tests.support.loopback_server import find_free_port, run_server
+from devkit.launcher.ports import free_port
+from tests.support.loopback_server import run_server
 from tests.support.programs import find_program
 
 PHP = find_program("php")
@@ -22,6 +23,7 @@ _WWW = Path("/usr/share/simplesamlphp/www")
 requires_simplesamlphp = pytest.mark.requires(
     PHP and _WWW.is_dir(),
     reason="SimpleSAMLphp is not installed: apt-get install simplesamlphp php-cli php-xml php-mbstring",
+    is_server=True,
 )
 PASSWORD = "password"
 PERSISTENT = "urn:oasis:names:tc:SAML:2.0:nameid-format:persistent"
@@ -92,7 +94,7 @@ def write_key_pair(directory):
 @contextmanager
 def run_simplesamlphp(directory: Path):
     """Start a provider that keeps its files in the directory."""
-    port = find_free_port()
+    port = free_port()
     provider = SimpleSamlPhp(directory, f"http://127.0.0.1:{port}")
     write_key_pair(directory)
     folders = ("certdir", "tempdir", "datadir", "metadatadir", "session.phpsession.savepath")

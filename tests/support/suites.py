@@ -1,18 +1,10 @@
-"""Assign tests to suites, and handle missing external programs.
-
-`make test` leaves out the tests marked `slow`. `make test-all` includes them.
-"""
+"""Mark slow tests and drills, and handle missing external programs."""
 
 import os
 import zlib
 from itertools import cycle, islice
 
 import pytest
-
-MARKERS = (
-    "drill: `make drills` repeats it at a larger size (GATEHOUSE_TORTURE)",
-    "requires(found, reason): needs an external program; if not found, fails in CI and skips elsewhere",
-)
 
 IS_DRILL = "GATEHOUSE_TORTURE" in os.environ
 

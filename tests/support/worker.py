@@ -27,7 +27,13 @@ IDLE_POLLS = 4
 
 def environment(**extra: str) -> dict[str, str]:
     """Return environment variables that give a child process this test's settings."""
-    return os.environ | {"DJANGO_SETTINGS_MODULE": "portal.settings.test"} | extra
+    return os.environ | {"DJANGO_SETTINGS_MODULE": "portal.settings.test"} | get_timeouts() | extra
+
+
+def get_timeouts() -> dict[str, str]:
+    """Return the settings that `tests.support.timeouts` may have changed for this test."""
+    names = ("CARRY_OUT_LEASE_SECONDS", "CARRY_OUT_PATIENCE_SECONDS")
+    return {name: str(getattr(settings, name)) for name in names}
 
 
 @cache
@@ -53,8 +59,10 @@ class Worker:
     concurrency: int = 2
     processes: dict[subprocess.Popen, int] = field(default_factory=dict)
     """The preloader's clients, which forward signals, and the process group of each one's worker."""
+    timeouts: dict[str, str] = field(default_factory=dict)
 
     def start(self) -> subprocess.Popen:
+        self.timeouts = get_timeouts()
         name = f"{uuid.uuid4().hex}@test"
         command = [sys.executable, "-m", "celery", "-A", "portal", "worker", "-n", name]
         command += ["-c", str(self.concurrency), "-Q", ",".join(QUEUES), "--loglevel", "INFO"]

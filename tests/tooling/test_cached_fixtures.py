@@ -34,8 +34,8 @@ def lending(kept_payments):
     return kept_payments.sibling
 
 
-def test_fixture_is_created_once_for_several_tests(lending, request):
-    fixture_cache.layers[-1].created_at = float("inf")
+def test_fixture_is_created_once_for_a_file_however_long_it_runs(lending, request):
+    fixture_cache.layers[-1].created_at = float("-inf")
     calls.clear()
     fixture_cache.prepare(request.node)
     assert calls == []

@@ -241,6 +241,7 @@ def test_scripts_are_executable_and_parse(script):
     subprocess.run(["sh", "-n", str(script)], check=True)
 
 
+@pytest.mark.integration
 def test_secrets_script_writes_every_secret_once(tmp_path):
     (tmp_path / "docker").mkdir()
     script = tmp_path / "docker" / "make-secrets.sh"
@@ -256,6 +257,7 @@ def test_secrets_script_writes_every_secret_once(tmp_path):
     assert (tmp_path / "secrets").stat().st_mode & 0o077 == 0
 
 
+@pytest.mark.integration
 def test_signer_key_must_match_host_in_env_file(tmp_path):
     (tmp_path / "docker").mkdir()
     script = tmp_path / "docker" / "make-secrets.sh"

@@ -108,6 +108,7 @@ def test_make_help_lists_targets():
     assert {"run", "test", "lint", "bench", "lock", "test-cluster", "reset"} <= targets
 
 
+@pytest.mark.integration
 def test_no_ignored_file_is_committed():
     result = subprocess.run(
         ["git", "ls-files", "-ci", "--exclude-standard"],

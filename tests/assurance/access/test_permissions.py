@@ -14,6 +14,8 @@ from catalog.actions.set_global_permissions import set_global_permissions
 from catalog.models import Role
 from tests import factories
 
+pytestmark = pytest.mark.core
+
 
 @pytest.fixture
 def world(transactional_db, kept_world):

@@ -23,7 +23,7 @@ from tests import factories
 from tests.support.audit_log import connected, rows, sequence
 from tests.support.wait import wait_for
 
-pytestmark = pytest.mark.django_db(transaction=True)
+pytestmark = [pytest.mark.core, pytest.mark.django_db(transaction=True)]
 
 LABELS = (
     "plain", "=1+1", "+1", "-1", "@SUM(A1)", "'=1", "''-1", "'quoted'", 'with "quotes", and commas',

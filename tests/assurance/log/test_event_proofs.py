@@ -27,7 +27,7 @@ from tests.audit.tampering.forgery import AT_7, ENTRY, FACTS, REHASH, RELEAF, fo
 from tests.support.audit_log import connected, sequence, write
 from tests.support.erasure_events import record_pruned
 
-pytestmark = pytest.mark.django_db(transaction=True)
+pytestmark = [pytest.mark.core, pytest.mark.django_db(transaction=True)]
 
 
 @pytest.fixture

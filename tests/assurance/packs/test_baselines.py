@@ -2,6 +2,7 @@
 
 import csv
 
+import pytest
 from django.utils import timezone
 
 from assurance.point_in_time.serializers import serialize_point_in_time
@@ -16,6 +17,8 @@ from tests.assurance.packs.test_untampered_packs import assert_verified
 from tests.assurance.point_in_time.test_point_in_time import get_state_at
 from tests.catalog.protection.helpers import approved
 from tests.releases.policy.baselines.helpers import make_editor
+
+pytestmark = pytest.mark.core
 
 
 def baselines_at(world, when):

@@ -2,9 +2,13 @@
 
 import csv
 
+import pytest
+
 from releases.actions.approve import approve
 from tests import factories
 from tests.assurance.packs.test_untampered_packs import assert_verified
+
+pytestmark = pytest.mark.core
 
 
 def test_pack_names_the_method_and_verifies(world, ledger, tmp_path):

@@ -16,6 +16,8 @@ from tlog_scales.tlog import Checkpoint, InclusionProof
 from audit.verify import gatehouse_verify as verifier
 from tests.assurance.packs.pack_builder import extract_pack
 
+pytestmark = pytest.mark.integration
+
 ORIGIN = "log.example/gatehouse"
 
 

@@ -7,6 +7,8 @@ import pytest
 from audit.anchors.tokens import InvalidTimestamp, TimestampVerifier, build_timestamp_request
 from tests.audit.anchors.timestamp_authority import Authority
 
+pytestmark = pytest.mark.integration
+
 DATA = b"gatehouse.example.com/log\n5\nAAAA\n"
 
 

@@ -13,6 +13,8 @@ from audit.models import Event
 from audit.tlog.notes import open_checkpoint
 from tests.audit.sealed_log import SealedLog
 
+pytestmark = pytest.mark.integration
+
 
 def git(directory, *arguments):
     process = subprocess.run(

@@ -12,7 +12,7 @@ from tests.audit.sealed_log import SealedLog
 from tests.support.audit_log import write
 from tests.support.suites import sample
 
-pytestmark = pytest.mark.django_db(transaction=True)
+pytestmark = [pytest.mark.core, pytest.mark.django_db(transaction=True)]
 
 
 @pytest.fixture

@@ -23,7 +23,7 @@ from audit.recording.record import record
 from tests.audit.conftest import SampleActor, SampleEvent, SampleSubject
 from tests.support.erasure_events import record_erased, record_pruned
 
-pytestmark = pytest.mark.django_db
+pytestmark = [pytest.mark.core, pytest.mark.django_db]
 
 
 class Tom(SampleActor):

@@ -1,9 +1,13 @@
 """Packs and erasure receipts from before and after a rotation of the pack key verify."""
 
+import pytest
+
 from assurance.packs.signing_key import load_or_create_pack_key
 from audit.models import Event
 from tests.assurance.packs.pack_builder import read_pack_zip, run_verifier
 from tests.support.audit_log import ORIGIN
+
+pytestmark = pytest.mark.core
 
 
 def test_old_and_new_signatures_verify(transactional_db, world, ledger, erased, settings, tmp_path):

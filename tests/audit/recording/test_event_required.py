@@ -17,7 +17,7 @@ from releases.models import (
 from tests import factories as make
 from tests.audit.conftest import SampleEvent
 
-pytestmark = pytest.mark.django_db(transaction=True)
+pytestmark = [pytest.mark.core, pytest.mark.django_db(transaction=True)]
 
 
 def record_event(subject):

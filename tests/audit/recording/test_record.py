@@ -21,6 +21,8 @@ from audit.recording.origin import RequestOrigin, use_request_origin
 from audit.recording.record import MAX_BODY_BYTES, MAX_FREE_TEXT_LENGTH, compute_commitment, record
 from tests.audit.conftest import SampleActor, SampleEvent, SampleSubject
 
+pytestmark = pytest.mark.core
+
 SPECIAL_CHARACTERS = (
     'quotes " and \\ slash / tab \t line \n bell \x07 del \x7f é 🚀 \u2028 </script>'
 )

@@ -13,7 +13,7 @@ from audit.tlog.merkle import EMPTY_ROOT, compute_root
 from tests.support.audit_log import BODY, ORIGIN, connected, insert, rows, sequence, url, write
 from tests.support.wait import wait_for
 
-pytestmark = pytest.mark.django_db(transaction=True)
+pytestmark = [pytest.mark.core, pytest.mark.django_db(transaction=True)]
 
 
 def indexed():

@@ -24,7 +24,7 @@ from catalog.models import get_system_user
 from tests import factories
 from tests.support.api_clients import create_api_client
 
-pytestmark = pytest.mark.django_db(transaction=True)
+pytestmark = [pytest.mark.core, pytest.mark.django_db(transaction=True)]
 
 URL = "/api/v1/audit/destinations/"
 FILE = {"name": "siem", "kind": "file", "file_name": "audit.jsonl"}

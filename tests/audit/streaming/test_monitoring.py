@@ -16,7 +16,7 @@ from audit.streaming.models import DeadLetter
 from audit.streaming.monitoring import check_destinations
 from tests.audit.streaming.destinations import send
 
-pytestmark = pytest.mark.django_db(transaction=True)
+pytestmark = [pytest.mark.core, pytest.mark.django_db(transaction=True)]
 
 
 @pytest.fixture

@@ -34,7 +34,7 @@ from tests.audit.streaming.destinations import (
 from tests.support.audit_log import connected, rows, write
 from tests.support.wait import wait_for
 
-pytestmark = pytest.mark.django_db(transaction=True)
+pytestmark = [pytest.mark.core, pytest.mark.django_db(transaction=True)]
 
 KILLS = int(os.environ.get("GATEHOUSE_TORTURE", "6"))
 

@@ -14,7 +14,7 @@ from tests.audit.tampering.forgery import forge_the_whole_tree, truncate_log
 from tests.audit.witness.process import WitnessProcess
 from tests.support.audit_log import url
 
-pytestmark = pytest.mark.django_db(transaction=True)
+pytestmark = [pytest.mark.core, pytest.mark.django_db(transaction=True)]
 
 
 @pytest.fixture

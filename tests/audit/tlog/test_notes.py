@@ -94,6 +94,7 @@ def test_unknown_signatures_are_ignored_and_known_ones_must_verify():
         note.verify([])
 
 
+@pytest.mark.integration
 def test_openssl_verifies_the_signature(tmp_path):
     key = SigningKey.generate(ORIGIN)
     note = sign_checkpoint(HEAD, [key], at=0)

@@ -5,7 +5,6 @@ import json
 import struct
 import subprocess
 import sys
-import time
 import zipfile
 
 import pytest
@@ -66,13 +65,12 @@ def test_symlink_member_is_rejected(verify_pack):
     assert "is a link or device" in verify_pack(out.getvalue())[1]
 
 
-def test_zip_bomb_is_not_opened(verify_pack):
+def test_zip_bomb_is_not_opened(verify_pack, monkeypatch):
     bomb = zipped(("formats/events.jsonl", b"\x00" * (400 * 1024 * 1024)))
-    started = time.process_time()
+    monkeypatch.setattr(zipfile.ZipFile, "open", lambda *_: pytest.fail("A member was opened."))
     status, output = verify_pack(bomb)
     assert status == verifier.FAILED
     assert "looks like a ZIP bomb" in output
-    assert time.process_time() - started < 1
 
 
 def test_overlapping_members_are_rejected(verify_pack):

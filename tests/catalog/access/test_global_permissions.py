@@ -7,7 +7,7 @@ from catalog.models import User
 from catalog.permissions import GlobalPermission, has_global_permission
 from tests import factories
 
-pytestmark = pytest.mark.django_db
+pytestmark = [pytest.mark.core, pytest.mark.django_db]
 
 
 @pytest.mark.parametrize(("is_active", "count"), [(True, 2), (False, 0)])

@@ -35,6 +35,8 @@ from catalog.permissions import (
 )
 from catalog.roles import BUILT_IN_ROLES
 
+pytestmark = pytest.mark.core
+
 
 def granted(user, scope):
     permissions = PROJECT_PERMISSIONS if isinstance(scope, Project) else ENVIRONMENT_PERMISSIONS

@@ -30,6 +30,8 @@ from tests.catalog.protection.site import PRODUCTION
 from tests.integrations.notifications.helpers import queue_and_send
 from tests.support.api_clients import create_api_client
 
+pytestmark = pytest.mark.core
+
 
 def browser(user):
     client = Client()

@@ -19,6 +19,8 @@ from tests import factories
 from tests.catalog.secrets.helpers import find_tables_containing
 from tests.support.api_clients import create_api_client
 
+pytestmark = pytest.mark.core
+
 API = "/api/v1/projects/payments/secrets/"
 PAGE = "/projects/payments/secrets/"
 VALUE = "plugh-0123456789"

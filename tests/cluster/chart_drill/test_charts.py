@@ -43,7 +43,7 @@ def write_row(pytestconfig):
 
 @pytest.mark.parametrize("chart", CHARTS, ids=lambda path: path.name)
 def test_chart(chart, shop, real_cluster, kubectl, settings, write_row, request):  # noqa: F811 -- the imported fixture
-    settings.CARRY_OUT_LEASE_SECONDS = settings.CARRY_OUT_PATIENCE_SECONDS = 60
+    settings.CARRY_OUT_LEASE_SECONDS = 60
     plain = PlainHelm(chart, shop.namespace, shop.home, shop.helm, kubectl)
     try:
         plain.archive.stat()

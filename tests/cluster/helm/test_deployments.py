@@ -166,6 +166,7 @@ def test_worker_killed_during_a_hook_applies_nothing_twice(shop, kubectl, read, 
 
 
 @drill
+@pytest.mark.no_rerun
 def test_upgrade_that_someone_else_abandoned_is_unlocked(shop, kubectl, read, greeting):
     shop.install()
     command = [find_program("helm"), "--kubeconfig", shop.home / "kubeconfig", "-n", shop.namespace]

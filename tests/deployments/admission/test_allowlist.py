@@ -124,8 +124,7 @@ def test_third_party_images_are_admitted_once_the_deployment_starts(ground):
     assert find_third_party_images(ground.staging) == {"redis:7": request.number}
 
 
-def test_pull_request_is_admitted_only_while_it_is_cleared(ground, tmp_path, settings):
-    settings.CARRY_OUT_LEASE_SECONDS = 30
+def test_pull_request_is_admitted_only_while_it_is_cleared(ground, tmp_path):
     with FakeForge(tmp_path) as forge:
         use_repository(ground, forge.url, pull_requests="github")
         request = ground.request()

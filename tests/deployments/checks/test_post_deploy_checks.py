@@ -44,6 +44,7 @@ def test_deployment_succeeds_when_checks_pass(payments, api, server):
     assert [step.state for step in deployment.steps.all()] == ["done"] * 6
 
 
+@pytest.mark.usefixtures("short_grace_period")
 def test_failed_check_rolls_back_deployment(deployed, api, server, before):
     server.answers = [(503, {}, b"")]
     set_checks(deployed, api, http_check(server, name="Payments answer"))

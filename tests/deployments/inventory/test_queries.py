@@ -1,9 +1,13 @@
 """Pasted queries, source packages and reindexing never give a false "not found"."""
 
+import pytest
+
 from devkit.demo.reports import build_sarif
 from releases.evidence.index_backfill import backfill_index
 from releases.models import IndexedReport, ReportComponent
 from tests.deployments.inventory.reports import LOG4J, LOG4SHELL, codes, deploy, sbom, trivy
+
+pytestmark = pytest.mark.core
 
 LIBSSL = "pkg:deb/debian/libssl3@3.0.9-1?upstream=openssl"
 

@@ -20,6 +20,8 @@ from tests import factories
 from tests.deployments.scenario import DeploymentScenario, expire_lease, run
 from tests.deployments.webhook_receiver import Receiver
 
+pytestmark = pytest.mark.usefixtures("short_grace_period")
+
 AUTO_ROLLBACK = {"approvals": [], "after_failed_verification": True}
 GOOD, BAD = [(200, {}, b"")], [(503, {}, b"")]
 

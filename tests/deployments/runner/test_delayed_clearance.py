@@ -8,6 +8,8 @@ from tests import factories
 from tests.deployments.scenario import run
 from tests.deployments.webhook_receiver import Receiver
 
+pytestmark = pytest.mark.core
+
 
 def start_freeze(ground):
     details = {"name": "Incident", "reason": "Stop.", "projects": [ground.project]}

@@ -47,6 +47,7 @@ def deleted_pods():
     return sorted(event.facts["data"]["pod"] for event in events)
 
 
+@pytest.mark.usefixtures("short_grace_period")
 def test_stateful_set_rollback_deletes_the_crashing_pod(ground, api):
     good = deploy_good_release(ground, api, "StatefulSet")
     deployment = run(request_crashing_release(ground, api))
@@ -56,6 +57,7 @@ def test_stateful_set_rollback_deletes_the_crashing_pod(ground, api):
     assert run(ground.request(ground.version())).state == "succeeded"
 
 
+@pytest.mark.usefixtures("short_grace_period")
 def test_stateful_set_rollback_reports_the_command_when_deletion_is_denied(ground, api):
     deploy_good_release(ground, api, "StatefulSet")
     api.fault("error", status=403, method="DELETE")
@@ -67,6 +69,7 @@ def test_stateful_set_rollback_reports_the_command_when_deletion_is_denied(groun
     assert get_deployed_state(ground.staging.pk).doubts
 
 
+@pytest.mark.usefixtures("short_grace_period")
 def test_rollback_request_replaces_stateful_set_pods_that_crashed_after_deployment(ground, api):
     good = deploy_good_release(ground, api, "StatefulSet")
     good_release = good.releases.get()
@@ -81,6 +84,7 @@ def test_rollback_request_replaces_stateful_set_pods_that_crashed_after_deployme
     assert deleted_pods() == ["api-0"]
 
 
+@pytest.mark.usefixtures("short_grace_period")
 def test_previous_version_that_no_longer_starts_is_not_rolled_back(ground, api, monkeypatch):
     monkeypatch.setattr(timeouts, "MAX_ROLLBACK_SECONDS", 6)
     good = deploy_good_release(ground, api, "DaemonSet")
@@ -96,6 +100,7 @@ def test_previous_version_that_no_longer_starts_is_not_rolled_back(ground, api, 
 @pytest.mark.parametrize(
     "kind", ["Deployment", "StatefulSet", "DaemonSet", "Rollout", "InferenceService"]
 )
+@pytest.mark.usefixtures("short_grace_period")
 def test_rollback_that_times_out_is_not_reported_as_done(ground, api, monkeypatch, kind):
     deploy_good_release(ground, api, kind)
     version = ground.model() if kind == "InferenceService" else ground.version()

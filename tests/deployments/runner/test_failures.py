@@ -19,6 +19,7 @@ def deploy_good_version(ground):
     return version
 
 
+@pytest.mark.usefixtures("short_grace_period")
 def test_image_pull_failure_reports_cluster_reason(deployed, api, before):
     bad = deployed.version()
     api.fault("image_pull", digest=bad.digest, message="manifest unknown")
@@ -31,6 +32,7 @@ def test_image_pull_failure_reports_cluster_reason(deployed, api, before):
     assert api.digests() == {before.digest}
 
 
+@pytest.mark.usefixtures("short_grace_period")
 def test_old_pods_keep_running_during_failed_rollout(deployed, api):
     old = {container.pod for container in api.running().containers}
     bad = deployed.version()
@@ -43,6 +45,7 @@ def test_old_pods_keep_running_during_failed_rollout(deployed, api):
     } == old
 
 
+@pytest.mark.usefixtures("short_grace_period")
 def test_steps_show_failure_and_rollback(deployed, api):
     bad = deployed.version()
     api.fault("crash_loop", digest=bad.digest, exit_code=3)
@@ -57,6 +60,7 @@ def test_steps_show_failure_and_rollback(deployed, api):
     assert "exit code 3" in deployment.steps.get(verb="roll_out").sentence
 
 
+@pytest.mark.usefixtures("short_grace_period")
 def test_crash_during_stability_period_fails_deployment(payments, api, settings):
     settings.CARRY_OUT_STEADY_SECONDS = 3
     before = deploy_good_version(payments)  # sets minReadySeconds
@@ -128,6 +132,7 @@ def test_pod_rejection_without_warning_fails_rollout_immediately(deployed, api, 
     assert api.digests() == {before.digest}
 
 
+@pytest.mark.usefixtures("short_grace_period")
 def test_exceeded_quota_fails_rollout(deployed, api, before):
     api.quota(pods=1)
     change_request = deployed.request()
@@ -163,6 +168,7 @@ def test_rollout_that_never_becomes_ready_times_out(deployed, api, before):
     assert before.digest in api.digests()
 
 
+@pytest.mark.usefixtures("short_grace_period")
 def test_workload_created_by_failed_deployment_is_scaled_to_zero(payments, api):
     bad = payments.version()
     api.fault("crash_loop", digest=bad.digest)
@@ -178,6 +184,7 @@ def test_workload_created_by_failed_deployment_is_scaled_to_zero(payments, api):
     assert api.digests() == {good.digest}
 
 
+@pytest.mark.usefixtures("short_grace_period")
 def test_tagged_image_from_before_adoption_is_restored_by_tag(ground, api):
     api.kubectl_apply("api", "registry.example.com/payments-api:old")
     ground.on_cluster(api.url)
@@ -213,6 +220,7 @@ def test_no_workload_is_applied_when_one_is_rejected(payments, api):
     assert not Event.objects.filter(type="deployments.applied").exists()
 
 
+@pytest.mark.usefixtures("short_grace_period")
 def test_all_workloads_are_rolled_back_when_one_fails(payments, api):
     payments.bind("payments-web", "web")
     web, backend = payments.version("payments-web"), payments.version()
@@ -273,6 +281,7 @@ def test_deleted_namespace_fails_deployment(ground, api):
     assert "Namespace nowhere does not exist" in deployment.reason
 
 
+@pytest.mark.usefixtures("short_grace_period")
 def test_rollback_resumes_when_worker_dies(deployed, api, monkeypatch, before):
     from deployments.executors.kubernetes import images  # noqa: PLC0415 -- patched by this test
 

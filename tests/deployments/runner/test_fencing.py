@@ -10,6 +10,7 @@ from tests.deployments.scenario import expire_lease, run
 
 
 @pytest.mark.parametrize("verb", ["apply", "put_back"])
+@pytest.mark.usefixtures("short_grace_period")
 def test_worker_that_stalls_after_starting_step_does_not_change_cluster(
     payments, api, monkeypatch, verb
 ):

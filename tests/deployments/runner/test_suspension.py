@@ -83,8 +83,7 @@ def test_watch_event_resumes_a_deployment_before_its_timer(suspended, api):
     assert run(suspended).state == "succeeded"
 
 
-def test_poll_interval_grows_with_the_wait_and_the_number_of_deployments(ground, settings):
-    settings.CARRY_OUT_LEASE_SECONDS = 30
+def test_poll_interval_grows_with_the_wait_and_the_number_of_deployments(ground):
     intervals = [poll_interval(timedelta(seconds=waited)).total_seconds() for waited in (0, 6, 600)]
     assert intervals == [0.2, 2, 5]
     release = ground.sealed(ground.version())
@@ -114,6 +113,7 @@ def staging(live_worker, shared_ground, api):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("short_lease")
 def test_healthy_deployment_completes_while_slow_rollouts_outnumber_worker_processes(
     live_worker, staging, api
 ):
@@ -153,6 +153,7 @@ def stalled_server():
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("short_lease")
 def test_stalled_cluster_does_not_starve_other_environments(live_worker, staging, stalled_server):
     cluster = create_cluster("stalled", server=stalled_server.url, by=get_system_user())
     release = staging.sealed(staging.version())
@@ -166,6 +167,7 @@ def test_stalled_cluster_does_not_starve_other_environments(live_worker, staging
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("short_lease")
 def test_stalled_check_does_not_starve_environments_on_the_same_cluster(
     live_worker, staging, api, stalled_server
 ):
@@ -183,6 +185,7 @@ def test_stalled_check_does_not_starve_environments_on_the_same_cluster(
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("short_lease")
 def test_worker_killed_while_a_deployment_is_suspended_loses_only_the_timer(
     live_worker, staging, api
 ):

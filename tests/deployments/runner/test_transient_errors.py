@@ -94,6 +94,7 @@ def test_access_denied_before_apply_fails(payments, api):
     assert "Nothing was changed." in deployment.reason
 
 
+@pytest.mark.usefixtures("short_grace_period")
 def test_access_denied_during_rollback_is_retried(deployed, api, before):
     bad = deployed.version()
     api.fault("crash_loop", digest=bad.digest)
@@ -141,6 +142,7 @@ def test_outage_long_past_deadline_errors(payments, api):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("short_lease")
 def test_hanging_api_server_times_out(payments, api, settings):
     settings.CARRY_OUT_TRIES = 1
     change_request = payments.request()
@@ -169,6 +171,7 @@ def test_retry_delay_doubles_up_to_two_minutes(settings):
     assert seconds == [5, 10, 20, 40, 80, 120, 120]
 
 
+@pytest.mark.usefixtures("short_grace_period")
 def test_outage_during_rollback_errors_with_both_messages(deployed, api):
     bad = deployed.version()
     api.fault("crash_loop", digest=bad.digest, exit_code=3)

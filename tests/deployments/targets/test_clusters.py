@@ -25,6 +25,8 @@ from tests.catalog.protection.helpers import proposed
 from tests.support.api_clients import create_api_client
 from tests.support.closed_port import CLOSED_PORT, CLOSED_URL
 
+pytestmark = pytest.mark.core
+
 OTHER_URL = f"http://localhost:{CLOSED_PORT}"
 
 

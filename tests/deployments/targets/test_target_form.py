@@ -1,6 +1,10 @@
 """The help texts of the deployment target form."""
 
+import pytest
+
 from deployments.forms import DeploymentTargetForm
+
+pytestmark = pytest.mark.core
 
 
 def test_field_of_many_executors_does_not_list_them(db):

@@ -15,6 +15,8 @@ from tests.deployments.trains.scenario import deploy, deploy_and_sweep, newest_r
 from tests.portal.pages.sample_project import FAILED
 from tests.portal.pages.test_query_counts import count_page_queries
 
+pytestmark = pytest.mark.core
+
 NEW = "/release-trains/new/"
 
 

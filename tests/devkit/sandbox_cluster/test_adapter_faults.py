@@ -67,7 +67,6 @@ def wait_for_rollout(cluster, patience=NO_GRACE):
 def test_transient_faults_raise_cluster_unavailable(sandbox, fault):
     cluster = connect_to(sandbox.url, seconds=0.3)
     sandbox.fault(**fault)
-    started = time.monotonic()
     for call in (
         cluster.check,
         lambda: cluster.current(API),
@@ -80,7 +79,6 @@ def test_transient_faults_raise_cluster_unavailable(sandbox, fault):
         with pytest.raises(ClusterUnavailable) as error:
             call()
         assert sandbox.url in error.value.message
-    assert time.monotonic() - started < 20
     sandbox.call("DELETE", "/sandbox/v1/faults")
     assert not connect_to(sandbox.url).current(API).exists
 

@@ -38,6 +38,7 @@ pytestmark = [
     pytest.mark.requires(
         find_monitor_binaries() is not None,
         reason="needs Prometheus and Alertmanager: apt-get install prometheus prometheus-alertmanager",
+        is_server=True,
     ),
 ]
 

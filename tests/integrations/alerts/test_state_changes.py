@@ -18,6 +18,8 @@ from models_registry.models import Finding
 from tests import factories
 from tests.integrations.alerts.test_alerts import Monitor, alert
 
+pytestmark = pytest.mark.core
+
 MAPPING = {"key": "id", "state": "status", "severity": "level"}
 GENERIC = {"id": 5, "status": "ALERT"}
 

@@ -6,10 +6,11 @@ from contextlib import ExitStack
 
 import pytest
 
+from devkit.launcher.ports import free_port
 from tests.integrations.ci_contract.driver import DeployCommand
 from tests.integrations.cli.test_client import CLIENT
 from tests.integrations.cli.test_deploy import UNTIL_DONE
-from tests.support.loopback_server import find_free_port, run_server
+from tests.support.loopback_server import run_server
 from tests.support.oidc_issuer import AUDIENCE
 from tests.support.wait import wait_for
 from tests.support.worker import CHECKOUT, environment
@@ -18,7 +19,7 @@ pytestmark = [pytest.mark.django_db(transaction=True), pytest.mark.slow]
 
 
 def test_job_outlives_restarts_while_it_waits_and_while_it_deploys(world, request, tmp_path):
-    ci, port = DeployCommand("gitlab", request), find_free_port()
+    ci, port = DeployCommand("gitlab", request), free_port()
     run, log = ci.push_tag("v1"), tmp_path / "job.log"
     # One process, so that killing it leaves no worker behind.
     command = [sys.executable, CHECKOUT / "manage.py", "runserver", "--noreload", "--skip-checks"]

@@ -30,6 +30,8 @@ from tests import factories
 from tests.portal.pages.sample_project import FAILED
 from tests.support.api_clients import create_api_client
 
+pytestmark = pytest.mark.core
+
 GATE = "/api/v1/projects/payments/environments/staging/gate/"
 
 

@@ -13,6 +13,8 @@ from integrations.ci_gates.notifier_job import JOB
 from tests import factories
 from tests.support.api_clients import create_api_client
 
+pytestmark = pytest.mark.core
+
 PROJECT = "GET /api/v4/projects/acme%2Fpayments"
 TOKEN = "GET /api/v4/personal_access_tokens/self"
 PROTECTED = f"{PROJECT}/protected_environments"

@@ -12,6 +12,8 @@ from integrations.ci_gates.systems.circleci.outcome import parse_outcome
 from tests import factories
 from tests.integrations.ci_gates import test_circleci, test_gitlab, test_terraform
 
+pytestmark = pytest.mark.core
+
 gitlab_gate, circleci_gate, circleci = test_gitlab.gate, test_circleci.gate, test_circleci.circleci
 DEPLOYMENT = f"GET {test_gitlab.PROJECT}/deployments/42"
 

@@ -9,7 +9,7 @@ from integrations.ci_identity.models import Trust
 from integrations.cli.src.ci import detect_ci, expand_variables
 from tests.support.oidc_issuer import AUDIENCE, Signer
 
-pytestmark = pytest.mark.django_db
+pytestmark = [pytest.mark.core, pytest.mark.django_db]
 
 JENKINS = "https://jenkins.example.com/oidc/job/payments"
 MULTIBRANCH = "https://jenkins.example.com/job/payments/job/api/"

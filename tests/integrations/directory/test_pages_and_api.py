@@ -3,6 +3,7 @@
 import re
 from datetime import timedelta
 
+import pytest
 from django.utils import timezone
 
 from audit.models import Event
@@ -16,6 +17,8 @@ from portal.system.groups.expiry import GROUP
 from tests.integrations.directory.helpers import approved, members_of, second_admin
 from tests.portal.pages.test_query_counts import count_page_queries
 from tests.support.api_clients import create_api_client
+
+pytestmark = pytest.mark.core
 
 PAGE = "/settings/directory/okta/"
 API = "/api/v1/identity-providers/okta/"

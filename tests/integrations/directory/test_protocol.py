@@ -13,6 +13,8 @@ from django.test.utils import CaptureQueriesContext
 from integrations.directory.tokens import get_scim_url
 from tests.integrations.directory.helpers import CORE, account, refer_to
 
+pytestmark = pytest.mark.core
+
 ENTERPRISE = "urn:ietf:params:scim:schemas:extension:enterprise:2.0:User"
 
 

@@ -8,7 +8,7 @@ from integrations.git_providers.sync import sync_repository
 from tests.integrations.git_providers.conftest import BASE, HEAD, LOST
 from tests.integrations.git_providers.test_git_providers import get_commits
 
-pytestmark = pytest.mark.usefixtures("secrets")
+pytestmark = [pytest.mark.core, pytest.mark.usefixtures("secrets")]
 
 # docs.github.com, "List commits"; docs.gitlab.com, "List repository commits"; Gitea's repoGetAllCommits.
 HISTORY = {

@@ -7,6 +7,8 @@ from integrations.notifications.models import Delivery, Subscription
 from tests.integrations.notifications.helpers import queue_and_send, send_due
 from tests.support.api_clients import create_api_client
 
+pytestmark = pytest.mark.core
+
 PAGE = "/account/notifications/"
 
 

@@ -1,11 +1,14 @@
 """Single sign-on together with second factors and re-authentication at approval."""
 
+import pytest
 from django.test import Client
 
 from catalog.models import User
 from releases.models import Approval
 from tests.integrations.sso.helpers import current_username, get_provider_url, sign_in
 from tests.portal.accounts.steps import SECURITY, compute_code
+
+pytestmark = pytest.mark.core
 
 
 def reauthenticate(client, idp, challenge):

@@ -13,7 +13,7 @@ from tests import factories
 from tests.integrations.sso.helpers import signed_in_client, text_of
 from tests.support.api_clients import create_api_client
 
-pytestmark = pytest.mark.django_db
+pytestmark = [pytest.mark.core, pytest.mark.django_db]
 PROVIDERS = "/api/v1/identity-providers/"
 GOOGLE = {
     "slug": "google", "name": "Google", "kind": "oidc", "issuer": "https://accounts.google.com",

@@ -16,6 +16,8 @@ from tests.integrations.notifications.helpers import send_due
 from tests.integrations.tickets.conftest import CHANGES
 from tests.integrations.tickets.test_systems import connect_channel
 
+pytestmark = pytest.mark.core
+
 LIST = "GET /api/now/table/change_request"
 
 

@@ -1,10 +1,13 @@
 """Adding registries of each kind through the page and the API."""
 
+import pytest
 from django.urls import reverse
 
 from models_registry.models import Registry
 from tests import factories
 from tests.support.api_clients import create_api_client
+
+pytestmark = pytest.mark.core
 
 
 def test_page_adds_and_edits_the_selected_kind(kept_credit, client):

@@ -9,6 +9,8 @@ from models_registry.models import DigestBasis
 from tests.models_registry.registries.scenario import add_registry, check, finish_deployment
 from tests.support.fake_wandb import API_KEY, ENTITY, PROJECT, RUN
 
+pytestmark = pytest.mark.core
+
 
 @pytest.fixture
 def lab(kept_credit, wandb):

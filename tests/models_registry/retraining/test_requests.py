@@ -33,6 +33,8 @@ from tests.models_registry.retraining_scenario import (
 )
 from tests.models_registry.scenario import create_model
 
+pytestmark = pytest.mark.core
+
 # State machine
 
 

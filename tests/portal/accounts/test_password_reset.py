@@ -16,6 +16,8 @@ from portal.middleware.request_log import RequestLogMiddleware
 from portal.tasks import send_password_reset_link
 from tests.portal.accounts.steps import add_app, is_signed_in, sign_in
 
+pytestmark = pytest.mark.core
+
 RESET = "/accounts/password/reset/"
 NEW = "four-loud-harbours"
 

@@ -1,8 +1,11 @@
 """Behavior shared by all administration and audit pages."""
 
+import pytest
 from django.urls import reverse
 
 from audit.models import Event
+
+pytestmark = pytest.mark.core
 
 PAGES = [
     ("catalog:people", []),

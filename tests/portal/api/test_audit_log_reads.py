@@ -15,6 +15,8 @@ from tests.support.api_clients import create_api_client
 from tests.support.audit_log import SignerFixture, connected, sequence
 from tests.support.unavailable_cache import make_cache_unavailable
 
+pytestmark = pytest.mark.core
+
 EVENTS = "/api/v1/audit/events/"
 PAGE = "/audit/"
 

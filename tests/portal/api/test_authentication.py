@@ -10,6 +10,8 @@ from catalog.api.authentication import authenticate_bearer_token
 from catalog.models import ApiToken, TokenScope, User
 from tests.support.api_clients import create_api_client, create_api_token
 
+pytestmark = pytest.mark.core
+
 ME = "/api/v1/me/"
 
 

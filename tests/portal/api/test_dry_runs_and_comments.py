@@ -2,6 +2,8 @@ import pytest
 
 from releases.models import ChangeRequest
 
+pytestmark = pytest.mark.core
+
 
 def test_dry_run_evaluates_without_creating_request(world):
     world.policy()

@@ -27,9 +27,12 @@ def test_readiness_fails_without_worker(client, db):
 
 
 def test_readiness_passes_with_all_dependencies(client, live_worker):
+    def get_response_with_worker():
+        response = client.get("/readyz")
+        return response.json()["parts"]["worker"] == "ok" and response
+
     # On a busy machine, the worker can miss a ping's one-second limit.
-    wait_for(lambda: client.get("/readyz").json()["parts"]["worker"] == "ok", every=1)
-    response = client.get("/readyz")
+    response = wait_for(get_response_with_worker, every=1)
     assert (response.status_code, response.json()["status"]) == (200, "ok"), response.text
 
 

@@ -11,6 +11,8 @@ from tests.releases.model_review.test_comparison import add_registry_record
 from tests.releases.model_review.test_data_changes import ONE, lock
 from tests.support.api_clients import create_api_client
 
+pytestmark = pytest.mark.core
+
 
 def paths(version, record):
     return [

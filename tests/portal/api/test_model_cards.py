@@ -9,6 +9,8 @@ from tests.releases.cyclonedx_schema import find_schema_errors
 from tests.releases.model_card_scenario import CONTENT
 from tests.support.api_scenario import upload
 
+pytestmark = pytest.mark.core
+
 
 @pytest.fixture
 def version(world):

@@ -4,6 +4,8 @@ A missing token returns 401, the wrong role or a read-only token 403, and an obj
 project 404.
 """
 
+import pytest
+
 from audit.models import Event
 from deployments.trains.models import TrainMember
 from portal.api.openapi import load_schema
@@ -11,6 +13,8 @@ from tests import factories
 from tests.support.api_scenario import ApiScenario
 from tests.support.cached_fixtures import cached_fixture
 from tests.support.sample_objects import create_sample_objects
+
+pytestmark = pytest.mark.core
 
 DAY = "2099-01-01T00:00:00Z"
 DECISION = {"statement_digest": f"sha256:{'0' * 64}", "comment": "no"}

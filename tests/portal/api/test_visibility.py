@@ -2,6 +2,7 @@
 
 from datetime import timedelta
 
+import pytest
 from django.utils import timezone
 
 from catalog.access.project_permissions import get_project_permissions
@@ -17,6 +18,8 @@ from catalog.permissions import (
 )
 from tests import factories
 from tests.support.cached_fixtures import cached_fixture
+
+pytestmark = pytest.mark.core
 
 
 @cached_fixture

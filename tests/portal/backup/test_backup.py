@@ -23,7 +23,7 @@ from tests.support.pgbouncer import run_pgbouncer
 from tests.support.programs import find_program
 from tests.support.wait import wait_for
 
-pytestmark = pytest.mark.usefixtures("make_site")
+pytestmark = [pytest.mark.core, pytest.mark.usefixtures("make_site")]
 LAST_RESULT = "SELECT type FROM audit_event WHERE type LIKE 'portal.back%' ORDER BY id DESC LIMIT 1"
 
 
@@ -87,7 +87,9 @@ def test_application_role_is_refused(source, tmp_path):
         source.manage("backup", tmp_path / "backup.tar", role="app")
 
 
-@pytest.mark.requires(find_program("pgbouncer"), reason="PgBouncer is not installed")
+@pytest.mark.requires(
+    find_program("pgbouncer"), reason="PgBouncer is not installed", is_server=True
+)
 def test_pooled_connection_is_refused(source, tmp_path):
     with run_pgbouncer(database.server()) as pooler, source.active("owner"):
         connection.settings_dict.update(HOST="127.0.0.1", PORT=pooler.port)

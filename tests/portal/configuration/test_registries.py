@@ -1,8 +1,12 @@
 """OCI registries in a configuration file."""
 
+import pytest
+
 from catalog.models import Project
 from catalog.secrets.actions import set_secret
 from tests.portal.configuration.helpers import summarize
+
+pytestmark = pytest.mark.core
 
 FILE = """\
 schema: gatehouse.config/v1

@@ -2,11 +2,14 @@
 
 from datetime import timedelta
 
+import pytest
 from django.urls import reverse
 from django.utils import timezone
 
 from catalog.models import Absence
 from tests.portal.pages.test_quarantine import page_text
+
+pytestmark = pytest.mark.core
 
 
 def absence_form(start_days, end_days):

@@ -4,6 +4,7 @@ import html
 import re
 from datetime import UTC, datetime, timedelta
 
+import pytest
 from django.core.files.uploadedfile import SimpleUploadedFile
 from django.urls import reverse
 from django.utils import timezone
@@ -14,6 +15,8 @@ from releases.actions.remove_period import remove_calendar_period
 from releases.models import Period
 from releases.views.calendar_days import MAX_PERIODS_PER_DAY
 from tests.support.cached_fixtures import cached_fixture
+
+pytestmark = pytest.mark.core
 
 REASON = "The books are closed."
 HOLIDAYS = b"""BEGIN:VCALENDAR

@@ -2,6 +2,7 @@
 
 from datetime import timedelta
 
+import pytest
 from django.db import transaction
 from django.utils import timezone
 
@@ -13,6 +14,8 @@ from releases.models import IndexedReport, Waiver
 from tests.deployments.inventory.reports import LOG4SHELL, deploy, trivy, upload, vex
 from tests.portal.pages.test_dashboard import STAGING, assert_health, get_grid
 from tests.portal.pages.test_inbox import get_sections
+
+pytestmark = pytest.mark.core
 
 HIGH = "CVE-2021-45105"
 ALL_CLEAR = "No known problems"

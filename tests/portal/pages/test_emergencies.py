@@ -1,11 +1,14 @@
 """Emergency changes are highlighted on pages, and their review appears in the reviewer's inbox."""
 
+import pytest
 from django.urls import reverse
 from django.utils import timezone
 
 from releases.models import Review
 from tests import factories
 from tests.portal.pages.test_quarantine import page_text
+
+pytestmark = pytest.mark.core
 
 
 def test_emergency_change_is_highlighted_until_reviewed(world, as_):

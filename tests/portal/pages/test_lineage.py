@@ -16,6 +16,8 @@ from tests.releases.model_review.test_data_changes import ONE, lock
 from tests.support.browser import axe_violations
 from tests.support.suites import IS_DRILL, cover
 
+pytestmark = pytest.mark.core
+
 __all__ = ["sign_in"]
 
 PIPELINE = lock(ONE) + (

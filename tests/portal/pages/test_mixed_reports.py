@@ -10,6 +10,8 @@ from releases.models import Evidence
 from tests.portal.pages.sample_project import PASSED
 from tests.releases.signers import KeySigner, statement
 
+pytestmark = pytest.mark.core
+
 
 def files(**contents):
     return [

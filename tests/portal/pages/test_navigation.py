@@ -9,6 +9,8 @@ from django.urls import reverse
 from portal.context_processors import MAIN_MENU
 from tests import factories
 
+pytestmark = pytest.mark.core
+
 
 def test_menu_is_ordered_by_daily_use(world, as_):
     assert [item.label for item in as_("vera").get("/").context["navigation"].main] == [

@@ -24,6 +24,8 @@ from releases.policy.document import validate
 from releases.policy_presets import get_or_create_preset_policy, get_policy_presets
 from tests import factories
 
+pytestmark = pytest.mark.core
+
 
 def submitted_value(field):
     """Return the value a browser would submit: the initial value, or else the first choice."""

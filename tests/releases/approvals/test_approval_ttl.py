@@ -2,12 +2,15 @@
 
 from datetime import timedelta
 
+import pytest
 from django.utils import timezone
 
 from audit.models import Event
 from releases.actions.approve import approve
 from releases.actions.reevaluate import reevaluate
 from releases.evaluation.evaluator import evaluate
+
+pytestmark = pytest.mark.core
 
 
 def approved_request(scene, *names):

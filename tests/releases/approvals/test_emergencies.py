@@ -19,6 +19,8 @@ from releases.policy.document import Policy
 from releases.workflow import transitions
 from tests.releases.scenario import SECURITY, policy_document
 
+pytestmark = pytest.mark.core
+
 ON_CALL = {"name": "on-call", "title": "On call", "roles": ["developer"], "required": 1}
 RULES = {"approvals": [ON_CALL], "review_within_hours": 24}
 NOTES = "The card was charged twice; the fix holds."

@@ -13,6 +13,8 @@ from releases.blockers import BlockerSource, StartBlocker
 from releases.blockers.start_check import check_deployment_start
 from tests.releases.scenario import in_an_hour
 
+pytestmark = pytest.mark.core
+
 
 @pytest.fixture
 def extra_blockers(monkeypatch):

@@ -29,6 +29,8 @@ from tests import factories
 from tests.releases.scenario import in_an_hour
 from tests.support.cached_fixtures import cached_fixture
 
+pytestmark = pytest.mark.core
+
 REASON = "The books are closed."
 
 

@@ -11,6 +11,8 @@ from releases.workflow import transitions
 from tests.releases.scenario import policy_document
 from tests.support.cached_fixtures import cached_fixture
 
+pytestmark = pytest.mark.core
+
 PATCH = {"risk_tiers": ["high"], "max_artifacts": 1, "largest_jump": "patch"}
 
 

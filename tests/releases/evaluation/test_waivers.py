@@ -18,6 +18,8 @@ from releases.models import Waiver
 from tests.releases.scenario import in_an_hour, junit
 from tests.support.cached_fixtures import cached_fixture
 
+pytestmark = pytest.mark.core
+
 REASON = "The failing test is of a page that nobody uses."
 
 

@@ -15,6 +15,8 @@ from report_formats import EvidenceRejected
 from report_formats.custom_kind import InvalidKindDefinition, UserDefinedKind
 from report_formats.outcomes import EvidenceOutcome
 
+pytestmark = pytest.mark.core
+
 
 def make_definition(**overrides):
     return {**SAMPLE_DEFINITION, **overrides}

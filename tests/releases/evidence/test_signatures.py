@@ -35,6 +35,8 @@ from tests.releases.signers import (
     text,
 )
 
+pytestmark = pytest.mark.integration
+
 DIGEST = "sha256:" + "a" * 64
 SBOM = {
     "bomFormat": "CycloneDX",

@@ -20,6 +20,8 @@ from report_formats.signatures.trust import SignerTrust, verify_signers
 from tests.releases.signers import ISSUER, WORKFLOW, Pipeline, statement, text
 from tests.releases.sigstore_log import ALWAYS, Log
 
+pytestmark = pytest.mark.integration
+
 STATEMENT = statement("sha256:" + "a" * 64)
 
 

@@ -18,6 +18,8 @@ from releases.model_review.comparison.panel import build_comparison_panel
 from releases.model_review.comparison.version_data import load_version_data
 from tests.releases.model_review.test_comparison import mark_deployed, model, with_project
 
+pytestmark = pytest.mark.core
+
 ONE, TWO = "1" * 32, "2" * 32
 TABLE = "5fba94ed-9794-4965-ba6e-6ee3c0d22af9"
 

@@ -17,6 +17,8 @@ from releases.errors import AlreadyQuarantined, QuarantineAlreadyRemoved, Quaran
 from tests.releases.scenario import in_an_hour
 from tests.support.cached_fixtures import cached_fixture
 
+pytestmark = pytest.mark.core
+
 REASON = "It charges cards twice."
 
 

@@ -24,6 +24,8 @@ from tests.releases.scenario import SECURITY
 from tests.releases.validation.helpers import condition, create_record, in_days, validate
 from tests.support.api_clients import create_api_client
 
+pytestmark = pytest.mark.core
+
 
 def request_change(cards, *versions, **fields):
     request = cards.scene.request(cards.scene.release(*versions), **fields)

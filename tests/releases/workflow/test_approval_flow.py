@@ -27,6 +27,8 @@ from releases.errors import (
 from releases.models import ChangeRequest
 from tests.releases.scenario import COVERAGE, ENGINEERING, SECURITY, TESTS_PASS, in_an_hour, junit
 
+pytestmark = pytest.mark.core
+
 
 def approve_as(request, by, comment=""):
     request.refresh_from_db()

@@ -17,6 +17,5 @@ def kept_team(kept_ground):
 
 
 @pytest.fixture
-def team(kept_team, standin, anna, settings):  # noqa: F811 -- fixtures
-    settings.CARRY_OUT_LEASE_SECONDS = 30
+def team(kept_team, standin, anna):  # noqa: F811 -- fixtures
     return replace(kept_team, lab=kept_team.lab.resume(standin), anna=anna)

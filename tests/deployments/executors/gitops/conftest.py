@@ -6,8 +6,7 @@ from tests.support.suites import require
 
 
 @pytest.fixture
-def forge(tmp_path, settings):
+def forge(tmp_path):
     require(find_program("git"), reason="git is not installed")
-    settings.CARRY_OUT_LEASE_SECONDS = 30
     with FakeForge(tmp_path) as forge:
         yield forge

@@ -7,11 +7,14 @@ from tests import factories
 from tests.deployments.executors.gitops.scenario import freeze, turn, use_repository
 from tests.support.gitea import GITEA, run_gitea
 
-pytestmark = [pytest.mark.slow, pytest.mark.requires(GITEA, reason="gitea is not installed")]
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.requires(GITEA, reason="gitea is not installed", is_server=True),
+]
 
 
-def test_protected_branch(ground, settings):
-    settings.CARRY_OUT_LEASE_SECONDS = 30
+@pytest.mark.no_rerun
+def test_protected_branch(ground):
     with run_gitea() as gitea:
         url, api = gitea.create_repository("deploy"), "/repos/acme/deploy"
         rule = {"enable_status_check": True, "status_check_contexts": ["gatehouse/approval"]}

@@ -2,12 +2,16 @@
 
 import threading
 
+import pytest
+
 from catalog.workers import external_calls
 from deployments.actions.claim import claim_deployment
 from deployments.models import StepState, StepType
 from deployments.runner.endpoints import get_deployment_endpoint, may_run_hooks
 from deployments.tasks import deploy
 from tests.support.broker import capture_tasks
+
+pytestmark = pytest.mark.core
 
 
 def test_only_a_pending_helm_upgrade_may_run_hooks(payments):

@@ -90,6 +90,7 @@ def test_image_only_release_keeps_deployed_model(bundle, api, first):
     }
 
 
+@pytest.mark.usefixtures("short_grace_period")
 def test_model_failure_rolls_back_image(bundle, api, first):
     image, model = first
     bad = bundle.model()
@@ -108,6 +109,7 @@ def test_model_failure_rolls_back_image(bundle, api, first):
     }
 
 
+@pytest.mark.usefixtures("short_grace_period")
 def test_image_failure_rolls_back_model(bundle, api, first):
     image, model = first
     bad = bundle.version()
@@ -130,6 +132,7 @@ def test_unloadable_model_uri_blocks_whole_bundle(bundle, api, first):
     )
 
 
+@pytest.mark.usefixtures("short_grace_period")
 def test_failed_first_bundle_leaves_no_pods(empty, api):
     bad = empty.model()
     api.fault("model_load", address=bad.uri)
@@ -362,6 +365,7 @@ def test_later_failures_do_not_hide_unknown_state(unknown, failed):
     ]
 
 
+@pytest.mark.usefixtures("short_grace_period")
 def test_successful_rollback_leaves_no_unknown_state(bundle, api):
     bad = bundle.model()
     api.fault("model_load", address=bad.uri)

@@ -123,6 +123,7 @@ def test_new_model_goes_through_canary_steps_and_is_promoted(ground, api, mode):
 
 
 @pytest.mark.parametrize("mode", MODES)
+@pytest.mark.usefixtures("short_grace_period")
 def test_challenger_that_fails_to_load_gets_no_traffic(ground, api, mode):
     first = deploy_with_canary(ground, api, mode, 10)
     bad = ground.model()
@@ -165,10 +166,9 @@ def test_canary_resumes_when_worker_dies(ground, api, mode, monkeypatch):
 
 
 @pytest.mark.parametrize("watched", [True, False], ids=["short gap", "long gap"])
-def test_canary_hold_survives_handover_and_restarts_after_long_gap(ground, api, settings, watched):
+def test_canary_hold_survives_handover_and_restarts_after_long_gap(ground, api, watched):
     from deployments.executors.kubernetes import canary as shifting  # noqa: PLC0415 -- patched by this test
 
-    settings.CARRY_OUT_LEASE_SECONDS = 30
     deploy_with_canary(ground, api, "Standard", 10)
     WorkloadBinding.objects.update(canary_hold_seconds=1)
     change_request = ground.request(ground.model())
@@ -321,6 +321,7 @@ def test_redeploying_same_model_skips_canary(ground, api):
     assert "already receives all traffic" in deployment.steps.get(verb="shift").sentence
 
 
+@pytest.mark.usefixtures("short_grace_period")
 def test_unsupported_format_fails_with_cluster_reason(ground, api):
     ground.on_cluster(api.url)
     ground.bind_model(model_format="abacus")

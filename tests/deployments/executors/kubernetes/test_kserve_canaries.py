@@ -80,6 +80,7 @@ def test_mlflow_model_uses_runtime_chosen_by_kserve(ground, api):
     assert deployment.state == "succeeded", deployment.reason
 
 
+@pytest.mark.usefixtures("short_grace_period")
 def test_canary_that_receives_no_traffic_fails(ground, api):
     """KServe 0.20.0 reports the canary as ready with its percentage but routes no traffic to it."""
     first = deploy_with_canary(ground, api, "Standard", 10)
@@ -103,6 +104,7 @@ def test_cluster_without_traffic_splitting_blocks_request(ground, api):
     assert api.serves() == {first.uri}
 
 
+@pytest.mark.usefixtures("short_grace_period")
 def test_canary_creation_failure_reports_controller_message(ground, api):
     """The service's status does not report a canary that cannot be created."""
     first = deploy_with_canary(ground, api, "Standard", 10)

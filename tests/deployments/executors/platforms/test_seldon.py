@@ -9,6 +9,8 @@ from tests import factories
 from tests.deployments.executors.gitops.scenario import drill, freeze, pass_deadline, turn
 from tests.support.fake_seldon import build_model_status
 
+pytestmark = pytest.mark.core
+
 EXECUTOR = "seldon"
 
 

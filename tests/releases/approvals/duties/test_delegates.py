@@ -20,6 +20,8 @@ from tests.releases.approvals.duties.helpers import approve_as, delegate, refres
 from tests.releases.approvals.test_emergencies import emergency, finish_deployment
 from tests.releases.scenario import ENGINEERING, SECURITY
 
+pytestmark = pytest.mark.core
+
 TWO_FROM_SECURITY = {**SECURITY, "required": 2}
 RISK = {"name": "risk", "roles": ["risk"], "required": 1}
 

@@ -21,6 +21,8 @@ from tests.releases.approvals.duties.helpers import (
 from tests.releases.scenario import COVERAGE, TESTS_PASS, junit, policy_document
 from tests.support.api_clients import create_api_token
 
+pytestmark = pytest.mark.core
+
 
 def request_with_typed_coverage(scene, by, **gate):
     scene.use_policy(gates=[{**COVERAGE, **gate}])

@@ -15,6 +15,8 @@ from releases.models import Override
 from tests.releases.approvals.duties.helpers import delegate, refresh
 from tests.releases.calendar.test_restrictions import freeze
 
+pytestmark = pytest.mark.core
+
 REASON = "The fix cannot wait."
 
 

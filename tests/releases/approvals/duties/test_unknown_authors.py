@@ -11,6 +11,8 @@ from releases.errors import SelfApproval
 from tests.releases.approvals.duties.helpers import approve_as
 from tests.releases.scenario import digest
 
+pytestmark = pytest.mark.core
+
 STRICT = {"unknown_authors": "block"}
 DANA, TOM, FORMER = ({"email": f"{name}@example.com"} for name in ("dana", "tom", "former"))
 

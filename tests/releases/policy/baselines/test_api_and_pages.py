@@ -10,6 +10,8 @@ from tests.releases.policy.baselines.helpers import RISK, add_baseline, make_edi
 from tests.releases.scenario import COVERAGE
 from tests.support.api_clients import create_api_client
 
+pytestmark = pytest.mark.core
+
 API = "/api/v1/baseline-policies/"
 
 

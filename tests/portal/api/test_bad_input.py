@@ -1,4 +1,4 @@
-"""Invalid input to write endpoints on a real server returns a problem response and changes nothing."""
+"""Invalid input to write endpoints returns a problem response and changes nothing."""
 
 import json
 import re
@@ -7,8 +7,10 @@ from dataclasses import dataclass, field
 import pytest
 
 from tests import factories
-
-pytestmark = pytest.mark.slow
+from tests.support.api_scenario import ApiScenario
+from tests.support.cached_fixtures import cached_fixture
+from tests.support.closed_port import CLOSED_URL
+from tests.support.row_counts import count_rows
 
 MALFORMED = {
     "another type": [{"an": "object"}],
@@ -72,7 +74,7 @@ WRITES = {
     "service account tokens": Write(
         "admin",
         "POST",
-        "service-accounts/ci-payments/tokens/",
+        "service-accounts/payments-ci/tokens/",
         {"name": "x", "scopes": ["read"], "expires_at": DAY},
     ),
     "teams": Write("admin", "POST", "teams/", {"slug": "crew", "name": "Crew"}),
@@ -193,24 +195,58 @@ WRITES = {
 }
 
 
-@pytest.fixture(scope="module")
-def place(_firm):
-    """Path parameters: a change request that awaits approval, and a version in its release."""
-    release = _firm.release("7.0.0")
-    _firm.admin.http.post("teams/", json={"slug": "other", "name": "Other"})
-    return {
-        "number": _firm.awaiting(release),
-        "version": release["images"][0]["id"],
-    }
+def call(scenario, caller, method, path, body):
+    client = scenario.ci if caller == "ci" else scenario.as_(caller)
+    return client.generic(method, f"/api/v1/{path}", json.dumps(body), "application/json")
 
 
-def call(firm, write, place, body):
-    return getattr(firm, write.who).http.request(
-        write.method,
-        write.path.format(**place),
-        content=json.dumps(body),
-        headers={"content-type": "application/json"},
+def create(scenario, path, body, method="POST", caller="admin"):
+    response = call(scenario, caller, method, path, body)
+    assert response.status_code in {200, 201}, response.content
+    return response.json()
+
+
+@cached_fixture
+def scenario(kept_payments):
+    """Tokens are created on first use, so each caller is used before rows are counted."""
+    scenario = ApiScenario(kept_payments)
+    for username in ("sofia", "priya", "olga"):
+        scenario.as_(username)
+    for environment in ("staging", "production"):
+        scenario.policy(environment, environment)
+    return scenario
+
+
+@cached_fixture
+def ids(scenario):
+    """A request that awaits approval, a version in its release, and another project's version and release."""
+    versions = [
+        scenario.version(artifact=name, version="7.0.0")
+        for name in ("payments-api", "payments-worker")
+    ]
+    scenario.release(*versions)  # uploads their reports
+    contents = {"artifact_versions": [version["id"] for version in versions]}
+    for label in ("0.1.0", "7.0.0"):
+        release = create(
+            scenario, f"{PAYMENTS}/releases/", contents | {"version": label}, caller="ci"
+        )
+    request = scenario.request(release)
+    assert request["state"] == "awaiting_approval"
+    create(scenario, "clusters/", {"name": "sandbox", "server": CLOSED_URL})
+    create(scenario, TARGET, WRITES["target"].body, "PUT")
+
+    create(scenario, "projects/", {"slug": "lending", "name": "Lending", "risk_tier": "low"})
+    create(scenario, "projects/lending/environments/", {"name": "europe", "tier": "staging"})
+    version = create(
+        scenario, "projects/lending/artifact-versions/", scenario.version_body("lending-api")
     )
+    contents = {"version": "1", "artifact_versions": [version["id"]]}
+    return {
+        "number": request["number"],
+        "version": versions[0]["id"],
+        "foreign_version": version["id"],
+        "foreign_release": create(scenario, "projects/lending/releases/", contents)["id"],
+    }
 
 
 def is_problem(response):
@@ -222,41 +258,26 @@ def is_problem(response):
 
 
 @pytest.mark.parametrize("name", WRITES)
-def test_malformed_field_is_reported_and_nothing_is_saved(house, firm, place, name):
+def test_malformed_field_is_reported_and_nothing_is_saved(scenario, ids, name):
     write = WRITES[name]
-    before = house.rows.counts()
+    before = count_rows()
     for field_name in write.body:
         for label, value in MALFORMED.items():
             if label in write.accepts.get(field_name, ()):
                 continue
-            response = call(firm, write, place, write.body | {field_name: value})
+            response = call(
+                scenario,
+                write.who,
+                write.method,
+                write.path.format(**ids),
+                write.body | {field_name: value},
+            )
             context = f"{name}: {field_name} set to {label} → {response.status_code} {response.text[:300]}"
             assert response.status_code == 400, context
             assert is_problem(response), context
             error_fields = [re.split(r"[.\[]", key)[0] for key in response.json()["errors"]]
             assert field_name in error_fields, context
-    assert house.rows.counts() == before
-
-
-@pytest.fixture(scope="module")
-def other_project(_firm):
-    """Another project, with an artifact version and a release of its own."""
-    admin = _firm.admin
-    admin.post("projects/", {"slug": "lending", "name": "Lending", "risk_tier": "low"})
-    admin.post("projects/lending/environments/", {"name": "europe", "tier": "staging"})
-    version = admin.post(
-        "projects/lending/artifact-versions/",
-        {
-            "artifact": "lending-api",
-            "kind": "image",
-            "version": "1",
-            "digest": factories.digest("lending"),
-        },
-    )
-    release = admin.post(
-        "projects/lending/releases/", {"version": "1", "artifact_versions": [version["id"]]}
-    )
-    return {"foreign_version": version["id"], "foreign_release": release["id"]}
+    assert count_rows() == before
 
 
 PAYMENTS = "projects/payments"
@@ -424,13 +445,13 @@ def fill_placeholders(value, names):
     return value.format(**names) if isinstance(value, str) else value
 
 
-def test_missing_foreign_or_duplicate_reference_is_rejected(house, firm, place, other_project):
-    names = place | other_project | {"fresh": factories.digest("fresh")}
-    before = house.rows.counts()
+def test_missing_foreign_or_duplicate_reference_is_rejected(scenario, ids):
+    names = ids | {"fresh": factories.digest("fresh")}
+    before = count_rows()
     failures = []
     for caller, method, path, body, status, invalid_field in REFERENCES:
-        response = getattr(firm, caller).http.request(
-            method, path.format(**names), json=fill_placeholders(body, names)
+        response = call(
+            scenario, caller, method, path.format(**names), fill_placeholders(body, names)
         )
         error_fields = " ".join(response.json().get("errors", {}))
         if (
@@ -442,4 +463,4 @@ def test_missing_foreign_or_duplicate_reference_is_rejected(house, firm, place, 
                 f"{method} {path} {body} → {response.status_code} {response.text[:250]}"
             )
     assert not failures, "\n".join(failures)
-    assert house.rows.counts() == before
+    assert count_rows() == before
