@@ -1,7 +1,8 @@
 """Follow a page of the manual step by step, with a browser and two terminals.
 
 - An `sh` block runs in one shell. A `text` block lists lines of its output; `…` matches any text.
-- "Open <URL>", "enter `value` in **Field**" and "select **Label**" drive the browser.
+- "Open <URL>", "enter `value` in **Field**", "choose `option` in **Field**" and "select **Label**"
+  drive the browser.
 - "Sign in as `name`" signs in with PASSWORD, and returns to the open page.
 - Any other bold text must be visible.
 - With UPDATE_SCREENSHOTS=1, an image is replaced with a screenshot of the current page.
@@ -14,6 +15,7 @@ import sys
 import tempfile
 from contextlib import contextmanager
 from pathlib import Path
+from textwrap import dedent
 
 from playwright.sync_api import Page, expect
 
@@ -30,6 +32,7 @@ STEP = re.compile(
     r"|Open <(?P<open>[^>]+)>"
     r"|[Ss]ign in as `(?P<sign_in>\w+)`"
     r"|[Ee]nter (?P<enter>`[^`]+` in \*\*.+?)\*\*"
+    r"|[Cc]hoose (?P<choose>`[^`]+` in \*\*.+?)\*\*"
     r"|[Ss]elect \*\*(?P<select>.+?)\*\*"
     r"|\*\*(?P<expect_text>.+?)\*\*"
     r"|!\[[^]]+\]\((?P<screenshot>[^)]+)\)",
@@ -64,7 +67,7 @@ class Reader:
 
     def follow(self, text: str) -> set[str]:
         """Run the steps of a page, and return their kinds."""
-        steps = list(STEP.finditer(text.replace(":8123", f":{self.port}")))
+        steps = list(STEP.finditer(dedent(text).replace(":8123", f":{self.port}")))
         for step in steps:
             try:
                 getattr(self, step.lastgroup)(step[step.lastgroup])
@@ -105,17 +108,25 @@ class Reader:
     def open(self, url: str) -> None:
         self.page.goto(url)
 
-    def sign_in(self, username: str) -> None:
+    def sign_in(self, username: str, password: str = PASSWORD) -> None:
         self.page.context.clear_cookies()
         self.page.reload()
         self.enter(f"`{username}` in **Username or email")
-        self.enter(f"`{PASSWORD}` in **Password")
+        self.enter(f"`{password}` in **Password")
         self.select("Sign in")
 
     def enter(self, step: str) -> None:
         value, label = step.removeprefix("`").split("` in **")
         fields = self.page.locator("main").get_by_label(label)
         fields.and_(self.page.locator("input:visible, textarea:visible")).first.fill(value)
+
+    def choose(self, step: str) -> None:
+        option, label = step.removeprefix("`").split("` in **")
+        self.page.get_by_role("combobox", name=label).select_option(label=option)
+
+    def paste(self) -> str:
+        """Return the text that a Copy button has put on the clipboard."""
+        return wait_for(lambda: self.page.evaluate("navigator.clipboard.readText()"))
 
     def select(self, label: str) -> None:
         name = re.compile(rf"^\s*{re.escape(label)}(?!\w)")
@@ -147,6 +158,7 @@ def open_reader(browser):
             color_scheme="light",
             reduced_motion="reduce",
             timezone_id="UTC",
+            permissions=["clipboard-read", "clipboard-write"],
         ) as context,
     ):
         context.set_default_timeout(90_000)
