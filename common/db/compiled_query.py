@@ -1,5 +1,6 @@
 """Build a frequent queryset's SQL once per process. Building it takes longer than running it."""
 
+import dis
 import inspect
 import re
 from collections.abc import Callable, Sequence
@@ -78,7 +79,12 @@ class CompiledQuery(Generic[P, RowT]):
 
     @cached_property
     def _names(self) -> list[str]:
-        return list(inspect.signature(self.build).parameters)
+        parameters = inspect.signature(self.build).parameters
+        if any(parameter.default is not parameter.empty for parameter in parameters.values()):
+            raise TypeError(
+                f"{self.build.__name__} is compiled, so its arguments cannot have defaults."
+            )
+        return list(parameters)
 
     @cached_property
     def _queryset(self) -> QuerySet[Any, Any]:
@@ -90,11 +96,16 @@ class CompiledQuery(Generic[P, RowT]):
         sql, constants = self._select(self._queryset).query.sql_with_params()
         if any(isinstance(value, date) for value in constants):
             raise TypeError(f"{self.build.__name__} must take the current time as an argument.")
-        # A placeholder cannot intercept `flag is True` or `isinstance(key, int)`.
         if unused := [name for name in self._names if f"@@{name}@@" not in sql]:
             raise TypeError(
                 f"{self.build.__name__} is compiled once, so it cannot branch on {unused[0]!r} or "
                 "ignore it. Pass the argument to a lookup, or use a plain queryset."
+            )
+        # A placeholder cannot intercept `flag is True` or `isinstance(key, int)`.
+        if any("_IF_" in step.opname for step in dis.get_instructions(self.build)):
+            raise TypeError(
+                f"{self.build.__name__} is compiled once, so it cannot branch. Move the condition to "
+                "the caller, or use a plain queryset."
             )
         # With the constants in the text, a generic plan can still use partial indexes.
         operations: Any = connections[DEFAULT_DB_ALIAS].ops

@@ -106,6 +106,21 @@ def test_none_is_rejected(db, compile_query):
         load(None)
 
 
+def test_branching_on_the_type_of_an_argument_is_rejected(db):
+    def find(key):
+        return (
+            User.objects.filter(pk=key) if isinstance(key, int) else User.objects.filter(email=key)
+        )
+
+    with pytest.raises(TypeError, match="find is compiled once, so it cannot branch"):
+        compiled_query()(find)(1)
+
+
+def test_default_value_is_rejected(db):
+    with pytest.raises(TypeError, match="cannot have defaults"):
+        compiled_query()(lambda team=None: Membership.objects.filter(team=team))()
+
+
 def test_none_in_a_list_is_ignored_as_in_the_orm(kept_payments):
     def find(usernames):
         return User.objects.exclude(username__in=usernames).order_by("pk")
