@@ -51,11 +51,12 @@ run-mlflow: mlflow run  ## Start Gatehouse with an MLflow server that holds the 
 stop:  ## Stop the Gatehouse instance started from this checkout
 	@test -x $(PY) || exit 0; exec $(PY) -m devkit.launcher stop
 
-# With more cores, use for example `make test WORKERS=8`. TESTS runs the given tests, whatever their
-# lane, and ARGS adds pytest options. tests/support/lanes.py assigns the tests to lanes.
+# With more cores, use for example `make test WORKERS=8`. ARGS adds pytest options. Only `make test`
+# takes TESTS, from any lane. tests/support/lanes.py assigns the tests to lanes.
 WORKERS ?= 2
 TESTS ?=
-pytest = $(PY) -m pytest --rerun-flaky $(ARGS)
+MARKER =
+pytest = $(PY) -m pytest --rerun-flaky $(if $(MARKER),-m $(MARKER)) $(ARGS)
 # KUBECONFIG is cleared so that a lane never touches your own cluster.
 lane = unset KUBECONFIG; $(pytest) -n $(WORKERS) --lane $(@:test-%=%)
 
@@ -92,7 +93,7 @@ in_turn = unset KUBECONFIG; $(MAKE) --no-print-directory --keep-going --jobs 1 K
 	|| { echo "gatehouse: some checks failed; see the summaries above." >&2; exit 1; }
 
 test-smoke:  ## Run the first journey, and one test each with real MLflow and Kubernetes
-	+@$(call in_turn,test-journeys test-mlflow test-cluster,ARGS="-m smoke $(ARGS)" WORKERS=0 MLFLOW_VENVS=mlflow)
+	+@$(call in_turn,test-journeys test-mlflow test-cluster,MARKER=smoke WORKERS=0 MLFLOW_VENVS=mlflow)
 
 LANES = test test-integration test-sandbox test-programs test-system test-browser test-faults \
 	test-upgrades test-journeys test-mlflow test-cluster

@@ -2,6 +2,8 @@
 
 import pytest
 
+from tests.support.timeouts import SHORT_LEASE_SECONDS
+
 pytestmark = pytest.mark.slow
 
 FINAL_EVENTS = {"deployments.succeeded", "deployments.failed", "deployments.errored"}
@@ -108,7 +110,7 @@ def test_deployment_survives_expired_resource_version(house, firm, almost):
 
 def test_deployment_waits_for_slow_cluster(house, firm, almost):
     number, digest = almost("4.4.0")
-    firm.fault("slow", delay=0.3)
+    firm.fault("slow", delay=SHORT_LEASE_SECONDS / 10)
     approve(firm, number, digest)
     events = sweep_until(house, firm, number, "deployed")
     assert "deployments.taken_over" not in events, "the lease was renewed during the wait"

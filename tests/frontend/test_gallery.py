@@ -82,6 +82,7 @@ def test_copy_button_copies_the_full_digest(browser, gallery_url):
     context.close()
 
 
+@pytest.mark.no_rerun
 def test_double_click_submits_a_form_once(page, gallery_url):
     posted = []
     page.route(

@@ -88,6 +88,7 @@ def test_unshared_directory_is_detected_and_running_replicas_stay_ready(
 @pytest.mark.parametrize(
     "kind", ["directory", pytest.param("bucket", marks=[requires_object_store, pytest.mark.slow])]
 )
+@pytest.mark.no_rerun
 def test_replicas_that_start_together_on_empty_storage_agree(settings, monkeypatch, kind):
     if kind == "bucket":
         use_bucket(settings, create_bucket())

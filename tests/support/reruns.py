@@ -17,7 +17,7 @@ from tests.support.lanes import GUARANTEE_DIRECTORIES, get_directory
 MAX_RERUNS = 5
 """More failures than this in one session are not races."""
 _NEVER_RERUN_NAMES = re.compile(
-    r"(?<![a-z])(concurren|crash|dies|guarantee|kill|one_person|race|racing|restart|simultaneous)"
+    r"(?<![a-z])(concurren|crash|dies|guarantee|kill|one_person|outage|race|racing|restart|sigkill|simultaneous)"
 )
 _REAL_SERVER_VARIABLES = {
     "cluster": "KUBECONFIG",
@@ -54,7 +54,9 @@ def pytest_addoption(parser) -> None:
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_makereport(item):
     report = yield
-    report.can_rerun = report.failed and can_rerun(item)  # pytest-xdist sends it with the report
+    # A teardown error may come from a shared fixture that the test does not use when it runs alone.
+    # pytest-xdist sends the attribute with the report.
+    report.can_rerun = report.failed and report.when != "teardown" and can_rerun(item)
     return report
 
 
@@ -96,6 +98,16 @@ def pytest_cmdline_main(config):
 def _passes_alone(name: str, config: pytest.Config, environment: dict[str, str]) -> bool:
     sys.stdout.write(f"Running again, alone: {name}\n")
     sys.stdout.flush()
-    options = {"--force-enable-socket"}.intersection(config.invocation_params.args)
-    command = [sys.executable, "-m", "pytest", "-q", *options, name]
-    return subprocess.call(command, cwd=config.rootpath, env=environment) == 0
+    dropped = {*config.args, "--rerun-flaky"}
+    options = [option for option in config.invocation_params.args if option not in dropped]
+    result = subprocess.run(
+        [sys.executable, "-m", "pytest", *options, "-n", "0", "--verbosity=-1", "--color=no", name],
+        cwd=config.rootpath,
+        env=environment,
+        stdout=subprocess.PIPE,
+        text=True,
+        check=False,
+    )
+    sys.stdout.write(result.stdout)
+    # pytest also exits with 0 if the test was skipped.
+    return result.returncode == 0 and "\n1 passed" in result.stdout

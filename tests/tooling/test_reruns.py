@@ -25,8 +25,17 @@ def test_failure_that_passes_alone_is_named_as_flaky(tmp_path, definition, worke
     assert summarize(tmp_path / "durations")[-1] == "FLAKY: tests/test_a.py::test_it"
 
 
-def test_second_failure_is_final(tmp_path):
-    result = run_session(tmp_path, {"test_a.py": "def test_it(browser): assert 0"}, "--rerun-flaky")
+@pytest.mark.parametrize(
+    "body",
+    [
+        ": assert 0",
+        f"{FAILS_ONCE}; pytest.skip()",
+        ": import warnings; warnings.warn('An error with -W')",
+    ],
+)
+def test_rerun_must_pass_with_the_same_options(tmp_path, body):
+    files = {"test_a.py": f"def test_it(browser){body}"}
+    result = run_session(tmp_path, files, "--rerun-flaky", "-W", "error:An error")
     assert (result.returncode, result.stdout.count("Running again")) == (1, 1)
     assert "FAILED twice: tests/test_a.py::test_it" in result.stdout
 
@@ -48,3 +57,15 @@ def test_other_failures_are_not_rerun(tmp_path, path, definition, option):
     result = run_session(tmp_path, {path: definition + FAILS_ONCE}, "--rerun-flaky", option)
     assert result.returncode == 1, result.stdout
     assert "Running again" not in result.stdout
+
+
+def test_teardown_error_of_another_tests_fixture_is_final(tmp_path):
+    source = """
+@pytest.fixture(scope="session")
+def invariant():
+    yield
+    assert 0
+def test_first(invariant): pass
+def test_last(browser): pass
+"""
+    assert run_session(tmp_path, {"test_a.py": source}, "--rerun-flaky").returncode == 1

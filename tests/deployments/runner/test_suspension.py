@@ -113,7 +113,6 @@ def staging(live_worker, shared_ground, api):
 
 
 @pytest.mark.slow
-@pytest.mark.usefixtures("short_lease")
 def test_healthy_deployment_completes_while_slow_rollouts_outnumber_worker_processes(
     live_worker, staging, api
 ):
@@ -167,7 +166,6 @@ def test_stalled_cluster_does_not_starve_other_environments(live_worker, staging
 
 
 @pytest.mark.slow
-@pytest.mark.usefixtures("short_lease")
 def test_stalled_check_does_not_starve_environments_on_the_same_cluster(
     live_worker, staging, api, stalled_server
 ):

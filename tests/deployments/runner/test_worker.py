@@ -178,7 +178,6 @@ def test_sweep_recovers_message_that_was_never_sent(live_worker, payments):
     sweep_until(change_request, "deployed")
 
 
-@pytest.mark.usefixtures("short_lease")
 def test_sweep_recovers_message_lost_by_broker(live_worker, payments):
     live_worker.kill()
     change_request = payments.request()  # its message waits in the broker

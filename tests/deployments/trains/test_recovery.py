@@ -35,7 +35,6 @@ def is_blocking_a_worker():
 
 @pytest.mark.drill
 @pytest.mark.skipif("GATEHOUSE_TORTURE" not in os.environ, reason="starts a worker twice")
-@pytest.mark.usefixtures("short_lease")
 def test_a_worker_killed_while_passing_a_stage_passes_it_once(fleet, live_worker):
     first, second, third = fleet.requests
     train = fleet.create()
