@@ -35,6 +35,7 @@ def test_every_threat_cites_a_test():
 
 
 @pytest.mark.slow
+@pytest.mark.integration
 def test_every_cited_test_exists():
     assert set(CITED_TEST.findall(TEXT)) - defined_functions() == set()
 

@@ -50,6 +50,8 @@ def get_lane(item: pytest.Item) -> str:
     if lane := _LANES_BY_DIRECTORY.get(get_directory(item)) or _get_required_lane(item):
         return lane
     markers = {marker.name for marker in item.iter_markers()}
+    if "slow" in markers and "integration" not in markers:
+        return "system"
     uses_database = "django_db" in markers or _DATABASE_FIXTURES.intersection(item.fixturenames)
     if "integration" in markers or (uses_database and "core" not in markers):
         return "integration"
@@ -62,9 +64,7 @@ def _get_required_lane(item: pytest.Item) -> str | None:
     for fixture, lane in _LANES_BY_FIXTURE.items():
         if fixture in item.fixturenames:
             return lane
-    if item.get_closest_marker("requires"):
-        return "programs"
-    return "system" if item.get_closest_marker("slow") else None
+    return "programs" if item.get_closest_marker("requires") else None
 
 
 def get_directory(item: pytest.Item) -> str:

@@ -5,11 +5,13 @@ from django.db import connection
 from django.test.utils import CaptureQueriesContext
 from django.urls import reverse
 
+pytestmark = pytest.mark.integration
+
 FEW, MANY = 2, 10
 MAX_QUERIES = 8
 _EXCLUDED = (
     "django_session",
-    '"catalog_user" WHERE ("catalog_user"."is_active" AND "catalog_user"."id" =',
+    '"catalog_user" WHERE "catalog_user"."id" =',
     "SAVEPOINT",
 )
 
