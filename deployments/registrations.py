@@ -2,6 +2,8 @@
 
 from collections.abc import Callable
 
+from django.db.models import Exists
+
 from catalog.models import Environment
 from catalog.protection.destinations import DESTINATION_SOURCE, DestinationSource
 from models_registry.display.sections import VERSION_SECTIONS, SectionProvider
@@ -16,6 +18,7 @@ from releases.hooks import (
     TARGET_OBSTACLES,
     TARGET_PINS_IMAGES,
     TARGET_TAKES_VALUES,
+    WAS_VERIFIED,
     ObstacleFinder,
     TargetDescriber,
 )
@@ -47,6 +50,13 @@ def _load_takes_values() -> Callable[[Environment], bool]:
     from deployments.targets.approval_statement import takes_values
 
     return takes_values
+
+
+@WAS_VERIFIED.register
+def _load_was_verified() -> Callable[[], Exists]:
+    from deployments.live_state.version_history import was_verified
+
+    return was_verified
 
 
 @ROLLOUTS.register

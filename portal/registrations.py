@@ -2,6 +2,7 @@
 
 from catalog.protection.activity import CREDENTIAL_ACTIVITY, ActivityFinder
 from models_registry.inventory.hooks import MODEL_OVERVIEW, OverviewBuilder
+from releases.risks.risk import RISK_COLLECTOR, RiskCollector
 
 
 @CREDENTIAL_ACTIVITY.register
@@ -16,3 +17,10 @@ def _load_model_overview() -> OverviewBuilder:
     from portal.model_inventory.overview import build_overview
 
     return build_overview
+
+
+@RISK_COLLECTOR.register
+def _load_risk_collector() -> RiskCollector:
+    from portal.change_requests.risks.collect import load_risks
+
+    return load_risks

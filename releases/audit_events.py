@@ -43,7 +43,7 @@ class ReleaseEvent(EventName):
     BLOCKED = "releases.blocked", "{object} is blocked: {why}", "blocked"
     AWAITING_APPROVAL = (
         "releases.awaiting_approval",
-        "{object} passed its gates and is awaiting approval by {rules}.",
+        "{object} is awaiting approval by {rules}.",
         "awaiting_approval",
     )
     APPROVERS_ADDED = (

@@ -9,6 +9,7 @@ from audit.privacy.erasers import ErasureResult
 from audit.reading.descriptions import ERASED_PLACEHOLDER
 from catalog.models import Bar, User
 from models_registry.models import Finding
+from releases.changes.reevaluation import mark_for_evaluation
 from releases.models import (
     Approval,
     CardReview,
@@ -49,7 +50,10 @@ def erase(person: User) -> ErasureResult:
         .update(notes=ERASED_PLACEHOLDER),
         "reasons in the calendar": _erase_in_calendar(person),
         "texts about validations and conditions": _erase_in_validations(person),
-        "mentions": _erase_in_rules(person) + _erase_in_gates(person) + _erase_in_notices(person),
+        "mentions": _erase_in_rules(person)
+        + _erase_in_gates(person)
+        + _erase_in_notices(person)
+        + _erase_in_risks(person),
     }
     return ErasureResult(counts)
 
@@ -150,6 +154,20 @@ def _erase_in_notices(person: User) -> int:
         ]
         ChangeRequest.objects.filter(pk=change_request.pk).update(notices=notices)
     return len(requests)
+
+
+def _erase_in_risks(person: User) -> int:
+    """Erase the messages that name or quote the person. The next evaluation writes them again."""
+    names = {person.display_name, person.email} - {""}
+    numbers = []
+    for number, risks in ChangeRequest.objects.exclude(risks=[]).values_list("number", "risks"):
+        if mentions := [risk for risk in risks if any(name in risk["message"] for name in names)]:
+            for risk in mentions:
+                risk["message"] = ERASED_PLACEHOLDER
+            ChangeRequest.objects.filter(pk=number).update(risks=risks)
+            numbers.append(number)
+    mark_for_evaluation(Q(pk__in=numbers))
+    return len(numbers)
 
 
 def _pseudonymize(document: Any, person: User) -> Any:

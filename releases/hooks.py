@@ -1,8 +1,10 @@
-"""What ``releases`` needs to know about deployment targets and monitoring rules, from higher apps."""
+"""What ``releases`` needs from higher apps: deployment targets and monitoring rules."""
 
 from collections.abc import Callable, Collection, Sequence
 from datetime import datetime
 from typing import Any, Final, NamedTuple
+
+from django.db.models import Exists
 
 from catalog.models import ArtifactVersion, Environment
 from common.hooks import Hook
@@ -23,6 +25,9 @@ TARGET_TAKES_VALUES: Final = Hook[Callable[[Environment], bool]](
     "target takes values", setting="TARGET_TAKES_VALUES"
 )
 """Returns whether the target uses Helm values."""
+
+WAS_VERIFIED: Final = Hook[Callable[[], Exists]]("was verified")
+"""Returns the condition that a change request's deployment checked what runs."""
 
 
 class MonitoredReports(NamedTuple):

@@ -16,6 +16,8 @@ failure, while ``errored`` means that the result is unknown. Transitions that ar
 are rejected; a test covers all of them.
 """
 
+from typing import Final
+
 from django.db.models import TextChoices
 
 
@@ -150,3 +152,7 @@ class GateVerdict(TextChoices):
     def is_passing(self) -> bool:
         """Only pass, warn and waived do not block; an inconclusive result does."""
         return self in {GateVerdict.PASS, GateVerdict.WARN, GateVerdict.WAIVED}
+
+
+NOT_APPLICABLE: Final = "not_applicable"
+"""The status of a gate that checked nothing."""

@@ -52,6 +52,7 @@ STATUS_STYLES: Final[dict[str, StatusStyle]] = {
     "error": StatusStyle("unknown", "alert-circle", "Error"),
     "inconclusive": StatusStyle("unknown", "help-circle", "Inconclusive"),
     "waived": StatusStyle("warn", "certificate", "Waived"),
+    "not_applicable": StatusStyle("neutral", "circle-minus", "Not applicable"),
     # Post-deploy checks.
     "holds": StatusStyle("good", "check", "Passed"),
     "broken": StatusStyle("bad", "x", "Failed"),

@@ -5,13 +5,13 @@ from datetime import datetime
 from typing import Final
 
 import orjson
-from django.db.models import Min
+from django.db.models import Exists, Min, OuterRef, Q
 
 from catalog.models import Artifact, ArtifactVersion
 from common.db.from_json import build_instance
 from common.db.raw_sql import fetch_rows
 from deployments.live_state.deployed_versions import LEFT_UNKNOWN_STATE_SQL
-from deployments.models import Deployment
+from deployments.models import Deployment, DeploymentStep, StepState, StepType
 from releases.contents.deployed_versions import DeployedTimeSpan, DeployedVersion
 
 MAX_UNKNOWN_OUTCOMES: Final = 5
@@ -147,3 +147,14 @@ def _parse_version(version: str, artifact: str) -> ArtifactVersion:
         orjson.loads(version),
         artifact=build_instance(Artifact, orjson.loads(artifact)),
     )
+
+
+def was_verified() -> Exists:
+    """Return the condition that a change request's deployment compared a digest or passed a check."""
+    steps = DeploymentStep.objects.filter(
+        ~Q(record__has_key="artifacts") | ~Q(record__artifacts=[]),
+        deployment__change_request=OuterRef("pk"),
+        verb=StepType.VERIFY,
+        state=StepState.DONE,
+    )
+    return Exists(steps)

@@ -4,6 +4,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from functools import cache
 from typing import Any, Final
+from zlib import crc32
 
 from django.urls import reverse
 from django.utils import timezone
@@ -12,6 +13,7 @@ from django.utils.text import Truncator
 
 from catalog.permissions import Permission
 from deployments.forms import ReportResultForm
+from portal.change_requests.blockers import link_confirmation
 from portal.change_requests.comparisons import build_comparison_panels
 from portal.change_requests.decision import build_decision_panel
 from portal.change_requests.detail import ChangeRequestDetail
@@ -21,7 +23,6 @@ from portal.change_requests.gates_and_approvals import (
     get_other_reviews,
     get_rule_rows,
     summarize_approvals,
-    summarize_gates,
 )
 from portal.change_requests.manifest_diff import build_manifest_diff
 from portal.change_requests.next_request import find_next_request
@@ -34,9 +35,8 @@ from portal.change_requests.progress import (
 )
 from portal.change_requests.prompts import build_prompt_changes
 from portal.change_requests.request_fields import format_request_fields
-from portal.change_requests.risks import collect_risks
+from portal.change_requests.risks.collect import collect_risks
 from portal.change_requests.statement import format_statement_fields, format_statement_json
-from portal.change_requests.tab_risks import find_tab_risks
 from portal.change_requests.tabs import OVERVIEW, PageTabs
 from portal.change_requests.vulnerabilities import summarize_vulnerabilities
 from releases.actions.override import get_self_override_error
@@ -44,12 +44,15 @@ from releases.calendar.environment_calendar import load_request_calendar
 from releases.calendar.permissions import get_calendar_access
 from releases.changes.list_rows import get_avatar_kind
 from releases.contents.bundles import describe_bundle
-from releases.evaluation.warnings import AUTO_ROLLBACK_NOTICE
+from releases.evaluation.gate_summary import summarize_gates
 from releases.forms.calendar import OverrideForm
 from releases.forms.changes import CommentForm, ReviewForm, WithdrawForm
 from releases.models import ChangeRequest
+from releases.risks.risk import Risk, get_other_notices, get_stored_risks
+from releases.risks.warnings import AUTO_ROLLBACK_NOTICE
 from releases.states import (
     APPROVED_STATES,
+    NOT_APPLICABLE,
     OPEN_STATES,
     REEVALUATED_STATES,
     STARTED_STATES,
@@ -84,7 +87,7 @@ def build_live_context(detail: ChangeRequestDetail, tabs: PageTabs) -> dict[str,
     request, step = detail.change_request, get_next_step(detail)
     comparisons = cache(lambda: build_comparison_panels(detail))
     is_open = request.state in OPEN_STATES
-    risks = [*collect_risks(detail), *find_tab_risks(detail, comparisons() if is_open else ())]
+    risks = collect_risks(detail, get_stored_risks(request), comparisons() if is_open else ())
     decision = build_decision_panel(detail, has_risks=bool(risks))
     decision.risks_url = tabs.resolve(decision.risks_url)
     return {
@@ -97,7 +100,7 @@ def build_live_context(detail: ChangeRequestDetail, tabs: PageTabs) -> dict[str,
         "requested_by_kind": get_avatar_kind(request.requested_by),
         "next": step,
         "blockers": [link for link in step.blockers if not link.is_gate],
-        "risks": [replace(risk, url=tabs.resolve(risk.url)) for risk in risks],
+        "risks": [_link_risk(risk, tabs) for risk in risks],
         "comparisons": comparisons,
         "decision": decision,
         "next_request": SimpleLazyObject(
@@ -115,9 +118,17 @@ def build_live_context(detail: ChangeRequestDetail, tabs: PageTabs) -> dict[str,
     }
 
 
+def _link_risk(risk: Risk, tabs: PageTabs) -> Risk:
+    if risk.code == "unconfirmed_credential" and (link := link_confirmation(risk.message)):
+        return replace(risk, message=link.message, url=link.url, label=link.label)
+    return replace(risk, url=tabs.resolve(risk.url))
+
+
 def _build_status_context(detail: ChangeRequestDetail) -> dict[str, Any]:
     request = detail.change_request
+    notices = [] if request.is_final else get_other_notices(request)
     return {
+        "notices": [notice for notice in notices if notice != AUTO_ROLLBACK_NOTICE],
         "steps": build_step_rows(detail),
         "deployment": detail.deployment,
         "open_conditions": [row for row in detail.conditions if row.is_open],
@@ -138,9 +149,10 @@ def _build_status_context(detail: ChangeRequestDetail) -> dict[str, Any]:
 def _build_gates_context(detail: ChangeRequestDetail, tabs: PageTabs) -> dict[str, Any]:
     gates = get_gate_rows(detail, tabs)
     return {
-        "gates": [gate for gate in gates if gate.outcome != GateVerdict.PASS],
+        "gates": [gate for gate in gates if gate.outcome not in {GateVerdict.PASS, NOT_APPLICABLE}],
+        "inapplicable_gates": [gate for gate in gates if gate.outcome == NOT_APPLICABLE],
         "passed_gates": [gate for gate in gates if gate.outcome == GateVerdict.PASS],
-        "gates_summary": summarize_gates(detail),
+        "gates_summary": summarize_gates(detail.gates),
     }
 
 
@@ -206,7 +218,8 @@ def compute_page_version(detail: ChangeRequestDetail) -> str:
     steps = "".join(step.state[0] for step in detail.steps)
     statement = request.statement_id or 0
     external = f"{len(detail.data.quarantine_messages)}-{detail.data.overtaken_by or 0}"
-    return f"{request.state}-{detail.last_event}-{statement}-{steps}-{external}"
+    risks = crc32(repr(request.risks).encode())
+    return f"{request.state}-{detail.last_event}-{statement}-{steps}-{external}-{risks}"
 
 
 def _build_breadcrumbs(detail: ChangeRequestDetail) -> list[tuple[str, str]]:

@@ -16,7 +16,8 @@ SELECT json_build_object(
     ),
     'path', (
         SELECT json_agg(to_json(e) ORDER BY e.position)
-        FROM catalog_environment e WHERE e.project_id = cr.project_id AND e.retired_at IS NULL
+        FROM catalog_environment e
+        WHERE e.project_id = cr.project_id AND (e.retired_at IS NULL OR e.id = cr.environment_id)
     ),
     'items', (
         SELECT json_agg(

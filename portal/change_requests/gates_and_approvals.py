@@ -1,6 +1,5 @@
 """Build the gate and approval rule rows of the change request page."""
 
-from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
@@ -14,7 +13,6 @@ from portal.change_requests.blockers import link_gate
 from portal.change_requests.detail import ChangeRequestDetail
 from portal.change_requests.gate_metrics import GateMetric, split_metrics
 from portal.change_requests.tabs import PageTabs
-from releases.evaluation.imported_content import EXEMPT_PREFIX
 from releases.evidence.display import get_kind_title
 from releases.models import Approval, ApprovalDecision, GateResult, Release, Waiver
 from releases.policy.document import Policy
@@ -135,21 +133,6 @@ def _sort_results(results: Sequence[GateResult]) -> list[GateResult]:
     )
 
 
-def summarize_gates(detail: ChangeRequestDetail) -> str:
-    """Summarize how many gates passed."""
-    counts = Counter(result.outcome for result in detail.gates)
-    parts = [f"{counts[GateVerdict.PASS]} of {len(detail.gates)} passed"]
-    for verdict, label in ((GateVerdict.WARN, "with a warning"), (GateVerdict.WAIVED, "waived")):
-        parts += [f"{counts[verdict]} {label}"] if counts[verdict] else []
-    return describe_unchecked_gates(detail) or ", ".join(parts)
-
-
-def describe_unchecked_gates(detail: ChangeRequestDetail) -> str:
-    """Count the gates that imported content is exempt from, which did not pass. Empty if there are none."""
-    count = sum(result.detail.startswith(EXEMPT_PREFIX) for result in detail.gates)
-    return f"{count} of {len(detail.gates)} not checked" if count else ""
-
-
 def get_rule_rows(detail: ChangeRequestDetail) -> list[RuleRow]:
     """Return the approval rules with their approvals, eligible approvers and excluded users."""
     valid_approvals = {
@@ -217,7 +200,7 @@ def _build_gate_row(result: GateResult, title: str, expression: str, release: Re
     has_build = evidence and result.outcome != GateVerdict.PASS and not result.manual_uploaders
     return GateRow(
         name=f"{title}{item_suffix}",
-        outcome=result.outcome,
+        outcome=result.status,
         detail=message,
         metrics=metrics,
         build_url=result.item.artifact_version.build_url if has_build and result.item else "",

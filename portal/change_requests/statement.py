@@ -11,6 +11,7 @@ from deployments.targets.approval_statement import describe_signed_target as tar
 from portal.change_requests.detail import ChangeRequestDetail
 from portal.change_requests.request_fields import format_request_fields
 from releases.approvals.statement import get_gate_report_digests
+from releases.models import GateResult
 
 StatementFields = list[tuple[str, str]]
 
@@ -18,7 +19,9 @@ StatementFields = list[tuple[str, str]]
 def format_statement_fields(detail: ChangeRequestDetail) -> StatementFields:
     """Return ``(label, value)`` pairs, or an empty list before the first evaluation."""
     statement = detail.change_request.statement
-    return list(_iter_fields(statement.document)) if statement else []
+    if statement is None:
+        return []
+    return [*_iter_fields(statement.document), *_iter_gates(statement.document, detail.gates)]
 
 
 def format_statement_json(detail: ChangeRequestDetail) -> str:
@@ -64,11 +67,18 @@ def _iter_fields(document: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
         yield "Standard change", f"no: {violations}" if violations else "yes, no approval required"
     if "running" in document:  # Missing from older statements.
         yield "Deployed versions", _format_deployed_versions(document["running"])
-    for gate in document["gates"]:
+
+
+def _iter_gates(
+    document: Mapping[str, Any], results: Iterable[GateResult]
+) -> Iterator[tuple[str, str]]:
+    inapplicable = {result.position for result in results if not result.applicable}
+    for position, gate in enumerate(document["gates"]):
+        outcome = "not applicable" if position in inapplicable else gate["outcome"]
         item_suffix = f" for {gate['item']}" if gate["item"] else ""
         reports = ", ".join(get_gate_report_digests(gate))
         evidence = f", evidence {reports}" if reports else ""
-        yield f"Gate {gate['gate']}{item_suffix}", f"{gate['outcome']}{evidence}"
+        yield f"Gate {gate['gate']}{item_suffix}", f"{outcome}{evidence}"
 
 
 def _format_deployed_versions(running: Iterable[Mapping[str, Any]]) -> str:

@@ -19,10 +19,13 @@ from releases.changes.list_rows import (
     get_change_request_url,
     load_summaries_by_number,
 )
-from releases.states import GateVerdict
+from releases.risks.risk import Risk
+from releases.states import NOT_APPLICABLE, GateVerdict
 
 _DETAILS_SQL: Final = f"""json_build_object(
-    'gates', ARRAY(SELECT g.outcome FROM releases_gateresult g WHERE g.change_request_id = cr.number),
+    'gates', ARRAY(SELECT CASE WHEN g.applicable THEN g.outcome ELSE '{NOT_APPLICABLE}' END
+        FROM releases_gateresult g WHERE g.change_request_id = cr.number),
+    'risk', cr.risks -> 0,
     'train', (SELECT json_build_array(train.id, train.name) FROM trains_trainmember member
         JOIN trains_releasetrain train ON train.id = member.train_id
         WHERE member.change_request_id = cr.number
@@ -34,12 +37,13 @@ _GATE_LABELS: Final = {
     GateVerdict.WAIVED: "waived",
     GateVerdict.WARN: "warning{s}",
     GateVerdict.PASS: "passed",
+    NOT_APPLICABLE: "not applicable",
 }
 """Most serious first."""
 
 
 def load_requests(numbers: Iterable[int]) -> dict[int, RequestSummary]:
-    """Load change requests with their gate outcomes and trains; one query."""
+    """Load change requests with their gate outcomes, worst risks and trains; one query."""
     return {row.number: row for row in load_summaries_by_number(numbers, _DETAILS_SQL)}
 
 
@@ -84,6 +88,7 @@ def _build_row(section: InboxSection, request: RequestSummary, note: str, user: 
         when=request.requested_at,
         reason=request.reason,
         ask=section.describe(request, note, user),
+        risk=Risk(**request.details["risk"]) if request.details["risk"] else None,
         badges=tuple(_get_badges(section, request)),
         gates=_summarize_gates(request.details["gates"]),
         approvals=f"{required - missing} of {required}" if required else "",

@@ -4,6 +4,7 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from catalog.templatetags.status_styles import StatusStyle
+from releases.risks.risk import Risk
 
 
 @dataclass(frozen=True, slots=True)
@@ -15,6 +16,7 @@ class InboxRow:
         label: The item's short name, such as ``CR-12``, if it has one.
         reason: Why the item exists, in its author's words.
         ask: What the user must do or is waiting for, unless the section's title says so.
+        risk: The request's worst risk.
         gates: The most serious gate outcome, labeled with its count.
         approvals: The progress, such as ``1 of 2``.
         approver_groups: The unmet rules that the user can approve for.
@@ -29,6 +31,7 @@ class InboxRow:
     environment: str = ""
     reason: str = ""
     ask: str = ""
+    risk: Risk | None = None
     badges: tuple[StatusStyle, ...] = ()
     gates: StatusStyle | None = None
     approvals: str = ""

@@ -34,7 +34,7 @@ def auto_promote(promotion_id: int) -> ChangeRequest | None:
     source, environment = promotion.source, lock_row(promotion.environment)
     promotion.handled_at = timezone.now()
     reason = (
-        f"Promoted automatically after {source.label} was verified in {source.environment.name}."
+        f"Promoted automatically after {source.label} was deployed to {source.environment.name}."
     )
     try:
         with transaction.atomic():

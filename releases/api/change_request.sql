@@ -20,6 +20,7 @@ SELECT json_build_object(
         SELECT json_agg(json_build_object(
             'name', g.name,
             'outcome', g.outcome,
+            'applicable', g.applicable,
             'detail', g.detail,
             'satisfied_by', g.satisfied_by,
             'artifact_version', i.artifact_version_id,
@@ -104,6 +105,11 @@ SELECT json_build_object(
     ),
     'blocking', cr.blocking,
     'notices', cr.notices,
+    'risks', ARRAY(
+        SELECT json_build_object(
+            'code', risk -> 'code', 'severity', risk -> 'severity', 'message', risk -> 'message'
+        ) FROM jsonb_array_elements(cr.risks) risk
+    ),
     'running', coalesce(cr.running, '[]'),
     'goes_back', coalesce(cr.running, '[]') @> '[{{"is_newer": true}}]',
     'dry_run', CASE WHEN cr.dry_run <> '{{}}' THEN json_build_object(

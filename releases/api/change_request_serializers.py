@@ -173,6 +173,10 @@ class GateSerializer(serializers.Serializer[Any]):
 
     name = serializers.CharField()
     outcome = serializers.ChoiceField([str(verdict) for verdict in GateVerdict])
+    applicable = serializers.BooleanField(
+        help_text="False if the gate checked nothing. Its outcome is then `pass`, because it does "
+        "not block, but do not count it as passed."
+    )
     detail = serializers.CharField()
     satisfied_by = serializers.CharField(help_text="How to make the gate pass.")
     artifact_version = serializers.IntegerField(allow_null=True)
@@ -343,6 +347,14 @@ class ReviewReadSerializer(serializers.Serializer[Any]):
     reviewed_at = serializers.DateTimeField(allow_null=True)
 
 
+class RiskSerializer(serializers.Serializer[Any]):
+    """An adverse fact that approvers should weigh. It does not block the change."""
+
+    code = serializers.CharField(help_text="The type of risk. Later versions may add types.")
+    severity = serializers.CharField(help_text="`serious` or `warning`.")
+    message = serializers.CharField()
+
+
 class ChangeRequestSerializer(serializers.Serializer[Any]):
     """A change request with its gates, approvals and deployment status."""
 
@@ -375,6 +387,7 @@ class ChangeRequestSerializer(serializers.Serializer[Any]):
         child=serializers.CharField(),
         help_text="Information for approvers. Notices do not block the change.",
     )
+    risks = RiskSerializer(many=True, help_text="Worst first. Empty once the request has ended.")
     running = DeployedArtifactSerializer(many=True)
     goes_back = serializers.BooleanField(help_text="Whether the change is a downgrade.")
     dry_run = DryRunSerializer(

@@ -101,6 +101,7 @@ class DryRunView(BaseApiView):
                 {
                     "name": result.name,
                     "outcome": result.outcome,
+                    "applicable": result.applicable,
                     "detail": result.detail,
                     "satisfied_by": result.satisfied_by,
                     "artifact_version": result.item.artifact_version_id if result.item else None,

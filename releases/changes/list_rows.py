@@ -1,6 +1,6 @@
 """A change request as a list row, shared by the inbox, project pages and other lists."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from functools import lru_cache
@@ -206,3 +206,9 @@ def join_with_and(names: list[str]) -> str:
     """Return ``A``, ``A and B`` or ``A, B and C``."""
     *first, last = names or [""]
     return f"{', '.join(first)} and {last}" if first else last
+
+
+def join_first(names: Sequence[str], limit: int = 5) -> str:
+    """Return the first names, as in ``A, B and 3 more``."""
+    more = [f"{len(names) - limit} more"] if len(names) > limit else []
+    return join_with_and([*names[:limit], *more])

@@ -8,6 +8,8 @@ from dataclasses import replace
 
 from releases.contents.locations import find_relocated_labels
 from releases.contents.version_changes import VersionChange
+from releases.evaluation.failed_reports import find_failed_reports
+from releases.evaluation.gate_finding import GateFinding
 from releases.evaluation.regrouping import find_regrouped_releases
 from releases.evaluation.target_dry_run import DryRun
 from releases.history.rejections import find_standing_rejections
@@ -24,23 +26,50 @@ def find_content_reasons(
     steps: Sequence[VersionChange],
     restored: ChangeRequest | None,
     dry_run: DryRun | None,
+    gates: Sequence[GateFinding],
 ) -> Iterator[str]:
-    """Yield what the content's history, its location and its effect hold against approval-free paths.
+    """Yield what the content's history, its reports and its effect hold against approval-free paths.
 
     Args:
         restored: the request that a rollback returns to.
     """
-    if effective.policy and _has_approval_free_path(effective, change_request.kind):
+    if not effective.policy or not _has_approval_free_path(effective, change_request.kind):
+        return
+    kinds = None
+    if change_request.environment.protected:
+        yield from _find_unread_failures(steps, gates, restored)
+    else:
         kinds = {gate.evidence for gate in effective.policy.gates if gate.evidence}
-        yield from find_regrouped_releases(change_request, steps, kinds, restored)
-        if change_request.kind != ChangeKind.PROMOTION:  # standard changes have stricter rules
-            yield from find_standing_rejections(change_request, steps)
-        if dry_run and change_request.kind != ChangeKind.EMERGENCY:
-            yield from dry_run.side_effects
+    yield from find_regrouped_releases(change_request, steps, kinds, restored)
+    if change_request.kind != ChangeKind.PROMOTION:  # standard changes have stricter rules
+        yield from find_standing_rejections(change_request, steps)
+    if dry_run and change_request.kind != ChangeKind.EMERGENCY:
+        yield from dry_run.side_effects
+
+
+def find_location_problems(
+    change_request: ChangeRequest, steps: Sequence[VersionChange], restored: ChangeRequest | None
+) -> Iterator[str]:
+    """Yield why a URI may have other content than its digest says, which ends approval-free paths."""
     if restored is None and not change_request.imported:
         yield from find_reused_uris(change_request, steps)
         if change_request.kind != ChangeKind.EMERGENCY:  # it claims nothing from earlier labels
             yield from _find_other_locations(change_request, steps)
+
+
+def _find_unread_failures(
+    steps: Sequence[VersionChange], gates: Sequence[GateFinding], restored: ChangeRequest | None
+) -> list[str]:
+    """A rollback keeps its path if the report had failed already when its content was deployed."""
+    since = restored.deployed_at if restored else None
+    titles = {
+        failure.title
+        for failure in find_failed_reports(steps, gates)
+        if failure.is_changed
+        and not failure.gates
+        and (since is None or failure.report.added_at > since)
+    }
+    return [f"{title} failed, and no gate reads it." for title in sorted(titles)]
 
 
 def _has_approval_free_path(effective: EffectivePolicy, kind: str) -> bool:

@@ -28,7 +28,11 @@ from releases.contents.authorship import ReleaseAuthors, find_skipped_version_au
 from releases.contents.deployed_versions import present_in
 from releases.contents.hosted_models import find_ended_hosted_models
 from releases.contents.version_changes import VersionChange, build_version_changes
-from releases.evaluation.approval_free import find_content_reasons, select_approval_rules
+from releases.evaluation.approval_free import (
+    find_content_reasons,
+    find_location_problems,
+    select_approval_rules,
+)
 from releases.evaluation.gate_finding import GateFinding
 from releases.evaluation.gate_results import (
     evaluate_gates,
@@ -117,6 +121,10 @@ class ChangeRequestEvaluation:
     """Whether this is a standard change; None if the policy defines none."""
     approval_reasons: tuple[str, ...]
     """Why the change has no approval-free path, whatever the policy allows."""
+    location_problems: tuple[str, ...]
+    """Those of the reasons that are about the content at a URI."""
+    restored: ChangeRequest | None
+    """The request that a rollback returns to."""
     self_service: tuple[SelfService, ...]
     """The blocks that involved people lifted themselves."""
     confirmation_ids: tuple[int, ...]
@@ -192,7 +200,6 @@ def evaluate(
         items: the release's items with their versions and artifacts, if already loaded.
     """
     effective = get_effective_policy(change_request.environment)
-    version = effective.version
     items = _get_items(change_request) if items is None else items
     versions = [item.artifact_version for item in items]
     present = present_in([change_request.environment_id], [row.artifact_id for row in versions])
@@ -237,10 +244,12 @@ def evaluate(
     bars = find_release_quarantines(change_request.release, versions)
     all_rules = policy.approvals if policy else ()
     standard, self_service = None, []
+    location_problems = tuple(find_location_problems(change_request, steps, restored))
     # Every reason why this change has no approval-free path, one sentence each.
-    approval_reasons = list(
-        find_content_reasons(change_request, effective, steps, restored, dry_run)
-    )
+    approval_reasons = [
+        *find_content_reasons(change_request, effective, steps, restored, dry_run, gates),
+        *location_problems,
+    ]
     if policy:
         self_service = find_self_service(
             change_request, policy, steps, gates, bars, authors, involvement
@@ -282,7 +291,7 @@ def evaluate(
     confirmations = _find_missing_confirmations(change_request, versions, gates)
     return ChangeRequestEvaluation(
         at=at,
-        policy_version=version,
+        policy_version=effective.version,
         policy=policy,
         gates=gates,
         authors=authors,
@@ -296,7 +305,7 @@ def evaluate(
         invalid_approvals=tuple(approval for approval in given if approval not in approvals),
         obstacles=(
             *_find_policy_blockers(
-                change_request, policy if version else None, approvers, confirmations
+                change_request, policy if effective.version else None, approvers, confirmations
             ),
             *effective.find_unmet_requirements(change_request.environment),
             *identity.get_model_blockers(versions),
@@ -317,6 +326,8 @@ def evaluate(
         dry_run=dry_run,
         standard=standard,
         approval_reasons=tuple(approval_reasons),
+        location_problems=location_problems,
+        restored=restored,
         self_service=tuple(self_service),
         confirmation_ids=confirmations,
         start=check_deployment_start(change_request, at=at),

@@ -217,6 +217,9 @@ def _check_known_authors(policy: Policy, authors: ReleaseAuthors) -> GateFinding
     allows_unknown = policy.unknown_authors is UnknownAuthorsAction.ALLOW
     # An agent needs no account. The warning stays, because it is part of pending approvals.
     messages = [*authors.unknown, *(authors.unlinked_agents if allows_unknown else ())]
+    if not messages and not authors.known:
+        message = "No person wrote a commit since the repository's starting commit."
+        return GateFinding(gate, None, GateOutcome.not_applicable(message), None)
     if not messages:
         since = " since the repository's starting commit" if authors.has_former_authors else ""
         outcome = GateOutcome(
@@ -243,9 +246,7 @@ def _check_known_authors(policy: Policy, authors: ReleaseAuthors) -> GateFinding
 
 def exempt_restored_authors(findings: Sequence[GateFinding]) -> list[GateFinding]:
     """For a rollback to content that was approved here: its authors are not excluded, known or not."""
-    outcome = GateOutcome(
-        GateVerdict.PASS, "This content was approved for this environment before."
-    )
+    outcome = GateOutcome.not_applicable("This content was approved for this environment before.")
     return [
         finding._replace(outcome=outcome)
         if finding.gate == KNOWN_AUTHORS_GATE and not finding.is_passing

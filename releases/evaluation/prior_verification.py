@@ -17,6 +17,7 @@ from releases.contents.same_releases import find_relocated_releases
 from releases.evaluation.gate_finding import GateFinding
 from releases.gates import GateOutcome
 from releases.gates.violations import Violations
+from releases.hooks import WAS_VERIFIED
 from releases.models import ChangeRequest
 from releases.policy.document import Policy, PromotionRequirement
 from releases.states import GateVerdict
@@ -55,39 +56,45 @@ def check_prior_verification(
             "environment__former_names",
             "environment_id",
             "deployed_at",
+            WAS_VERIFIED.load()(),
         )
     )
     relocated = find_relocated_releases(release.pk, versions, {row[0] for row in rows})
     rows = [row for row in rows if row[0] not in relocated]
-    verified = {
+    verified = {row[3] for row in rows if row[5]}
+    deployed = {
         name: (environment_id, since)
-        for _, today, former, environment_id, since in rows
+        for _, today, former, environment_id, since, _ in rows
         for name in (today, *former)
     }
     required = timedelta(hours=requires.soak_hours or 0)
     spans = (
-        spans_in(list({environment_id for environment_id, _ in verified.values()}), versions)
+        spans_in(list({environment_id for environment_id, _ in deployed.values()}), versions)
         if required
         else []
     )
     is_ambiguous = bool(spans and find_relocated_labels(change_request.environment_id, versions))
     results = []
     for name in requires.verified_in:
-        environment_id, since = verified.get(name, (None, None))
+        environment_id, since = deployed.get(name, (None, None))
         environment_spans = [span for span in spans if span.environment_id == environment_id]
         times = _find_common_spans(environment_spans, versions, at)
         if since and is_ambiguous:  # the spans are those of the digests, at any location
             first = min(row[4] or at for row in rows if row[3] == environment_id)
             times = _overlaps(times, [(first, at)])
         soak = _Soak(required, times, at)
-        results.append(_build_result(release.version, name, since, soak))
+        results.append(
+            _build_result(
+                release.version, name, since, soak, is_verified=environment_id in verified
+            )
+        )
     return results
 
 
 def inherit_prior_verification(
     findings: Sequence[GateFinding], policy: Policy, restored: ChangeRequest | None
 ) -> list[GateFinding]:
-    """Pass the prerequisites that a rollback's content met, or had waived, when it was deployed there."""
+    """Skip the prerequisites that a rollback's content met, or had waived, when it was deployed there."""
     if restored is None or restored.statement is None:
         return list(findings)
     prerequisites = {
@@ -100,10 +107,9 @@ def inherit_prior_verification(
         for gate in restored.statement.document["gates"]
         if gate["outcome"] in {GateVerdict.PASS, GateVerdict.WAIVED}
     }
-    message = f"This rollback returns to the content of {restored.label}, which passed this gate."
-    passed = GateOutcome(GateVerdict.PASS, message)
+    message = f"This rollback returns to the content of {restored.label}, which was cleared here."
     return [
-        GateFinding(finding.gate, None, passed, None)
+        GateFinding(finding.gate, None, GateOutcome.not_applicable(message), None)
         if finding.gate in inherited and not finding.is_passing
         else finding
         for finding in findings
@@ -151,13 +157,19 @@ def _overlaps(spans: list[_TimeSpan], others: list[_TimeSpan]) -> list[_TimeSpan
 
 
 def _build_result(
-    version: str, name: str, since: datetime | None, soak: _Soak
+    version: str, name: str, since: datetime | None, soak: _Soak, *, is_verified: bool
 ) -> PriorVerification:
     """Build the result. Its message must not change while only time passes."""
     if since is None:
         message = f"Release {version} has not been deployed to {name} and verified there."
         unmet = {f"deployment to {name}": 1, **soak.violations}
         return _build_inconclusive(name, message, f"Promote it to {name} first.", unmet)
+    if soak.elapsed >= soak.required and not is_verified:
+        message = (
+            f"Release {version} was deployed to {name} on {since:%Y-%m-%d}, but Gatehouse did not "
+            "check what ran there."
+        )
+        return PriorVerification(name, GateOutcome.not_applicable(message))
     if soak.elapsed >= soak.required:
         message = f"Release {version} was verified in {name} on {since:%Y-%m-%d}."
         return PriorVerification(name, GateOutcome(GateVerdict.PASS, message))

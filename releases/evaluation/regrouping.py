@@ -20,13 +20,13 @@ from report_formats.outcomes import EvidenceOutcome
 def find_regrouped_releases(
     change_request: ChangeRequest,
     steps: Sequence[VersionChange],
-    kinds: Collection[str],
+    kinds: Collection[str] | None,
     restored: ChangeRequest | None,
 ) -> Iterator[str]:
     """Yield a message for each such release. Runs one query if no other release has the new digests.
 
     Args:
-        kinds: the kinds of reports that gates read.
+        kinds: the kinds of reports that count; None for all.
         restored: the request that a rollback returns to. Older reports do not count against it.
     """
     versions = [step.to for step in steps]
@@ -44,7 +44,8 @@ def find_regrouped_releases(
     )
     quarantined = set(quarantines.values_list("digest", flat=True))
     own_id = change_request.release_id
-    rows = load_reports(Q(release__in=[own_id, *(found.release.pk for found in others)]), kinds)
+    about = Q(release__in=[own_id, *(found.release.pk for found in others)])
+    rows = load_reports(about if kinds is None else about & Q(kind__in=kinds))
     failures = [
         row
         for row in rows

@@ -71,10 +71,7 @@ def evaluate_on_items(
             )
             for item, item_data in applicable
         ]
-    not_applicable = GateOutcome(
-        GateVerdict.PASS, "This gate does not apply to any item in the release."
-    )
-    return [GateFinding(gate.name, None, not_applicable, None)]
+    return [GateFinding(gate.name, None, GateOutcome.not_applicable(), None)]
 
 
 def _evaluate_on_release(

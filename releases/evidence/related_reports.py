@@ -45,7 +45,7 @@ def load_related_reports(
     if not releases and not any(aliases.values()):
         return {}
     condition = Q(release__in=releases) | Q(artifact_version__in=set().union(*aliases.values()))
-    rows = load_reports(condition, kinds)
+    rows = load_reports(condition & Q(kind__in=kinds))
     related = {}
     for version in versions:
         for kind in {row.kind for row in rows}:
@@ -62,10 +62,10 @@ def load_related_reports(
     return build_current_reports(related)
 
 
-def load_reports(condition: Q, kinds: Collection[str]) -> list[Evidence]:
+def load_reports(condition: Q) -> list[Evidence]:
     """Return the current reports for ``exclude_rerun_reports``; one query."""
     replaced = Evidence.objects.filter(replaced_by=OuterRef("pk"))
-    rows = Evidence.objects.current().without_monitoring().filter(condition, kind__in=kinds)
+    rows = Evidence.objects.current().without_monitoring().filter(condition)
     rows = rows.select_related("run", "added_by", "release", "artifact_version__artifact")
     return list(rows.annotate(has_replaced=Exists(replaced)))
 

@@ -69,6 +69,7 @@ def evaluate_comparison(
         else result
         for result in results
     ]
+    has_measured = bool(results)
     if inputs.champion is None and any(metric.needs_champion for metric in compare.metrics):
         results.append(_no_champion_result(compare.no_champion, item, inputs.environment))
     elif inputs.why_not_compared:
@@ -87,6 +88,7 @@ def evaluate_comparison(
         verdict,
         f"{item}: {' '.join(dict.fromkeys(result.message for result in deciding))}",
         (gate.satisfied_by or _join_remedies(remedies)) if verdict != GateVerdict.PASS else "",
+        applicable=has_measured or verdict != GateVerdict.PASS,
     )
 
 

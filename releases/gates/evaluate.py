@@ -91,13 +91,13 @@ def evaluate_for_items(
 ) -> GateOutcome:
     """Evaluate `gate` on every item it applies to and return the worst result.
 
-    A gate that applies to no item passes. Raises ValueError if `items` is empty.
+    Raises ValueError if `items` is empty.
     """
     if not items:
         raise ValueError("Cannot evaluate a release without items.")
     applicable = [(item, report) for item, report in items if gate.applies_to.includes(item)]
     if not applicable:
-        return GateOutcome(GateVerdict.PASS, "This gate does not apply to any item in the release.")
+        return GateOutcome.not_applicable()
     return combine_outcomes(
         evaluate_gate(gate, item, report, context, now) for item, report in applicable
     )
@@ -113,6 +113,7 @@ def combine_outcomes(outcomes: Iterable[GateOutcome]) -> GateOutcome:
         " ".join(dict.fromkeys(result.satisfied_by for result in deciding if result.satisfied_by)),
         merge_violations(result.violations for result in deciding),
         " ".join(dict.fromkeys(result.description for result in deciding)),
+        applicable=any(result.applicable for result in deciding),
     )
 
 

@@ -167,6 +167,15 @@ class GateOutcome:
     """The violations, if the message alone does not identify them."""
     explanation: str = field(default="", compare=False)
     """The failure in the user's words. Unlike `message`, waivers and findings never compare it."""
+    applicable: bool = field(default=True, compare=False)
+    """False if the gate checked nothing."""
+
+    @classmethod
+    def not_applicable(
+        cls, message: str = "This gate does not apply to any item in the release."
+    ) -> "GateOutcome":
+        """Return a result that does not block. Statements and API clients know it as ``pass``."""
+        return cls(GateVerdict.PASS, message, applicable=False)
 
     @property
     def description(self) -> str:

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
 from functools import cached_property
 from itertools import chain
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from catalog.artifacts.identity import SameContent, find_fact_sources, shares_digest
 from catalog.models import ArtifactVersion
@@ -108,15 +108,22 @@ class VersionOutcomes:
         outcomes = defaultdict(list)
         for pk, number, state, deployed_at, since, running, notices in rows:
             is_partly_rolled_back = state == ChangeRequestState.DEPLOYED and notices
-            content = (versions[pk].artifact.name, versions[pk].digest)
             outcomes[pk].append(
                 PastDeploymentOutcome(
                     number,
                     ChangeRequestState.ROLLED_BACK if is_partly_rolled_back else state,
                     deployed_at or since,
                     was_deployed=deployed_at is not None,
-                    was_running=content
-                    in {(row["artifact"], row["digest"]) for row in running or ()},
+                    was_running=is_running(versions[pk], running),
                 )
             )
         return outcomes
+
+
+def is_running(version: ArtifactVersion, running: Iterable[Mapping[str, Any]] | None) -> bool:
+    """Return whether a request's ``running`` shows that the version's digest was deployed already."""
+    return any(
+        (row["artifact"], row["digest"]) == (version.artifact.name, version.digest)
+        and row.get("is_certain", True)
+        for row in running or ()
+    )

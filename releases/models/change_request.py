@@ -17,6 +17,7 @@ from releases.models.release import Release, ReleaseItem
 from releases.models.rendering import HelmValues
 from releases.states import (
     FINAL_STATES,
+    NOT_APPLICABLE,
     OPEN_STATES,
     TRANSITIONS,
     UNSUCCESSFUL_STATES,
@@ -167,6 +168,8 @@ class ChangeRequest(Confirmable):
     """
     notices = models.JSONField(default=list)
     """Non-blocking warnings for approvers. A deployed request has one only if it was partly rolled back."""
+    risks = models.JSONField(default=list, db_default=models.Value([], models.JSONField()))
+    """The risks at the last evaluation, worst first; see ``releases.risks``."""
     held_by = models.JSONField(default=list)
     """Why the deployment may not start now, even if approved; see releases.may_begin."""
     held_until = models.DateTimeField(null=True, blank=True)
@@ -350,6 +353,8 @@ class GateResult(models.Model):
     name = models.CharField(max_length=100)
     item = models.ForeignKey(ReleaseItem, models.PROTECT, null=True, blank=True, related_name="+")
     outcome = models.CharField(max_length=12, choices=GateVerdict)
+    applicable = models.BooleanField(default=True, db_default=True)
+    """False if the gate checked nothing. Its outcome is then ``pass``; show ``status`` instead."""
     detail = models.TextField()
     satisfied_by = models.TextField(blank=True)
     evidence = models.ForeignKey(Evidence, models.PROTECT, null=True, blank=True, related_name="+")
@@ -390,6 +395,11 @@ class GateResult(models.Model):
 
     def __str__(self) -> str:
         return f"{self.name}: {self.outcome}"
+
+    @property
+    def status(self) -> str:
+        """The outcome to show and to count."""
+        return self.outcome if self.applicable else NOT_APPLICABLE
 
     @property
     def sentence(self) -> str:

@@ -9,6 +9,7 @@ from django.contrib.postgres.fields import ArrayField
 from django.contrib.postgres.indexes import GinIndex
 from django.db import models
 from django.db.models.functions import JSONObject
+from django.urls import reverse
 from django.utils import timezone
 
 from catalog.models import ArtifactVersion, Confirmable, Project
@@ -174,6 +175,15 @@ class Evidence(Confirmable):
 
     def __str__(self) -> str:
         return f"{self.kind} of {self.artifact_version or self.release}"
+
+    def get_absolute_url(self) -> str:
+        if self.release is None:
+            page = reverse("releases:artifact-version", args=[self.artifact_version_id])
+        else:
+            page = reverse(
+                "releases:release", args=[self.release.project.slug, self.release.version]
+            )
+        return f"{page}#evidence-{self.pk}"
 
     @property
     def is_manual(self) -> bool:

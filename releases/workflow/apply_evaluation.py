@@ -22,8 +22,9 @@ from releases.changes.queue import enqueue_deployment, enqueue_dry_run
 from releases.contents.version_changes import serialize_for_display
 from releases.evaluation.approval_progress import serialize_rule_progress
 from releases.evaluation.evaluator import ChangeRequestEvaluation, evaluate
-from releases.evaluation.warnings import collect_warnings
 from releases.models import Approval, ChangeRequest, GateResult, Statement
+from releases.risks.storage import store_risks
+from releases.risks.warnings import collect_warnings
 from releases.states import APPROVED_STATES, ChangeRequestState, ChangeRequestTransition
 from releases.workflow.contributors import sync_contributors
 from releases.workflow.transitions import apply_transition
@@ -57,8 +58,9 @@ def apply_evaluation(
         why: the cause as a clause, such as "new evidence arrived".
         evaluation: an evaluation made since the row was locked, to avoid repeating it.
     """
-    if evaluation is None:
-        evaluation = evaluate(change_request, at=timezone.now())
+    # An approval or a clearance check passes its own evaluation, and changes no risk.
+    may_change_risks = evaluation is None
+    evaluation = evaluation or evaluate(change_request, at=timezone.now())
     changes = _describe_statement_changes(change_request, evaluation)
     _invalidate_approvals(change_request, evaluation, changes, by=by)
     is_current = _is_state_current(change_request, evaluation)
@@ -87,6 +89,8 @@ def apply_evaluation(
         # State, statement and policy are unchanged. Naming them in the UPDATE would fire the
         # trigger that requires an audit event.
         change_request.save(update_fields=_EVALUATION_FIELDS)
+    if may_change_risks or not is_current:
+        store_risks(change_request, evaluation)
     return evaluation
 
 
@@ -226,6 +230,7 @@ def build_gate_results(
             name=finding.gate,
             item=finding.item,
             outcome=finding.outcome.outcome,
+            applicable=finding.outcome.applicable,
             detail=finding.outcome.description,
             satisfied_by=finding.outcome.satisfied_by,
             evidence=finding.evidence,

@@ -16,7 +16,9 @@ from releases.approvals.emergency_reviews import open_emergency_review
 from releases.audit_events import ReleaseEvent
 from releases.changes.pinning import pin_environment
 from releases.contents.values import changes_values
+from releases.history.outcomes import ADVERSE_OUTCOME_STATES
 from releases.models import ChangeKind, ChangeRequest
+from releases.risks.storage import refresh_related_risks
 from releases.states import FINAL_STATES, ChangeRequestTransition
 from releases.workflow.shipped import trace_shipped_artifacts
 
@@ -26,6 +28,7 @@ _CLEARED_FIELDS: Final = (
     "blocking",
     "waiting_for",
     "notices",
+    "risks",
     "held_by",
     "held_until",
     "check_again_at",
@@ -58,9 +61,12 @@ def apply_transition(
         change_request.blocking = []
         change_request.waiting_for = []
         change_request.notices = []
+        change_request.risks = []
         change_request.held_by = []
         change_request.held_until = None
         change_request.check_again_at = None
+    if change_request.state in ADVERSE_OUTCOME_STATES:
+        refresh_related_risks(change_request)
     if changed is None:
         change_request.save()
     else:

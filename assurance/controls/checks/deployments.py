@@ -57,11 +57,14 @@ _PASSING_OUTCOMES: Final = ", ".join(
     f"'{verdict}'" for verdict in GateVerdict if verdict.is_passing
 )
 
+# A change is a case only if a gate of its policy checked something. Every policy has the authors gate.
 _GATES_PASSED_SQL: Final = f"""
 SELECT {CHANGE_COLUMNS_SQL}, c.at, failed.gate IS NULL AS holds,
     'A gate did not pass: ' || coalesce(failed.gate, '') AS why, 1::bigint AS cases
 FROM (
-    SELECT * FROM changes WHERE EXISTS (SELECT FROM releases_gateresult g WHERE g.change_request_id = number)
+    SELECT * FROM changes WHERE EXISTS (SELECT FROM releases_gateresult g
+        WHERE g.change_request_id = number AND g.applicable
+            AND (g.name <> '{KNOWN_AUTHORS_GATE}' OR g.outcome NOT IN ({_PASSING_OUTCOMES})))
 ) c FULL JOIN (
     SELECT g.change_request_id AS number, min(g.name) AS gate FROM releases_gateresult g
     WHERE g.outcome NOT IN ({_PASSING_OUTCOMES}) AND g.change_request_id IN (SELECT number FROM changes)
@@ -223,7 +226,7 @@ SOURCE: Final = ControlCheckGroup(
         ControlCheck(
             name="gates-let-through",
             title="Every policy gate passed or was waived",
-            cases="deployed changes",
+            cases="deployed changes with an applicable gate",
             source=(*_TABLES, "releases_gateresult"),
             sql=_GATES_PASSED_SQL,
             needs=("carried", "changes"),

@@ -82,10 +82,11 @@ signed AS (
     WHERE {no_self_approval.VALID_APPROVAL_SQL.format("a")}
     GROUP BY a.change_request_id
 ),
-waived AS (
-    SELECT g.change_request_id AS number, count(*) AS gates
+gates AS (
+    SELECT g.change_request_id AS number, count(*) FILTER (WHERE g.outcome = 'waived') AS waived,
+        count(*) FILTER (WHERE g.outcome = 'pass' AND g.applicable) AS passed,
+        string_agg(g.name, '; ' ORDER BY g.position) FILTER (WHERE NOT g.applicable) AS inapplicable
     FROM chosen c JOIN releases_gateresult g ON g.change_request_id = c.number
-    WHERE g.outcome = 'waived'
     GROUP BY g.change_request_id
 )
 SELECT 'CR-' || c.number AS change_request, c.project, c.environment, en.tier,
@@ -101,13 +102,14 @@ SELECT 'CR-' || c.number AS change_request, c.project, c.environment, en.tier,
     s.first_at AS first_approved_at, s.last_at AS last_approved_at, t.rules_met_at,
     t.deploying_at AS deployment_started_at, cr.deployed_at,
     t.approved_first AS approval_before_deployment,
-    coalesce(w.gates, 0) AS gates_waived,
+    coalesce(g.waived, 0) AS gates_waived,
     coalesce(t.events, 0) AS events, coalesce(t.unsealed, 0) AS unsealed_events,
     t.first_leaf, t.last_leaf,
     (SELECT coalesce(string_agg((b ->> 'name') || ' v' || (b ->> 'version') || ' ' || (b ->> 'digest'),
             '; ' ORDER BY b ->> 'name'), '')
         FROM jsonb_array_elements(st.document -> 'baselines') b) AS baselines,
-    coalesce(st.document #> '{{standard,result}}' = 'true', false) AS standard_change
+    coalesce(st.document #> '{{standard,result}}' = 'true', false) AS standard_change,
+    coalesce(g.passed, 0) AS gates_passed, coalesce(g.inapplicable, '') AS gates_not_applicable
 FROM chosen c
     JOIN releases_changerequest cr ON cr.number = c.number
     JOIN catalog_project p ON p.id = cr.project_id
@@ -120,7 +122,7 @@ FROM chosen c
     LEFT JOIN releases_statement st ON st.id = cr.statement_id
     LEFT JOIN told t ON t.stream = c.stream
     LEFT JOIN signed s ON s.number = c.number
-    LEFT JOIN waived w ON w.number = c.number
+    LEFT JOIN gates g ON g.number = c.number
 ORDER BY c.number
 """
 
@@ -284,7 +286,7 @@ _COLUMNS: Final = {
     "commit": "Source commit",
     "content_digest": "SHA-256 of the release content, to which approvals are bound",
     "decision": "approved or rejected",
-    "deployed_at": "Time the change was deployed and verified (UTC); empty if it was not",
+    "deployed_at": "Time the change was deployed (UTC); empty if it was not",
     "deployment_started_at": "Time the first deployment started (UTC)",
     "digest": "Content digest",
     "due_at": "Due date (UTC)",
@@ -343,6 +345,8 @@ _COLUMNS: Final = {
     "waived_by": "Pseudonym of the user who granted the waiver",
     "waiver": "ID of the waiver",
     "voided_at": "Time the approval was invalidated (UTC); empty while it is valid",
+    "gates_passed": "Number of gates that checked something and passed",
+    "gates_not_applicable": "Gates that were not applicable, because they checked nothing",
 }
 
 SOURCE: Final = PopulationSource(

@@ -21,7 +21,9 @@ from deployments.trains.models import TrainMember
 from deployments.trains.views.trains import BaseTrainPage
 from releases.changes.list_rows import get_approvable_rules, join_with_and, summarize_blockers
 from releases.errors import ReauthenticationRequired
+from releases.evaluation.gate_summary import summarize_gates
 from releases.models import ChangeRequest, GateResult, ReleaseItem
+from releases.risks.risk import Risk, get_other_notices, get_stored_risks
 from releases.states import ChangeRequestState, GateVerdict
 from releases.workflow.decisions import describe_decision_error
 
@@ -40,13 +42,21 @@ class MemberReview(NamedTuple):
 
     member: TrainMember
     changes: list[ArtifactChange]
-    passed_count: int
+    gates_summary: str
     gates: list[GateResult]
     """The gates that did not simply pass."""
     can_approve: bool
     note: str
     notices: list[str]
     """The warnings that not every member has, and the restrictions that will delay it."""
+
+    @property
+    def risks(self) -> list[Risk]:
+        return get_stored_risks(self.member.change_request)
+
+    @property
+    def has_serious_risk(self) -> bool:
+        return any(risk.is_serious for risk in self.risks)
 
 
 class ReviewTrainPage(FormPage, BaseTrainPage):
@@ -129,13 +139,15 @@ def _find_shared_notices(requests: list[ChangeRequest]) -> list[str]:
     """Return the warnings that every request has. Repeated on each, they would hide the others."""
     if not requests[1:]:
         return []
-    return [text for text in requests[0].notices if all(text in r.notices for r in requests)]
+    return [
+        text for text in get_other_notices(requests[0]) if all(text in r.notices for r in requests)
+    ]
 
 
 def _build_review(member: TrainMember, user: User, shared_notices: list[str]) -> MemberReview:
     request = member.change_request
     gates = list(request.gate_results.all())
-    notable = [gate for gate in gates if gate.outcome != GateVerdict.PASS]
+    notable = [gate for gate in gates if gate.status != GateVerdict.PASS]
     is_awaiting = request.state == ChangeRequestState.AWAITING_APPROVAL
     can_approve = is_awaiting and user.pk in request.waiting_for
     if can_approve:
@@ -143,10 +155,10 @@ def _build_review(member: TrainMember, user: User, shared_notices: list[str]) ->
         note = f"Your approval counts toward {rules}." if rules else ""
     else:
         note = _explain_not_approvable(request, user)
-    changes, passed_count = _compare_versions(request), len(gates) - len(notable)
-    notices = [text for text in request.notices if text not in shared_notices]
+    changes, summary = _compare_versions(request), summarize_gates(gates)
+    notices = [text for text in get_other_notices(request) if text not in shared_notices]
     notices += request.held_by if request.held_until != request.not_before else []
-    return MemberReview(member, changes, passed_count, notable, can_approve, note, notices)
+    return MemberReview(member, changes, summary, notable, can_approve, note, notices)
 
 
 def _explain_not_approvable(request: ChangeRequest, user: User) -> str:

@@ -179,7 +179,9 @@ def handle_check(client: ApiClient, args: argparse.Namespace) -> int:
     client.console.result = result
     client.console.info("Dry run passed." if result["would_pass"] else "Dry run failed.")
     for gate in result.get("gates", ()):
-        if gate["outcome"] not in ("pass", "waived"):
+        if gate.get("applicable") is False:
+            client.console.item(f"{gate['name']}: Not applicable. {gate['detail']}")
+        elif gate["outcome"] not in ("pass", "waived"):
             client.console.item(f"{gate['name']}: {gate['detail']} {gate.get('satisfied_by', '')}")
     for reason in result.get("may_begin", {}).get("reasons", ()):
         client.console.item(f"Cannot start now: {reason}")

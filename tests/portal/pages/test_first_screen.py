@@ -15,8 +15,8 @@ from deployments.findings.fixes import find_pending_fixes
 from deployments.findings.kinds.gate_regression import KIND as GATE_REGRESSION
 from deployments.findings.transitions import open_finding
 from models_registry.models import Finding
-from releases.evaluation.warnings import AUTO_ROLLBACK_NOTICE
 from releases.models import GateResult
+from releases.risks.warnings import AUTO_ROLLBACK_NOTICE
 from tests import factories
 
 

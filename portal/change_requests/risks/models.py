@@ -1,10 +1,9 @@
-"""What an approver must know about the models in a release, and its open conditions."""
+"""What an approver must know about the models in a release."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from django.db.models import Exists, OuterRef
-from django.template.defaultfilters import pluralize
 from django.urls import reverse
 
 from catalog.models import ArtifactVersion
@@ -13,39 +12,41 @@ from integrations.alerts.triggering import find_triggering_findings
 from models_registry.inventory.models import InventoryModel
 from models_registry.inventory.tiers import MODEL_KINDS
 from models_registry.models import ModelVersion
-from portal.change_requests.blockers import BlockerLink
 from portal.change_requests.detail import ChangeRequestDetail
+from releases.changes.list_rows import join_first
+from releases.model_review.comparison.panel import ComparisonPanel
 from releases.models import ChangeRequest, Evidence
+from releases.risks.risk import Risk
 
 _MAX_COLUMNS: Final = 5
 
 
-def find_highlights(detail: ChangeRequestDetail) -> Iterator[BlockerLink]:
-    """Yield the highlights. Runs four queries if the release has models, and none otherwise."""
+def find_model_risks(
+    detail: ChangeRequestDetail, comparisons: Sequence[ComparisonPanel]
+) -> Iterator[Risk]:
+    """Yield the risks. Runs four queries if the release has models, and none otherwise."""
     versions = [
         item.artifact_version
         for item in detail.items
         if item.artifact_version.artifact.kind in MODEL_KINDS
     ]
-    if versions:
-        yield from _find_in_registry(detail, versions)
-        yield from _find_lowered_tiers(detail, versions)
-        yield from _find_corrected_comparisons(detail, versions)
-    if conditions := [condition for condition in detail.conditions if condition.is_open]:
-        count, overdue = len(conditions), sum(row.state == "overdue" for row in conditions)
-        message = f"{count} open condition{pluralize(count)}"
-        message += f", {overdue} overdue." if overdue else "."
-        yield BlockerLink(message, "#conditions", "View conditions")
-    findings = find_triggering_findings([version.pk for version in versions]) if versions else {}
+    for panel in comparisons:
+        yield from _find_in_comparison(panel)
+    if not versions:
+        return
+    yield from _find_in_registry(detail, versions)
+    yield from _find_lowered_tiers(detail, versions)
+    yield from _find_corrected_comparisons(detail, versions)
+    findings = find_triggering_findings([version.pk for version in versions])
     for version in versions:
         if finding := findings.get(version.pk):
             message = f"{version} was retrained because of a finding: {finding.sentence}"
-            yield BlockerLink(message, FindingRow(finding).url, "View finding")
+            yield Risk("retrained", message, FindingRow(finding).url, "View finding")
 
 
 def _find_in_registry(
     detail: ChangeRequestDetail, versions: Sequence[ArtifactVersion]
-) -> Iterator[BlockerLink]:
+) -> Iterator[Risk]:
     deployed = {
         name: running.version_id for name, running in detail.deployed_state.by_artifact.items()
     }
@@ -59,17 +60,20 @@ def _find_in_registry(
         url = reverse("models_registry:version", args=[record.pk])
         before = records.get(deployed.get(version.artifact.name))
         if before and (change := describe_input_change(before.signature, record.signature)):
-            yield BlockerLink(
-                f"The input schema of {version} changed: {change}.", url, "View version"
+            yield Risk(
+                "input_schema",
+                f"The input schema of {version} changed: {change}.",
+                url,
+                "View version",
             )
         if record.git_dirty:
             message = f"{version} was trained with uncommitted code changes."
-            yield BlockerLink(message, url, "View version")
+            yield Risk("uncommitted_code", message, url, "View version")
 
 
 def _find_corrected_comparisons(
     detail: ChangeRequestDetail, versions: Sequence[ArtifactVersion]
-) -> Iterator[BlockerLink]:
+) -> Iterator[Risk]:
     deployed = detail.deployed_state.by_artifact
     champions = (deployed.get(version.artifact.name) for version in versions)
     compared = [*(row.pk for row in versions), *(row.version_id for row in champions if row)]
@@ -77,11 +81,10 @@ def _find_corrected_comparisons(
         reclassified_at__gt=detail.change_request.requested_at
     )
     if corrected.exists():
-        yield BlockerLink(
+        yield Risk(
+            "changed_comparison",
             "The model comparison has changed since this request was opened: it no longer uses "
             "production monitoring reports. Review it again.",
-            "",
-            "",
         )
 
 
@@ -115,7 +118,7 @@ def _get_inputs(signature: Mapping[str, Any]) -> dict[str, str]:
 
 def _find_lowered_tiers(
     detail: ChangeRequestDetail, versions: Sequence[ArtifactVersion]
-) -> Iterator[BlockerLink]:
+) -> Iterator[Risk]:
     """Report a tier that was lowered after the model was last deployed to this environment."""
     artifacts = [version.artifact_id for version in versions]
     deployed_since = ChangeRequest.objects.filter(
@@ -125,8 +128,23 @@ def _find_lowered_tiers(
     )
     lowered = InventoryModel.objects.filter(artifact__in=artifacts).exclude(lowered_from="")
     for record in lowered.exclude(Exists(deployed_since)):
-        yield BlockerLink(
+        yield Risk(
+            "lowered_tier",
             f"The risk tier of {record} was lowered from {record.lowered_from} to {record.risk_tier}.",
             record.get_absolute_url(),
             "View model",
         )
+
+
+def _find_in_comparison(panel: ComparisonPanel) -> Iterator[Risk]:
+    anchor = f"#comparison-title-{panel.id}"
+    worse = [row.name for row in panel.metrics if row.tone == "bad"]
+    worse += [chart.title for chart in panel.slices if chart.has_worse]
+    if worse:
+        message = f"{panel.challenger} is worse than {panel.champion} in {join_first(worse)}."
+        yield Risk("worse_model", message, anchor, "View comparison")
+    if unfair := [
+        f"{row.attribute} ({row.percent})" for row in panel.fairness if row.tone == "bad"
+    ]:
+        message = f"{panel.challenger} misses the four-fifths rule for {join_first(unfair)}."
+        yield Risk("unfair_model", message, anchor, "View fairness")

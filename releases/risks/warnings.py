@@ -14,6 +14,7 @@ from releases.evaluation.evaluator import ChangeRequestEvaluation
 from releases.evaluation.target_dry_run import WARNING_MARKER, DryRunResult
 from releases.models import InProgressAction
 from releases.policy.quorum import check_quorum_feasibility
+from releases.risks.risk import Risk, Severity
 
 FREEZE_WARNING_PERIOD: Final = timedelta(days=3)
 """How far ahead to warn about an upcoming freeze."""
@@ -32,22 +33,33 @@ def collect_warnings(evaluation: ChangeRequestEvaluation, expires_at: datetime |
         expires_at: when the change request expires.
     """
     return [
-        *(act.notice for act in evaluation.self_service),
-        *_warn_unconfirmed_credentials(evaluation),
-        *_warn_only_bots(evaluation),
-        *_warn_waived_gates(evaluation),
-        *_warn_about_diff(evaluation),
-        *_warn_about_dry_run(evaluation),
+        *(risk.message for risk in find_warning_risks(evaluation)),
         *_warn_not_standard(evaluation),
         *_warn_absent_approvers(evaluation),
-        *_warn_downgrades(evaluation),
         *_warn_auto_rollback(evaluation),
-        *_warn_removed_quarantines(evaluation),
-        *_warn_dry_run_unreachable(evaluation),
         *_warn_request_expiry(evaluation, expires_at),
         *_warn_approval_expiry(evaluation),
         *_warn_upcoming_freeze(evaluation),
     ]
+
+
+def find_warning_risks(evaluation: ChangeRequestEvaluation) -> Iterator[Risk]:
+    """Yield the warnings about the change itself, as opposed to its schedule and approval rules."""
+    for act in evaluation.self_service:
+        severity = Severity.SERIOUS if act.needs_approver else Severity.WARNING
+        yield Risk("self_service", act.notice, severity=severity)
+    for code, severity, warn in (
+        ("unconfirmed_credential", Severity.WARNING, _warn_unconfirmed_credentials),
+        ("only_bots", Severity.WARNING, _warn_only_bots),
+        ("waived_gate", Severity.SERIOUS, _warn_waived_gates),
+        ("deleted_objects", Severity.SERIOUS, _warn_deleted_objects),
+        ("manifests", Severity.WARNING, _warn_about_diff),
+        ("dry_run", Severity.WARNING, _warn_about_dry_run),
+        ("downgrade", Severity.SERIOUS, _warn_downgrades),
+        ("removed_quarantine", Severity.SERIOUS, _warn_removed_quarantines),
+        ("dry_run", Severity.WARNING, _warn_dry_run_unreachable),
+    ):
+        yield from (Risk(code, message, severity=severity) for message in warn(evaluation))
 
 
 def _warn_unconfirmed_credentials(evaluation: ChangeRequestEvaluation) -> Iterator[str]:
@@ -76,13 +88,17 @@ def _warn_waived_gates(evaluation: ChangeRequestEvaluation) -> Iterator[str]:
             )
 
 
+def _warn_deleted_objects(evaluation: ChangeRequestEvaluation) -> Iterator[str]:
+    diff = evaluation.dry_run.diff if evaluation.dry_run else {}
+    if count := diff and diff["facts"]["removed"]:
+        yield f"This change deletes {count} object{pluralize(count)} from the cluster."
+
+
 def _warn_about_diff(evaluation: ChangeRequestEvaluation) -> Iterator[str]:
     diff = evaluation.dry_run.diff if evaluation.dry_run else {}
     if not diff:
         return
     facts = diff["facts"]
-    if count := facts["removed"]:
-        yield f"This change deletes {count} object{pluralize(count)} from the cluster."
     if facts["rbac_objects"]:
         yield "This change affects roles, role bindings or service accounts."
     if count := len(facts["hooks"]):

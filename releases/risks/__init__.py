@@ -1,0 +1,1 @@
+"""What approvers should weigh about a change request, whatever its policy requires."""

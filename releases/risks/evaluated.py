@@ -1,0 +1,109 @@
+"""The risks that are found when a request is evaluated. ``collect_risks`` adds the others."""
+
+from collections.abc import Iterator
+from dataclasses import replace
+from typing import Final
+
+from django.template.defaultfilters import pluralize
+
+from catalog.models import ArtifactKind, ArtifactVersion
+from releases.changes.list_rows import join_first
+from releases.contents.diffs import load_diff
+from releases.contents.locations import changes_repository
+from releases.evaluation.evaluator import ChangeRequestEvaluation
+from releases.evaluation.failed_reports import find_failed_reports
+from releases.evaluation.manifest_gates import reads_manifest_diff
+from releases.evaluation.regrouping import find_regrouped_releases
+from releases.models import ChangeRequest, Evidence
+from releases.risks.earlier_requests import find_in_earlier_requests
+from releases.risks.risk import Risk, Severity
+from releases.risks.warnings import find_warning_risks
+from releases.states import GateVerdict
+from report_formats.discovery import get_evidence_kind
+from report_formats.outcomes import EvidenceOutcome
+
+MAX_FAILED_REPORTS: Final = 5
+MAX_VALUE_KEYS: Final = 20
+
+
+def find_evaluated_risks(
+    change_request: ChangeRequest, evaluation: ChangeRequestEvaluation
+) -> list[Risk]:
+    """Return the risks in the content's history and reports, and in what the executor would do."""
+    steps = evaluation.steps
+    regrouped = find_regrouped_releases(change_request, steps, None, evaluation.restored)
+    risks = [
+        *find_in_earlier_requests(change_request, steps),
+        *_find_failed_reports(evaluation),
+        *(Risk("regrouped_release", text, severity=Severity.SERIOUS) for text in regrouped),
+        *_find_side_effects(change_request, evaluation),
+        *find_warning_risks(evaluation),
+        *(Risk("unproven_location", text) for text in evaluation.location_problems),
+        *_find_unchecked_items(evaluation),
+    ]
+    return [replace(risk, is_evaluated=True) for risk in risks]
+
+
+def _find_failed_reports(evaluation: ChangeRequestEvaluation) -> Iterator[Risk]:
+    """A gate that reads a failed report and still passes must not hide it."""
+    risks = []
+    for failure in find_failed_reports(evaluation.steps, evaluation.gates):
+        report, verdicts = failure.report, {gate.outcome.outcome for gate in failure.gates}
+        # The findings of an item's own scan are risks by name, with their own severity.
+        is_named = failure.is_own and _has_only_findings(report)
+        if GateVerdict.FAIL in verdicts or (verdicts and is_named):
+            continue
+        is_minor = is_named or not failure.is_changed or verdicts == {GateVerdict.PASS}
+        severity = Severity.WARNING if is_minor else Severity.SERIOUS
+        url = report.get_absolute_url()
+        risks.append(Risk("failed_report", failure.message, url, "View report", severity))
+    risks.sort(key=lambda risk: not risk.is_serious)
+    yield from risks[:MAX_FAILED_REPORTS]
+    if count := len(risks[MAX_FAILED_REPORTS:]):
+        message = f"{count} more report{pluralize(count)} failed."
+        yield Risk("failed_report", message, "#cr-reports", "View reports")
+
+
+def _has_only_findings(report: Evidence) -> bool:
+    """A scan also fails if it finds secrets or does not finish."""
+    is_scan = get_evidence_kind(report.kind).names_flaws
+    return is_scan and report.outcome == EvidenceOutcome.FAIL and not report.facts.get("secrets")
+
+
+def _find_unchecked_items(evaluation: ChangeRequestEvaluation) -> Iterator[Risk]:
+    policy_gates = evaluation.policy.gates if evaluation.policy else ()
+    gates = {gate.name: gate for gate in policy_gates if gate.reads_reports}
+    results = [row for row in evaluation.gates if row.gate in gates and row.outcome.applicable]
+
+    def is_checked(version: ArtifactVersion) -> bool:
+        artifact = version.artifact
+        return any(
+            result.item.artifact_version_id == version.pk
+            if result.item
+            else gates[result.gate].applies_to.covers(artifact.name, artifact.kind)
+            for result in results
+            if artifact.kind == ArtifactKind.CHART or not reads_manifest_diff(gates[result.gate])
+        )
+
+    changed = [step.to for step in evaluation.steps if step.changes_content]
+    if names := [str(version) for version in changed if not is_checked(version)]:
+        yield Risk("unchecked_item", f"No gate checked a report about {join_first(names)}.")
+
+
+def _find_side_effects(
+    change_request: ChangeRequest, evaluation: ChangeRequestEvaluation
+) -> Iterator[Risk]:
+    """Name keys and fields only, because their values can be secrets."""
+    link = ("#cr-manifests", "View diff")
+    diff = load_diff(change_request)
+    if keys := diff and diff["changed_values"]:
+        message = f"It changes Helm values: {join_first(keys, MAX_VALUE_KEYS)}."
+        yield Risk("helm_values", message, *link, Severity.SERIOUS)
+    for message in evaluation.dry_run.side_effects if evaluation.dry_run else ():
+        yield Risk("side_effect", message, *link, Severity.SERIOUS)
+    if moved := [
+        step.to.artifact.name
+        for step in evaluation.steps
+        if any(changes_repository(step.to, deployed.version) for deployed in step.present)
+    ]:
+        yield Risk("side_effect", f"It moves {join_first(moved)} to another image repository.")
