@@ -59,10 +59,10 @@ class _Assistant(DemoService):
         )
 
     def evaluate_and_request(
-        self, version: str, items: list[ArtifactVersion], reason: str, *, cases: int
+        self, version: str, items: list[ArtifactVersion], notes: str, *, cases: int
     ) -> ChangeRequest:
         """Create a release, upload its promptfoo results and request it in production."""
-        release = self.ci.create_release(version, *items)
+        release = self.ci.create_release(version, *items, notes=notes)
         metrics = {"testPassCount": cases, "testFailCount": 0, "testErrorCount": 0}
         prompts = [{"label": "support-prompt", "provider": "chat-model", "metrics": metrics}]
         report = json.dumps({"evalId": f"eval-{version}", "results": {"prompts": prompts}})
@@ -73,7 +73,7 @@ class _Assistant(DemoService):
             file_name="promptfoo.json",
             by=self.ci.account,
         )
-        return self.ci.submit_request(release, self.regions[0], reason)
+        return self.ci.submit_request(release, self.regions[0])
 
 
 def get_assistant_steps(
@@ -115,5 +115,5 @@ def request_prompt_change(shared: SharedSetup) -> ChangeRequest:
     prompt = service.register_prompt(
         "2", 0.2, length="three", handoff="Offer to connect the customer to an agent."
     )
-    reason = "Give shorter answers, and pass refund questions to an agent."
-    return service.evaluate_and_request("1.1.0", [image, prompt, model], reason, cases=48)
+    notes = "Give shorter answers, and pass refund questions to an agent."
+    return service.evaluate_and_request("1.1.0", [image, prompt, model], notes, cases=48)

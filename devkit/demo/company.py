@@ -36,13 +36,6 @@ _CONTENTS: Final[tuple[tuple[Package, ...], ...]] = (
     (),
 )
 """The packages of the services, in turn. One in seven has no SBOM or scan."""
-_REASONS: Final = (
-    "Update the dependencies.",
-    "Retry requests that time out.",
-    "Cache the most frequent query.",
-    "Fix paging of long lists.",
-    "Add request tracing.",
-)
 
 
 class Company:
@@ -84,22 +77,21 @@ class Company:
         service.promote(
             service.create_release(version, contents),
             service.regions,
-            self.random.choice(_REASONS),
             wait_minutes=self.random.randint(5, 90),
         )
 
     def prepare_next_release(self, slug: str, contents: tuple[Package, ...], position: int) -> None:
         """Leave a release blocked, ready to promote, or awaiting approval for production."""
-        service, reason = self.services[slug], self.random.choice(_REASONS)
+        service = self.services[slug]
         if position % 12 == 11:  # noqa: PLR2004 -- one service in twelve
             failing = "test_retry_with_same_key_is_idempotent"
             release = service.create_release("1.2.0", contents, failing_test=failing)
-            service.ci.submit_request(release, service.staging, reason)
+            service.ci.submit_request(release, service.staging)
             return
         release = service.create_release("1.2.0", contents)
-        service.deploy(release, [service.staging], reason, wait_minutes=1)
+        service.deploy(release, [service.staging], wait_minutes=1)
         if position % 3 == 1:
-            service.ci.submit_request(release, service.regions[0], reason, ticket=f"OPS-{position}")
+            service.ci.submit_request(release, service.regions[0], ticket=f"OPS-{position}")
 
     def freeze_finance(self) -> None:
         """Freeze production for two of the finance services."""

@@ -98,8 +98,7 @@ def request_loyalty_release(shared: SharedSetup) -> ChangeRequest:
     image = service.ci.build("loyalty", "2.4.0", shared.users["tom"])
     service.ci.upload_reports(image, {"junit": reports.build_junit("loyalty.unit")})
     release = service.ci.create_release("2.4.0", image)
-    reason = "Award double points on birthdays."
-    request = submit(release, service.regions[0], reason=reason, by=service.ci.account)
+    request = submit(release, service.regions[0], by=service.ci.account)
     try:
         require_git()
     except PermanentError:

@@ -89,10 +89,10 @@ class DemoCiPipeline:
         )
 
     def submit_request(
-        self, release: Release, environment: Environment, reason: str, **options: Any
+        self, release: Release, environment: Environment, **options: Any
     ) -> ChangeRequest:
-        """Submit a change request and perform its dry run, as a worker would."""
-        request = submit(release, environment, reason=reason, by=self.account, **options)
+        """Submit a request as the CLI does, and perform its dry run, as a worker would."""
+        request = submit(release, environment, by=self.account, **options)
         dry_run(request.number)
         request.refresh_from_db()
         return request

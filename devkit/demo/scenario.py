@@ -207,15 +207,11 @@ class DemoScenario:
         release = self.payments_ci.create_release(
             "2026.10.1", *images, notes="First release of the new ledger."
         )
-        request = self.payments_ci.submit_request(
-            release, self.payments.staging, "Test the new ledger in staging."
-        )
+        request = self.payments_ci.submit_request(release, self.payments.staging)
         self._approve_and_deploy(
             request, "tom", "sofia", comment="Reviewed the migration and ran it twice."
         )
-        request = self.payments_ci.submit_request(
-            release, self.payments.production, "Launch the new ledger."
-        )
+        request = self.payments_ci.submit_request(release, self.payments.production)
         self._approve_and_deploy(request, "priya", "sofia", "rashid")
 
     def deactivate_users(self) -> None:
@@ -246,9 +242,7 @@ class DemoScenario:
         release = self.payments_ci.create_release(
             "2026.10.2", api, worker, notes="Instant transfers."
         )
-        request = self.payments_ci.submit_request(
-            release, self.payments.staging, "Test instant transfers in staging."
-        )
+        request = self.payments_ci.submit_request(release, self.payments.staging)
         self.clock.advance(hours=5)
         more_tests = reports.build_coverage_reports(coverage=84.9, lines=4633, duration_minutes=8)
         self.payments_ci.upload_reports(api, more_tests)
@@ -261,7 +255,7 @@ class DemoScenario:
     def reject_request(self) -> None:
         """Have the risk approver reject a request because of its timing."""
         request = self.payments_ci.submit_request(
-            self.releases["instant"], self.payments.production, "Launch instant transfers."
+            self.releases["instant"], self.payments.production
         )
         self.clock.advance(minutes=40)
         approve_as(request, self.users["priya"])
@@ -277,9 +271,7 @@ class DemoScenario:
     def resubmit_request(self) -> None:
         """Submit and deploy a new request for the rejected release."""
         request = self.payments_ci.submit_request(
-            self.releases["instant"],
-            self.payments.production,
-            "Launch instant transfers now that the quarter is closed.",
+            self.releases["instant"], self.payments.production
         )
         self._approve_and_deploy(
             request, "dana", "sofia", "rashid", comment="Reran the load test. No regressions."
@@ -326,15 +318,11 @@ class DemoScenario:
         release = self.credit_ci.create_release(
             "2026.11.1", *items, notes="Model 7, trained on data from 2019 to 2025."
         )
-        request = self.credit_ci.submit_request(
-            release, self.credit.staging, "Shadow-test model 7 against model 6."
-        )
+        request = self.credit_ci.submit_request(release, self.credit.staging)
         self._approve_and_deploy(
             request, "mei", "viktor", comment="Reproduced the results from the same data."
         )
-        request = self.credit_ci.submit_request(
-            release, self.credit.production, "Promote model 7 to production."
-        )
+        request = self.credit_ci.submit_request(release, self.credit.production)
         self._approve_and_deploy(request, "viktor", "rashid", "ines")
 
     def report_production_metrics(self, auc: float, brier: float) -> None:
@@ -352,9 +340,7 @@ class DemoScenario:
         release = self.payments_ci.create_release(
             "2026.11.1", *images, notes="New settlement engine."
         )
-        request = self.payments_ci.submit_request(
-            release, self.payments.staging, "Test the settlement engine in staging."
-        )
+        request = self.payments_ci.submit_request(release, self.payments.staging)
         self.clock.advance(minutes=25)
         approve_as(request, self.users["tom"])
         self.clock.advance(minutes=50)
@@ -367,16 +353,14 @@ class DemoScenario:
         release = self.payments_ci.create_release(
             "2026.11.2", *images, notes="Settlement engine with the missing setting restored."
         )
-        request = self.payments_ci.submit_request(
-            release, self.payments.staging, "Test the settlement engine fix in staging."
-        )
+        request = self.payments_ci.submit_request(release, self.payments.staging)
         self._approve_and_deploy(request, "tom", "sofia")
         self.releases["settlement"] = release
 
     def withdraw_request(self) -> None:
         """Submit a request too early and withdraw it."""
         request = self.payments_ci.submit_request(
-            self.releases["settlement"], self.payments.production, "Launch the settlement engine."
+            self.releases["settlement"], self.payments.production
         )
         withdraw(
             request.number,
@@ -399,16 +383,14 @@ class DemoScenario:
         release = self.credit_ci.create_release(
             "2026.11.2", *items, notes="Model 8: uses verified income."
         )
-        request = self.credit_ci.submit_request(
-            release, self.credit.staging, "Test model 8 in staging."
-        )
+        request = self.credit_ci.submit_request(release, self.credit.staging)
         self._approve_and_deploy(request, "lena", "viktor")
         self.releases["model-8"] = release
 
     def create_pending_requests(self) -> None:
         """Leave a pending request for every approver."""
         settlement = self.payments_ci.submit_request(
-            self.releases["settlement"], self.payments.production, "Launch the settlement engine."
+            self.releases["settlement"], self.payments.production
         )
         self.clock.advance(minutes=35)
         approve_as(
@@ -421,35 +403,27 @@ class DemoScenario:
         # This image deploys and then fails one request in ten, to demonstrate monitoring.
         images = self._build_payments("3.4.0", "tom", fault="broken-answers")
         release = self.payments_ci.create_release("2026.11.3", *images, notes="Same-day refunds.")
-        refunds = self.payments_ci.submit_request(
-            release, self.payments.staging, "Test same-day refunds in staging."
-        )
+        refunds = self.payments_ci.submit_request(release, self.payments.staging)
         self.clock.advance(hours=1)
         approve_as(refunds, self.users["priya"])
         images = self._build_payments("3.4.1", "tom")
         release = self.payments_ci.create_release(
             "2026.11.4", *images, notes="Cheaper currency conversion."
         )
-        self.payments_ci.submit_request(
-            release, self.payments.staging, "Test currency conversion in staging."
-        )
-        model = self.credit_ci.submit_request(
-            self.releases["model-8"], self.credit.production, "Replace model 7 with model 8."
-        )
+        self.payments_ci.submit_request(release, self.payments.staging)
+        model = self.credit_ci.submit_request(self.releases["model-8"], self.credit.production)
         self.clock.advance(hours=2)
         approve_as(
             model, self.users["viktor"], "The challenger performs better in every age group."
         )
         items = self._build_credit("1.5.1", 9, "lena")
         release = self.credit_ci.create_release("2026.11.3", *items, notes="Model 9: recalibrated.")
-        self.credit_ci.submit_request(release, self.credit.staging, "Test model 9 in staging.")
+        self.credit_ci.submit_request(release, self.credit.staging)
         items = self._build_credit("1.5.2", 10, "mei")
         release = self.credit_ci.create_release(
             "2026.11.4", *items, notes="Model 10: 12 fewer features."
         )
-        self.credit_ci.submit_request(
-            release, self.credit.staging, "Test the simplified model 10 in staging."
-        )
+        self.credit_ci.submit_request(release, self.credit.staging)
 
     def create_blocked_requests(self) -> None:
         """Submit requests blocked by missing reports and a model regression. One finding is waived."""
@@ -470,9 +444,7 @@ class DemoScenario:
         release = self.payments_ci.create_release(
             "2026.11.5", api, worker, notes="Standing orders."
         )
-        request = self.payments_ci.submit_request(
-            release, self.payments.staging, "Test standing orders in staging."
-        )
+        request = self.payments_ci.submit_request(release, self.payments.staging)
         waive_gate(
             request.number,
             gate="scan",
@@ -490,9 +462,7 @@ class DemoScenario:
         release = self.credit_ci.create_release(
             "2026.11.5", *items, notes="Model 11: half as many trees."
         )
-        self.credit_ci.submit_request(
-            release, self.credit.staging, "Test the faster model 11 in staging."
-        )
+        self.credit_ci.submit_request(release, self.credit.staging)
         model_versions.deactivate_demo_registry(self.registry)
 
     def schedule_changes(self) -> None:
@@ -501,7 +471,7 @@ class DemoScenario:
         release = self.payments_ci.create_release("2026.11.6", *images, notes="Email receipts.")
         tomorrow = (timezone.now() + timedelta(days=1)).replace(hour=7, minute=0, second=0)
         request = self.payments_ci.submit_request(
-            release, self.payments.staging, "Test email receipts in staging.", not_before=tomorrow
+            release, self.payments.staging, not_before=tomorrow
         )
         for name in ("priya", "sofia"):
             approve_as(request, self.users[name])

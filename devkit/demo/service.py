@@ -99,18 +99,15 @@ class DemoService:
                 add_binding(environment, image.artifact, binding, by=self.shared.users["admin"])
         return self.ci.create_release(version, image)
 
-    def promote(
-        self, release: Release, regions: Sequence[Environment], reason: str, **options: Any
-    ) -> None:
+    def promote(self, release: Release, regions: Sequence[Environment], **options: Any) -> None:
         """Deploy the release to staging, and then to the regions."""
-        self.deploy(release, [self.staging], reason, wait_minutes=1)
-        self.deploy(release, regions, reason, **options)
+        self.deploy(release, [self.staging], wait_minutes=1)
+        self.deploy(release, regions, **options)
 
     def deploy(
         self,
         release: Release,
         environments: Sequence[Environment],
-        reason: str,
         *,
         approver: str = "priya",
         wait_minutes: int = 25,
@@ -118,8 +115,7 @@ class DemoService:
     ) -> list[ChangeRequest]:
         """Request, approve and deploy the release in all the environments at once."""
         requests = [
-            self.ci.submit_request(release, environment, reason, **options)
-            for environment in environments
+            self.ci.submit_request(release, environment, **options) for environment in environments
         ]
         self.shared.clock.advance(minutes=wait_minutes)
         for request in requests:

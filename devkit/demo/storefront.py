@@ -34,12 +34,12 @@ class Storefront:
     def get_steps(self) -> Iterator[tuple[str, timedelta, Callable[[], None]]]:
         """Yield each step's title, age and function."""
         yield "storefront in three regions", timedelta(days=58), self.set_up
-        for days, version, reason, wait_minutes in (
-            (52, "7.1.0", "Launch the new product pages.", 610),
-            (37, "7.2.0", "Add gift cards to the checkout.", 340),
-            (10, "7.4.0", "Show delivery dates in the cart.", 45),
+        for days, version, wait_minutes in (
+            (52, "7.1.0", 610),
+            (37, "7.2.0", 340),
+            (10, "7.4.0", 45),
         ):
-            yield "", timedelta(days=days), partial(self.deploy, version, reason, wait_minutes)
+            yield "", timedelta(days=days), partial(self.deploy, version, wait_minutes)
         yield "incident and emergency change", timedelta(days=19), self.fix_incident
         yield "release train", timedelta(hours=2), self.start_train
         yield "drift in staging", timedelta(minutes=1), self.introduce_drift
@@ -55,21 +55,21 @@ class Storefront:
             description="The web shop, deployed to three regions.",
         )
 
-    def deploy(self, version: str, reason: str, wait_minutes: int) -> None:
+    def deploy(self, version: str, wait_minutes: int) -> None:
         """Deploy a new release to all regions."""
         release = self.service.create_release(version, _PACKAGES)
-        self.service.promote(release, self.service.regions, reason, wait_minutes=wait_minutes)
+        self.service.promote(release, self.service.regions, wait_minutes=wait_minutes)
 
     def fix_incident(self) -> None:
         """Deploy a faulty release to one region, fix it with an emergency change and review that."""
         service, shared = self.service, self.service.shared
         faulty = service.create_release("7.3.0", _PACKAGES)
-        service.promote(faulty, service.regions[:1], "Add discount codes.", ticket="SHOP-311")
+        service.promote(faulty, service.regions[:1], ticket="SHOP-311")
         shared.clock.advance(minutes=50)
         [emergency] = service.deploy(
             service.create_release("7.3.1", _PACKAGES),
             service.regions[:1],
-            "Checkout fails for carts with a discount code.",
+            reason="Checkout fails for carts with a discount code.",
             approver="oskar",
             wait_minutes=6,
             kind=ChangeKind.EMERGENCY,
@@ -87,7 +87,7 @@ class Storefront:
         """Test a release in staging, and leave its rollout to the regions awaiting approval."""
         service = self.service
         release = service.create_release("7.5.0", _PACKAGES)
-        service.deploy(release, [service.staging], "Test saved carts in staging.", wait_minutes=1)
+        service.deploy(release, [service.staging], wait_minutes=1)
         first, *others = (NewRequest(release, region) for region in service.regions)
         create_train(
             name="Storefront 7.5 rollout",

@@ -827,7 +827,7 @@ def add_change_request_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("environment", type=require_non_empty)
     add_string_options(
         parser,
-        reason="reason for the change, shown to approvers",
+        reason="reason for the change, shown to approvers (default: from the notes or commits)",
         not_before="earliest start time, such as 2027-01-10T07:00:00+01:00",
         when="use next_window to start when the next change window opens",
         ticket="key or URL of the related ticket",
@@ -1263,6 +1263,15 @@ def parse_git_identities(lines: Iterable[str]) -> list[dict[str, str]]:
     return list(authors.values())
 
 
+def get_pull_request_title(subject: str, body: str) -> str:
+    """Return the title and number in a GitHub or GitLab merge commit, whose subject names a branch."""
+    title, *rest = body.strip().split("\n")
+    match = re.match(r"Merge pull request (#\d+) from ", subject)
+    if subject.startswith("Merge branch ") and rest:
+        match = re.fullmatch(r"See merge request [^!]*(!\d+)", rest[-1])
+    return f"{title.strip()} ({match[1]})" if match and title else ""
+
+
 class Checkout:
     """The Git repository in the working directory, if there is one."""
 
@@ -1339,12 +1348,14 @@ class Checkout:
 
     def list_commits(self, since: str, paths: Sequence[str]) -> list[dict[str, Any]]:
         """Return the newest of the same commits, each with its subject line, author and co-authors."""
-        log_format = "%x00%H %s%n%an <%ae>%n%(trailers:key=Co-authored-by,valueonly)"
+        log_format = "%x00%H %s%n%an <%ae>%n%(trailers:key=Co-authored-by,valueonly)%x00%b"
         log = self._log(since, paths, f"--max-count={MAX_COMMITS}", f"--format={log_format}")
         commits = []
-        for entry in log.split("\0")[1:]:
+        parts = log.split("\0")
+        for entry, body in zip(parts[1::2], parts[2::2]):
             subject, *lines = entry.split("\n")
             commit, _, title = subject.partition(" ")
+            title = get_pull_request_title(title, body) or title
             authors = parse_git_identities(lines)
             commits.append({"id": commit, "title": title[:300], "authors": authors})
         return commits
@@ -1628,23 +1639,32 @@ def submit_change_request(client: ApiClient, release: int | str, args: argparse.
     if is_current and not current["doubts"] and not args.values:
         client.console.info(f"{version} is already deployed to {args.environment}.")
         return int(current["change_request"])
-    build = expand_variables(detect_ci().build_url)
     body = {
         "release": release,
         "environment": args.environment,
         "kind": args.change_kind,
-        "reason": args.reason or f"Release {version}" + (f", built by {build}" if build else ""),
     }
-    for name in ("not_before", "when", "ticket", "incident", "values"):
+    for name in ("reason", "not_before", "when", "ticket", "incident", "values"):
         if getattr(args, name):
             body[name] = getattr(args, name)
     try:
-        created = client.post(f"{client.project_path}change-requests/", body)
+        created = post_change_request(client, body, version)
     except CommandError as error:
         if "change_request" not in error.problem:
             raise
         return int(error.problem["change_request"])
     return int(created["number"])
+
+
+def post_change_request(client: ApiClient, body: dict[str, Any], version: str) -> Any:
+    """Create the request. Servers before 0.5.0 have no default reason."""
+    path = f"{client.project_path}change-requests/"
+    try:
+        return client.post(path, body)
+    except CommandError as error:
+        if "reason" in body or "reason" not in error.problem.get("errors", {}):
+            raise
+    return client.post(path, {**body, "reason": f"Release {version}"})
 
 
 def parse_request_number(text: str) -> int:

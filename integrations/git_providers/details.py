@@ -35,6 +35,8 @@ def add_provider_details(
                 "been added to the project.",
             )
         elif comparison := comparisons.get((repository.pk, step.base, step.head)):
+            if not step.version.repository:
+                commits.add_compare_link(repository.address, step.base, step.head)
             # Until the paths have been compared, the comparison of the whole repository is shown.
             limited = comparison.by_paths.get(step.paths_key)
             _apply_comparison(
@@ -87,13 +89,14 @@ def _replace_artifact_commits(
     repository: str,
 ) -> list[Commit]:
     by_id = {
-        commit["id"]: Commit(commit["id"], commit["title"], repository, [artifact])
+        commit["id"]: Commit(commit["id"], commit["title"], repository, artifacts=[artifact])
         for commit in replacements
     }
     for commit in existing:
         others = [name for name in commit.artifacts if name != artifact]
         if commit.id in by_id:
             by_id[commit.id].artifacts += others
+            by_id[commit.id].authors = commit.authors
         elif others:
             by_id[commit.id] = replace(commit, artifacts=others)
     return list(by_id.values())

@@ -15,6 +15,7 @@ from catalog.permissions import Permission
 from deployments.forms import ReportResultForm
 from portal.change_requests.blockers import link_confirmation
 from portal.change_requests.comparisons import build_comparison_panels
+from portal.change_requests.contents import build_contents, get_ticket_url
 from portal.change_requests.decision import build_decision_panel
 from portal.change_requests.detail import ChangeRequestDetail
 from portal.change_requests.diff import build_diff_rows, select_summary_rows, summarize_diff
@@ -76,8 +77,9 @@ def build_page_context(detail: ChangeRequestDetail, tabs: PageTabs) -> dict[str,
         **_TAB_BUILDERS[tabs.current](detail),
         "crumbs": _build_breadcrumbs(detail),
         "train": detail.data.train,
+        "ticket_url": get_ticket_url(detail.change_request.ticket, detail),
         "request_fields": list(
-            format_request_fields(vars(detail.change_request), besides=("kind", "reason"))
+            format_request_fields(vars(detail.change_request), besides=("kind", "reason", "ticket"))
         ),
     }
 
@@ -160,6 +162,7 @@ def _build_overview_tab(detail: ChangeRequestDetail) -> dict[str, Any]:
     rows = build_diff_rows(detail, with_metrics=False)
     return {
         "passage": _build_release_summary(detail),
+        "contents": build_contents(detail),
         "doubts": detail.unknown_states,
         "taken_back_by": detail.data.rolled_back_by,
         "takes_back": detail.data.rolls_back,
@@ -218,8 +221,8 @@ def compute_page_version(detail: ChangeRequestDetail) -> str:
     steps = "".join(step.state[0] for step in detail.steps)
     statement = request.statement_id or 0
     external = f"{len(detail.data.quarantine_messages)}-{detail.data.overtaken_by or 0}"
-    risks = crc32(repr(request.risks).encode())
-    return f"{request.state}-{detail.last_event}-{statement}-{steps}-{external}-{risks}"
+    contents = crc32(repr((request.risks, detail.data.reports)).encode())
+    return f"{request.state}-{detail.last_event}-{statement}-{steps}-{external}-{contents}"
 
 
 def _build_breadcrumbs(detail: ChangeRequestDetail) -> list[tuple[str, str]]:

@@ -204,6 +204,27 @@ SELECT json_build_object(
         SELECT json_agg(to_json(f) ORDER BY f.id) FROM forges_repository f
         WHERE f.project_id = cr.project_id AND f.ended_at IS NULL
     ),
+    'jira_site', (
+        SELECT n.address FROM notifications_subscription n
+        WHERE n.channel = 'jira' AND n.ended_at IS NULL AND NOT n.only_mine
+          AND (n.project_id = cr.project_id OR n.project_id IS NULL)
+        ORDER BY n.project_id NULLS LAST, n.id LIMIT 1
+    ),
+    'reports', (
+        SELECT json_agg(report) FROM (
+            SELECT ev.id, ev.kind, ev.artifact_version_id, a.name AS artifact,
+                coalesce(nullif(ev.name, ''), ev.file_name) AS name,
+                coalesce(ev.remainder ->> 'outcome', ev.outcome) AS outcome,
+                coalesce(ev.remainder ->> 'summary', ev.summary) AS summary,
+                count(*) OVER (PARTITION BY a.id, ev.kind) > 1 AS has_siblings, count(*) OVER () AS total
+            FROM releases_evidence ev
+            LEFT JOIN catalog_artifactversion v ON v.id = ev.artifact_version_id
+            LEFT JOIN catalog_artifact a ON a.id = v.artifact_id
+            WHERE ev.replaced_by_id IS NULL AND ev.is_monitoring IS NOT TRUE
+              AND (ev.release_id = cr.release_id OR ev.artifact_version_id = ANY({labels}))
+            ORDER BY coalesce(ev.remainder ->> 'outcome', ev.outcome) = 'pass', a.name, ev.id LIMIT 100
+        ) report
+    ),
     'has_conditions', EXISTS (SELECT FROM releases_condition c WHERE c.project_id = cr.project_id),
     'permissions', {permissions},
     'last_event', (

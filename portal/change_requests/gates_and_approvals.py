@@ -30,7 +30,7 @@ _VERDICT_ORDER: Final = {
 
 @dataclass(frozen=True, kw_only=True)
 class ReportLine:
-    """One of several reports that a gate evaluated together."""
+    """One report in a list."""
 
     name: str
     outcome: str
@@ -208,7 +208,7 @@ def _build_gate_row(result: GateResult, title: str, expression: str, release: Re
         expression=expression,
         values=values,
         evidence_url=(
-            _get_report_url(evidence.pk, evidence.artifact_version_id, release)
+            get_report_url(evidence.pk, evidence.artifact_version_id, release)
             if evidence
             else _get_upload_url(result)
         ),
@@ -218,7 +218,7 @@ def _build_gate_row(result: GateResult, title: str, expression: str, release: Re
                 name=report["name"],
                 outcome=report["outcome"],
                 summary=report["summary"],
-                url=_get_report_url(report["id"], report["artifact_version"], release),
+                url=get_report_url(report["id"], report["artifact_version"], release),
             )
             for report in result.reports
         ],
@@ -248,7 +248,7 @@ def _get_waiver_fields(waiver: Waiver) -> dict[str, Any]:
     }
 
 
-def _get_report_url(report: int, artifact_version: int | None, release: Release) -> str:
+def get_report_url(report: int, artifact_version: int | None, release: Release) -> str:
     if artifact_version:
         page = reverse("releases:artifact-version", args=[artifact_version])
     else:

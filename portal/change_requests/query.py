@@ -37,6 +37,7 @@ from releases.models import (
     Waiver,
     WaiverRequest,
 )
+from releases.models.evidence import build_labels_sql
 from releases.states import ACTIVE_STATES
 from report_formats.kind import ScanFinding
 
@@ -49,6 +50,9 @@ _DETAIL_SQL: Final = (
     .read_text(encoding="utf-8")
     .format(
         account=_ACCOUNT_SQL,
+        labels=build_labels_sql(
+            "ANY(SELECT artifact_version_id FROM releases_releaseitem WHERE release_id = cr.release_id)"
+        ),
         overtaken_by=OVERTAKEN_BY_SQL,
         permissions=PROJECT_PERMISSIONS_SQL,
         reports=build_reports_sql("cr.release_id"),
@@ -84,6 +88,8 @@ class ChangeRequestData:
         review: The post-incident review of an emergency change.
         quarantine_messages: Content quarantined since the deployment started, with the reasons.
         repositories: The project's connected Git repositories.
+        jira_site: The URL of the project's Jira site, if it has one.
+        reports: The first current reports of the release and its items, those with problems first.
         overrides: The request's overrides of calendar restrictions.
         has_conditions: Whether the project has any conditions, which need another query.
         permissions: The viewer's permissions in the project.
@@ -114,6 +120,8 @@ class ChangeRequestData:
     comments: list[Comment]
     review: Review | None
     repositories: list[Repository]
+    jira_site: str
+    reports: list[dict[str, Any]]
     overrides: list[Override]
     has_conditions: bool
     permissions: ProjectPermissions
@@ -175,6 +183,8 @@ def _build_data(data: dict[str, Any], user: User) -> ChangeRequestData:
         comments=[_build_comment(row, request) for row in data["comments"] or ()],
         review=_build_review(data["review"]) if data["review"] else None,
         repositories=[build_instance(Repository, row) for row in data["repositories"] or ()],
+        jira_site=data["jira_site"] or "",
+        reports=data["reports"] or [],
         overrides=[
             build_instance(Override, row["override"], given_by=build_instance(User, row["person"]))
             for row in data["overrides"] or ()

@@ -99,16 +99,14 @@ class ChangeRequestLiveFragment(ChangeRequestPage):
         """Return 204 if nothing changed, and 286 to stop polling once the request has ended."""
         detail = self.load_detail()
         is_deploying = detail.change_request.state in STARTED_STATES
-        if (
-            request.GET.get("version") == compute_page_version(detail)
-            and detail.is_in_progress
-            and not is_deploying
-        ):
+        version = compute_page_version(detail)
+        if request.GET.get("version") == version and detail.is_in_progress and not is_deploying:
             return HttpResponse(status=HTTPStatus.NO_CONTENT)
         has_ended = not detail.is_in_progress
         rendered = request.GET.get("version", "").split("-")
         # A deployment changes the current version, and a new statement may have another diff.
         render_tab = has_ended or rendered[2:3] != [str(detail.change_request.statement_id or 0)]
+        render_tab |= rendered[-1] != version.rpartition("-")[2]  # its reports have changed
         build_context = build_page_context if render_tab else build_live_context
         context = build_context(detail, self.get_tabs())
         decision: DecisionPanel = context["decision"]

@@ -14,6 +14,7 @@ from common.governance import Safeguard, governed
 from releases.actions.submit_automatically import RequestCause, open_automatic_request
 from releases.audit_events import ReleaseEvent
 from releases.changes.auto_promotion import get_following_environment
+from releases.contents.default_reason import build_default_reason
 from releases.models import AutoPromotion, ChangeRequest
 from releases.states import ChangeRequestState
 
@@ -34,6 +35,7 @@ def auto_promote(promotion_id: int) -> ChangeRequest | None:
     source, environment = promotion.source, lock_row(promotion.environment)
     promotion.handled_at = timezone.now()
     reason = (
+        f"{build_default_reason(source.release, environment)}\n"
         f"Promoted automatically after {source.label} was deployed to {source.environment.name}."
     )
     try:

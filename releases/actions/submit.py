@@ -17,6 +17,7 @@ from common.governance import Safeguard, governed
 from releases.audit_events import ReleaseEvent
 from releases.calendar.start_times import get_request_expiry, resolve_start_time
 from releases.changes.lock_waiters import mark_as_urgent
+from releases.contents.default_reason import build_default_reason
 from releases.contents.values import changes_values, store_values
 from releases.history import check_rollback, find_rollback_values, has_failed_since_last_success
 from releases.models import AutoPromotion, ChangeKind, ChangeRequest, HelmValues, Release
@@ -48,7 +49,7 @@ def submit(
 
     Raises:
         NotPermitted: ``by`` may not submit change requests for this environment.
-        InvalidInput: another project's release, no reason, a time in the past, or an invalid kind.
+        InvalidInput: another project's release, an empty reason, a time in the past, or an invalid kind.
         AlreadyExists: an open request for this release and environment exists, or the release is
             deployed with the given values.
         Quarantined: the release contains quarantined content.
@@ -91,6 +92,8 @@ def open_change_request(  # noqa: PLR0913 -- the origins of a request
     fields["not_before"] = resolve_start_time(locked, fields.get("not_before"), when)
     change_request = _build_change_request(release, locked, fields)
     change_request.imported = imported
+    if "reason" not in fields:
+        change_request.reason = build_default_reason(release, locked, change_request.kind)
     if change_request.kind == ChangeKind.ROLLBACK:
         values = _get_rollback_values(change_request, values, keep=keep_values or bool(takes_back))
     if values is not None:

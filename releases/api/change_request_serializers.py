@@ -61,9 +61,12 @@ class NewChangeRequestSerializer(StrictSerializer):
 
     def get_fields(self) -> dict[str, serializers.Field[Any, Any, Any, Any]]:
         """Add the model fields that the requester fills in."""
-        return super().get_fields() | build_request_fields(
-            ChangeRequest, ChangeRequest.REQUESTER_FIELDS
-        )
+        fields = build_request_fields(ChangeRequest, ChangeRequest.REQUESTER_FIELDS)
+        fields["reason"].required = False
+        fields[
+            "reason"
+        ].help_text = "Defaults to a summary of the release notes or the new commits."
+        return super().get_fields() | fields
 
 
 class DecisionSerializer(StrictSerializer):

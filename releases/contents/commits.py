@@ -17,12 +17,18 @@ MAX_VERSIONS: Final = 100
 
 _COMMITS_SQL: Final = f"""
 WITH RECURSIVE {INCLUDED_VERSIONS_SQL}
-SELECT n.item, n.id, v.repository, v.source_paths::text, l.commits::text
+SELECT n.item, v.repository, v.source_paths::text, l.commits::text, (
+    SELECT base.commit FROM catalog_artifactversion base
+    WHERE base.id = (%(theirs)s::bigint[])[array_position(%(ours)s::bigint[], n.item)]
+)
 FROM brought n JOIN catalog_artifactversion v USING (id)
 LEFT JOIN catalog_commitlist l ON l.version_id = v.id
 ORDER BY n.id DESC LIMIT {MAX_VERSIONS}
 """  # noqa: S608 -- composed of constants
 _SSH_REMOTE: Final = re.compile(r"(?:ssh://)?(?:[^@/]+@)([^:/]+)(?::\d+)?[:/](.+)")
+_MERGE_TITLE: Final = re.compile(
+    r"Merge (?:branch |remote-tracking |tag |pull request #|[0-9a-f]{40} )"
+)
 _ISSUE_REFERENCE: Final = re.compile(r"(?<![\w&])#(\d{1,9})\b")
 
 
@@ -82,6 +88,7 @@ class ReleaseCommits:
         unlisted: artifacts whose commits CI did not report.
         paths: artifact name → the paths that some of its commits are limited to.
         notes: messages about data that the Git provider could not supply.
+        compare_links: the URL of each range at the Git provider → its label.
     """
 
     new: list[Commit] = field(default_factory=list)
@@ -91,6 +98,24 @@ class ReleaseCommits:
     unlisted: list[str] = field(default_factory=list)
     paths: dict[str, list[str]] = field(default_factory=dict)
     notes: list[str] = field(default_factory=list)
+    compare_links: dict[str, str] = field(default_factory=dict)
+
+    def add_compare_link(self, repository: str, base: str, head: str) -> None:
+        url = _build_url(repository, f"compare/{quote(base, safe='')}...{quote(head, safe='')}")
+        if url and base and head and base != head:
+            self.compare_links[url] = f"{base[:8]}…{head[:8]}"
+
+    @property
+    def descriptive(self) -> list[Commit]:
+        """The new commits whose titles say what changed: not merges, nor pull requests that repeat one."""
+        titles = {commit.title for commit in self.new}
+        return [
+            commit
+            for commit in self.new
+            if commit.title.strip()
+            and not _MERGE_TITLE.match(commit.title)
+            and (commit.title.rpartition(" (")[0] or None) not in titles
+        ]
 
     @property
     def limited_to(self) -> list[tuple[str, list[str]]]:
@@ -117,7 +142,11 @@ def get_commits_between(steps: Iterable[tuple[ArtifactVersion, int | None]]) -> 
     new: dict[str, Commit] = {}
     taken_back: dict[str, Commit] = {}
     params = {"ours": ours, "theirs": theirs, "furthest": MAX_VERSIONS}
-    for item, _, repository, paths, commit_list in fetch_rows(_COMMITS_SQL, params):
+    rows = fetch_rows(_COMMITS_SQL, params)
+    bases = {item: base for item, *_, base in rows}
+    for version, _ in pairs:
+        commits.add_compare_link(version.repository, bases.get(version.pk) or "", version.commit)
+    for item, repository, paths, commit_list, _ in rows:
         name = names.get(item) or deployed_names[item]
         if item in names and (counted := orjson.loads(paths)):
             commits.paths[name] = sorted({*commits.paths.get(name, ()), *counted})

@@ -120,7 +120,7 @@ def add_change_request_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("environment", type=require_non_empty)
     add_string_options(
         parser,
-        reason="reason for the change, shown to approvers",
+        reason="reason for the change, shown to approvers (default: from the notes or commits)",
         not_before="earliest start time, such as 2027-01-10T07:00:00+01:00",
         when="use next_window to start when the next change window opens",
         ticket="key or URL of the related ticket",

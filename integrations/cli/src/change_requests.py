@@ -5,9 +5,9 @@ from __future__ import annotations
 import argparse
 import os
 import re
+from typing import Any
 
 from integrations.cli.src.api_client import ApiClient
-from integrations.cli.src.ci import detect_ci, expand_variables
 from integrations.cli.src.errors import EXIT_USAGE, CommandError
 
 UNFINISHED_STATES = (
@@ -25,23 +25,32 @@ def submit_change_request(client: ApiClient, release: int | str, args: argparse.
     if is_current and not current["doubts"] and not args.values:
         client.console.info(f"{version} is already deployed to {args.environment}.")
         return int(current["change_request"])
-    build = expand_variables(detect_ci().build_url)
     body = {
         "release": release,
         "environment": args.environment,
         "kind": args.change_kind,
-        "reason": args.reason or f"Release {version}" + (f", built by {build}" if build else ""),
     }
-    for name in ("not_before", "when", "ticket", "incident", "values"):
+    for name in ("reason", "not_before", "when", "ticket", "incident", "values"):
         if getattr(args, name):
             body[name] = getattr(args, name)
     try:
-        created = client.post(f"{client.project_path}change-requests/", body)
+        created = post_change_request(client, body, version)
     except CommandError as error:
         if "change_request" not in error.problem:
             raise
         return int(error.problem["change_request"])
     return int(created["number"])
+
+
+def post_change_request(client: ApiClient, body: dict[str, Any], version: str) -> Any:
+    """Create the request. Servers before 0.5.0 have no default reason."""
+    path = f"{client.project_path}change-requests/"
+    try:
+        return client.post(path, body)
+    except CommandError as error:
+        if "reason" in body or "reason" not in error.problem.get("errors", {}):
+            raise
+    return client.post(path, {**body, "reason": f"Release {version}"})
 
 
 def parse_request_number(text: str) -> int:

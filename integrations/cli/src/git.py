@@ -33,6 +33,15 @@ def parse_git_identities(lines: Iterable[str]) -> list[dict[str, str]]:
     return list(authors.values())
 
 
+def get_pull_request_title(subject: str, body: str) -> str:
+    """Return the title and number in a GitHub or GitLab merge commit, whose subject names a branch."""
+    title, *rest = body.strip().split("\n")
+    match = re.match(r"Merge pull request (#\d+) from ", subject)
+    if subject.startswith("Merge branch ") and rest:
+        match = re.fullmatch(r"See merge request [^!]*(!\d+)", rest[-1])
+    return f"{title.strip()} ({match[1]})" if match and title else ""
+
+
 class Checkout:
     """The Git repository in the working directory, if there is one."""
 
@@ -109,12 +118,14 @@ class Checkout:
 
     def list_commits(self, since: str, paths: Sequence[str]) -> list[dict[str, Any]]:
         """Return the newest of the same commits, each with its subject line, author and co-authors."""
-        log_format = "%x00%H %s%n%an <%ae>%n%(trailers:key=Co-authored-by,valueonly)"
+        log_format = "%x00%H %s%n%an <%ae>%n%(trailers:key=Co-authored-by,valueonly)%x00%b"
         log = self._log(since, paths, f"--max-count={MAX_COMMITS}", f"--format={log_format}")
         commits = []
-        for entry in log.split("\0")[1:]:
+        parts = log.split("\0")
+        for entry, body in zip(parts[1::2], parts[2::2]):
             subject, *lines = entry.split("\n")
             commit, _, title = subject.partition(" ")
+            title = get_pull_request_title(title, body) or title
             authors = parse_git_identities(lines)
             commits.append({"id": commit, "title": title[:300], "authors": authors})
         return commits

@@ -13,15 +13,12 @@ from integrations.notifications.models import Subscription
 from integrations.outbound.client import PermanentError
 from integrations.outbound.text import build_absolute_url, truncate_text
 from integrations.tickets.correlation import get_correlation_id, get_message_change_request
+from integrations.tickets.keys import ISSUE_KEY, LOOKALIKES, PROJECT_KEY
 from integrations.tickets.systems.jira.client import JiraClient
 from releases.changes.list_rows import get_change_request_url
 from releases.models import ChangeKind, ChangeRequest
 from releases.states import APPROVED_STATES, FINAL_STATES, STARTED_STATES, ChangeRequestState
 
-_PROJECT_KEY: Final = r"[A-Z][A-Z0-9_]{1,20}"
-_ISSUE_KEY: Final = re.compile(rf"\b{_PROJECT_KEY}-[1-9][0-9]{{0,9}}\b")
-_LOOKALIKES: Final = ("AES-", "CVE-", "CWE-", "ISO-", "RFC-", "SHA-", "UTF-")
-"""Usually not issues, so they are not reported as unknown."""
 _MAX_ISSUES: Final = 20
 _PROJECTS_OPTION: Final = "projects"
 _STATUS_OPTIONS: Final = ("on_approved", "on_deployed", "on_failed", "on_rejected")
@@ -95,7 +92,7 @@ def _update_issues(
             if error.status != HTTPStatus.NOT_FOUND:
                 step = "move" if key in linked else "link"
                 rejections.append(f"Could not {step} {key}: {error.message}")
-            elif not key.startswith(_LOOKALIKES):
+            elif not key.startswith(LOOKALIKES):
                 unknown.append(key)
     if (unknown or rejections) and not linked:
         # Jira treats a caller with an expired token as anonymous, and hides every issue.
@@ -118,8 +115,8 @@ def _update_issues(
 def find_issue_keys(request: ChangeRequest, projects: str) -> list[str]:
     """Return the strings that look like issue keys, of the listed projects if there are any."""
     text = f"{request.ticket} {request.release.version} {request.release.notes} {request.reason}"
-    prefixes = tuple(f"{project}-" for project in re.findall(_PROJECT_KEY, projects))
-    keys = dict.fromkeys(_ISSUE_KEY.findall(text))
+    prefixes = tuple(f"{project}-" for project in re.findall(PROJECT_KEY, projects))
+    keys = dict.fromkeys(ISSUE_KEY.findall(text))
     return [key for key in keys if key.startswith(prefixes or "") and not key.startswith("CR-")]
 
 
@@ -133,7 +130,7 @@ def _choose_status(subscription: Subscription, message: Message, request: Change
 
 def _find_option_problem(name: str, value: str, events: Sequence[str]) -> str:
     if name == _PROJECTS_OPTION:
-        if re.fullmatch(rf"{_PROJECT_KEY}(, *{_PROJECT_KEY})*", value):
+        if re.fullmatch(rf"{PROJECT_KEY}(, *{PROJECT_KEY})*", value):
             return ""
         return f"{name} is {value!r:.80}. Enter Jira project keys, such as PAY, OPS."
     if name not in _STATUS_OPTIONS:

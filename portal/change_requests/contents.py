@@ -1,0 +1,59 @@
+"""What the Overview says about the change itself: its tickets, notes, commits and reports."""
+
+from typing import Any, Final
+
+from integrations.tickets.keys import build_ticket_url, find_ticket_keys
+from portal.change_requests.detail import ChangeRequestDetail
+from portal.change_requests.gates_and_approvals import ReportLine, get_report_url
+from releases.contents.commits import Reference
+from releases.evidence.display import get_kind_title
+
+MAX_COMMITS: Final = 5
+MAX_TICKETS: Final = 20
+
+
+def build_contents(detail: ChangeRequestDetail) -> dict[str, Any]:
+    """Return the context of ``contents.html``, without further queries."""
+    commits, tickets = detail.commits, _find_tickets(detail)
+    # Pull requests share the space with the commits.
+    limit = MAX_COMMITS - min(len(commits.merged), 2)
+    return {
+        "notes": detail.change_request.release.notes,
+        "commits": (commits.descriptive or commits.new)[:limit],
+        "tickets": tickets[:MAX_TICKETS],
+        "more_tickets": len(tickets[MAX_TICKETS:]),
+        "reports": [_build_report_line(row, detail) for row in detail.data.reports],
+        "report_count": detail.data.reports[0]["total"] if detail.data.reports else 0,
+    }
+
+
+def get_ticket_url(ticket: str, detail: ChangeRequestDetail) -> str:
+    prefixes = [repository.tickets for repository in detail.data.repositories]
+    return build_ticket_url(ticket, prefixes, detail.data.jira_site)
+
+
+def _find_tickets(detail: ChangeRequestDetail) -> list[Reference]:
+    """Return the tickets besides the request's own, which is in the page's header."""
+    request, commits = detail.change_request, detail.commits
+    texts = [request.reason, request.release.notes, *(commit.title for commit in commits.new)]
+    texts += [pull_request.title for pull_request in commits.merged]
+    tickets = {
+        key: Reference(key, "", get_ticket_url(key, detail), "ticket")
+        for key in find_ticket_keys("\n".join(texts))
+    }
+    tickets |= {ticket.name: ticket for ticket in commits.tickets}
+    return [ticket for name, ticket in tickets.items() if name != request.ticket]
+
+
+def _build_report_line(row: dict[str, Any], detail: ChangeRequestDetail) -> ReportLine:
+    parts = [
+        get_kind_title(row["kind"]),
+        row["name"] if row["has_siblings"] else "",
+        row["artifact"] if detail.items[1:] else "",
+    ]
+    return ReportLine(
+        name=" · ".join(filter(None, parts)),
+        outcome=row["outcome"],
+        summary=row["summary"],
+        url=get_report_url(row["id"], row["artifact_version_id"], detail.change_request.release),
+    )
