@@ -7,6 +7,8 @@ fields that are added to the policy format later.
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import fields
 from datetime import timedelta
+from fnmatch import fnmatchcase
+from glob import has_magic
 from itertools import combinations
 from typing import Any, Final
 
@@ -127,6 +129,18 @@ def _narrower(new: Sequence[str], old: Sequence[str]) -> bool:
     return not old or (bool(new) and set(new) <= set(old))
 
 
+def _wider(new: Sequence[str], old: Sequence[str]) -> bool:
+    return _narrower(old, new)
+
+
+def _wider_globs(new: Sequence[str], old: Sequence[str]) -> bool:
+    """A plain name may be replaced by a pattern that matches it."""
+    rest = [
+        name for name in old if has_magic(name) or not any(fnmatchcase(name, glob) for glob in new)
+    ]
+    return "*" in new or _wider(new, rest) or bool(old and not rest)
+
+
 def _smaller_jump(new: SemverBump | None, old: SemverBump | None) -> bool:
     order = [SemverBump.PATCH, SemverBump.MINOR, SemverBump.MAJOR, None]
     return order.index(new) <= order.index(old)
@@ -153,6 +167,7 @@ def _keeps_prerequisites(
 _GATE_FIELDS: Final[Mapping[str, StrictnessComparator]] = {
     "title": _ignored,
     "satisfied_by": _ignored,
+    "applies_to": _nested({"kinds": _wider, "artifacts": _wider_globs, "model_risk_tiers": _wider}),
     "on_fail": _blocks,
     "on_inconclusive": _blocks,
     "max_age_hours": _smaller,

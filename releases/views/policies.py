@@ -45,6 +45,7 @@ from releases.policy.document.descriptions import (
     describe_standard_changes,
 )
 from releases.policy.document.difference import diff_policies
+from releases.policy_presets.updates import get_preset_update
 
 MAX_ENVIRONMENTS = 200
 """The maximum number of environments listed per policy."""
@@ -64,6 +65,7 @@ class PoliciesPage(Page):
             Policy.objects.annotate(
                 newest=Subquery(newest.values("number")),
                 newest_state=Subquery(newest.values("state")),
+                newest_document=Subquery(newest.values("document")),
             ),
             self.request,
             key="name",
@@ -72,6 +74,11 @@ class PoliciesPage(Page):
         baselines = {row.policy_id: row for row in BaselineVisibility(self.caller).baselines()}
         return {
             "policies": policies,
+            "outdated": [
+                policy
+                for policy in policies.rows
+                if policy.newest_document and get_preset_update(policy.newest_document)
+            ],
             "rows": [
                 (policy, counts.get(policy.pk, 0), baselines.get(policy.pk))
                 for policy in policies.rows
@@ -141,10 +148,19 @@ class PolicyPage(Page):
             .filter(policy=self.policy)
             .first(),
             "may_edit": self.may_edit(),
+            "preset_diff": self._format_preset_update(),
             "activate_form": self.activate_form()
             if published and self.get_activatable_environments().exists()
             else None,
         }
+
+    def _format_preset_update(self) -> str:
+        """Only the latest version can be edited, so only that one offers the update."""
+        version = self.version
+        update = get_preset_update(version.document) if version else None
+        if not version or not update or self.versions.filter(number__gt=version.number).exists():
+            return ""
+        return _format_diff(version, update, "with the update")
 
     def activate_form(self, data: Any = None) -> ActivatePolicyForm:
         visible = Environment.objects.visible_to(self.caller)
@@ -255,7 +271,7 @@ class ComparePolicyPage(PolicyPage):
             "new": new,
             "changes": [change for change in changes if change.change != "unchanged"],
             "unchanged": [change for change in changes if change.change == "unchanged"],
-            "lines": _format_diff(old, new),
+            "lines": _format_diff(old, new.document, str(new)),
         }
 
 
@@ -286,13 +302,13 @@ def summarize_policy_version(version: PolicyVersion) -> dict[str, Any]:
     }
 
 
-def _format_diff(old: PolicyVersion, new: PolicyVersion) -> str:
+def _format_diff(old: PolicyVersion, document: Any, label: str) -> str:
     return "\n".join(
         difflib.unified_diff(
             format_policy_json(old.document).splitlines(),
-            format_policy_json(new.document).splitlines(),
+            format_policy_json(document).splitlines(),
             str(old),
-            str(new),
+            label,
             lineterm="",
         )
     )

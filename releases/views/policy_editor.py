@@ -42,7 +42,9 @@ from releases.forms.policy_draft import (
 from releases.forms.policy_time_limits import TimeLimitsForm
 from releases.models import PolicyVersion
 from releases.policy.document import Policy as Document
+from releases.policy.unmatched_gates import describe_unmatched_gates
 from releases.policy_presets import get_policy_presets
+from releases.policy_presets.updates import get_preset_update
 from releases.views.policies import PolicyPage, get_visible_activations
 
 
@@ -76,14 +78,15 @@ class EditPolicyPage(FormPage, PolicyPage):
     form_class = PolicyDocumentForm
 
     def get_form(self, data: Any = None) -> forms.Form:
-        """Prefill the form with the latest version, a template or the sample policy."""
+        """Prefill the form with the latest version or its preset update, a template or the sample policy."""
         preset = get_policy_presets().get(self.request.GET.get("begins_with", ""))
         if self.version is None and preset:
             document = format_policy_json(preset["document"])
         elif self.version is None:
             document = SAMPLE_POLICY_PATH.read_text("utf-8")
         else:
-            document = format_policy_json(self.version.document)
+            update = "update" in self.request.GET and get_preset_update(self.version.document)
+            document = format_policy_json(update or self.version.document)
         return PolicyDocumentForm(data, initial={"document": document})
 
     def get_context(self) -> dict[str, Any]:
@@ -160,6 +163,11 @@ class EditPolicyPage(FormPage, PolicyPage):
             "asked": list_requirements(document, policy),
             "signers": approval_rules,
             "short": warnings,
+            "unmatched_gates": describe_unmatched_gates(
+                policy, environment.project, environment.project.artifacts.all()
+            )
+            if policy and environment
+            else [],
             "place": preview_form,
             "where": environment,
             "calendar_access": get_calendar_access(self.caller),

@@ -14,6 +14,8 @@ from releases.actions.create_policy import create_policy
 from releases.actions.publish_policy import publish_policy
 from releases.actions.save_policy_version import find_policy_errors, save_policy_version
 from releases.models import Policy, PolicyVersion
+from releases.policy.document import Policy as Document
+from releases.policy.unmatched_gates import describe_unmatched_gates
 
 
 def apply_policy(run: Run, entry: Entry) -> None:
@@ -43,7 +45,8 @@ def apply_activation(run: Run, state: ProjectState, environment: Environment, en
     """Activate the policy version that an environment names."""
     active = state.policies.get(environment.pk)
     before = describe_activation(active) if active else {}
-    if before == entry.values:
+    if active and before == entry.values:
+        _warn_unmatched_gates(run, state, active, entry)
         return
     policy = run.find(Policy.objects.all(), "name", entry["name"], (*entry.path, "name"))
     if policy is None:
@@ -61,6 +64,7 @@ def apply_activation(run: Run, state: ProjectState, environment: Environment, en
             (*entry.path, "version"), message, declared, "version", entry["version"]
         )
         return
+    _warn_unmatched_gates(run, state, version, entry)
     name = f"{state.project.slug}/{environment.name}"
     change = Change(
         "update" if active else "create",
@@ -71,6 +75,14 @@ def apply_activation(run: Run, state: ProjectState, environment: Environment, en
         entry.values,
     )
     run.perform(change, partial(activate_policy, environment, version, by=run.user))
+
+
+def _warn_unmatched_gates(
+    run: Run, state: ProjectState, version: PolicyVersion, entry: Entry
+) -> None:
+    policy = Document.from_document(version.document)
+    for message in describe_unmatched_gates(policy, state.project, state.artifacts.values()):
+        run.warn(entry.path, message)
 
 
 def _get_next_number(stored: dict[int, PolicyVersion]) -> int:

@@ -17,6 +17,7 @@ from releases.models import PolicyActivation, PolicyVersion
 from releases.policy.document import Policy
 from releases.policy.document.descriptions import summarize_requirements
 from releases.policy_presets import get_or_create_preset_policy, get_policy_presets
+from releases.policy_presets.updates import get_preset_update
 
 
 class PolicyForm(forms.Form):
@@ -126,6 +127,8 @@ def _filter_usable(
 
 def _build_choices(offered: Iterable[PolicyVersion], state: SetupState) -> list[tuple[str, str]]:
     by_title = sorted(offered, key=lambda version: version.policy.title)
+    # Choosing the preset of an existing policy would activate that policy, not the updated preset.
+    outdated = {version.policy.name for version in by_title if get_preset_update(version.document)}
     choices = [(f"version:{version.pk}", _format_policy(version)) for version in by_title]
     if has_global_permission(state.caller, GlobalPermission.EDIT_POLICIES):
         choices += [
@@ -134,12 +137,16 @@ def _build_choices(offered: Iterable[PolicyVersion], state: SetupState) -> list[
                 f"New: {preset['title']} ({_summarize_requirements(preset['document'])})",
             )
             for name, preset in get_policy_presets().items()
+            if name not in outdated
         ]
     return choices
 
 
 def _format_policy(version: PolicyVersion) -> str:
-    return f"{version.policy.title} ({_summarize_requirements(version.document)})"
+    scope = (
+        "; checks only images until it is updated" if get_preset_update(version.document) else ""
+    )
+    return f"{version.policy.title} ({_summarize_requirements(version.document)}{scope})"
 
 
 def _summarize_requirements(document: Mapping[str, Any]) -> str:
