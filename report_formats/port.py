@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 from typing import BinaryIO, Protocol, TypeAlias
 
 from common.canonical import Json
+from report_formats.facts.platforms import Platform
 from report_formats.inventory import Inventory
 from report_formats.outcomes import EvidenceOutcome
 
@@ -32,6 +33,7 @@ class Parsed:
         inventory: all packages and vulnerabilities that the report lists.
         model_files: the SHA-256 of each model file that the report covers, by path. A digest is
             empty if the report has none.
+        platform: the system, architecture or image that was checked; empty if unknown.
     """
 
     outcome: EvidenceOutcome
@@ -46,6 +48,7 @@ class Parsed:
     subjects: Collection[str] = ()
     inventory: Inventory = field(default_factory=Inventory, repr=False, compare=False)
     model_files: Mapping[str, str] = field(default_factory=dict, repr=False, compare=False)
+    platform: Platform = frozenset()
 
 
 class Parser(Protocol):

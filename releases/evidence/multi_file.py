@@ -63,6 +63,8 @@ def parse_report_files(
         holds_secrets=any(part.holds_secrets for part in parsed),
         tools={tool for report in parsed for tool in report.tools},
         subjects={subject for report in parsed for subject in report.subjects},
+        about=tuple(digest for report in parsed for digest in report.about),
+        platform=frozenset(marker for report in parsed for marker in report.platform),
         inventory=Inventory(
             [package for report in parsed for package in report.inventory.packages],
             [finding for report in parsed for finding in report.inventory.findings],

@@ -1,7 +1,7 @@
 """Decide which earlier reports a new report replaces (docs/guides/evidence.md, "Names").
 
-A report is replaced only by a rerun of the same tool on the same subject, and never by a file of the same
-client call.
+A report is replaced only by a rerun of the same tool on the same subject and platform, and never by a
+file of the same client call.
 """
 
 from collections import defaultdict
@@ -17,12 +17,14 @@ from django.db.models.functions import Coalesce
 from common.db.compiled_query import compiled_query
 from releases.errors import EvidenceLost
 from releases.evidence.current_reports import get_effective_results, get_report_label
+from releases.evidence.platforms import get_platform
 from releases.evidence.report_names import is_rerun_name, parse_shard_name
 from releases.evidence.stored_reports import parse_stored_report
 from releases.models import Evidence, ReportNameSource, ReportRun
 from releases.models.evidence import MAX_REPORT_NAME_LENGTH, EvidenceQuerySet, is_about_content
 from report_formats.discovery import get_evidence_kind
 from report_formats.errors import EvidenceRefused, EvidenceRejected
+from report_formats.facts.platforms import covers_platform
 from report_formats.kind import Kind
 from report_formats.kinds.junit import JUNIT_XML
 from report_formats.outcomes import EvidenceOutcome
@@ -94,7 +96,7 @@ def is_rerun_by(report: Evidence, later_reports: Iterable[Evidence]) -> bool:
     for later in later_reports:
         if not report.named_by:
             return True
-        if kind.is_newer(report.facts, later.facts):
+        if not _may_be_rerun(report, later, kind):
             continue
         if ReportNameSource.SENDER in {report.named_by, later.named_by}:
             if _is_named_rerun(report, later, kind):
@@ -112,7 +114,7 @@ def _get_results_with_run(report: Evidence) -> Parsed:
 
 
 def backfill_report_identity(evidence: Evidence) -> None:
-    """Read name, tool and subject of reports stored without them. Their facts stay as they are.
+    """Read name, tool, subject and platform of reports stored without them. Their facts are unchanged.
 
     Call it before the transaction, because it reads the stored files.
     """
@@ -130,6 +132,7 @@ def backfill_report_identity(evidence: Evidence) -> None:
         run = _build_run(report, parsed)
         values = {"tools": run.tools, "subjects": run.subjects, "ran": run.ran}
         ReportRun.objects.get_or_create(evidence_id=report.pk, defaults=values)
+        ReportRun.objects.filter(pk=report.pk).update(platform=run.platform)
         # Of a report that was rerun in part, `ran` holds only the rest.
         unchanged = ReportRun.objects.filter(pk=report.pk, evidence__remainder__isnull=True)
         unchanged.filter(tools=None).update(**values)
@@ -153,7 +156,7 @@ def _load_unidentified(
     kind: str, versions: list[int], releases: list[int], other_than: int, *, is_monitoring: bool
 ) -> EvidenceQuerySet:
     reports = _get_reports(kind, versions, releases, other_than, is_monitoring=is_monitoring)
-    return reports.filter(run__tools=None, is_kept=True, signatures=[])
+    return reports.filter(Q(run__tools=None) | Q(run__platform=None), is_kept=True, pruned_at=None)
 
 
 def _get_sibling_reports(
@@ -176,6 +179,7 @@ def _build_run(evidence: Evidence, parsed: Parsed, path: str = "") -> ReportRun:
         ran=parsed.ran if keeps_run else b"",
         tools=_hashes(tools),
         subjects=_hashes(parsed.subjects),
+        platform=sorted(parsed.platform),
         path=path,
     )
 
@@ -244,7 +248,7 @@ def _find_rerun_reports(
     replaced = [report for report in earlier if not report.named_by]
     matches, unnamed = [], []
     for report in earlier:
-        if not report.named_by or kind.is_newer(report.facts, later.facts):
+        if not report.named_by or not _may_be_rerun(report, later, kind):
             continue
         if ReportNameSource.SENDER in {report.named_by, later.named_by}:
             matches += [report] if _is_named_rerun(report, later, kind) else []
@@ -253,6 +257,11 @@ def _find_rerun_reports(
     rerun = list(_trim(unnamed, parsed, kind))
     (replaced if kind.tracks_cases else matches).extend(rerun)
     return [*replaced, *_one_per_check(matches, later)]
+
+
+def _may_be_rerun(earlier: Evidence, later: Evidence, kind: Kind) -> bool:
+    before, now = (get_platform(report, _stored_run(report)) for report in (earlier, later))
+    return covers_platform(now, before) and not kind.is_newer(earlier.facts, later.facts)
 
 
 def _is_named_rerun(earlier: Evidence, later: Evidence, kind: Kind) -> bool:

@@ -1,12 +1,14 @@
 """Parse a stored report again, for data that its facts do not contain."""
 
 import zipfile
+from dataclasses import replace
 from io import BytesIO
 from typing import BinaryIO, cast
 
 from django.conf import settings
 
 from releases.evidence.multi_file import ReportFile, parse_report_files
+from releases.evidence.platforms import identify_platform
 from releases.evidence.storage import open_evidence_file
 from releases.evidence.unpacking import extract_reports
 from releases.models import Evidence
@@ -27,6 +29,6 @@ def parse_stored_report(report: Evidence) -> Parsed:
         if report.files:
             with zipfile.ZipFile(stored) as archive:
                 files = [ReportFile(BytesIO(archive.read(name))) for name in archive.namelist()]
-        return parse_report_files(
-            extract_reports(files, kind), kind, limit=settings.EVIDENCE_MAX_BYTES
-        )
+        opened = extract_reports(files, kind)
+        parsed = parse_report_files(opened.files, kind, limit=settings.EVIDENCE_MAX_BYTES)
+    return replace(parsed, platform=identify_platform(report, parsed, opened.about))

@@ -82,14 +82,18 @@ def unpack_reports(
     )
 
 
-def extract_reports(files: Sequence[ReportFile], kind: Kind) -> list[ReportFile]:
+def extract_reports(files: Sequence[ReportFile], kind: Kind) -> UnpackedReports:
     """Return the reports of an upload that was already accepted, without verifying its signatures."""
     statements = [(file, read_attestations(file.stream)) for file in files]
-    return [file for file, signed in statements if not signed] or [
+    signed = [(file, attestation) for file, group in statements for attestation in group]
+    if plain := [file for file, group in statements if not group]:
+        subjects = [_get_other_subjects(attestation, plain) for _, attestation in signed]
+        return UnpackedReports(plain, kind, about=subjects)
+    reports = [
         ReportFile(BytesIO(_extract_report(kind, attestation)), file.name)
-        for file, signed in statements
-        for attestation in signed
+        for file, attestation in signed
     ]
+    return UnpackedReports(reports, kind, about=[attestation.about for _, attestation in signed])
 
 
 def _verify_signers(signed: Sequence[SignedStatement], project: Project) -> list[VerifiedSigner]:

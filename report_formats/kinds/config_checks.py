@@ -106,6 +106,7 @@ class ConfigChecks(Kind):
             tool.name,
             tools=(tool.name,),
             subjects=results.subjects,
+            platform=results.platform,
         )
 
     def together(self, reports: Sequence[Parsed]) -> Sequence[Parsed]:

@@ -11,6 +11,7 @@ from dataclasses import replace
 from typing import BinaryIO, Final
 
 from common.canonical import Json
+from report_formats.facts.platforms import parse_platform
 from report_formats.gate_presets import Preset
 from report_formats.kind import (
     Kind,
@@ -124,7 +125,10 @@ class JUnitParser(Kind):
         elif tally.has_unlisted_failures and self.may_be_silent(facts):
             outcome = EvidenceOutcome.ERROR  # so it is not mistaken for a disabled test class
         runs = origin.build_run_record(tally).serialize()
-        return Parsed(outcome, facts, summary, origin.name, runs, tools=(JUNIT_XML,))
+        platform = parse_platform(*origin.platform_names)
+        return Parsed(
+            outcome, facts, summary, origin.name, runs, tools=(JUNIT_XML,), platform=platform
+        )
 
     def together(self, reports: Sequence[Parsed]) -> Sequence[Parsed]:
         """Add up the reports. A test in two reports counts twice, as in a build matrix."""
@@ -234,7 +238,13 @@ def _build_runner_result(runner_report: RunnerReport) -> Parsed:
         outcome, summary = EvidenceOutcome.ERROR, truncate_line(f"{failure} {summary}", 500)
     runs = runner_report.build_run_record(tally).serialize()
     return Parsed(
-        outcome, facts, summary, runner_report.name, runs, holds_secrets=runner_report.holds_secrets
+        outcome,
+        facts,
+        summary,
+        runner_report.name,
+        runs,
+        holds_secrets=runner_report.holds_secrets,
+        platform=runner_report.platform,
     )
 
 

@@ -44,6 +44,7 @@ from report_formats.readers.sarif.gitlab import (
     convert_to_sarif,
     is_gitlab_code_scan,
 )
+from report_formats.readers.sarif.platforms import read_platform
 from report_formats.readers.sarif.vulnerabilities import iter_vulnerabilities
 from report_formats.sniffing import ReportPreview
 
@@ -206,6 +207,7 @@ class SarifParser(Kind):
             holds_secrets=quotes_secrets,
             tools=log.tool_names,
             subjects=log.subjects,
+            platform=read_platform(log.runs),
             inventory=Inventory(findings=list(iter_vulnerabilities(findings))),
         )
 

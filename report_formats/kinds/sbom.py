@@ -115,6 +115,7 @@ class Sbom(Kind):
             _format_summary(bom, facts),
             truncate_line(bom.name, _MAX_NAME_LENGTH),
             about=bom.about,
+            platform=bom.identify_platform(),
             subjects=(strip_tag_and_digest(bom.name),) if bom.name else (),
             also=("vulnerabilities",) if bom.vulnerabilities else (),
             inventory=Inventory(

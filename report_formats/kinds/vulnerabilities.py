@@ -153,6 +153,7 @@ class Vulnerabilities(Kind):
             also=scan.also,
             tools=(scan.tool,),
             subjects=scan.subjects,
+            platform=scan.platform,
             inventory=Inventory(scan.components, scan.list_findings()),
         )
 

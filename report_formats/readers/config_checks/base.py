@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from common.canonical import Json
+from report_formats.facts.platforms import Platform
 
 CONFIG_COUNT_FACTS: Final = ("passed", "failed", "warned", "skipped", "errors")
 
@@ -36,6 +37,7 @@ class ConfigScan:
     unknown: Sequence[str] = ()
     subjects: Sequence[str] = ()
     reports_failure: bool = False
+    platform: Platform = frozenset()
 
 
 @dataclass(frozen=True, slots=True)

@@ -14,7 +14,7 @@ from report_formats.kind import as_mapping
 from report_formats.parsing.json_values import get_text, iter_objects, to_float
 from report_formats.port import Facts
 from report_formats.readers.config_checks.base import ConfigReader, ConfigScan, RuleViolation
-from report_formats.readers.vulnerabilities.trivy import get_scan_targets
+from report_formats.readers.vulnerabilities.trivy import get_scan_targets, read_platform
 
 _SUMMARY_FIELDS: Final = {"passed": "Successes", "failed": "Failures", "skipped": "Exceptions"}
 
@@ -52,7 +52,10 @@ def _read(document: Json) -> ConfigScan:
         for finding in iter_objects(result.get("Misconfigurations"))
         if finding.get("Status", "FAIL") == "FAIL"
     ]
-    return ConfigScan(counts, failures, subjects=get_scan_targets(as_mapping(document)))
+    report = as_mapping(document)
+    return ConfigScan(
+        counts, failures, subjects=get_scan_targets(report), platform=read_platform(report)
+    )
 
 
 READER: Final = ConfigReader("Trivy", _recognizes, _read)

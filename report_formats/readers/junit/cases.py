@@ -40,6 +40,10 @@ _SKIPPED_STATUSES: Final = frozenset({"notrun", "disabled", "skipped", "suppress
 _FAILED_STATUSES: Final = frozenset({"fail", "failed", "failure", "error"})
 # These reporters write a retried test only once, so a repeated name is a separate test.
 _LAST_ATTEMPT_ONLY_SUITES: Final = frozenset({"jest tests", "mocha tests", "vitest tests"})
+# Surefire and Ant write Java's system properties, and gotestsum `go1.22 linux/arm64`.
+_PLATFORM_PROPERTIES: Final = frozenset(
+    {"os.name", "os.arch", "go.version", "os", "arch", "platform"}
+)
 
 
 @dataclass(slots=True)
@@ -181,6 +185,8 @@ class CaseCounter:
             _apply_verdict(self._case, name, attributes)
         elif name == "property" and attributes.get("name", "").startswith("surefire."):
             self._has_one_case_per_test = True
+        elif name == "property" and attributes.get("name", "").lower() in _PLATFORM_PROPERTIES:
+            self.origin.platform_names.add(attributes.get("value", ""))
 
     def _start_case(self, attributes: Mapping[str, str]) -> None:
         self._cases += 1

@@ -25,6 +25,7 @@ class JUnitMetadata:
     suites: list[str] = field(default_factory=list)
     """Names of the first two suites below the root."""
     location_ids: set[int] = field(default_factory=set)
+    platform_names: set[str] = field(default_factory=set)
     _seen_locations: set[tuple[str, str, str]] = field(default_factory=set)
     _started_at: float = 0
     _ended_at: float = 0

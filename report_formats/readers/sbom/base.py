@@ -3,10 +3,19 @@
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Final, NamedTuple
+from urllib.parse import parse_qsl
 
+from report_formats.facts.platforms import (
+    Platform,
+    add_image_id,
+    infer_platform,
+    parse_platform,
+    with_defaults,
+)
 from report_formats.inventory import ListedPackage
 
 _IMAGE_PURLS: Final = ("pkg:oci/", "pkg:docker/")
+_PLATFORM_QUALIFIERS: Final = ("os", "arch", "variant", "platform", "goos", "goarch")
 
 
 class Component(NamedTuple):
@@ -42,6 +51,7 @@ class Bom:
         vulnerabilities: number of vulnerabilities that the SBOM lists.
         about: digests of the image that the SBOM describes.
         root: what the SBOM describes. It is not one of the components.
+        platform, image_id: what the SBOM states about its image outside of package URLs.
     """
 
     format: str
@@ -53,6 +63,16 @@ class Bom:
     name: str = ""
     about: tuple[str, ...] = ()
     root: Component | None = None
+    platform: Platform = frozenset()
+    image_id: str = ""
+
+    def identify_platform(self) -> Platform:
+        """Return the platform that the SBOM states, or else that of its system packages."""
+        qualifiers = dict(parse_qsl(self.root.purl.partition("?")[2])) if self.root else {}
+        stated = parse_platform(*(qualifiers.get(name, "") for name in _PLATFORM_QUALIFIERS))
+        inferred = infer_platform(component.purl for component in self.components)
+        platform = with_defaults(self.platform | stated, inferred)
+        return add_image_id(platform, self.image_id, is_pushed=bool(self.about))
 
     def list_packages(self) -> list[ListedPackage]:
         """Return the components for the inventory, and the root if it is a package."""

@@ -5,6 +5,7 @@ from typing import Final
 
 from common.canonical import Json
 from report_formats.facts.image_digests import extract_image_digests, extract_purl_digests
+from report_formats.facts.platforms import parse_platform
 from report_formats.kind import as_list, as_mapping
 from report_formats.parsing.json_values import get_text, get_text_fields, iter_objects
 from report_formats.parsing.xml_tree import Element
@@ -32,6 +33,7 @@ def read(document: Json) -> Bom:
     all_components = [*iter_components(bom), *iter_components(root_component)]
     non_files = [entry for entry in all_components if entry.get("type") != "file"]
     delivered = [entry for entry in non_files if entry.get("scope") != "excluded"]
+    modules = (entry for entry in delivered if get_text(entry, "purl").startswith("pkg:golang/"))
     return Bom(
         "cyclonedx",
         get_text(bom, "specVersion"),
@@ -47,7 +49,15 @@ def read(document: Json) -> Bom:
             [f"@{get_text(root_component, 'version')}", get_text(root_component, "name")]
         ),
         _parse_component(root_component),
+        # An image without system packages shows its architecture only in its Go binaries.
+        parse_platform(*{_get_property(entry, "syft:metadata:architecture") for entry in modules}),
+        _get_property(root_component, "aquasecurity:trivy:ImageID"),
     )
+
+
+def _get_property(component: Facts, name: str) -> str:
+    entries = iter_objects(component.get("properties"))
+    return next((get_text(entry, "value") for entry in entries if entry.get("name") == name), "")
 
 
 def iter_components(parent: Facts, levels: int = _MAX_DEPTH) -> Iterator[Facts]:

@@ -58,7 +58,15 @@ def read(document: Json) -> Bom:
         about=extract_purl_digests(_find_purl(root_package))
         or extract_image_digests([f"@{get_text(root_package, 'versionInfo')}"]),
         root=_parse_component(root_package),
+        image_id=_get_trivy_property(root_package, "ImageID"),
     )
+
+
+def _get_trivy_property(package: Facts, name: str) -> str:
+    """Read `Name: value` from an annotation, or from an attribution text in older versions."""
+    texts = [get_text(entry, "comment") for entry in iter_objects(package.get("annotations"))]
+    texts += get_text_list(package.get("attributionTexts"))
+    return dict(text.partition(": ")[::2] for text in texts).get(name, "")
 
 
 def _unwrap_document(document: Json) -> Facts:

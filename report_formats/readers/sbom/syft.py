@@ -5,6 +5,7 @@ from typing import Final
 
 from common.canonical import Json
 from report_formats.facts.image_digests import extract_image_digests
+from report_formats.facts.platforms import Platform, build_digest_markers, parse_platform
 from report_formats.kind import as_list, as_mapping
 from report_formats.parsing.json_values import (
     get_text,
@@ -42,7 +43,14 @@ def read(document: Json) -> Bom:
         about=extract_image_digests(
             [*get_text_list(image.get("repoDigests")), f"@{get_text(image, 'manifestDigest')}"]
         ),
+        platform=read_platform(image),
     )
+
+
+def read_platform(image: Facts) -> Platform:
+    """Read the image metadata that Syft and Grype share."""
+    names = get_text_fields(image, "os", "architecture", "architectureVariant")
+    return parse_platform(*names) | build_digest_markers("image", [get_text(image, "imageID")])
 
 
 def _parse_component(artifact: Facts) -> Component:

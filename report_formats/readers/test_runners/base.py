@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 
 from common.canonical import Json
 from report_formats.errors import EvidenceRejected
+from report_formats.facts.platforms import Platform
 from report_formats.parsing.bounded_read import truncate_line
 from report_formats.readers.junit.attributes import parse_suite_start
 from report_formats.readers.junit.cases import MAX_MESSAGE_LENGTH, MAX_NAME_LENGTH, MAX_TESTS
@@ -53,6 +54,7 @@ class RunnerReport:
     reports_failure: bool = False
     records_retries: bool = False
     holds_secrets: bool = False
+    platform: Platform = frozenset()
 
     def count_tests(self) -> JUnitTotals:
         """Count the tests. Tests with the same name count separately."""

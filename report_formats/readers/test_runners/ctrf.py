@@ -5,6 +5,7 @@ from datetime import UTC, datetime
 from typing import Final
 
 from common.canonical import Json
+from report_formats.facts.platforms import parse_platform
 from report_formats.kind import as_mapping
 from report_formats.parsing.json_values import get_text, get_text_list, iter_objects, to_float
 from report_formats.port import Facts
@@ -41,6 +42,7 @@ def _read(document: Json) -> RunnerReport:
         max(0, stop - start) / 1000,
         reports_failure=bool(to_float(summary.get("failed"))),
         records_retries=True,
+        platform=parse_platform(get_text(results, "environment", "osPlatform")),
     )
 
 

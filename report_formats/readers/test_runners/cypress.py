@@ -5,6 +5,7 @@ from dataclasses import replace
 from typing import Final
 
 from common.canonical import Json
+from report_formats.facts.platforms import parse_platform
 from report_formats.kind import as_list, as_mapping
 from report_formats.parsing.json_values import get_text, get_text_list, iter_objects, to_float
 from report_formats.port import Facts
@@ -87,6 +88,7 @@ def _read_module_api_result(document: Json) -> RunnerReport:
         reports_failure=bool(to_float(report.get("totalFailed")))
         or any(run.get("error") for run in iter_objects(report.get("runs"))),
         records_retries=True,
+        platform=parse_platform(get_text(document, "osName")),
     )
 
 

@@ -7,6 +7,7 @@ format-xml-v2 and -v3, `microsoft/vstest` TrxLogger.
 from collections.abc import Iterator, Mapping
 from typing import Final
 
+from report_formats.facts.platforms import Platform, parse_platform
 from report_formats.parsing.json_values import strip_checkout_path, to_float
 from report_formats.parsing.xml_tree import Element
 from report_formats.readers.junit.attributes import parse_duration_seconds
@@ -56,7 +57,15 @@ def read_nunit(root: Element) -> RunnerReport:
         seconds=seconds,
         reports_failure=root.attributes.get("result", "").startswith("Failed")
         or _declares_failures(root),
+        platform=_read_nunit_platform(root),
     )
+
+
+def _read_nunit_platform(root: Element) -> Platform:
+    attributes = (
+        root.first("environment").attributes or root.first("test-suite", "environment").attributes
+    )
+    return parse_platform(attributes.get("os-version", ""), attributes.get("os-architecture", ""))
 
 
 def _declares_failures(totals: Element) -> bool:
@@ -89,6 +98,7 @@ def read_nunit_2(root: Element) -> RunnerReport:
         list(_iter_nunit_2_cases(root)),
         seconds=seconds,
         reports_failure=failed or _declares_failures(root),
+        platform=_read_nunit_platform(root),
     )
 
 
@@ -133,7 +143,10 @@ def read_xunit(root: Element) -> RunnerReport:
             for error in assembly.first("errors").children
         ]
     return RunnerReport(
-        tests, seconds=seconds, reports_failure=any(map(_declares_failures, assemblies))
+        tests,
+        seconds=seconds,
+        reports_failure=any(map(_declares_failures, assemblies)),
+        platform=parse_platform(*(entry.attributes.get("environment", "") for entry in assemblies)),
     )
 
 

@@ -4,6 +4,7 @@ from datetime import UTC, datetime
 from typing import Final
 
 from common.canonical import Json
+from report_formats.facts.platforms import parse_platform
 from report_formats.kind import as_mapping
 from report_formats.parsing.json_values import get_text, iter_objects, to_float
 from report_formats.port import Facts
@@ -53,6 +54,7 @@ def _read(document: Json) -> RunnerReport:
         ),
         records_retries=True,
         holds_secrets=True,
+        platform=parse_platform(get_text(document, "environment", "Platform")),
     )
 
 

@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from typing import Final
 
+from report_formats.facts.platforms import parse_platform
 from report_formats.parsing.xml_tree import Element
 from report_formats.readers.junit.attributes import parse_duration_seconds
 from report_formats.readers.junit.summary import Verdict
@@ -35,6 +36,7 @@ def read_robot(root: Element) -> RunnerReport:
         started_at,
         seconds,
         reports_failure=reports_failure,
+        platform=parse_platform(root.attributes.get("generator", "")),
     )
 
 

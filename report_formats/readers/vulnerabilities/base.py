@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from common.canonical import Json
+from report_formats.facts.platforms import Platform
 from report_formats.facts.severity import parse_severity
 from report_formats.inventory import ListedFinding, ListedPackage
 
@@ -106,6 +107,7 @@ class VulnerabilityScan:
     also: tuple[str, ...] = ()
     ignored: Sequence[PackageFinding] = ()
     components: Sequence[ListedPackage] = ()
+    platform: Platform = frozenset()
 
     def list_findings(self) -> list[ListedFinding]:
         """Return all findings for the inventory, including ignored ones."""

@@ -58,6 +58,7 @@ def _read(document: Json) -> VulnerabilityScan:
         else "The document lists no components or vulnerabilities.",
         components=parsed.list_packages(),
         about=parsed.about,
+        platform=parsed.identify_platform(),
         reports_fixes=False,
         subjects=[name]
         if (name := strip_tag_and_digest(get_text(bom, "metadata", "component", "name")))

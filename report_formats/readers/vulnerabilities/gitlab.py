@@ -3,6 +3,7 @@
 from typing import Final
 
 from common.canonical import Json
+from report_formats.facts.platforms import parse_platform
 from report_formats.kind import as_list, as_mapping
 from report_formats.parsing.json_values import get_text, iter_objects
 from report_formats.port import Facts
@@ -33,10 +34,13 @@ def _read(document: Json) -> VulnerabilityScan:
     files = report.get("dependency_files")
     empty_reason = "The scan found no dependency files." if files == [] else ""
     dependency_count = sum(len(as_list(file.get("dependencies"))) for file in iter_objects(files))
+    entries = list(iter_objects(report.get("vulnerabilities")))
+    images = {get_text(entry, "location", "image") for entry in entries}
     return VulnerabilityScan(
         get_text(scan, "scanner", "name") or "a scanner of GitLab",
-        list(map(_parse_finding, iter_objects(report.get("vulnerabilities")))),
+        list(map(_parse_finding, entries)),
         packages=dependency_count or None,
+        platform=parse_platform(*images),
         subjects=[kind] if (kind := get_text(scan, "type")) else [],
         inconclusive_reason="" if report.get("vulnerabilities") else empty_reason,
         failure="The report states that the scan failed."

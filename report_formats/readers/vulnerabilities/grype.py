@@ -15,6 +15,7 @@ from report_formats.parsing.json_values import (
     to_float,
 )
 from report_formats.port import Facts
+from report_formats.readers.sbom.syft import read_platform
 from report_formats.readers.source_packages import format_source
 from report_formats.readers.vulnerabilities.base import (
     PackageFinding,
@@ -51,6 +52,7 @@ def _read(document: Json) -> VulnerabilityScan:
             else "Grype detected no distribution and found no vulnerabilities."
         )
     ignored = list(iter_objects(report.get("ignoredMatches")))
+    image = as_mapping(as_mapping(report.get("source")).get("target"))
     return VulnerabilityScan(
         "Grype",
         list(map(_parse_finding, matches)),
@@ -61,7 +63,8 @@ def _read(document: Json) -> VulnerabilityScan:
         database_at=_get_database_date(as_mapping(report.get("descriptor"))),
         reports_exploited=not matches or _has_kev_data(report, matches),
         subjects=_get_subjects(as_mapping(report.get("source"))),
-        about=_get_image_digests(as_mapping(as_mapping(report.get("source")).get("target"))),
+        about=_get_image_digests(image),
+        platform=read_platform(image),
     )
 
 

@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from common.canonical import Json
+from report_formats.facts.platforms import build_digest_markers
 from report_formats.inventory import ListedPackage
 from report_formats.kind import as_list, as_mapping
 from report_formats.parsing.json_values import (
@@ -52,10 +53,13 @@ def _read(document: Json) -> VulnerabilityScan:
         for advisory in iter_objects(package.get("vulnerabilities"))
     ]
     results = iter_objects(as_mapping(document).get("results"))
+    image = as_mapping(as_mapping(document).get("image_metadata"))
+    layers = iter_objects(image.get("layer_metadata"))
     return VulnerabilityScan(
         "OSV-Scanner",
         findings,
         packages=len(packages),
+        platform=build_digest_markers("layer", (get_text(layer, "diff_id") for layer in layers)),
         components=[entry for package in packages for entry in _iter_packages(package)],
         inconclusive_reason=empty_reason,
         reports_fixes=bool(advisories) and all("affected" in advisory for advisory in advisories),

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from common.canonical import Json
+from report_formats.facts.platforms import parse_platform
 from report_formats.kind import as_list, as_mapping
 from report_formats.parsing.json_values import get_text, get_text_list, iter_objects, to_float
 from report_formats.port import Facts
@@ -59,6 +60,7 @@ def _read(document: Json) -> VulnerabilityScan:
             )
         ],
         packages=dependency_count,
+        platform=parse_platform(*(get_text(project, "platform") for project in projects)),
         subjects=list(filter(None, subjects)),
         inconclusive_reason="" if dependency_count else "Snyk scanned no dependencies.",
         failure=f"Snyk failed: {errors[0] or 'no reason given'}" if errors else "",

@@ -6,6 +6,7 @@ from typing import Final
 from common.canonical import Json
 from report_formats.errors import EvidenceRejected
 from report_formats.facts.image_digests import extract_image_digests, strip_tag_and_digest
+from report_formats.facts.platforms import Platform, add_image_id, parse_platform
 from report_formats.inventory import ListedPackage
 from report_formats.kind import as_list, as_mapping
 from report_formats.parsing.json_values import (
@@ -76,6 +77,7 @@ def _read(document: Json) -> VulnerabilityScan:
         if any(result.get("Class") == "config" for result in results)
         else (),
         subjects=get_scan_targets(report),
+        platform=read_platform(report),
         # `ImageID` is not used: it is the digest of the image config, not of the manifest.
         about=extract_image_digests(as_list(as_mapping(report.get("Metadata")).get("RepoDigests"))),
     )
@@ -90,6 +92,16 @@ def get_scan_targets(report: Facts) -> list[str]:
         # "." does not identify a directory, so use the files found in it.
         return [get_text(result, "Target") for result in iter_objects(report.get("Results"))]
     return [name] if name else []
+
+
+def read_platform(report: Facts) -> Platform:
+    metadata = as_mapping(report.get("Metadata"))
+    config = as_mapping(metadata.get("ImageConfig"))
+    return add_image_id(
+        parse_platform(*get_text_fields(config, "os", "architecture", "variant")),
+        get_text(metadata, "ImageID"),
+        is_pushed=bool(metadata.get("RepoDigests")),
+    )
 
 
 def _is_package_result(result: Facts) -> bool:
