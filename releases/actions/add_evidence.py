@@ -1,6 +1,7 @@
 """Add evidence: store the file, parse its facts and re-evaluate open change requests."""
 
 from collections.abc import Sequence
+from dataclasses import replace
 from datetime import datetime
 from pathlib import PurePosixPath
 from typing import BinaryIO, Final
@@ -15,6 +16,7 @@ from catalog.permissions import Permission, require_permission
 from common.governance import Safeguard, governed
 from releases.evidence.custom_kinds import get_upload_kind
 from releases.evidence.multi_file import ReportFile, bundle_report_files, parse_report_files
+from releases.evidence.platforms import identify_platform
 from releases.evidence.recording import (
     lock_first_label,
     record_evidence,
@@ -99,6 +101,7 @@ def add_evidence(  # noqa: PLR0913 -- the fields of an upload
     with bundle_report_files(files) as (stored_file, evidence.files):
         evidence.sha256, evidence.size = _hash_and_check_size(stored_file)
         parsed = evidence_kind.as_named(_parse_reports(opened, about), name)
+        parsed = replace(parsed, platform=identify_platform(evidence, parsed, opened.about))
         evidence.is_kept = not parsed.holds_secrets
         if evidence.is_kept:
             store_evidence_file(stored_file, evidence.sha256)
