@@ -1,5 +1,6 @@
 """License gate: check the licenses in an item's SBOM against the policy."""
 
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Final
 
@@ -7,7 +8,12 @@ from releases.gates.checks import LicenseCheck, UnknownLicenseAction
 from releases.gates.gate import Gate, GateItem, GateOutcome
 from releases.gates.violations import UNLISTED_FINDINGS_MARKER
 from releases.states import GateVerdict
-from report_formats.facts.licenses import NO_ASSERTION, LicenseVerdict, evaluate_license
+from report_formats.facts.licenses import (
+    NO_ASSERTION,
+    LicenseVerdict,
+    evaluate_license,
+    format_expression,
+)
 from report_formats.kind import as_list, as_mapping
 from report_formats.port import Facts
 
@@ -19,11 +25,9 @@ def evaluate_licenses(gate: Gate, rule: LicenseCheck, item: GateItem, facts: Fac
     problems = list(_find_license_problems(rule, facts))
     denied = [sentence for status, sentence, _ in problems if status == LicenseVerdict.DENIED]
     unknown = [sentence for status, sentence, _ in problems if status == LicenseVerdict.UNKNOWN]
+    counts = _count_components(rule, facts)
     if not problems:
-        count = facts.get("components")
-        return GateOutcome(
-            GateVerdict.PASS, f"{item}: all {count} components have allowed licenses."
-        )
+        return GateOutcome(GateVerdict.PASS, f"{item}: {_describe_pass(counts)}")
     verdict = gate.failure_verdict if denied else GateVerdict.INCONCLUSIVE
     if unknown and verdict == GateVerdict.WARN:
         # A warning about one license must not pass another that is unknown.
@@ -33,11 +37,44 @@ def evaluate_licenses(gate: Gate, rule: LicenseCheck, item: GateItem, facts: Fac
         f" And {len(messages) - _MAX_LISTED} more licenses." if len(messages) > _MAX_LISTED else ""
     )
     remedy = "Replace these components, or ask a policy editor to allow the license or exempt the package."
+    message = f"{item}: {' '.join(messages[:_MAX_LISTED])}{more}"
     return GateOutcome(
         verdict,
-        f"{item}: {' '.join(messages[:_MAX_LISTED])}{more}",
+        message,
         gate.satisfied_by or remedy,
         {violation: 1 for *_, violations in problems for violation in violations},
+        explanation=message + _describe_unknown(counts),
+    )
+
+
+def _count_components(rule: LicenseCheck, facts: Facts) -> Counter[LicenseVerdict]:
+    counts = Counter[LicenseVerdict]()
+    for entry in map(as_mapping, as_list(facts.get("expressions"))):
+        status = evaluate_license(str(entry["expression"]), allow=rule.allow, deny=rule.deny)
+        counts[status] += int(str(entry["components"]))
+    return counts
+
+
+def _describe_pass(counts: Counter[LicenseVerdict]) -> str:
+    total, allowed = counts.total(), counts[LicenseVerdict.ALLOWED]
+    if counts[LicenseVerdict.UNKNOWN] == total:
+        return f"no license was checked.{_describe_unknown(counts)}"
+    if allowed == total > 1:
+        return f"all {total} components have allowed licenses."
+    message = f"{_format_share(allowed, total)} an allowed license.{_describe_unknown(counts)}"
+    if exempt := counts[LicenseVerdict.DENIED]:
+        message += f" {_format_share(exempt, total)} a denied license and an exemption."
+    return message
+
+
+def _describe_unknown(counts: Counter[LicenseVerdict]) -> str:
+    unknown = counts[LicenseVerdict.UNKNOWN]
+    return f" {_format_share(unknown, counts.total())} an unknown license." if unknown else ""
+
+
+def _format_share(count: int, total: int) -> str:
+    return (
+        f"{count} of {total} component{'' if total == 1 else 's'} {'has' if count == 1 else 'have'}"
     )
 
 
@@ -59,7 +96,8 @@ def _find_license_problems(
         violations = [f"{problem}: {_without_version(name)}" for name in remaining]
         if count != len(packages):
             violations.append(UNLISTED_FINDINGS_MARKER)
-        yield status, f"{problem}: {_format_packages(remaining or packages, count)}.", violations
+        label = _describe_problem(format_expression(expression), status)
+        yield status, f"{label}: {_format_packages(remaining or packages, count)}.", violations
 
 
 def _describe_problem(expression: str, status: LicenseVerdict) -> str:

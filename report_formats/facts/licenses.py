@@ -5,17 +5,27 @@ GPL-3.0-only` does not.
 """
 
 import re
+from collections.abc import Mapping
 from enum import IntEnum
 from fnmatch import fnmatchcase
 from functools import cache, lru_cache
 from typing import Any, Final
 
+from report_formats.facts.license_names import build_name_index, build_name_key
 from report_formats.parsing.bounded_read import truncate_line
 
 NO_ASSERTION: Final = "NOASSERTION"
 _CUSTOM_LICENSE_PREFIX: Final = "LicenseRef-"
 _MAX_EXPRESSION_LENGTH: Final = 1000
 _INVALID_ID_CHARACTERS: Final = re.compile(r"[^A-Za-z0-9.]+")
+# Debian packages can have hundreds of licenses, which must not be truncated like free text.
+_LONG_EXPRESSION: Final = re.compile(r"\S{1,500}(?: (?:AND|OR|WITH) \S{1,500}){1,1000}")
+_CLASSIFIER_PREFIX: Final = "License ::"
+_GNU_SUFFIX: Final = re.compile(r"-(?:only|or-later)$")
+_CATEGORIES: Final = frozenset(
+    map(build_name_key, ("OSI Approved", "DFSG approved", "Freely Distributable", "Public Domain"))
+)
+"""Classifiers that describe a license without naming it."""
 
 
 class LicenseVerdict(IntEnum):
@@ -32,9 +42,44 @@ def build_license_expression(licenses: tuple[str, ...]) -> str:
 
     Free text becomes a custom identifier such as `LicenseRef-Apache-Software-License`.
     """
-    parts = dict.fromkeys(map(_normalize_expression, licenses))
+    stated = {
+        _GNU_SUFFIX.sub("", license_id)
+        for text in licenses
+        if not text.startswith(_CLASSIFIER_PREFIX)
+        for name in extract_license_ids(_normalize_expression(text))
+        for license_id in find_spdx_ids(name)
+    }
+    parts = dict.fromkeys(
+        _normalize_expression(text) for text in licenses if not _is_redundant(text, stated)
+    )
     operands = [f"({part})" if " OR " in part else part for part in parts]
     return " AND ".join(operands) if len(parts) > 1 else next(iter(parts), NO_ASSERTION)
+
+
+def _is_redundant(text: str, stated: set[str]) -> bool:
+    """Return whether the text is a classifier that only repeats the stated licenses less precisely."""
+    if not stated or not text.startswith(_CLASSIFIER_PREFIX):
+        return False
+    return build_name_key(text) in _CATEGORIES or any(
+        _GNU_SUFFIX.sub("", license_id) in stated for license_id in find_spdx_ids(text)
+    )
+
+
+@lru_cache(maxsize=8192)
+def find_spdx_ids(name: str) -> tuple[str, ...]:
+    """Return the SPDX licenses that a name can mean: one for "MIT License", several for "GPL"."""
+    return (name,) if is_spdx_license(name) else _get_name_index().get(build_name_key(name), ())
+
+
+def get_preferred_id(name: str) -> str:
+    """Return the SPDX identifier if the name can mean only one, and otherwise the name."""
+    ids = find_spdx_ids(name)
+    return ids[0] if len(ids) == 1 else name
+
+
+def format_expression(expression: str) -> str:
+    """Return the expression with SPDX identifiers in place of the names that have one."""
+    return re.sub(r"[^\s()]+", lambda match: get_preferred_id(match[0]), expression)
 
 
 def extract_license_ids(expression: str) -> tuple[str, ...]:
@@ -77,7 +122,9 @@ def _evaluate_license_id(
     if _matches_any(names, allow):
         return LicenseVerdict.ALLOWED
     if not is_spdx_license(name):
-        return LicenseVerdict.UNKNOWN
+        # Names are resolved here, so that stored SBOMs and policies that list a name keep working.
+        verdicts = {_evaluate_license_id(spdx_id, allow, deny) for spdx_id in find_spdx_ids(name)}
+        return verdicts.pop() if len(verdicts) == 1 else LicenseVerdict.UNKNOWN
     return LicenseVerdict.DENIED if allow else LicenseVerdict.ALLOWED
 
 
@@ -87,7 +134,10 @@ def _matches_any(names: set[str], patterns: tuple[str, ...]) -> bool:
 
 @lru_cache(maxsize=8192)
 def _normalize_expression(license_text: str) -> str:
-    text = truncate_line(license_text, _MAX_EXPRESSION_LENGTH)
+    is_expression = _LONG_EXPRESSION.fullmatch(license_text)
+    text = truncate_line(
+        license_text, len(license_text) if is_expression else _MAX_EXPRESSION_LENGTH
+    )
     try:
         parsed = _get_licensing().parse(text, validate=False)
     except Exception:  # noqa: BLE001 -- it raises AttributeError and others for texts such as "MIT OR"
@@ -119,6 +169,11 @@ def _get_licensing() -> Any:
     from license_expression import get_spdx_licensing  # type: ignore[import-untyped]  # noqa: PLC0415
 
     return get_spdx_licensing()
+
+
+@cache
+def _get_name_index() -> Mapping[frozenset[str], tuple[str, ...]]:
+    return build_name_index(_get_spdx_ids())
 
 
 @cache

@@ -11,7 +11,8 @@ from report_formats.facts.licenses import (
     NO_ASSERTION,
     build_license_expression,
     extract_license_ids,
-    is_spdx_license,
+    find_spdx_ids,
+    get_preferred_id,
 )
 from report_formats.gate_presets import Preset
 from report_formats.inventory import Inventory, ListedPackage
@@ -50,7 +51,7 @@ class Sbom(Kind):
     """The `sbom` evidence kind: components, licenses and counts of missing metadata."""
 
     kind = "sbom"
-    version = "2"
+    version = "3"
     title = "Software bill of materials"
     report = "software bill of materials"
     hint = "SBOM: CycloneDX, SPDX or Syft"
@@ -165,9 +166,8 @@ class Sbom(Kind):
 
 
 def _build_facts(bom: Bom) -> dict[str, Json]:
-    components = list(
-        {component.label: component for component in bom.components if component.label}.values()
-    )
+    packages = (entry for entry in bom.components if entry.label and not entry.is_group)
+    components = list({component.label: component for component in packages}.values())
     by_expression: dict[str, list[Component]] = defaultdict(list)
     for component in components:
         by_expression[build_license_expression(component.licenses)].append(component)
@@ -178,7 +178,8 @@ def _build_facts(bom: Bom) -> dict[str, Json]:
     ids = Counter[str]()
     for expression, group in by_expression.items():
         if expression != NO_ASSERTION:
-            ids.update(dict.fromkeys(extract_license_ids(expression), len(group)))
+            names = map(get_preferred_id, extract_license_ids(expression))
+            ids.update(dict.fromkeys(names, len(group)))
     unlicensed = by_expression.get(NO_ASSERTION, [])
     return {
         "format": bom.format,
@@ -196,7 +197,7 @@ def _build_facts(bom: Bom) -> dict[str, Json]:
             for component in unlicensed[:_MAX_LISTED_ITEMS]
         ],
         "unknown_licenses": sorted(
-            license_id for license_id in ids if not is_spdx_license(license_id)
+            license_id for license_id in ids if not find_spdx_ids(license_id)
         )[:_MAX_LISTED_ITEMS],
         "expressions": [
             {

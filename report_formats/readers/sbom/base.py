@@ -24,6 +24,7 @@ class Component(NamedTuple):
     Attributes:
         licenses: SPDX expressions or free text, as the SBOM states them. All of them apply.
         source: see ``ListedPackage``.
+        is_group: whether it only groups packages, as a lock file or the operating system does.
     """
 
     name: str
@@ -32,6 +33,7 @@ class Component(NamedTuple):
     licenses: tuple[str, ...] = ()
     has_supplier: bool = False
     source: str = ""
+    is_group: bool = False
 
     @property
     def label(self) -> str:

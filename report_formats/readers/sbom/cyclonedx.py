@@ -5,6 +5,7 @@ from typing import Final
 
 from common.canonical import Json
 from report_formats.facts.image_digests import extract_image_digests, extract_purl_digests
+from report_formats.facts.licenses import find_spdx_ids
 from report_formats.facts.platforms import parse_platform
 from report_formats.kind import as_list, as_mapping
 from report_formats.parsing.json_values import get_text, get_text_fields, iter_objects
@@ -18,6 +19,9 @@ _SOURCE_PROPERTIES: Final = (
     "aquasecurity:trivy:Src", "syft:metadata:source", "syft:metadata:originPackage",
     "syft:metadata:basepackage",
 )  # fmt: skip
+_ATTACHMENT_NAMES: Final = ("declared license file: ", "declared license of ")
+"""How cyclonedx-python labels attached texts, which include files such as AUTHORS."""
+_MAX_HEADING_LENGTH: Final = 200
 NAMESPACE: Final = "http://cyclonedx.org/schema/bom/"
 
 
@@ -79,6 +83,13 @@ def _parse_component(component: Facts) -> Component:
             component.get("supplier") or component.get("publisher") or component.get("manufacturer")
         ),
         _read_source(component) if "properties" in component else "",
+        not purl and not component.get("licenses") and _is_group(component),
+    )
+
+
+def _is_group(component: Facts) -> bool:
+    return component.get("type") == "operating-system" or bool(
+        _get_property(component, "aquasecurity:trivy:Class")
     )
 
 
@@ -98,7 +109,11 @@ def _iter_licenses(component: Facts) -> Iterator[str]:
             or get_text(entry, "license", "id")
             or get_text(entry, "license", "name")
         )
-        if license_text:
+        if license_text.startswith(_ATTACHMENT_NAMES):
+            content = get_text(entry, "license", "text", "content").strip()[:_MAX_HEADING_LENGTH]
+            if find_spdx_ids(content):
+                yield content
+        elif license_text:
             yield license_text
 
 
@@ -144,7 +159,13 @@ def _convert_xml_component(component: Element, levels: int = _MAX_DEPTH) -> dict
         "licenses": [
             {"expression": element.text.strip()}
             if element.name == "expression"
-            else {"license": {"id": element.find_text("id"), "name": element.find_text("name")}}
+            else {
+                "license": {
+                    "id": element.find_text("id"),
+                    "name": element.find_text("name"),
+                    "text": {"content": element.find_text("text")},
+                }
+            }
             for element in license_elements
         ],
         "properties": [

@@ -1,10 +1,12 @@
 """Reader for SPDX 2.2 and 2.3 JSON (`schemas/spdx-schema.json`), including GitHub's wrapped export."""
 
-from collections.abc import Iterator
+import re
+from collections.abc import Iterator, Mapping
 from typing import Final
 
 from common.canonical import Json
 from report_formats.facts.image_digests import extract_image_digests, extract_purl_digests
+from report_formats.facts.licenses import build_license_expression, find_spdx_ids
 from report_formats.kind import as_list, as_mapping
 from report_formats.parsing.json_values import (
     get_text,
@@ -17,6 +19,8 @@ from report_formats.readers.sbom.base import Bom, Component
 from report_formats.readers.source_packages import read_spdx_source
 
 _EMPTY_VALUES: Final = frozenset({"", "NOASSERTION", "NONE"})
+_HASHED_LICENSE_ID: Final = re.compile(r"LicenseRef-[0-9a-f]{12,}(?![\w.-])")
+_TRIVY_GROUP_ID: Final = re.compile(r"SPDXRef-(?:Application|OperatingSystem)-[0-9a-f]{12,16}")
 _DEPENDENCY_RELATIONSHIPS: Final = frozenset({"DEPENDS_ON", "DEPENDENCY_OF", "CONTAINS"})
 
 
@@ -46,10 +50,11 @@ def read(document: Json) -> Bom:
         else packages
     )
     root_package = described_packages[0] if len(described_packages) == 1 else {}
+    license_names = _read_license_names(fields)
     return Bom(
         "spdx",
         get_text(fields, "spdxVersion").removeprefix("SPDX-"),
-        [_parse_component(package) for package in components],
+        [_parse_component(package, license_names) for package in components],
         sum(
             get_text(relation, "relationshipType") in _DEPENDENCY_RELATIONSHIPS
             for relation in relations
@@ -57,7 +62,7 @@ def read(document: Json) -> Bom:
         name=get_text(root_package, "name") or get_text(fields, "name"),
         about=extract_purl_digests(_find_purl(root_package))
         or extract_image_digests([f"@{get_text(root_package, 'versionInfo')}"]),
-        root=_parse_component(root_package),
+        root=_parse_component(root_package, license_names),
         image_id=_get_trivy_property(root_package, "ImageID"),
     )
 
@@ -74,23 +79,44 @@ def _unwrap_document(document: Json) -> Facts:
     return as_mapping(fields.get("sbom")) or fields
 
 
-def _parse_component(package: Facts) -> Component:
+def _parse_component(package: Facts, license_names: Mapping[str, str]) -> Component:
     name, version, supplier = get_text_fields(package, "name", "versionInfo", "supplier")
+    purl, licenses = _find_purl(package), tuple(_iter_licenses(package, license_names))
     return Component(
         name,
         version if version not in _EMPTY_VALUES else "",
-        _find_purl(package),
-        tuple(_iter_licenses(package)),
+        purl,
+        licenses,
         supplier not in _EMPTY_VALUES,
         read_spdx_source(package, "sourceInfo"),
+        not purl and not licenses and _is_group(package),
     )
 
 
-def _iter_licenses(package: Facts) -> Iterator[str]:
+def _is_group(package: Facts) -> bool:
+    purpose, spdx_id = get_text_fields(package, "primaryPackagePurpose", "SPDXID")
+    return purpose.replace("_", "-") == "OPERATING-SYSTEM" or bool(
+        _get_trivy_property(package, "Class") or _TRIVY_GROUP_ID.fullmatch(spdx_id)
+    )
+
+
+def _read_license_names(document: Facts) -> Mapping[str, str]:
+    """Return the recognized licenses among those that the document defines, by their ID in it."""
+    return {
+        get_text(entry, "licenseId"): build_license_expression((name,))
+        for entry in iter_objects(document.get("hasExtractedLicensingInfos"))
+        for name in get_text_fields(entry, "extractedText", "name")
+        if find_spdx_ids(name)
+    }
+
+
+def _iter_licenses(package: Facts, license_names: Mapping[str, str]) -> Iterator[str]:
     """Yield the concluded license, or else the declared one, which is the field Syft fills in."""
     for license_text in get_text_fields(package, "licenseConcluded", "licenseDeclared"):
         if license_text not in _EMPTY_VALUES:
-            yield license_text
+            yield _HASHED_LICENSE_ID.sub(
+                lambda match: license_names.get(match[0], match[0]), license_text
+            )
             return
 
 
