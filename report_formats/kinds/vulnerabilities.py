@@ -48,7 +48,7 @@ class Vulnerabilities(Kind):
     """The `vulnerabilities` evidence kind: known vulnerabilities in packages, by severity."""
 
     kind = "vulnerabilities"
-    version = "3"
+    version = "4"
     title = "Vulnerabilities"
     report = "vulnerability report"
     hint = "Vulnerabilities: Trivy, Grype, OSV-Scanner, npm, pip-audit, Snyk and others"

@@ -48,15 +48,19 @@ def read(document: Json) -> Bom:
         len(non_files) - len(delivered),
         len(as_list(bom.get("vulnerabilities"))),
         get_text(root_component, "name"),
-        extract_purl_digests(get_text(root_component, "purl"))
-        or extract_image_digests(
-            [f"@{get_text(root_component, 'version')}", get_text(root_component, "name")]
-        ),
+        _get_image_digests(root_component),
         _parse_component(root_component),
         # An image without system packages shows its architecture only in its Go binaries.
         parse_platform(*{_get_property(entry, "syft:metadata:architecture") for entry in modules}),
         _get_property(root_component, "aquasecurity:trivy:ImageID"),
     )
+
+
+def _get_image_digests(root: Facts) -> tuple[str, ...]:
+    if root.get("type") == "file":  # Syft's version of a scanned file is the file's hash.
+        return ()
+    purl, version, name = get_text_fields(root, "purl", "version", "name")
+    return extract_purl_digests(purl) or extract_image_digests([f"@{version}", name])
 
 
 def _get_property(component: Facts, name: str) -> str:

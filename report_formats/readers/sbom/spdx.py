@@ -60,11 +60,16 @@ def read(document: Json) -> Bom:
             for relation in relations
         ),
         name=get_text(root_package, "name") or get_text(fields, "name"),
-        about=extract_purl_digests(_find_purl(root_package))
-        or extract_image_digests([f"@{get_text(root_package, 'versionInfo')}"]),
+        about=_get_image_digests(root_package),
         root=_parse_component(root_package, license_names),
         image_id=_get_trivy_property(root_package, "ImageID"),
     )
+
+
+def _get_image_digests(root: Facts) -> tuple[str, ...]:
+    # Syft's version of a scanned file is the file's hash.
+    version = "" if root.get("primaryPackagePurpose") == "FILE" else get_text(root, "versionInfo")
+    return extract_purl_digests(_find_purl(root)) or extract_image_digests([f"@{version}"])
 
 
 def _get_trivy_property(package: Facts, name: str) -> str:

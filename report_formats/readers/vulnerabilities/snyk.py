@@ -9,7 +9,13 @@ from typing import Final
 from common.canonical import Json
 from report_formats.facts.platforms import parse_platform
 from report_formats.kind import as_list, as_mapping
-from report_formats.parsing.json_values import get_text, get_text_list, iter_objects, to_float
+from report_formats.parsing.json_values import (
+    get_text,
+    get_text_list,
+    iter_objects,
+    strip_checkout_path,
+    to_float,
+)
 from report_formats.port import Facts
 from report_formats.readers.vulnerabilities.base import (
     PackageFinding,
@@ -22,7 +28,13 @@ from report_formats.readers.vulnerabilities.base import (
 
 def _is_project(document: Json) -> bool:
     members = as_mapping(document)
-    return "ok" in members and ("vulnerabilities" in members or "error" in members)
+    is_result = "ok" in members or _is_unmanaged(members)
+    return is_result and ("vulnerabilities" in members or "error" in members)
+
+
+def _is_unmanaged(project: Facts) -> bool:
+    """Return whether it is a C/C++ scan (`--unmanaged`), which has no `ok` and no project name."""
+    return get_text(project, "packageManager").startswith("Unmanaged")
 
 
 def _recognizes(document: Json) -> bool:
@@ -68,12 +80,23 @@ def _read(document: Json) -> VulnerabilityScan:
 
 
 def _format_subject(project: Facts) -> str:
+    if _is_unmanaged(project):
+        return strip_checkout_path(get_text(project, "path"))
     return f"{get_text(project, 'projectName')} {get_text(project, 'displayTargetFile')}".strip()
 
 
 def _fails_without_findings(project: Facts) -> bool:
     parts = (project, *iter_objects(project.get("applications")))
-    return project.get("ok") is False and not any(part.get("vulnerabilities") for part in parts)
+    has_failed = project.get("ok") is False or (
+        _is_unmanaged(project) and bool(project.get("issues"))
+    )
+    return has_failed and not any(part.get("vulnerabilities") for part in parts)
+
+
+def _get_path_version(vulnerability: Facts) -> str:
+    """Return the version at the end of the dependency path, as in `https://zlib.net|zlib@1.2`."""
+    name, _, version = "".join(get_text_list(vulnerability.get("from"))[-1:]).rpartition("@")
+    return version if name else ""
 
 
 def _iter_findings(project: Facts, entries: Json) -> Iterator[PackageFinding]:
@@ -83,7 +106,7 @@ def _iter_findings(project: Facts, entries: Json) -> Iterator[PackageFinding]:
         yield PackageFinding(
             get_text(vulnerability, "id"),
             get_text(vulnerability, "packageName") or get_text(vulnerability, "name"),
-            get_text(vulnerability, "version"),
+            get_text(vulnerability, "version") or _get_path_version(vulnerability),
             # `severityWithCritical` is in reports from before Snyk introduced the critical level.
             pick_severity(vulnerability.get("severityWithCritical"), vulnerability.get("severity")),
             aliases=get_text_list(as_mapping(vulnerability.get("identifiers")).get("CVE")),

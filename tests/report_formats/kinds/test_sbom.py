@@ -94,6 +94,24 @@ FORMS = {
             },
         ],
     },
+    "spdx 3 from sbom-tool": {
+        "@context": [_SPDX_3],
+        "@graph": [
+            {
+                "type": "software_Package",
+                "spdxId": "SPDXRef-RootPackage",
+                "externalIdentifier": [
+                    {"externalIdentifierType": "packageUrl", "identifier": f"pkg:oci/api@{DIGEST}"}
+                ],
+            },
+            {"type": "software_Package", "spdxId": "left", "externalIdentifier": ["id"]},
+            {"spdxId": "id", "externalIdentifierType": "purl", "identifier": _PURL},
+            {"type": "Element", "spdxId": "none", "name": "NOASSERTION"},
+            {"type": "AnyLicenseInfo", "spdxId": "both", "name": "MIT OR GPL-3.0"},
+            {"relationshipType": "HAS_CONCLUDED_LICENSE", "from": "left", "to": ["none"]},
+            {"relationshipType": "HAS_DECLARED_LICENSE", "from": "left", "to": ["both"]},
+        ],
+    },
     "syft": {
         "descriptor": {"name": "syft"},
         "schema": {"version": "16"},
@@ -139,9 +157,17 @@ def test_sbom_without_components_is_inconclusive(document):
     assert parse(document).outcome is EvidenceOutcome.INCONCLUSIVE
 
 
-def test_custom_spdx_context_is_rejected():
+def test_hash_of_a_scanned_file_is_not_an_image_digest():
+    component = {"type": "file", "name": "uv.lock", "version": DIGEST}
+    assert parse({**FORMS["cyclonedx"], "metadata": {"component": component}}).about == ()
+    package = {"SPDXID": "SPDXRef-image", "primaryPackagePurpose": "FILE", "versionInfo": DIGEST}
+    assert parse({**FORMS["spdx 2.3"], "packages": [package]}).about == ()
+
+
+@pytest.mark.parametrize("context", ["https://example.org/spdx", [_SPDX_3, {"name": "other"}]])
+def test_custom_spdx_context_is_rejected(context):
     with pytest.raises(EvidenceRejected, match="uses a custom @context"):
-        parse({"@context": "https://example.org/spdx", "@graph": []})
+        parse({"@context": context, "@graph": []})
 
 
 def test_summary_mentions_embedded_vulnerabilities():

@@ -293,3 +293,13 @@ def test_unsupported_report_is_rejected(report, message):
     with pytest.raises(EvidenceRejected) as error:
         parse(report)
     assert message in error.value.message
+
+
+def test_snyk_scan_of_c_sources_is_read():
+    project = {"packageManager": "Unmanaged (C/C++)", "dependencyCount": 1, "vulnerabilities": []}
+    finding = {"id": "SNYK-1", "severity": "high", "from": ["https://example.org|zlib@1.2"]}
+    parsed = parse([{**project, "path": "src", "vulnerabilities": [finding]}])
+    assert (parsed.outcome, parsed.subjects) == (FAIL, ["src"])
+    assert parsed.facts["findings"][0]["version"] == "1.2"
+    assert parse([project]).outcome is PASS
+    assert parse([{**project, "issues": [{"issueId": "SNYK-1"}]}]).outcome is ERROR
