@@ -1,5 +1,6 @@
 """Streams XML events to a handler without building a tree. Errors become EvidenceRejected."""
 
+from codecs import BOM_UTF16_BE
 from collections.abc import Mapping
 from itertools import chain
 from typing import BinaryIO, Final, Protocol
@@ -65,12 +66,16 @@ def feed_xml(
     expat = parser.parser
     expat.ordered_attributes = False
     expat.StartElementHandler, expat.EndElementHandler = target.start, target.end
+    block, offset = b"", 0
     try:
         for block in chain([first_block], remaining_blocks):
             parser.feed(block)
+            offset += len(block)
         parser.close()
     except ParseError as error:
-        raise EvidenceRejected(_format_parse_error(error)) from None
+        index = expat.ErrorByteIndex - offset + first_block.startswith(BOM_UTF16_BE)
+        byte = block[index : index + 1] if index >= 0 else b""
+        raise EvidenceRejected(_format_parse_error(error, byte)) from None
     except DefusedXmlException as error:
         declaration = "a DOCTYPE" if isinstance(error, DTDForbidden) else "an entity"
         raise EvidenceRejected(
@@ -87,7 +92,7 @@ _UNKNOWN_ENCODING_MESSAGE: Final = (
 )
 
 
-def _format_parse_error(error: ParseError) -> str:
+def _format_parse_error(error: ParseError, byte: bytes) -> str:
     line, column = error.position
     position = f"line {line}, column {column + 1}"
     if error.code in _TRUNCATION_ERRORS:
@@ -95,6 +100,11 @@ def _format_parse_error(error: ParseError) -> str:
     if error.code in _ENCODING_ERRORS:
         return _UNKNOWN_ENCODING_MESSAGE
     if error.code == errors.codes[errors.XML_ERROR_INVALID_TOKEN]:
+        if b" " <= byte <= b"~" or byte in {b"\t", b"\r", b"\n"}:
+            return (
+                f"The report is not well-formed XML: {position} has an unexpected {byte.decode()!r}. "
+                "In attributes and text, < must be written as &lt;, & as &amp; and a quote as &quot;."
+            )
         return (
             f"The report is not well-formed XML: {position} has an invalid character, such as a "
             "NUL, a control character or a byte that is not in the declared encoding."
