@@ -126,6 +126,9 @@ def _iter_sources(installed: PackageVersion, *texts: str) -> Iterator[PackageVer
         versions[name] = versions.get(name) or version
     for name, version in versions.items():
         is_same = version == installed.version or _is_short_for(version, installed.version)
+        if installed.ecosystem == "deb" and version:
+            # A Debian source version has its own epoch. The name of a source RPM omits it.
+            is_same &= (":" in version) == (":" in installed.version)
         if name and (name != installed.name or not is_same):
             yield PackageVersion(
                 installed.ecosystem, name, installed.version if is_same else version
