@@ -23,6 +23,7 @@ from report_formats.inventory import Inventory
 log = structlog.get_logger(__name__)
 
 _BATCH_SIZE: Final = 5000
+_FORMAT_WITH_SOURCES: Final = 2
 
 
 def backfill_index(*, seconds: float = 10) -> int:
@@ -62,6 +63,8 @@ def _index_stored_report(evidence: Evidence) -> bool:
         if inventory is not None:
             remove_from_index([evidence.pk])
             index_report(evidence, inventory)
+        elif earlier and earlier.format >= _FORMAT_WITH_SOURCES:
+            IndexedReport.objects.filter(pk=earlier.pk).update(format=INDEX_FORMAT)
         elif earlier:
             _keep_entries(evidence, earlier)
         else:

@@ -1,6 +1,7 @@
 """Pasted queries, source packages and reindexing never give a false "not found"."""
 
 import pytest
+from django.utils import timezone
 
 from devkit.demo.reports import build_sarif
 from releases.evidence.index_backfill import backfill_index
@@ -49,6 +50,15 @@ def test_answer_is_incomplete_until_reports_are_reindexed(world, find, client):
     answer = find(package="openssl")
     assert answer["incomplete"] is False
     assert answer["results"][0]["packages"][0]["matched_as"] == "openssl 3.0.9-1"
+
+
+def test_reindexing_keeps_a_pruned_report_complete(world, find):
+    deploy(world, sbom(LIBSSL)).evidence.update(pruned_at=timezone.now())
+    IndexedReport.objects.update(format=2)
+
+    assert backfill_index(seconds=600) == 1
+    assert IndexedReport.objects.get().is_complete
+    assert find(package="openssl")["count"] == 1
 
 
 def test_sarif_report_with_vulnerabilities_counts_as_a_scan(world, find):
