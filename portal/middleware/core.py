@@ -142,9 +142,10 @@ class BodySizeMiddleware:
 def _build_too_large_response(request: HttpRequest, length: int) -> HttpResponse:
     status = HTTPStatus.REQUEST_ENTITY_TOO_LARGE
     if request.path.startswith("/api/"):
-        limit = format_byte_size(_get_max_body_bytes())
         message = (
-            f"The request body is {format_byte_size(length)}, which exceeds the limit of {limit}."
+            f"The request body is too large ({format_byte_size(length)}). The limit is "
+            f"{format_byte_size(settings.EVIDENCE_MAX_BYTES)} for a report and "
+            f"{format_byte_size(MAX_JSON_BODY_BYTES)} for JSON."
         )
         return errors.build_problem_response(status, "too_large", message)
     page = loader.render_to_string("413.html", {"largest": settings.EVIDENCE_MAX_BYTES})
