@@ -100,8 +100,8 @@ def expand_file_patterns(
         matches = [path for path in matches if os.path.isfile(path)]
         if not matches:
             raise CommandError(EXIT_USAGE, f"No file matches {pattern}. {hint}")
-        paths += [path for path in matches if path not in paths]
-    return paths
+        paths += matches
+    return list(dict.fromkeys(paths))
 
 
 # ── process.py ────────────────────────────────────────────────────────────────────────────────────
@@ -2013,8 +2013,8 @@ def create_release(
 # Uploading reports as evidence.
 
 _TEST_SUITES = re.compile(rb"<testsuites?[\s>/]")
-_BAD_REPORT = 400
-"""The HTTP status for a file that the server cannot parse as a report."""
+MAX_REPORT_FILES = 5000
+"""The server's limit for one upload."""
 
 
 def upload_reports(
@@ -2035,7 +2035,7 @@ def upload_reports(
     label = version.get("artifact") or f"Release {version['version']}"
     existing = client.get(endpoint, counts="true")["results"]
     uploaded, errors = [], []
-    files = expand_file_patterns(patterns)
+    files = find_report_files(patterns)
     # The server never replaces a report whose files belong to the same call.
     sent_with = " ".join(sha256(read_bytes(path)).hexdigest() for path in files)
     for paths in group_report_files(files):
@@ -2047,7 +2047,7 @@ def upload_reports(
                     client, endpoint, list(zip(paths, contents)), sent_with, args
                 )
             except CommandError as error:
-                if error.problem.get("status") != _BAD_REPORT:
+                if error.status != EXIT_USAGE:  # invalid, or too large for the server or a proxy
                     raise
                 errors.append(f"{', '.join(paths[:3])}: {error.message}")
                 if "kind" in error.problem.get("errors", {}):
@@ -2063,6 +2063,18 @@ def upload_reports(
     if errors:
         raise CommandError(EXIT_USAGE, " ".join(errors))
     return uploaded
+
+
+def find_report_files(patterns: Sequence[str]) -> list[str]:
+    """Return the matching files, unless they are more than the server accepts."""
+    files = expand_file_patterns(patterns)
+    if len(files) > MAX_REPORT_FILES:
+        raise CommandError(
+            EXIT_USAGE,
+            f"{len(files):,} files match, but the limit is {MAX_REPORT_FILES:,}. Narrow the pattern, "
+            "or upload them in several calls, each with its own --report-name.",
+        )
+    return files
 
 
 def group_report_files(paths: Iterable[str]) -> Iterator[list[str]]:

@@ -44,5 +44,5 @@ def expand_file_patterns(
         matches = [path for path in matches if os.path.isfile(path)]
         if not matches:
             raise CommandError(EXIT_USAGE, f"No file matches {pattern}. {hint}")
-        paths += [path for path in matches if path not in paths]
-    return paths
+        paths += matches
+    return list(dict.fromkeys(paths))

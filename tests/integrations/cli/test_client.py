@@ -157,6 +157,28 @@ def test_unrecognized_report_is_named_and_others_are_uploaded(run, checkout):
     assert Evidence.objects.get().kind == "junit"
 
 
+def test_oversized_report_is_named_and_others_are_uploaded(run, checkout):
+    (checkout / "large.json").write_bytes(bytes(34 * 1024 * 1024))
+    run("register", API)
+    result = run("report", "large.json", "report.xml")
+    assert result.returncode == 2, result.stdout
+    assert (
+        "large.json: The request body is too large (34 MiB). The limit is 32 MiB" in result.stderr
+    )
+    assert Evidence.objects.get().kind == "junit"
+
+
+def test_too_many_reports_are_rejected_before_any_is_sent(run, checkout, settings):
+    assert settings.DATA_UPLOAD_MAX_NUMBER_FILES == gatehouse.MAX_REPORT_FILES
+    for number in range(gatehouse.MAX_REPORT_FILES):
+        (checkout / f"{number}.xml").touch()
+    run("register", API)
+    result = run("report", "*.xml")
+    assert result.returncode == 2, result.stdout
+    assert "5,001 files match, but the limit is 5,000" in result.stderr
+    assert not Evidence.objects.exists()
+
+
 def test_blocked_request_exits_with_1(run):
     result = run("ship", "staging", "--artifact", API, "--wait")
     assert result.returncode == 1, result.stdout + result.stderr
