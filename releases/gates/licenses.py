@@ -27,7 +27,10 @@ def evaluate_licenses(gate: Gate, rule: LicenseCheck, item: GateItem, facts: Fac
     unknown = [sentence for status, sentence, _ in problems if status == LicenseVerdict.UNKNOWN]
     counts = _count_components(rule, facts)
     if not problems:
-        return GateOutcome(GateVerdict.PASS, f"{item}: {_describe_pass(counts)}")
+        has_checked = counts[LicenseVerdict.UNKNOWN] < counts.total()
+        return GateOutcome(
+            GateVerdict.PASS, f"{item}: {_describe_pass(counts)}", applicable=has_checked
+        )
     verdict = gate.failure_verdict if denied else GateVerdict.INCONCLUSIVE
     if unknown and verdict == GateVerdict.WARN:
         # A warning about one license must not pass another that is unknown.

@@ -18,7 +18,7 @@ def get_preset_update(document: Mapping[str, Any]) -> dict[str, Any] | None:
         (gate["name"], gate.get("evidence")): gate["applies_to"]
         for preset in get_policy_presets().values()
         for gate in preset["document"]["gates"]
-        if "image" in gate.get("applies_to", {}).get("kinds", ())
+        if _was_widened(gate)
     }
     gates = [
         gate | {"applies_to": scopes.get((gate["name"], gate.get("evidence")), _FORMER_SCOPE)}
@@ -27,3 +27,16 @@ def get_preset_update(document: Mapping[str, Any]) -> dict[str, Any] | None:
         for gate in document["gates"]
     ]
     return {**document, "gates": gates} if gates != document["gates"] else None
+
+
+def get_former_document(document: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a preset's document as earlier releases installed it."""
+    gates = [
+        gate | {"applies_to": _FORMER_SCOPE} if _was_widened(gate) else gate
+        for gate in document["gates"]
+    ]
+    return {**document, "gates": gates}
+
+
+def _was_widened(gate: Mapping[str, Any]) -> bool:
+    return "image" in gate.get("applies_to", {}).get("kinds", ())

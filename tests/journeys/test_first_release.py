@@ -6,19 +6,7 @@ Alice administers Gatehouse. She and Carol write the code, and Bob approves it.
 import pytest
 
 from tests.journeys.repository import Repository
-from tests.support.manual_reader import PASSWORD
-
-INITIAL_PASSWORD = "only for the first sign-in"
-ORDERS = "def total(prices):\n    return sum(prices)\n"
-TESTS = """\
-from orders import total
-
-def test_empty_order():
-    assert total([]) == 0
-
-def test_two_items():
-    assert total([3, 4]) == 7
-"""
+from tests.journeys.team import ORDERS, TESTS, set_up_project, sign_in_as_bob
 
 
 @pytest.mark.smoke
@@ -27,33 +15,11 @@ def test_first_release_is_approved_and_reaches_production(reader):
     repository.commit("carol", "Add up an order", {"orders.py": ORDERS})
     repository.commit("alice", "Test the totals", {"test_orders.py": TESTS})
 
-    # Workaround: there are no invitations, so Alice chooses Bob's password.
-    reader.follow(f"""
-        ## Create the accounts
-
-        ```sh
-        gatehouse manage create_admin alice --email alice@example.com
-        ```
-
-        1. Open <http://localhost:8123/>, and sign in as `alice`.
-        2. Select **Settings**, select **Users**, and select **New user**.
-        3. Enter `bob` in **Username**, enter `Bob` in **Full name**, enter `bob@example.com` in **Email**,
-           and enter `{INITIAL_PASSWORD}` in **Initial password**. Select **Create user**.
-
-        ## Set up the project
-
-        1. Open <http://localhost:8123/projects/>, and select **New project**.
-        2. Enter `Orders` in **Name**, and select **Create project**.
-        3. Keep the suggested environments, and select **Save environments**.
-        4. Keep the suggested policies, and select **Activate**.
-        5. Enter `bob` in **Engineering**, and select **Assign roles**.
-        6. Choose `Shell (quick test)` in **CI system**, and select **Create token**.
-    """)
-    reader.page.get_by_role("region", name="Example pipeline").get_by_role("button").click()
+    snippet = set_up_project(reader)
 
     # The snippet asks for the digest of the build.
     digest = repository.build()
-    reader.run(reader.paste().replace("sha256:…", digest) + "\n")
+    reader.run(snippet.replace("sha256:…", digest) + "\n")
     assert repository.read_deployments() == ["Test the totals"]
 
     # Workaround: the snippet ends in staging and uploads no report, so Alice writes the next job herself.
@@ -83,13 +49,11 @@ def test_first_release_is_approved_and_reaches_production(reader):
     """)
     assert repository.read_deployments() == ["Test the totals"]
 
-    reader.sign_in("bob", INITIAL_PASSWORD)
-    reader.follow(f"""
+    sign_in_as_bob(reader)
+    reader.follow("""
         ## Approve it
 
-        1. Enter `{INITIAL_PASSWORD}` in **Current password**, enter `{PASSWORD}` in **New password**,
-           and enter `{PASSWORD}` in **Confirm new password**. Select **Change password**.
-        2. Select **Inbox**, select **Orders 1.0.0 → production**, and select **Approve**.
+        Select **Inbox**, select **Orders 1.0.0 → production**, and select **Approve**.
 
         The job continues, and the page shows **1.0.0 is deployed to production**.
 

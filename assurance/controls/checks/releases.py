@@ -7,6 +7,7 @@ from assurance.controls.checks.log import IN_PERIOD_SQL, IN_PROJECTS_SQL
 from assurance.rules.check import ControlCheck, ControlCheckGroup
 from assurance.rules.environment_filter import IN_ENVIRONMENT_SQL
 from releases.policy_presets import get_policy_presets
+from releases.policy_presets.updates import get_former_document
 
 MAX_ACCESS_REVIEW_AGE_DAYS: Final = 92
 """One quarter. A project is an exception if it has gone longer without an access review."""
@@ -34,9 +35,8 @@ FROM activations a
 
 # Nobody in the organization wrote a preset. The setup wizard adds the promotion order as `requires`, which
 # no preset has and which can only tighten it. Hex keeps quotes and percent signs out of the SQL.
-_PRESETS: Final = (
-    json.dumps([preset["document"] for preset in get_policy_presets().values()]).encode().hex()
-)
+_DOCUMENTS: Final = [preset["document"] for preset in get_policy_presets().values()]
+_PRESETS: Final = json.dumps([*_DOCUMENTS, *map(get_former_document, _DOCUMENTS)]).encode().hex()
 
 # Titles and descriptions decide nothing, and differ in presets that an earlier release installed.
 _WITHOUT_WORDING: Final = (

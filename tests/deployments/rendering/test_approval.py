@@ -67,6 +67,11 @@ def test_values_change_is_approved_by_its_diff(shop, client):
 
     request = shop.ground.complete_dry_run(request.number)
 
+    worst = api.get(f"/api/v1/change-requests/{request.number}/").json()["risks"][0]
+    assert (worst["code"], worst["severity"]) == ("helm_values", "serious")
+    assert all(key in worst["message"] for key in ("replicas", "withoutCache", "password"))
+    assert worst["message"] in client.get(page_url).text
+    assert PASSWORD not in str(request.risks)
     diff = get_diff(request).json()
     assert diff["digest"] == request.statement.document["diff"]["digest"]
     assert [(entry["kind"], entry["change"]) for entry in diff["objects"]] == [

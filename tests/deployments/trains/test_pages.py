@@ -14,6 +14,7 @@ from tests import factories
 from tests.deployments.trains.scenario import deploy, deploy_and_sweep, newest_release, state_of
 from tests.portal.pages.sample_project import FAILED
 from tests.portal.pages.test_query_counts import count_page_queries
+from tests.portal.pages.test_vulnerabilities import add_scan
 
 pytestmark = pytest.mark.core
 
@@ -169,6 +170,19 @@ def test_the_review_page_approves_only_what_was_shown(fleet, client):
     assert f"You approved {unchanged.label}." in response.text
     assert f"{changed.label}: Since your review" in response.text
     assert [row.approvals.count() for row in (changed, unchanged)] == [0, 1]
+
+
+def test_review_does_not_preselect_a_request_with_a_serious_risk(fleet, client):
+    world, version = fleet.payments, fleet.payments.version()
+    add_scan(world, version, ("CVE-2021-44228", "log4j-core", "CRITICAL"))
+    risky, ordinary = world.request(world.release(version)), fleet.lending.request()
+    train = fleet.create([risky], [ordinary])
+    client.force_login(fleet.sofia)
+    page = client.get(f"/release-trains/{train.pk}/review/").text
+    boxes = re.findall(r'aria-label="Approve (CR-\d+)"\s*(checked)?', page)
+    assert boxes == [(risky.label, ""), (ordinary.label, "checked")]
+    for text in (page, client.get("/").text):
+        assert "Critical vulnerability: CVE-2021-44228 in log4j-core" in text
 
 
 def test_the_calendar_shows_trains_with_a_visible_member_that_matches_the_filter(fleet, client):

@@ -80,12 +80,12 @@ class World:
             return factories.person(username)
         raise AttributeError(username)
 
-    def policy(self, name: str, **changes) -> None:
+    def policy(self, name: str, *, only=None, **changes) -> None:
         admin = factories.admin()
         policy = create_policy(name=name, by=admin)
         draft = save_policy_version(policy, document={**POLICY, **changes}, by=admin)
         version = publish_policy(draft, by=admin)
-        for environment in (self.staging, self.production):
+        for environment in [only] if only else (self.staging, self.production):
             activate_policy(environment, version, by=admin)
 
     def version(self, artifact: str = "payments-api", **fields):

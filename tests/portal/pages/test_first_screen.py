@@ -50,7 +50,7 @@ def test_automatic_rollback_is_announced_on_the_changes_tab_and_is_no_risk(world
         page = as_("tom").get(f"/change-requests/{request.label}/").text
         changes = as_("tom").get(f"/change-requests/{request.label}/?tab=changes").text
         assert (notices[0] in page, notices[0] in changes) == (warns, not warns)
-        assert ("This change has risks." in page) is warns
+        assert "This change has risks." not in page
 
 
 def test_finding_links_to_the_requests_that_resolve_it(world, as_):

@@ -3,7 +3,7 @@ from django.db import migrations, models
 
 
 class Migration(migrations.Migration):
-    dependencies = [("releases", "0045_unclassified_reports_index")]
+    dependencies = [("releases", "0047_mark_inapplicable_gates")]
 
     operations = [
         migrations.AddField(

@@ -1,0 +1,105 @@
+"""A failed report blocks, or is a risk."""
+
+import pytest
+
+from catalog.models import ArtifactKind
+from releases.policy_presets import get_policy_presets
+from tests import factories
+from tests.portal.pages.sample_project import FAILED, PASSED
+
+pytestmark = pytest.mark.core
+
+FIXED = b'<testsuite name="unit" tests="1"><testcase classname="t" name="rounding"/></testsuite>'
+APPROVAL_FREE = {
+    "gates": [],
+    "standard": {"max_artifacts": 2},
+    "rollback": {"approvals": []},
+    "emergency": {"approvals": []},
+}
+
+
+@pytest.mark.parametrize("preset", sorted(get_policy_presets().keys() - {"nobody-signs"}))
+def test_failed_tests_block_or_are_a_risk_for_every_kind(project, preset):
+    project.activate(**get_policy_presets()[preset]["document"])
+    for kind in ArtifactKind.values:
+        request = project.request(project.build(kind.replace("_", "-"), kind=kind, report=FAILED))
+        data, page = project.get(request), project.read_overview(request)
+        if kind in {"image", "package", "file"} and preset != "llm-application":
+            assert "t.rounding" in " ".join(data["blocking"]), kind
+        else:
+            worst = data["risks"][0]
+            assert (worst["code"], worst["severity"]) == ("failed_report", "serious"), kind
+        assert "1 of 1 test failed: t.rounding" in page, kind
+        assert "Pass All tests passed" not in page, kind
+
+
+def test_clean_release_has_no_risk(project):
+    project.activate(standard={"largest_jump": "patch"})
+    project.world.deployed(project.request(project.build()))
+    request = project.request(project.build())
+    assert project.get_risks(request) == {}
+    page = project.read_overview(request)
+    assert "Risks" not in page
+    assert "This is not a standard change." in page
+
+
+def test_only_changed_items_are_listed_as_unchecked(project):
+    project.activate(gates=get_policy_presets()["small-team"]["document"]["gates"])
+    chart = project.build("chart", kind="chart", report=None)
+    first = project.request(project.build(), chart)
+    assert project.get_risks(first) == {
+        "unchecked_item": f"No gate checked a report about {chart}."
+    }
+    project.world.deployed(first)
+    assert project.get_risks(project.request(project.build(), chart)) == {}
+
+
+def test_failure_follows_the_digest_to_another_kind_but_not_to_another_project(project):
+    project.activate(gates=[])
+    other = factories.version(factories.project("lending"), "secret-name")
+    project.upload(other, FAILED, by=factories.admin())
+    assert "failed_report" not in project.get_risks(
+        project.request(project.build(digest=other.digest, report=None))
+    )
+    image = project.build(report=FAILED)
+    copy = project.build("copy", kind="file", digest=image.digest, report=None)
+    message = project.get_risks(project.request(copy))["failed_report"]
+    assert f"{image} (the same content as {copy}) failed" in message
+    assert message in project.read("/")
+
+
+def test_only_a_rerun_in_ci_ends_the_failure(project):
+    project.activate(gates=[])
+    version = project.build(report=FAILED)
+    request = project.request(version)
+    for report in (FIXED, PASSED):
+        project.upload(version, report, by=project.world.priya)
+        assert "a manual upload replaced it" in project.get_risks(request)["failed_report"]
+    project.upload(version, FIXED + b"\n")
+    assert "failed_report" not in project.get_risks(request)
+
+
+@pytest.mark.parametrize("is_protected", [True, False])
+@pytest.mark.parametrize("fields", [{}, {"kind": "emergency", "incident": "INC-1"}])
+def test_unread_failure_ends_approval_free_paths_if_protected(project, fields, is_protected):
+    project.world.deployed(project.request(project.build()))
+    project.activate(**APPROVAL_FREE)
+    if is_protected:
+        project.protect()
+    assert project.request(project.build(), **fields).state == "queued"
+    expected = "awaiting_approval" if is_protected else "queued"
+    assert project.request(project.build(report=FAILED), **fields).state == expected
+    later = project.request(project.build(), **fields)
+    project.upload(later.release, FAILED)
+    assert project.get(later)["state"] == expected
+
+
+def test_rollback_keeps_its_path_if_approvers_accepted_the_failure(project):
+    project.activate(gates=[], rollback={"approvals": []})
+    project.protect()
+    accepted = project.world.deployed(project.request(project.build(report=FAILED)))
+    project.world.deployed(project.request(project.build()))
+    rollback = project.request(release=accepted.release, kind="rollback")
+    assert rollback.state == "queued"
+    project.upload(accepted.release, FAILED)
+    assert project.get(rollback)["state"] == "awaiting_approval"
