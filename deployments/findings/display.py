@@ -4,7 +4,17 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from django.db.models import Case, IntegerField, Value, When
+from django.db.models import (
+    BigIntegerField,
+    Case,
+    IntegerField,
+    OuterRef,
+    QuerySet,
+    Subquery,
+    Value,
+    When,
+)
+from django.db.models.functions import Cast
 from django.urls import reverse
 
 from audit.models import Event
@@ -13,6 +23,8 @@ from catalog.display.timeline import TimelineEntry, build_timeline_entry
 from catalog.models import Environment
 from deployments.findings.registry import get_finding_kinds
 from models_registry.models import Finding, FindingState, Severity
+from releases.models.validation import Condition, shorten_condition
+from releases.validation.findings import CONDITION_OVERDUE
 
 SEVERITY_ORDER: Final = Case(
     *(When(severity=severity, then=Value(rank)) for rank, severity in enumerate(Severity.values)),
@@ -27,9 +39,16 @@ _TONES: Final = {
 }
 
 
+def with_condition_text(findings: QuerySet[Finding]) -> QuerySet[Finding]:
+    """Add the text of overdue conditions, which findings do not store because it is personal data."""
+    condition = Condition.objects.filter(pk=Cast(OuterRef("facts__condition"), BigIntegerField()))
+    text = Case(When(kind=CONDITION_OVERDUE, then=Subquery(condition.values("text"))))
+    return findings.annotate(condition_text=text)
+
+
 def get_unresolved_findings(environment: Environment) -> Sequence[Finding]:
     """Return an environment's unresolved findings, most severe first. Runs one query."""
-    rows = Finding.objects.unsettled().filter(environment=environment)
+    rows = with_condition_text(Finding.objects.unsettled().filter(environment=environment))
     return list(
         rows.select_related("project", "environment", "model", "owner").order_by(
             SEVERITY_ORDER, "-pk"
@@ -69,6 +88,13 @@ class FindingRow:
     @property
     def title(self) -> str:
         return get_finding_title(self.finding)
+
+    @property
+    def heading(self) -> str:
+        """The title and its subject. Conditions are quoted if loaded by ``with_condition_text``."""
+        text = vars(self.finding).get("condition_text")
+        subject = shorten_condition(text) if text else self.finding.place
+        return f"{self.title}: {subject}" if subject else self.title
 
     @property
     def tone(self) -> str:

@@ -13,7 +13,7 @@ from catalog.models.project import RiskTier
 from catalog.views.page import Page
 from catalog.views.pagination import PAGE_SIZE
 from catalog.views.sorting import SortColumn, Sorting, build_list_url, rank_by
-from deployments.findings.display import FindingRow
+from deployments.findings.display import FindingRow, with_condition_text
 from deployments.findings.registry import get_finding_titles
 from deployments.forms import FindingFilterForm
 from models_registry.models import Finding, FindingState, Severity
@@ -54,7 +54,7 @@ class FindingsPage(Page):
         return self.filter_form.filter_findings(visible)
 
     def get_context(self) -> dict[str, Any]:
-        page = self.sorting.paginate(self.get_findings(), size=PAGE_SIZE)
+        page = self.sorting.paginate(with_condition_text(self.get_findings()), size=PAGE_SIZE)
         return {
             "filter": self.filter_form,
             "is_filtered": any(self.request.GET.get(name) for name in self.filter_form.fields),

@@ -18,7 +18,7 @@ from deployments.actions.accept_finding import accept_finding
 from deployments.actions.assign_finding import assign_finding
 from deployments.findings.comparison import compare_versions
 from deployments.findings.configuration.display import get_diff
-from deployments.findings.display import FindingRow, get_finding_history
+from deployments.findings.display import FindingRow, get_finding_history, with_condition_text
 from deployments.findings.fixes import find_pending_fixes
 from deployments.findings.registry import get_finding_kinds
 from deployments.findings.remediation import adopt_live_state, revert_drift
@@ -37,7 +37,7 @@ class FindingPage(Page):
     @cached_property
     def finding(self) -> Finding:
         """The finding in the URL. Returns 404 if it is not visible."""
-        visible = Finding.objects.visible_to(self.caller)
+        visible = with_condition_text(Finding.objects.visible_to(self.caller))
         related = visible.annotate(
             baselines=build_baselines_annotation(),
             activation=FilteredRelation(

@@ -8,6 +8,7 @@ from django.db import models
 from django.db.models import Q
 from django.urls import reverse
 from django.utils import timezone
+from django.utils.text import Truncator
 
 from catalog.models import ArtifactVersion, Project
 from models_registry.inventory.models import InventoryModel
@@ -34,6 +35,10 @@ ABANDONED_STATES: Final = (
 def get_end_of_day(day: date) -> datetime:
     """Return when the day ends in UTC. Due dates and expiry dates include the whole day."""
     return datetime.combine(day + timedelta(days=1), time.min, UTC)
+
+
+def shorten_condition(text: str) -> str:
+    return Truncator(" ".join(text.split()).removesuffix(".")).chars(80)
 
 
 class ValidationOutcome(models.TextChoices):
@@ -175,6 +180,11 @@ class Condition(models.Model):
         if self.inventory_model_id is not None:
             return reverse("model_inventory:record", args=[self.inventory_model_id]) + "#conditions"
         return reverse("portal:change-request", args=[self.change_request_id]) + "#conditions"
+
+    @property
+    def label(self) -> str:
+        """The start of its text, for headings. Unlike ``str()``, it may contain personal data."""
+        return shorten_condition(self.text)
 
     @property
     def subject(self) -> ChangeRequest | InventoryModel:

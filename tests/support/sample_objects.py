@@ -235,7 +235,7 @@ def _model_finding(project):
 def _drift_finding(environment):
     """Create a drift finding for the environment."""
     with transaction.atomic():
-        sentence = "kubectl-set set api/app to another image."
+        sentence = "api/app was changed to another image by kubectl-set."
         finding = Finding.objects.create(
             project=environment.project,
             environment=environment,

@@ -159,7 +159,7 @@ class _DryRun:
             if not error.conflicts:
                 raise
             self.warnings += [
-                f"{conflict.field} of {describe_object(body)}, which {conflict.manager} set, will "
+                f"{conflict.field} of {describe_object(body)}, managed by {conflict.manager}, will "
                 "be overwritten"
                 for conflict in error.conflicts
                 if conflict.manager != "helm"

@@ -34,8 +34,8 @@ class DriftFinding(FindingKind):
             when = f" at {specified.at.astimezone(UTC):%Y-%m-%dT%H:%M:%SZ}" if specified.at else ""
             yield DetectedProblem(
                 bound.location,
-                f"{specified.by} set {bound.location} to {specified.image}{when}. The approved "
-                f"version is {bound.approved_label}.",
+                f"{bound.location} was changed to {specified.image} by {specified.by}{when}. "
+                f"The approved version is {bound.approved_label}.",
                 {"by": specified.by, "image": specified.image, "approved": approved.digest},
                 artifact=approved.artifact,
             )

@@ -88,5 +88,5 @@ def test_field_that_kubectl_changed_is_named_and_overwritten(shop, kubectl):
     shop.install()
     kubectl("set", "image", "-n", shop.namespace, "deployment/api", "app=example.com/other:1")
     request = shop.approve(shop.ask(greeting="new"))
-    assert "which kubectl-set set, will be overwritten" in request.dry_run["sentence"]
+    assert "managed by kubectl-set, will be overwritten" in request.dry_run["sentence"]
     assert run(request).state == "succeeded"

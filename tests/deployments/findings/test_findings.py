@@ -101,7 +101,8 @@ def test_approved_state_has_no_finding(place, version):
 def test_drift_is_detected_before_first_pod_starts(place, version):
     (finding,) = place.see(image(version.digest), specified=drifted_spec())
     assert finding.kind == "changed_by_hand"
-    assert "kubectl-set set api/app to" in finding.sentence
+    assert finding.sentence.startswith("api/app was changed to ")
+    assert " by kubectl-set at " in finding.sentence
     assert finding.owner == factories.person("priya")
     assert [finding] == place.see(image(OTHER), specified=drifted_spec(), later=60)
     assert place.see(image(version.digest)) == []
