@@ -5,31 +5,41 @@ from typing import Final
 
 from catalog.templatetags.status_styles import StatusStyle
 from catalog.templatetags.ui import own_times, shorten_digests
-from deployments.findings.display import FindingRow
+from deployments.findings.display import FindingRow, with_condition_text
 from models_registry.models import Finding
 from portal.inbox.row import InboxRow
 from portal.inbox.section import InboxSection, build_can_deploy_sql
+from releases.validation.findings import CONDITION_OVERDUE
+
+_SEVERITY_RANK: Final = "array_position(ARRAY['critical', 'high', 'medium', 'low'], severity::text)"
 
 
 class OpenFindingsSection(InboxSection):
-    """Open findings, most severe first."""
+    """Open findings, most severe first. A condition that is overdue in several environments has one row."""
 
     name = "found"
     title = "Open findings"
     position = 5
     source = f"""(
-            SELECT f.id AS number, f.project_id, f.severity FROM models_registry_finding f
+            SELECT DISTINCT ON (subject) f.id AS number, f.project_id, f.severity,
+                CASE f.kind WHEN '{CONDITION_OVERDUE}' THEN f.place ELSE f.id::text END AS subject
+            FROM models_registry_finding f
             WHERE f.state = 'open' AND ({build_can_deploy_sql("f.environment_id")}
                 OR f.inventory_model_id IS NOT NULL AND f.owner_id = %(caller)s)
+            ORDER BY subject, {_SEVERITY_RANK}, f.id
         ) cr WHERE true"""  # noqa: S608 -- composed of constants
-    order = "array_position(ARRAY['critical', 'high', 'medium', 'low'], cr.severity::text), cr.number DESC"
+    order = f"{_SEVERITY_RANK}, cr.number DESC"
     page_size = 20
     needs_action = True
     lists_requests = False
 
     def load_rows(self, ids: Sequence[int]) -> list[InboxRow]:
         related = ("project", "environment", "model")
-        findings = Finding.objects.filter(pk__in=ids).select_related(*related).in_bulk()
+        findings = (
+            with_condition_text(Finding.objects.filter(pk__in=ids))
+            .select_related(*related)
+            .in_bulk()
+        )
         return [_build_row(findings[pk]) for pk in ids if pk in findings]
 
 
@@ -39,7 +49,7 @@ def _build_row(finding: Finding) -> InboxRow:
     return InboxRow(
         key=f"finding-{finding.pk}",
         url=row.url,
-        title=f"{row.title}: {finding.place}" if finding.place else row.title,
+        title=row.heading,
         when=finding.found_at,
         reason=f"{location}: {shorten_digests(own_times(finding.sentence))}",
         badges=(StatusStyle(row.tone, "alert-triangle", finding.get_severity_display()),),
