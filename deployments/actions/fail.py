@@ -4,7 +4,7 @@ from django.db import transaction
 
 from common.governance import Safeguard, governed
 from deployments.executors.kubernetes.jobs import JOBS_KEY
-from deployments.executors.work import Work
+from deployments.executors.work import WAS_NEW_KEY, Work
 from deployments.lifecycle import transitions
 from deployments.models import Deployment, StepState, StepType
 
@@ -44,6 +44,11 @@ def _describe_rollback(deployment: Deployment) -> list[str]:
     rollback_steps = deployment.steps.filter(verb=StepType.ROLL_BACK, state=StepState.DONE)
     migrated = deployment.steps.filter(verb=StepType.MIGRATE, record__has_key=JOBS_KEY).exists()
     not_undone = ["The migration Job is not stopped or undone."] if migrated else []
+    if rollback_steps.filter(record__contains={WAS_NEW_KEY: True}).exists():
+        return [
+            "The change was rolled back.",
+            *not_undone,
+        ]
     if rollback_steps.exists():
         return ["The previous version was restored.", *not_undone]
     if migrated:

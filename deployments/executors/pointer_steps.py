@@ -8,7 +8,7 @@ from zlib import crc32
 from catalog.models import ArtifactVersion
 from deployments.audit_events import DeploymentEvent
 from deployments.executors.port import PermanentError, PlannedStep, Pointer, PointerState
-from deployments.executors.work import DeploymentSuspended, Work
+from deployments.executors.work import WAS_NEW_KEY, DeploymentSuspended, Work
 from deployments.models import DeploymentStep, StepState, StepType
 from releases.models import ChangeRequest
 
@@ -182,6 +182,7 @@ def _move_back(executor: "PointerExecutor", work: Work, step: DeploymentStep) ->
         step,
         f"{pointer.name} points to {current.label} again.",
         event=DeploymentEvent.WORKLOAD_ROLLED_BACK,
+        keep_in_mind={WAS_NEW_KEY: not plan["before"]},
         workload=pointer.location,
         images=current.label,
     )

@@ -37,6 +37,9 @@ from releases.quarantine.lookup import find_release_quarantines, get_active_quar
 from releases.states import ChangeRequestState
 from releases.workflow import transitions
 
+WAS_NEW_KEY = "was_new"
+"""Set in a rollback step's record if there was no previous version to restore."""
+
 MAX_MESSAGE_LENGTH = 2000
 """Messages from clusters and executors are truncated, so that an event always fits in an audit entry."""
 

@@ -73,8 +73,12 @@ def record_result(
         private={"comment": comment},
         result=str(result),
     )
+    steps = load_steps(deployment.pk)
+    for step in steps:
+        if step.verb == StepType.CALL and step.state in OPEN_STEPS:  # the result shows it arrived
+            step.state, step.finished_at = StepState.DONE, timezone.now()
+            step.save(update_fields=["state", "finished_at"])
     if succeeded:
-        steps = load_steps(deployment.pk)
         for step in steps:
             if step.verb == StepType.ATTEST:
                 step.state, step.finished_at = StepState.DONE, timezone.now()
@@ -85,6 +89,7 @@ def record_result(
         else:
             transitions.mark_succeeded(deployment, summary=f"{reporter.lower()} reported success")
     else:
+        transitions.start_external_step(deployment)
         transitions.mark_failed(deployment, why=f"{reporter} reported a failure.", comment=comment)
 
 
@@ -96,9 +101,6 @@ def is_being_verified(deployment: Deployment) -> bool:
 def _start_verification(deployment: Deployment) -> None:
     """Hand the deployment to a worker. One that is still sending the webhook loses its lease."""
     now = timezone.now()
-    deployment.steps.filter(verb=StepType.CALL, state__in=OPEN_STEPS).update(
-        state=StepState.DONE, finished_at=now
-    )
     records = deployment.steps.values_list("record", flat=True)
     minutes = sum(step.get(CHECK_KEY, {}).get("minutes", 0) for step in records)
     deployment.state, deployment.callback_digest = DeploymentState.RUNNING, ""

@@ -7,7 +7,7 @@ Actions call these inside their own transaction, on a deployment from
 from datetime import timedelta
 from typing import Any
 
-from django.db.models import QuerySet
+from django.db.models import Q, QuerySet
 from django.utils import timezone
 
 from audit.recording.record import record
@@ -44,6 +44,11 @@ ROLLBACK_TIMEOUT = timedelta(minutes=5)
 """The minimum time allowed for a rollback, however close the deployment is to its deadline."""
 MAX_DEPLOYMENTS_TO_KEEP_UNBOUND_ARTIFACT = 20
 """The number of deployments after which an unbound artifact is no longer listed as deployed."""
+_NOT_UNDONE = Q(verb=StepType.ATTEST, state__in=[StepState.DONE, StepState.FAILED]) | Q(
+    verb=StepType.ROLL_BACK, state__in=[StepState.FAILED, StepState.SKIPPED]
+)
+"""Steps after which a failed deployment may have left changes behind."""
+_CHECK_LIVE_STATE = "The release may be partly deployed, so check what is running."
 _EARLIER_SUCCESS_SQL = """
 SELECT id FROM deployments_deployment WHERE environment_id = %s AND state = 'succeeded'
 ORDER BY id DESC OFFSET %s LIMIT 1
@@ -157,8 +162,10 @@ def mark_failed(deployment: Deployment, *, why: str, comment: str = "") -> None:
     """
     why, system_user = sanitize_message(why), get_system_user()
     reason = sanitize_message(f"{why} {comment}")
-    _close(deployment, DeploymentState.FAILED, reason=reason)
     close_open_steps(deployment, reason)
+    if deployment.steps.filter(_NOT_UNDONE).exists():
+        why, reason = (f"{text.removesuffix('.')}. {_CHECK_LIVE_STATE}" for text in (why, reason))
+    _close(deployment, DeploymentState.FAILED, reason=reason)
     _queue_auto_rollback(deployment)
     record(DeploymentEvent.FAILED, subject=deployment, by=system_user, outcome="failure", why=why)
     end = transitions.mark_aborted if deployment.by_freeze else transitions.mark_failed
@@ -179,10 +186,22 @@ def mark_errored(deployment: Deployment, *, why: str) -> None:
     enqueue_next_deployment(deployment.environment_id)
 
 
+def start_external_step(deployment: Deployment) -> None:
+    """Mark the step of a pipeline, user or webhook receiver as running, unless a worker already has.
+
+    They do not wait for the worker, so they can end first.
+    """
+    deployment.steps.filter(verb=StepType.ATTEST, state=StepState.PENDING).update(
+        state=StepState.RUNNING, started_at=deployment.started_at
+    )
+
+
 def close_open_steps(deployment: Deployment, why: str) -> None:
     """Mark running steps as failed and pending steps as skipped."""
     now = timezone.now()
     steps = deployment.steps
+    if deployment.change_request.run_cleared_at:
+        start_external_step(deployment)
     steps.filter(state=StepState.RUNNING).update(
         state=StepState.FAILED, sentence=sanitize_message(why), finished_at=now
     )

@@ -17,7 +17,7 @@ from deployments.executors.kubernetes.rollout_step import (
 )
 from deployments.executors.kubernetes.timeouts import should_retry
 from deployments.executors.port import PermanentError
-from deployments.executors.work import Work
+from deployments.executors.work import WAS_NEW_KEY, Work
 from deployments.models import DeploymentStep, StepState, StepType
 from deployments.rendering import redact_values
 
@@ -44,6 +44,7 @@ def roll_back(work: Work, release: HelmRelease) -> list[str]:
                 step,
                 f"{release.name} was rolled back to {state}. The effects of hooks are not undone.",
                 event=DeploymentEvent.WORKLOAD_ROLLED_BACK,
+                keep_in_mind={WAS_NEW_KEY: work.step(StepType.APPLY).record.get("is_installation")},
                 workload=str(release),
                 images=state,
             )

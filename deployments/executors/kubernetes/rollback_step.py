@@ -8,7 +8,7 @@ from deployments.clients.serving import ServingCluster
 from deployments.executors.kubernetes.plan_step import get_previous_states
 from deployments.executors.kubernetes.timeouts import should_retry
 from deployments.executors.kubernetes.workload_deployer import WorkloadDeployer
-from deployments.executors.work import DeploymentSuspended, Work
+from deployments.executors.work import WAS_NEW_KEY, DeploymentSuspended, Work
 from deployments.models import StepState, StepType
 
 
@@ -41,6 +41,7 @@ def roll_back_workloads(
                 step,
                 f"{placement.name} was rolled back to {description}. {status_message}",
                 event=DeploymentEvent.WORKLOAD_ROLLED_BACK,
+                keep_in_mind={WAS_NEW_KEY: not before[placement.name]["exists"]},
                 workload=str(placement.workload),
                 images=description,
             )

@@ -61,7 +61,10 @@ def test_reported_failure_fails_deployment_with_reason(deployment, omar):
     submit_manual_result(deployment.pk, result="failed", comment="the line was stopped", by=omar)
     deployment.refresh_from_db()
     assert (deployment.state, deployment.change_request.state) == ("failed", "failed")
-    assert deployment.reason == "A user reported a failure. the line was stopped"
+    assert deployment.reason == (
+        "A user reported a failure. the line was stopped. "
+        "The release may be partly deployed, so check what is running."
+    )
     entries = Event.objects.values_list("entry", flat=True)
     assert not any(b"the line was stopped" in bytes(entry) for entry in entries)
     assert get_step_states(deployment) == [("attest", "failed")]

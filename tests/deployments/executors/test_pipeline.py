@@ -13,6 +13,7 @@ from deployments.actions.set_target import TargetSpec, set_target
 from deployments.actions.submit_manual_result import submit_manual_result
 from deployments.errors import InvalidCallbackToken, NotAwaitingResult
 from deployments.lifecycle.queue import find_unclaimed_requests
+from deployments.live_state.deployed_versions import get_deployed_states
 from deployments.models import Deployment
 from deployments.runner.deploy import run_deployment
 from deployments.tasks import sweep
@@ -147,3 +148,14 @@ def test_target_is_set_through_the_api_and_exported(world):
     response = client.put(path, {"executor": "pipeline", "timeout_seconds": 900}, format="json")
     assert (response.status_code, response.json()["executor"]) == (200, "pipeline")
     assert "executor: pipeline" in client.get("/api/v1/config/").content.decode()
+
+
+@pytest.mark.parametrize("status", ["failed", "interrupted"])
+def test_job_that_ends_before_a_worker_runs_is_not_skipped(world, gate, claim, status):
+    request = approved(world)
+    gate(request)
+    deployment = claim(request)
+    report_job_status(deployment.pk, TOKEN, status=status, comment="Exit status 255.")
+    assert deployment.steps.get().state == "failed"
+    [(_, state)] = get_deployed_states([world.staging])
+    assert bool(state.doubts) == (status == "interrupted")

@@ -272,3 +272,11 @@ def test_private_address_is_rejected_at_call_time(payments, receiver, settings):
     assert change_request.state == "failed"
     assert "OUTGOING_ALLOWED_HOSTS" in deployment.reason
     assert receiver.received == []
+
+
+def test_failure_reported_during_the_call_fails_the_result_step(payments, receiver):
+    deployment = run(payments.request())
+    deployment.steps.filter(verb="call").update(state="running")
+    deployment.steps.filter(verb="attest").update(state="pending")
+    report_result(deployment.pk, token_of(receiver), result="failed", comment="disk full")
+    assert get_step_states(deployment) == [("call", "done"), ("attest", "failed")]

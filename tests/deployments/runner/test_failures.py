@@ -175,6 +175,7 @@ def test_workload_created_by_failed_deployment_is_scaled_to_zero(payments, api):
     change_request = payments.request(bad)
     deployment = run(change_request)
     assert change_request.state == "failed"
+    assert deployment.reason.endswith("The change was rolled back.")
     assert "zero replicas" in deployment.steps.get(verb="put_back").sentence
     assert api.workload().replicas == 0
     good = payments.version()
