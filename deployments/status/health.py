@@ -158,7 +158,7 @@ def _find_issues(
     ):
         yield Condition(
             "failed_deployment",
-            StatusStyle("warn", "alert-triangle", f"Last deployment {last['state']}"),
+            StatusStyle("bad", "alert-triangle", f"Last deployment {last['state']}"),
             f"CR-{last['number']}: {last['reason']}",
             get_change_request_url(last["number"]),
             "View deployment",

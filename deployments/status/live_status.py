@@ -17,6 +17,14 @@ from deployments.observation.polling import explain_stale_reading
 from models_registry.models import Finding
 from releases.models import Pin
 
+# The newest deployment is never replaced, so this reads only a few rows of a long history.
+LATEST_DEPLOYMENTS: Final = (
+    Deployment.objects.filter(environment=OuterRef("pk"), replaced_by=None)
+    .exclude(state__in=UNFINISHED)
+    .order_by("-replaced_by", "-pk")
+)
+"""A subquery of an environment's finished deployments, newest first."""
+
 _LIVE_STATUS: Final = JSONObject(
     is_watched=Exists(Watcher.objects.filter(lease_until__gt=Now())),
     snapshot=Subquery(
@@ -40,12 +48,10 @@ _LIVE_STATUS: Final = JSONObject(
             )
         )
     ),
-    # The newest deployment is never replaced, so this reads only a few rows of a long history.
     last_deployment=Subquery(
-        Deployment.objects.filter(environment=OuterRef("pk"), replaced_by=None)
-        .exclude(state__in=UNFINISHED)
-        .order_by("-replaced_by", "-pk")
-        .values(json=JSONObject(number="change_request", state="state", reason="reason"))[:1]
+        LATEST_DEPLOYMENTS.values(
+            json=JSONObject(number="change_request", state="state", reason="reason")
+        )[:1]
     ),
     pinned_by=Subquery(
         Pin.objects.active().filter(environment=OuterRef("pk")).values("change_request")

@@ -1,19 +1,22 @@
 """Find the projects with an environment whose health is ``problem``, without assessing each one.
 
-One query reads the scans and findings of all environments. Only candidates need their deployed state.
+One query reads the scans, findings and last results of all environments.
+Only candidates need their deployed state.
 """
 
 from collections.abc import Collection
 from typing import Any, Final, NamedTuple
 
-from django.db.models import BooleanField, Exists, OuterRef, QuerySet
+from django.db.models import BooleanField, Exists, OuterRef, QuerySet, Subquery
 from django.db.models.expressions import RawSQL
 
 from catalog.models import Environment
 from common.db.compiled_query import compiled_query
 from deployments.inventory.exposure import get_exposures, with_exposure
 from deployments.live_state.deployed_versions import LEFT_UNKNOWN_STATE_SQL, get_deployed_states
+from deployments.models import DeploymentState
 from deployments.status.health import PROBLEM_SEVERITIES
+from deployments.status.live_status import LATEST_DEPLOYMENTS
 from models_registry.models import Finding, FindingState
 
 # An incomplete deployment or a quarantine is only a candidate, because later deployments may have
@@ -52,6 +55,7 @@ def _load_environments(project_ids: list[int]) -> QuerySet[Environment]:
         Environment.objects.in_use().filter(project__in=project_ids).order_by()
     ).annotate(
         has_finding=Exists(findings.filter(environment=OuterRef("pk"))),
+        last_result=Subquery(LATEST_DEPLOYMENTS.values("state")[:1]),
         is_candidate=RawSQL(_IS_CANDIDATE_SQL, [], BooleanField()),  # noqa: S611 -- a constant
     )
 
@@ -61,7 +65,11 @@ def find_problems(project_ids: Collection[int]) -> Problems:
     environments: list[Any] = _load_environments(list(project_ids))
     exposures = get_exposures(environments)
     certain = {
-        each.project_id for each in environments if each.has_finding or exposures[each.pk].critical
+        each.project_id
+        for each in environments
+        if each.has_finding
+        or exposures[each.pk].critical
+        or each.last_result not in {None, DeploymentState.SUCCEEDED}
     }
     candidates = get_deployed_states(
         each for each in environments if each.is_candidate and each.project_id not in certain

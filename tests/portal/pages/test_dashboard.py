@@ -95,13 +95,24 @@ def test_cell_shows_release_pending_change_and_restrictions(world, as_):
     assert "In sync" not in page
 
 
-def test_failed_deployment_is_a_warning_until_the_next_success(world, as_):
+def test_failed_deployment_is_a_problem_until_the_next_success(world, as_):
     world.deployed(result="failed")
     world.request(world.release(tested=False))
-    assert_health(world, "warning")
-    assert "gh-tile gh-tone-bad" not in as_("vera").get("/dashboard/").text
+    assert_health(world, "problem")
+    assert "gh-tile gh-tone-bad" in as_("vera").get("/dashboard/").text
+    factories.project("accounts")
+    page = as_(factories.admin().username).get("/dashboard/").text
+    assert page.index("/projects/payments/") < page.index("/projects/accounts/")
     world.deployed()
     assert_health(world, "unverified")
+
+
+def test_unobserved_release_is_not_called_running_after_a_failure(world, as_):
+    release = world.deployed().release
+    world.deployed(result="failed")
+    text = re.sub(r"<[^>]+>", "", as_("vera").get(STAGING).text)
+    assert f"deployed {release.version}" in text
+    assert f"running {release.version}" not in text
 
 
 def test_unknown_state_is_a_problem_until_the_artifact_is_deployed_again(world):
