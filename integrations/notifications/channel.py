@@ -4,6 +4,8 @@ from abc import ABC, abstractmethod
 from collections.abc import Mapping, Sequence
 from typing import ClassVar, Final
 
+from django.template.defaultfilters import pluralize
+
 from catalog.errors import InvalidInput
 from catalog.secrets.models import SecretSource
 from catalog.secrets.reference import SecretRef
@@ -12,6 +14,7 @@ from integrations.notifications.message import Message
 from integrations.notifications.models import Subscription
 from integrations.outbound.text import to_single_line
 
+APPROVAL_NEEDED: Final = "signature_missing"
 CLOSING_EVENTS: Final = ("deployed", "failed", "rejected")
 """The notification types that together cover every end of a change request."""
 
@@ -109,4 +112,17 @@ def get_digest_title(messages: Sequence[Message]) -> str:
         return messages[0].title
     projects = sorted({message.project for message in messages if message.project})
     prefix = f"[{projects[0]}] " if len(projects) == 1 else ""
-    return to_single_line(f"{prefix}{len(messages)} messages from Gatehouse")
+    return to_single_line(f"{prefix}{_summarize_digest(messages)}")
+
+
+def _summarize_digest(messages: Sequence[Message]) -> str:
+    """Name the approvals, or else the other messages that need action, and count the rest."""
+    if named := [message for message in messages if message.kind == APPROVAL_NEEDED]:
+        count = len({message.thread for message in named})  # a reminder is not another request
+        summary = f"{count} {pluralize(count, 'request needs,requests need')} your approval"
+    elif named := [message for message in messages if message.needs_action]:
+        summary = f"{len(named)} {pluralize(named, 'message needs,messages need')} your attention"
+    else:
+        return f"{len(messages)} messages from Gatehouse"
+    others = len(messages) - len(named)
+    return f"{summary} (+{others} other message{pluralize(others)})" if others else summary

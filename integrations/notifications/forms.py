@@ -11,6 +11,11 @@ from integrations.notifications.channel import Channel
 from integrations.notifications.models import MAX_ADDRESS_LENGTH, Frequency
 from integrations.notifications.registry import get_notification_types
 
+_FREQUENCY_HELP = (
+    "A digest also delays requests for approval. The daily one is sent at 08:00 in your time zone. "
+    "Failures, and requests about rollbacks and emergencies, are always sent immediately."
+)
+
 
 class _EnvironmentField(forms.ModelChoiceField):  # type: ignore[type-arg]  # not subscriptable at run time
     """An environment choice field whose labels include the project."""
@@ -28,7 +33,7 @@ class PreferencesForm(forms.Form):
     pace = forms.ChoiceField(
         label="Frequency",
         choices=Frequency.choices,
-        help_text="Failures and emergencies are always sent immediately.",
+        help_text=_FREQUENCY_HELP,
     )
 
     def __init__(self, *args: Any, **options: Any) -> None:
@@ -68,7 +73,9 @@ class SubscriptionForm(forms.Form):
         Environment.objects.none(), required=False, empty_label="All environments"
     )
     events = forms.MultipleChoiceField(label="Events", widget=forms.CheckboxSelectMultiple)
-    pace = forms.ChoiceField(label="Frequency", choices=Frequency.choices)
+    pace = forms.ChoiceField(
+        label="Frequency", choices=Frequency.choices, help_text=_FREQUENCY_HELP
+    )
 
     def __init__(
         self, channel: Channel, projects: QuerySet[Project], *args: Any, **options: Any

@@ -9,7 +9,8 @@ from catalog.models import EnvironmentUserObjectPermission, UserKind
 from integrations.notifications.message import EventContext, Message
 from integrations.outbound.text import build_absolute_url, to_single_line, truncate_text
 from releases.changes.list_rows import get_change_request_url
-from releases.models import ChangeRequest
+from releases.models import ChangeKind, ChangeRequest
+from releases.states import OPEN_STATES
 
 
 class NotificationType(ABC):
@@ -19,9 +20,11 @@ class NotificationType(ABC):
         title: the label in the preferences form.
         position: the sort order in lists.
         events: the audit event types that can trigger it.
+        rescheduling_events: those of ``events`` that change when the message is due.
         is_default: whether it is enabled until the user changes their preferences.
         is_mandatory: whether it is sent regardless of preferences.
         is_urgent: whether it is sent immediately and never in a digest.
+        needs_action: whether it asks the recipient to act. Other types never delay it.
         skips_actor: whether the user who caused the event is left out.
         verb: the last part of the webhook event type; letters only.
     """
@@ -30,9 +33,11 @@ class NotificationType(ABC):
     title: ClassVar[str]
     position: ClassVar[int]
     events: ClassVar[Collection[str]]
+    rescheduling_events: ClassVar[Collection[str]] = ()
     is_default: ClassVar[bool] = True
     is_mandatory: ClassVar[bool] = False
     is_urgent: ClassVar[bool] = False
+    needs_action: ClassVar[bool] = False
     skips_actor: ClassVar[bool] = False
     verb: ClassVar[str]
 
@@ -43,6 +48,16 @@ class NotificationType(ABC):
     @abstractmethod
     def get_recipient_ids(self, context: EventContext) -> Collection[int]:
         """Return the IDs of the users to notify."""
+
+    def is_urgent_for(self, context: EventContext) -> bool:
+        """Return whether the type is urgent, or a rollback or emergency change waits for the recipient."""
+        request = context.request
+        return self.is_urgent or (
+            self.needs_action
+            and request is not None
+            and request.kind in {ChangeKind.ROLLBACK, ChangeKind.EMERGENCY}
+            and request.state in OPEN_STATES
+        )
 
     def get_due_at(self, context: EventContext) -> datetime | None:
         """Return the earliest send time, or None to send immediately."""

@@ -20,7 +20,13 @@ from integrations.notifications.audience import NotificationAudience
 from integrations.notifications.event_contexts import load_event_contexts
 from integrations.notifications.kind import NotificationType
 from integrations.notifications.message import EventContext
-from integrations.notifications.models import Delivery, Frequency, LogCursor, Subscription
+from integrations.notifications.models import (
+    Delivery,
+    DeliveryState,
+    Frequency,
+    LogCursor,
+    Subscription,
+)
 from integrations.notifications.registry import (
     get_channels,
     get_default_type_names,
@@ -70,6 +76,8 @@ def _find_position_after_restore(cursor: LogCursor) -> int:
 
 def queue_deliveries(contexts: Collection[EventContext]) -> None:
     """Queue all deliveries that these events trigger."""
+    for context in contexts:
+        _reschedule_deliveries(context)
     notifications = [
         (context, kind, set(kind.get_recipient_ids(context)))
         for context in contexts
@@ -105,6 +113,15 @@ def queue_deliveries(contexts: Collection[EventContext]) -> None:
             if audience.may_receive(subscription, context):
                 deliveries += _build_deliveries(subscription, kind, context)
     Delivery.objects.bulk_create(deliveries, ignore_conflicts=True)
+
+
+def _reschedule_deliveries(context: EventContext) -> None:
+    """Move waiting messages to their new time. Those sent for the old time can be queued again."""
+    for kind in get_types_by_event()[context.event.type]:
+        if context.event.type in kind.rescheduling_events and (due_at := kind.get_due_at(context)):
+            deliveries = Delivery.objects.filter(kind=kind.name, once=kind.get_dedup_key(context))
+            deliveries.filter(state=DeliveryState.WAITING).update(due_at=due_at)
+            deliveries.filter(done_at__lt=context.event.recorded_at).update(once="")
 
 
 def _get_personal_subscriptions(user_ids: set[int]) -> dict[int, Subscription]:
@@ -174,7 +191,8 @@ def _build_deliveries(
     now = timezone.now()
     message_id, dedup_key = f"{context.event.uid}.{kind.name}", kind.get_dedup_key(context)
     due_at = kind.get_due_at(context) or now
-    if not kind.is_urgent:
+    is_urgent = kind.is_urgent_for(context)
+    if not is_urgent:
         due_at = max(due_at, get_next_digest_time(subscription, now))
     first = Delivery(
         subscription=subscription,
@@ -184,6 +202,7 @@ def _build_deliveries(
         once=dedup_key,
         subject=context.subject[:100],
         due_at=due_at,
+        together=message_id if is_urgent else "",
     )
     yield first
     reminder_delay = kind.get_reminder_delay()

@@ -58,6 +58,7 @@ class Message:
         thread: shared by messages about the same subject.
         at: when the event happened.
         payload: machine-readable content without personal data.
+        needs_action: copied from the notification type when the message is sent.
     """
 
     id: str
@@ -71,3 +72,4 @@ class Message:
     thread: str = ""
     project: str = ""
     payload: Mapping[str, Any] = field(default_factory=dict)
+    needs_action: bool = False

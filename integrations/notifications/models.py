@@ -176,7 +176,8 @@ class Delivery(models.Model):
         once: the deduplication key, such as ``CR-12``; empty to notify for every event.
         subject: the label of the event's subject.
         due_at: the earliest send time.
-        together: the ID of the message or digest that it is sent in.
+        together: the ID of the message or digest that it is sent in. Once it is set, the delivery
+            is neither regrouped nor rate limited. Urgent deliveries have it from the start.
         answer: the last response, or why it was not sent.
     """
 

@@ -5,18 +5,20 @@ with the same ID.
 """
 
 from collections.abc import Sequence
-from datetime import datetime, timedelta
+from dataclasses import replace
+from datetime import UTC, datetime, timedelta
 from typing import Any, Final
 
 import structlog
 from django.conf import settings
 from django.db import transaction
-from django.db.models import QuerySet
+from django.db.models import Q, QuerySet
 from django.utils import timezone
 from django.utils.module_loading import import_string
 
 from audit.models import Event
 from catalog.models import get_system_user
+from catalog.zones import find_zone, localize_timestamps
 from common.leases import Lease, LeaseLost, generate_holder_name
 from common.retries import backoff, jitter
 from integrations.notifications.audience import NotificationAudience
@@ -38,7 +40,10 @@ MAX_MESSAGES_PER_LEASE: Final = 200
 MAX_DIGEST_SIZE: Final = 200
 """The most deliveries in one digest."""
 MAX_SEPARATE_MESSAGES: Final = 5
-"""Up to this many messages per ``RATE_LIMIT_WINDOW`` are sent separately; more form a digest."""
+"""Up to this many messages per ``RATE_LIMIT_WINDOW`` are sent separately; more form a digest.
+
+Status messages share one limit. Each type that needs action has its own.
+"""
 RATE_LIMIT_WINDOW: Final = timedelta(minutes=10)
 RETRY_DELAYS: Final = (
     timedelta(seconds=5),
@@ -154,35 +159,37 @@ class SubscriptionSender:
 
     def _select_deliveries(self, channel: Channel) -> list[Delivery]:
         """Select the deliveries for the next message. They stay grouped on retries."""
-        now = timezone.now()
-        due = self._get_queued().filter(due_at__lte=now).order_by("pk")
-        started = due.exclude(together="").first()
-        if started:
-            return list(due.filter(together=started.together))
-        candidates = list(due[:MAX_DIGEST_SIZE])
-        if not candidates:
-            return []
-        urgent = next((delivery for delivery in candidates if _is_urgent(delivery)), None)
-        if urgent or not channel.supports_digests:
-            return self._group([urgent or candidates[0]])
-        return self._apply_rate_limit(candidates)
-
-    def _apply_rate_limit(self, candidates: list[Delivery]) -> list[Delivery]:
-        """Return one delivery, a digest of all, or none while the rate limit applies."""
-        if self._subscription.pace != Frequency.IMMEDIATE:
-            return self._group(candidates)
-        recent = self._get_send_times(timezone.now() - RATE_LIMIT_WINDOW)
-        if len(recent) + len(candidates) <= MAX_SEPARATE_MESSAGES:
-            return self._group(candidates[:1])
-        if len(recent) < MAX_SEPARATE_MESSAGES:
-            return self._group(candidates)
-        urgent = [name for name, kind in get_notification_types().items() if kind.is_urgent]
-        later = (
+        kinds = get_notification_types().values()
+        actions = [kind.name for kind in kinds if kind.needs_action]
+        urgent = [TEST_MESSAGE_KIND, *(kind.name for kind in kinds if kind.is_urgent)]
+        due = (
             self._get_queued()
             .filter(due_at__lte=timezone.now())
-            .exclude(kind__in=[*urgent, TEST_MESSAGE_KIND])
+            .alias(is_urgent=Q(kind__in=urgent), needs_action=Q(kind__in=actions))
+            .order_by("-is_urgent", *(["-needs_action"] if channel.supports_digests else []), "pk")
         )
-        later.update(due_at=min(recent) + RATE_LIMIT_WINDOW)
+        if grouped := due.exclude(together="").order_by("pk").first():
+            return list(due.filter(together=grouped.together))
+        due = due.filter(together="")
+        while first := due.first():
+            if first.kind in urgent or not channel.supports_digests:
+                return self._group([first])
+            if self._subscription.pace != Frequency.IMMEDIATE:
+                return self._group(list(due[:MAX_DIGEST_SIZE]))
+            same_limit = Q(kind=first.kind) if first.kind in actions else ~Q(kind__in=actions)
+            if selected := self._apply_rate_limit(due.exclude(kind__in=urgent), same_limit):
+                return self._group(selected)
+        return []
+
+    def _apply_rate_limit(self, due: QuerySet[Delivery], kinds: Q) -> list[Delivery]:
+        """Return one delivery of these kinds or a digest of all, or postpone them and return none."""
+        candidates = list(due.filter(kinds)[:MAX_DIGEST_SIZE])
+        recent = self._get_send_times(kinds, timezone.now() - RATE_LIMIT_WINDOW)
+        if len(recent) + len(candidates) <= MAX_SEPARATE_MESSAGES:
+            return candidates[:1]
+        if len(recent) < MAX_SEPARATE_MESSAGES:
+            return candidates
+        due.filter(kinds).order_by().update(due_at=min(recent) + RATE_LIMIT_WINDOW)
         return []
 
     def _group(self, deliveries: list[Delivery]) -> list[Delivery]:
@@ -195,9 +202,11 @@ class SubscriptionSender:
             delivery.together = group_id
         return deliveries
 
-    def _get_send_times(self, since: datetime) -> list[datetime]:
+    def _get_send_times(self, kinds: Q, since: datetime) -> list[datetime]:
         """Return the send time of each recent message, counting a digest once."""
-        sent = self._subscription.deliveries.filter(state=DeliveryState.SENT, done_at__gt=since)
+        sent = self._subscription.deliveries.filter(
+            kinds, state=DeliveryState.SENT, done_at__gt=since
+        )
         pairs = (
             sent.order_by()
             .values_list("together", "done_at")
@@ -239,7 +248,8 @@ class SubscriptionSender:
                     [delivery], DeliveryState.SKIPPED, "The message was no longer relevant."
                 )
             else:
-                messages.append(kind.compose(context, delivery.message_id))
+                message = _localize(kind.compose(context, delivery.message_id), self._subscription)
+                messages.append(replace(message, needs_action=kind.needs_action))
         return messages
 
     def _record_success(self, deliveries: Sequence[Delivery], response: str) -> None:
@@ -331,9 +341,16 @@ def build_test_message(delivery: Delivery) -> Message:
     )
 
 
-def _is_urgent(delivery: Delivery) -> bool:
-    kind = get_notification_types().get(delivery.kind)
-    return delivery.kind == TEST_MESSAGE_KIND or (kind is not None and kind.is_urgent)
+def _localize(message: Message, subscription: Subscription) -> Message:
+    """Format timestamps in the recipient's time zone, or in UTC for a shared destination."""
+    zone = find_zone(subscription.owner.time_zone) if subscription.is_own_mail else None
+    with timezone.override(zone or UTC):
+        return replace(
+            message,
+            title=localize_timestamps(message.title),
+            text=localize_timestamps(message.text),
+            facts=tuple((label, localize_timestamps(value)) for label, value in message.facts),
+        )
 
 
 def _dispatch(

@@ -16,6 +16,7 @@ class ApprovalInvalidatedNotification(ChangeRequestNotification):
     title = "Approval invalidated"
     position = 20
     events = (ReleaseEvent.APPROVALS_VOIDED,)
+    needs_action = True
     verb = "signaturevoided"
     action = "View changes"
 

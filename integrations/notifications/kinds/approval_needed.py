@@ -19,6 +19,7 @@ class ApprovalNeededNotification(ChangeRequestNotification):
     title = "Approval needed"
     position = 10
     events = (ReleaseEvent.AWAITING_APPROVAL, ReleaseEvent.APPROVERS_ADDED)
+    needs_action = True
     verb = "signaturemissing"
     action = "Review change request"
 

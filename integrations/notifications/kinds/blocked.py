@@ -21,6 +21,7 @@ class RequestBlockedNotification(ChangeRequestNotification):
     title = "Change request blocked"
     position = 30
     events = (ReleaseEvent.BLOCKED,)
+    needs_action = True
     verb = "blocked"
     action = "View failed gates"
 

@@ -26,6 +26,7 @@ class ConditionNotification(NotificationType):
     )
     is_mandatory = True
     skips_actor = True
+    needs_action = True
     verb = "due"
 
     def applies_to(self, context: EventContext) -> bool:
@@ -50,7 +51,9 @@ class ConditionNotification(NotificationType):
         return Message(
             id=message_id,
             kind=self.name,
-            title=to_single_line(f"[{project}] {condition} on {condition.subject} is {status}"),
+            title=to_single_line(
+                f"[{project}] Condition on {condition.subject} is {status}: {condition.label}"
+            ),
             text=condition.text,
             facts=(
                 ("Owner", condition.owner.display_name),

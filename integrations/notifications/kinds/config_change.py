@@ -22,6 +22,7 @@ class ConfigChangeProposedNotification(NotificationType):
     position = 19
     events = (CatalogEvent.CONFIG_CHANGE_PROPOSED,)
     is_mandatory = True
+    needs_action = True
     verb = "proposed"
 
     def get_recipient_ids(self, context: EventContext) -> Collection[int]:

@@ -21,7 +21,9 @@ class RequestExpiringNotification(ChangeRequestNotification):
     name = "expiring"
     title = "Change request about to expire"
     position = 80
-    events = (ReleaseEvent.SUBMITTED, ReleaseEvent.AWAITING_APPROVAL)
+    events = (ReleaseEvent.SUBMITTED, ReleaseEvent.AWAITING_APPROVAL, ReleaseEvent.RESCHEDULED)
+    rescheduling_events = (ReleaseEvent.RESCHEDULED,)
+    needs_action = True
     verb = "expiring"
 
     def applies_to(self, context: EventContext) -> bool:
@@ -53,7 +55,7 @@ class RequestExpiringNotification(ChangeRequestNotification):
         return user_id is None or user_id in get_requester_ids(request) | set(request.waiting_for)
 
     def get_headline(self, request: ChangeRequest) -> str:
-        return f"expires on {request.expires_at:%d %B, %H:%M} UTC"
+        return f"expires on {request.expires_at:%Y-%m-%d %H:%M} UTC"
 
     def get_body(self, context: EventContext, request: ChangeRequest) -> str:
         return "If it is not approved and started by then, it must be submitted again."

@@ -8,7 +8,7 @@ from releases.audit_events import ReleaseEvent
 from releases.models import ChangeRequest
 
 _OUTCOME_MESSAGES: Final[dict[str, str]] = {
-    ReleaseEvent.FAILED: "The deployment failed. The previous version is still running.",
+    ReleaseEvent.FAILED: "The deployment failed.",
     ReleaseEvent.ERRORED: (
         "The deployment ended without a result, so the live state is unknown. Check the "
         "environment."

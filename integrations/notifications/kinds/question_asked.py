@@ -18,6 +18,7 @@ class QuestionAskedNotification(ChangeRequestNotification):
     position = 15
     events = (ReleaseEvent.ASKED, ReleaseEvent.CHANGES_ASKED)
     skips_actor = True
+    needs_action = True
     verb = "asked"
     action = "Reply"
 

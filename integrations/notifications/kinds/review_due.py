@@ -18,6 +18,7 @@ class ReviewDueNotification(ChangeRequestNotification):
     position = 18
     events = (ReleaseEvent.REVIEW_OPENED,)
     is_mandatory = True
+    needs_action = True
     verb = "reviewowed"
     action = "Review change"
 

@@ -18,6 +18,7 @@ class SevereFindingNotification(NotificationType):
     position = 86
     events = (DeploymentEvent.FINDING_OPENED, DeploymentEvent.FINDING_ESCALATED)
     is_mandatory = True
+    needs_action = True
     verb = "found"
 
     def applies_to(self, context: EventContext) -> bool:

@@ -21,6 +21,7 @@ class TrainBlockedNotification(NotificationType):
     position = 31
     events = (TrainEvent.BLOCKED,)
     is_mandatory = True
+    needs_action = True
     verb = "blocked"
 
     def get_recipient_ids(self, context: EventContext) -> Collection[int]:

@@ -11,13 +11,14 @@ from releases.states import ChangeRequestState
 
 
 class VerificationNeededNotification(ChangeRequestNotification):
-    """Urgent, because the change is rolled back unless it is verified in time."""
+    """Urgent, because the deployment fails unless it is verified in time."""
 
     name = "word_asked"
     title = "Manual verification needed"
     position = 12
     events = (DeploymentEvent.VERIFICATION_REQUESTED,)
     is_urgent = True
+    needs_action = True
     verb = "wordasked"
     action = "Verify deployment"
 
@@ -33,7 +34,7 @@ class VerificationNeededNotification(ChangeRequestNotification):
 
     def get_body(self, context: EventContext, request: ChangeRequest) -> str:
         check, until = context.data.get("check"), context.data.get("until")
-        return f"{check}. The deployment is rolled back unless it is verified by {until}."
+        return f"{check}. The deployment fails unless it is verified by {until}."
 
 
 KIND: Final = VerificationNeededNotification()

@@ -21,6 +21,7 @@ class WaiverExpiringNotification(ChangeRequestNotification):
     title = "Waiver about to expire"
     position = 87
     events = (ReleaseEvent.GATE_WAIVED,)
+    needs_action = True
     verb = "waiverending"
 
     def applies_to(self, context: EventContext) -> bool:

@@ -18,6 +18,7 @@ class WaiverRequestedNotification(ChangeRequestNotification):
     position = 32
     events = (ReleaseEvent.WAIVER_REQUESTED,)
     skips_actor = True
+    needs_action = True
     verb = "waiverrequested"
     action = "Review waiver request"
 

@@ -11,7 +11,8 @@ from django.urls import reverse
 from django.utils import timezone
 from django.utils.functional import cached_property
 
-from catalog.models import Project
+from catalog.actions.update_user import update_user
+from catalog.models import Project, User
 from catalog.views.page import FormPage, Page, PageAction
 from catalog.views.pagination import paginate
 from integrations.notifications.actions.confirm_subscription import confirm_subscription
@@ -75,6 +76,7 @@ class PreferencesPage(FormPage):
 
     def perform_action(self, fields: dict[str, Any]) -> str:
         set_notification_preferences(events=fields["events"], pace=fields["pace"], by=self.caller)
+        _save_browser_time_zone(self.caller)
         return "Notification preferences saved."
 
     def get_success_url(self) -> str:
@@ -122,6 +124,7 @@ class NewSubscriptionPage(FormPage):
     def perform_action(self, fields: dict[str, Any]) -> HttpResponse:
         """Create the subscription and open its page, where it can be tested."""
         subscription = subscribe(channel=self.channel.name, **fields, by=self.caller)
+        _save_browser_time_zone(self.caller)
         return redirect("notifications:subscription", pk=subscription.pk)
 
 
@@ -212,3 +215,10 @@ def _with_titles(deliveries: Any) -> list[tuple[Delivery, str]]:
         (delivery, kinds[delivery.kind].title if delivery.kind in kinds else "Test message")
         for delivery in deliveries
     ]
+
+
+def _save_browser_time_zone(user: User) -> None:
+    """Store the time zone of the user's pages if the profile has none, because digests need it."""
+    zone = timezone.get_current_timezone_name()
+    if not user.time_zone and zone != "UTC":
+        update_user(user, time_zone=zone, by=user)

@@ -182,9 +182,7 @@ def test_deployers_are_notified_once_of_pending_verification(awaiting_verificati
     assert notification_type.is_still_relevant(context, None)
     message = notification_type.compose(context, "1")
     assert "needs manual verification in staging" in message.title
-    assert (
-        "Look at the prices. The deployment is rolled back unless it is verified by" in message.text
-    )
+    assert "Look at the prices. The deployment fails unless it is verified by" in message.text
 
 
 def test_manual_verification_timeout_rolls_back(api, awaiting_verification):

@@ -211,7 +211,7 @@ def test_burst_of_messages_is_sent_as_one_digest(world):
     for _ in range(8):
         world.request()
     subjects = queue_and_send()
-    assert subjects["tom"] == ["[payments] 8 messages from Gatehouse"]
+    assert subjects["tom"] == ["[payments] 8 requests need your approval"]
     assert mail.outbox[0].body.count("needs approval for staging") == 8
 
 

@@ -67,6 +67,10 @@ def test_requester_is_notified_of_failure(world):
     world.deployed(result="failed")
     subjects = queue_and_send()["priya"]
     assert subjects[0] == "[payments] CR-N on staging: failed"
+    assert mail.outbox[0].body.startswith(
+        "The deployment failed. A user reported a failure. The release may be partly deployed, so "
+        "check what is running.\n"
+    )
 
 
 def test_requester_is_notified_if_still_blocked_after_a_minute(world):
@@ -164,7 +168,7 @@ def test_hourly_preference_batches_messages(world):
     world.request()
     assert set(queue_and_send()) == {"sofia"}
     advance_time(hours=1)
-    assert queue_and_send()["tom"] == ["[payments] 2 messages from Gatehouse"]
+    assert queue_and_send()["tom"] == ["[payments] 2 requests need your approval"]
 
 
 def test_deliveries_are_pruned_after_retention_period(world):

@@ -11,6 +11,7 @@ from deployments.actions.set_target import TargetSpec, set_target
 from deployments.actions.submit_manual_result import submit_manual_result
 from deployments.checks.base import ProbeOutcome
 from deployments.checks.kinds.no_new_findings import KIND as NO_NEW_FINDINGS
+from deployments.findings.transitions import open_finding
 from models_registry.models import Finding
 from releases.actions.approve import approve
 from releases.actions.close_condition import close_condition
@@ -158,9 +159,35 @@ def test_owner_is_notified_of_an_assigned_and_an_overdue_condition(
     else:
         deploy(cards, request_change(cards, version), conditions=[condition("mei", 2)])
     subject = "credit-model" if source == "validation" else "CR-N"
-    title = f"[{cards.project.slug}] {Condition.objects.get()} on {subject} is"
-    assert get_subjects() == [f"{title} assigned"]
+    title = f"[{cards.project.slug}] Condition on {subject} is"
+    assert get_subjects() == [f"{title} assigned: Add drift monitoring"]
     skip_days(3)
     overdue(cards)
-    assert get_subjects() == [f"{title} overdue"]
+    assert get_subjects() == [f"{title} overdue: Add drift monitoring"]
     assert get_subjects() == []
+
+
+def test_overdue_condition_is_quoted_and_listed_once_in_the_inbox(
+    cards, record, version, skip_days, client
+):
+    validate(record, by=cards.viktor, conditions=[condition("mei", 2)])
+    deploy(cards, request_change(cards, version))
+    skip_days(3)
+    overdue(cards)
+    staging = record.findings.get()
+    production = open_finding(
+        cards.project.environments.get(name="production"),
+        staging.kind,
+        place=staging.place,
+        sentence=staging.sentence,
+        severity="high",
+        facts=staging.facts,
+        owner=cards.mei,
+        inventory_model=record,
+    )
+    client.force_login(cards.mei)
+    for url in ("/", "/findings/", f"/findings/{staging.pk}/"):
+        assert "Overdue condition: Add drift monitoring" in client.get(url).text
+    inbox = client.get("/").text
+    assert f"/findings/{production.pk}/" in inbox
+    assert f"/findings/{staging.pk}/" not in inbox
