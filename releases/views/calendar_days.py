@@ -3,8 +3,9 @@
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass, field
-from datetime import date, datetime, time
-from typing import Final, NamedTuple
+from datetime import date, datetime, time, timedelta
+from itertools import pairwise
+from typing import Final
 
 from django.utils import timezone
 from django.utils.html import format_html
@@ -14,22 +15,39 @@ from releases.calendar.agenda import (
     PeriodOccurrence,
 )
 from releases.calendar.events import CalendarEvent
-from releases.models import Lock, Period, PeriodKind
+from releases.models import Lock, Period
 from releases.recurrence.rules import TimeSpan
 
 MAX_PERIODS_PER_DAY: Final = {"upcoming": 6, "month": 6, "week": 20, "day": 300}
 """Freezes and change windows shown per day, by view."""
 COMPACT_VIEWS: Final = ("upcoming", "month")
+_ONE_DAY: Final = timedelta(days=1)
 
 
-class CalendarDayEntry(NamedTuple):
-    """A freeze or a change window on one day."""
+@dataclass(eq=False)
+class CalendarDayEntry:
+    """A freeze or a change window on one day. Entries with the same key form a bar across a week."""
 
     period: Period
+    span: TimeSpan
     hours: str
     """The time range on that day, or an empty string for the whole day."""
+    repeats: bool
+    """Whether its bar stands for the same hours on each day, and not for one long occurrence."""
     joins_previous: bool = False
-    """Whether a freeze's bar continues from the day to the left."""
+    """Whether the bar continues from the day to the left."""
+    length: int = 1
+    """The number of days from this one to the end of the bar."""
+    extent: str = ""
+    """Where the bar ends, if that is on a later day."""
+
+    @property
+    def key(self) -> tuple[int, str | TimeSpan]:
+        return self.period.pk, self.hours if self.repeats else self.span
+
+    @property
+    def is_repetition(self) -> bool:
+        return self.repeats and self.joins_previous
 
 
 @dataclass
@@ -55,34 +73,32 @@ class CalendarDay:
 
         The month view merges a period's occurrences on the same day into one line.
         """
-        period = occurrence.period
+        period, span = occurrence
         if view in COMPACT_VIEWS:
             if period.pk in self.hidden_occurrences:
                 return
-            for index, existing in enumerate(self.periods):
+            for existing in self.periods:
                 if existing.period.pk == period.pk:
-                    hours = format_html(
-                        "{} and {}", existing.hours, _format_hours(occurrence.span, self.date)
+                    existing.hours = format_html(
+                        "{} and {}", existing.hours, _format_hours(span, self.date)
                     )
-                    self.periods[index] = existing._replace(hours=hours)
+                    existing.repeats = True
                     return
         if len(self.periods) < MAX_PERIODS_PER_DAY[view]:
-            continues = period.kind == PeriodKind.FREEZE and occurrence.span.starts < midnight(
-                self.date
-            )
+            repeats = bool(period.recurrence and span.ends and span.ends - span.starts <= _ONE_DAY)
             self.periods.append(
-                CalendarDayEntry(period, _format_hours(occurrence.span, self.date), continues)
+                CalendarDayEntry(period, span, _format_hours(span, self.date), repeats)
             )
         else:
             self.hidden_occurrences[period.pk] += 1
 
     def assign_lanes(self, previous: Sequence[CalendarDayEntry | None]) -> None:
-        """Keep continuing freezes in their lanes of the previous day, and fill the others from the top."""
-        continuing = {entry.period.pk: entry for entry in self.periods if entry.joins_previous}
-        kept = [continuing.pop(entry.period.pk, None) if entry else None for entry in previous]
-        others = (
-            entry._replace(joins_previous=False) for entry in self.periods if entry not in kept
-        )
+        """Keep continuing bars in their lanes of the previous day, and fill the others from the top."""
+        by_key = {entry.key: entry for entry in self.periods}
+        kept = [by_key.pop(entry.key, None) if entry else None for entry in previous]
+        for entry in self.periods:
+            entry.joins_previous = entry in kept
+        others = (entry for entry in self.periods if not entry.joins_previous)
         self.lanes = [*(entry or next(others, None) for entry in kept), *others]
         while self.lanes and self.lanes[-1] is None:
             self.lanes.pop()
@@ -95,7 +111,10 @@ class CalendarDay:
 
     @property
     def is_empty(self) -> bool:
-        return not (self.periods or self.locks or self.events or self.changes)
+        """Whether the day adds nothing to the previous day's repeating entries."""
+        return all(entry.is_repetition for entry in self.periods) and not (
+            self.hidden_count or self.locks or self.events or self.changes
+        )
 
 
 def assign_lanes(days: list[CalendarDay]) -> list[CalendarDay]:
@@ -103,7 +122,21 @@ def assign_lanes(days: list[CalendarDay]) -> list[CalendarDay]:
     for day in days:
         day.assign_lanes(previous if day.date.weekday() else ())
         previous = day.lanes
+    for following, day in pairwise(reversed(days)):
+        for entry, rest in zip(day.lanes, following.lanes, strict=False):
+            if entry and rest and rest.joins_previous:
+                entry.length = rest.length + 1
+                entry.extent = rest.extent or _format_extent(rest, following.date)
     return days
+
+
+def _format_extent(last: CalendarDayEntry, day: date) -> str:
+    if last.repeats:
+        return f"(daily through {day:%a})"
+    if last.span.ends is None:
+        return "until removed"
+    ends = timezone.localtime(last.span.ends)
+    return _with_zone(f"until {ends.day} {ends:%b, %H:%M}", ends)
 
 
 def midnight(day: date) -> datetime:
@@ -123,5 +156,8 @@ def _format_hours(span: TimeSpan, day: date) -> str:
     hours = (
         f"{since} to {until}" if since and until else f"from {since}" if since else f"until {until}"
     )
-    zone = f"{ends or starts:%Z}"
-    return format_html('{}<span class="visually-hidden"> {}</span>', hours, zone)
+    return _with_zone(hours, ends or starts)
+
+
+def _with_zone(text: str, at: datetime) -> str:
+    return format_html('{}<span class="visually-hidden"> {}</span>', text, f"{at:%Z}")

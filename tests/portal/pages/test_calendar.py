@@ -271,3 +271,33 @@ def test_import_page_lists_skipped_events(world, as_):
 def test_freeze_forms_exempt_rollbacks_by_default(world, as_):
     for name in ("releases:new-freeze", "releases:import-freezes"):
         assert as_("priya").get(reverse(name)).context["form"]["allows"].value() == ["rollback"]
+
+
+@pytest.mark.parametrize(
+    ("kind", "hours", "recurrence", "bars", "label"),
+    [
+        ("freeze", 72, "", "4", "until"),
+        ("freeze", 8 * 24, "", "72", "until"),
+        ("window", 8, "FREQ=DAILY", "7777", "(daily through Sun)"),
+        ("window", 20, "FREQ=DAILY", "6777", "(daily through Sun)"),
+        ("freeze", 8, "FREQ=WEEKLY;BYDAY=MO,TU,WE,FR", "3333", "(daily through Wed)"),
+    ],
+)
+def test_consecutive_days_form_one_bar_per_week(world, as_, kind, hours, recurrence, bars, label):
+    today = timezone.now().replace(hour=9, minute=0, second=0, microsecond=0)
+    monday = today + timedelta(days=7 - today.weekday())
+    create_calendar_period(
+        kind,
+        name="Audit",
+        reason=REASON,
+        projects=[world.project],
+        starts_at=monday,
+        ends_at=monday + timedelta(hours=hours),
+        recurrence=recurrence,
+        time_zone="UTC",
+        by=world.priya,
+    )
+    text = page_text(as_("priya").get(f"/calendar/?view=upcoming&on={monday.date()}"))
+    found = re.findall(r'data-days="(\d)"(.*?)</a>', text)
+    assert "".join(days for days, _ in found) == bars
+    assert all(label in content for _, content in found)
