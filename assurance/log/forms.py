@@ -42,7 +42,7 @@ class EventFilter(forms.Form):
         max_length=200,
         required=False,
         widget=forms.TextInput(
-            attrs={"placeholder": "priya approved CR-12", "type": "search", "autocomplete": "off"}
+            attrs={"placeholder": "Any text", "type": "search", "autocomplete": "off"}
         ),
     )
     project = forms.ChoiceField(label="Project", required=False)
@@ -50,27 +50,29 @@ class EventFilter(forms.Form):
         label="Environment",
         max_length=63,
         required=False,
-        widget=forms.TextInput(attrs={"placeholder": "production", "autocomplete": "off"}),
+        widget=forms.TextInput(attrs={"placeholder": "Any", "autocomplete": "off"}),
     )
     type = forms.ChoiceField(label="Event type", required=False, choices=_get_type_choices)
     person = forms.CharField(
         label="Actor",
         max_length=150,
         required=False,
-        widget=forms.TextInput(attrs={"placeholder": "Name", "autocomplete": "off"}),
+        widget=forms.TextInput(attrs={"placeholder": "Any", "autocomplete": "off"}),
     )
     stream = forms.CharField(
         label="Object",
         max_length=200,
         required=False,
-        widget=forms.TextInput(attrs={"placeholder": "CR-12, release/3"}),
+        widget=forms.TextInput(
+            attrs={"placeholder": "Any", "title": "For example, CR-12 or release/3"}
+        ),
     )
     token = forms.IntegerField(
         label="API token",
         min_value=1,
         max_value=2**63 - 1,
         required=False,
-        widget=forms.TextInput(attrs={"placeholder": "Token ID", "inputmode": "numeric"}),
+        widget=forms.TextInput(attrs={"placeholder": "Any ID", "inputmode": "numeric"}),
     )
     outcome = forms.ChoiceField(
         label="Outcome",

@@ -16,6 +16,8 @@ _OUTCOME_STYLES: Final = {
     "failure": StatusStyle("bad", "x", "Failure"),
     "error": StatusStyle("unknown", "help-octagon", "Error"),
 }
+_FINDING: Final = StatusStyle("warn", "alert-triangle", "Finding")
+"""Findings are recorded with the outcome ``failure``, although no action failed."""
 _UNSEALED: Final = StatusStyle("neutral", "point-filled", "Not sealed")
 _OBJECT_NAMES: Final = {"account": "Account", "api-token": "API token"}
 """For objects whose label is a pseudonym or a token prefix."""
@@ -75,7 +77,9 @@ def _get_object_label(event: Any) -> str:
 
 def _get_badges(event: Any) -> Iterator[StatusStyle]:
     outcome = event.facts.get("outcome") if isinstance(event.facts, dict) else None
-    if style := _OUTCOME_STYLES.get(str(outcome)):
+    if outcome == "failure" and "finding" in get_facts_section(event.facts, "data"):
+        yield _FINDING
+    elif style := _OUTCOME_STYLES.get(str(outcome)):
         yield style
     if event.sealing.seal == SealStatus.RECORDED:
         yield _UNSEALED

@@ -12,6 +12,7 @@ from audit.models import Disclosure, Event
 from audit.reading import pagination as log
 from catalog.actions.set_global_permissions import set_global_permissions
 from catalog.models import User
+from deployments.findings.transitions import open_finding
 from tests import factories
 from tests.support.cached_fixtures import cached_fixture
 from tests.support.erasure_events import record_pruned
@@ -428,3 +429,15 @@ def test_verifying_inaccessible_event_returns_404(two_projects, browse, route):
     foreign = Event.objects.filter(project="credit").first()
     response = browse("audrey").get(reverse(f"audit:{route}", args=[foreign.pk]), {"verify": ""})
     assert response.status_code == 404
+
+
+def test_finding_is_not_a_failure_and_empty_filters_show_no_values(payments, browse):
+    environment = payments.environments.first()
+    open_finding(
+        environment, "changed_by_hand", place="api", sentence="Changed.", severity="low", facts={}
+    )
+    response = browse("audrey").get(reverse(LOG))
+    assert "Finding Not sealed" in text_of(response)
+    assert "Failure" not in response.text.partition("<tbody")[2]
+    filters = response.text.partition('aria-label="Filters"')[2].partition("</form>")[0]
+    assert set(re.findall(r'placeholder="(\w+)', filters)) == {"Any"}
