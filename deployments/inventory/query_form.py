@@ -20,7 +20,7 @@ MISSING_QUERY_MESSAGE: Final = "Enter either a vulnerability ID or a package."
 
 
 def _build_text_field(label: str, placeholder: str) -> forms.CharField:
-    attrs = {"placeholder": placeholder, "autocapitalize": "none", "spellcheck": "false"}
+    attrs = {"placeholder": f"e.g. {placeholder}", "autocapitalize": "none", "spellcheck": "false"}
     return forms.CharField(
         required=False, max_length=MAX_VALUE_LENGTH, label=label, widget=forms.TextInput(attrs)
     )

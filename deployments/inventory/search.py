@@ -74,6 +74,20 @@ class SearchResult:
             return "No matches so far" if self.is_incomplete else "No matches"
         return f"Found in {describe_environments(self.matches)}"
 
+    @property
+    def unknown_summary(self) -> str:
+        """What the answer does not cover, or an empty string."""
+        artifacts, environments = (
+            len(self.unknown),
+            len({row.item.location for row in self.unknown}),
+        )
+        if not artifacts:
+            return ""
+        return (
+            f"Unknown for {artifacts} artifact{pluralize(artifacts)} "
+            f"in {environments} environment{pluralize(environments)}"
+        )
+
 
 def describe_environments(running: Iterable[RunningArtifact]) -> str:
     """Return a text such as "9 environments, 5 in production"."""

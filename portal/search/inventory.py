@@ -94,9 +94,7 @@ def _describe(result: SearchResult) -> str:
     if result.other_versions:
         sentences.append("Other versions are running.")
     if result.unknown:
-        sentences.append(
-            f"Unknown for {describe_environments(row.item for row in result.unknown)}."
-        )
+        sentences.append(f"{result.unknown_summary}.")
     if result.is_incomplete:
         sentences.append(f"This answer is incomplete. {REINDEXING_MESSAGE}")
     return " ".join(sentences)

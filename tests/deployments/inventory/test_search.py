@@ -331,3 +331,11 @@ def test_query_counts_are_constant(world, find, client):
         return [count_page_queries(client, url) for url in urls]
 
     assert add_and_count("1") == add_and_count("2", "3")
+
+
+def test_search_and_inventory_count_unknowns_alike(world, client):
+    deploy(world, artifact="api")
+    deploy(world, artifact="worker")
+    client.force_login(world.vera)
+    for url in (f"/inventory/?vulnerability={LOG4SHELL}", f"/search/?q={LOG4SHELL}"):
+        assert "Unknown for 2 artifacts in 1 environment" in client.get(url).text
