@@ -17,4 +17,9 @@ def check_name_available(environment: Environment) -> None:
             f"{name!r} is a former name of {other.name} and is reserved for its history. Choose "
             "another name."
         )
+    elif other.retired_at:
+        message = (
+            f"{project.slug} has a retired environment named {name!r}. Restore it in its settings, or "
+            "choose another name."
+        )
     raise AlreadyExists(message, fields={"name": [message]})

@@ -6,6 +6,7 @@ from django.utils import timezone
 from catalog.actions.create_environment import create_environment
 from catalog.errors import AlreadyExists, InvalidInput, InvalidState
 from deployments.actions.rename_environment import rename_environment
+from deployments.actions.retire_environment import retire_environment
 from deployments.live_state.rollback import roll_back
 from models_registry.sync.aliases import get_environment_alias
 from releases.actions.activate_policy import activate_policy
@@ -153,3 +154,9 @@ def test_policy_with_gate_on_former_name_cannot_be_activated(world):
     world.policy("both", gates=[{"name": "a", "expression": both}])
     assert world.request().state == "blocked"
     world.policy("tier", gates=[{"name": "a", "expression": 'environment.tier == "staging"'}])
+
+
+def test_name_of_a_retired_environment_suggests_restoring_it(world):
+    retire_environment(world.staging, reason="Unused.", by=world.oskar)
+    with pytest.raises(AlreadyExists, match=r"retired environment named 'staging'\. Restore it"):
+        create_environment(world.project, name="staging", tier="staging", by=world.oskar)
