@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from typing import Final
 from zlib import crc32
 
+from django.template.defaultfilters import pluralize
 from django.urls import reverse
 
 from catalog.permissions import Permission
@@ -15,6 +16,7 @@ from deployments.executors.registry import get_executor_by_kind
 from deployments.models import DeploymentState
 from portal.change_requests.detail import ChangeRequestDetail
 from portal.change_requests.gates_and_approvals import ApprovalRow, build_approval_row
+from portal.change_requests.options import get_waiver_request_rows
 from releases.changes.list_rows import get_approvable_rules
 from releases.changes.list_rows import join_with_and as listed_in_words
 from releases.clearance.queue_order import PIPELINE_EXECUTOR
@@ -104,7 +106,9 @@ def build_decision_panel(detail: ChangeRequestDetail, *, has_risks: bool = False
         if detail.policy and detail.policy.reauthentication:
             decision.reauthentication = detail.policy.reauthentication.description
     else:
-        decision.title, decision.unavailable_reason = _explain_cannot_approve(detail)
+        decision.title, decision.unavailable_reason = _describe_waiver_decision(
+            detail
+        ) or _explain_cannot_approve(detail)
         decision.reject_form = RejectForm(initial=initial, auto_id="id_reject_%s")
     return decision
 
@@ -191,6 +195,17 @@ def _is_listed_in_rules(detail: ChangeRequestDetail) -> bool:
         for rule in detail.rules
         for group in ("eligible", "signed_by", "excluded")
         for user in rule[group]
+    )
+
+
+def _describe_waiver_decision(detail: ChangeRequestDetail) -> tuple[str, str] | None:
+    """Return a title and the next step if the viewer can decide a waiver request."""
+    gates = [row.request.gate for row in get_waiver_request_rows(detail) if row.grant_url]
+    if not gates:
+        return None
+    return (
+        "A waiver needs your decision",
+        f"Grant or decline the request to waive the gate{pluralize(gates)} {listed_in_words(gates)}.",
     )
 
 

@@ -44,6 +44,8 @@ def test_request_reaches_reviewers_and_is_granted_by_waiving(world, blocked, as_
     assert "Waiver requests" not in as_("tom").get("/").text
 
     assert f"{page}waive/?gate=tests" in as_("sofia").get(page).text
+    for name in ("sofia", "rashid", "tom"):
+        assert ("A waiver needs your decision" in as_(name).get(page).text) == (name != "tom")
     until = f"{timezone.now() + timedelta(days=2):%Y-%m-%dT%H:%M}"
     as_("sofia").post(f"{page}waive/", {"gate": "tests", "reason": "Fine.", "expires_at": until})
     granted = WaiverRequest.objects.get()
