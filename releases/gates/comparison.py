@@ -97,7 +97,10 @@ def _join_remedies(remedies: Sequence[str]) -> str:
     unique = list(dict.fromkeys(remedies))
     bounds = [text[len(_USE_VERSION) : -1] for text in unique if text.startswith(_USE_VERSION)]
     others = [text for text in unique if not text.startswith(_USE_VERSION)]
-    return " ".join([f"{_USE_VERSION}{' and '.join(bounds)}.", *others] if bounds else others)
+    if len(bounds) <= 1:
+        return " ".join([*(f"{_USE_VERSION}{bound}." for bound in bounds), *others])
+    limits = ", ".join(bounds).replace(" is at ", " at ")
+    return " ".join([f"Use a version that meets these limits: {limits}.", *others])
 
 
 def _no_champion_result(

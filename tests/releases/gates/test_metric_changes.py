@@ -203,3 +203,18 @@ def test_both_versions_are_read_from_same_source():
     result = evaluate(threshold(min_absolute_change="0"), make_inputs(challenger, champion))
     assert result.outcome is GateVerdict.FAIL
     assert "auc is 0.8, credit 7 has 0.85" in result.message
+
+
+def test_several_missed_limits_are_listed():
+    compare = ComparisonCheck(
+        (
+            threshold(threshold="0.8"),
+            MetricThreshold("brier", greater_is_better=False, threshold=Decimal("0.1")),
+        )
+    )
+    inputs = make_inputs([measure("auc", "0.7"), measure("brier", "0.2")])
+    result = evaluate_comparison(Gate("champion", compare=compare), compare, NEW, inputs)
+    assert (
+        result.satisfied_by
+        == "Use a version that meets these limits: auc at least 0.8, brier at most 0.1."
+    )
