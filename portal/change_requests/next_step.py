@@ -179,7 +179,7 @@ def _describe_manual_check(detail: ChangeRequestDetail) -> NextStep | None:
     return NextStep(
         tone="warn",
         title=f"Verification required: {detail.pending_manual_check.title.removeprefix('Check: ')}",
-        text="The release is deployed. It will be rolled back unless it is verified before the timeout.",
+        text="The release is deployed. The deployment fails unless it is verified before the timeout.",
         action_url="#attest-title" if is_allowed else "",
         action_label="Verify deployment" if is_allowed else "",
     )
@@ -366,7 +366,7 @@ _FINAL_STATE_HANDLERS: Final[dict[ChangeRequestState, _Describe]] = {
     _State.FAILED: _describe_failed,
     _State.ERRORED: _describe_errored,
     _State.ROLLED_BACK: lambda _: (
-        "warn", "Rolled back", "A previously verified release was restored.",
+        "warn", "Rolled back", "An earlier release was deployed again.",
     ),
     _State.EXPIRED: lambda _: (
         "neutral", "Expired", "The request expired before it received all required approvals.",
