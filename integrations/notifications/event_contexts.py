@@ -15,7 +15,7 @@ def load_event_contexts(events: Iterable[Event]) -> list[EventContext]:
     numbers = {event.pk: _get_change_request_number(event) for event in event_list}
     requests = (
         ChangeRequest.objects.select_related("project", "environment", "release", "requested_by")
-        .prefetch_related("contributors", "approvals")
+        .prefetch_related("contributors", "approvals", "gate_results")
         .in_bulk([number for number in set(numbers.values()) if number is not None])
     )
     personal_data = get_disclosed_values(list(numbers)) if event_list else {}

@@ -1,16 +1,21 @@
 """Base classes for notification types."""
 
 from abc import ABC, abstractmethod
-from collections.abc import Collection
+from collections.abc import Collection, Iterator
 from datetime import datetime, timedelta
-from typing import Any, ClassVar
+from typing import Any, ClassVar, Final
 
 from catalog.models import EnvironmentUserObjectPermission, UserKind
 from integrations.notifications.message import EventContext, Message
 from integrations.outbound.text import build_absolute_url, to_single_line, truncate_text
 from releases.changes.list_rows import get_change_request_url
+from releases.evaluation.gate_summary import summarize_gates
 from releases.models import ChangeKind, ChangeRequest
+from releases.risks.risk import get_stored_risks
 from releases.states import OPEN_STATES
+
+MAX_RISKS: Final = 3
+"""With the other facts, this fills the ten fields of a Slack section."""
 
 
 class NotificationType(ABC):
@@ -84,6 +89,8 @@ class ChangeRequestNotification(NotificationType):
     """A notification about a change request."""
 
     action: ClassVar[str] = "View change request"
+    shows_risks: ClassVar[bool] = False
+    """Whether the reader is asked to review the change."""
 
     def applies_to(self, context: EventContext) -> bool:
         """Require the event's change request to exist."""
@@ -112,6 +119,7 @@ class ChangeRequestNotification(NotificationType):
             title=to_single_line(title),
             text=truncate_text(self.get_body(context, request)),
             facts=(
+                *(_list_review_facts(request) if self.shows_risks else ()),
                 ("Release", release),
                 ("Environment", environment),
                 ("Project", request.project.name),
@@ -141,6 +149,16 @@ class ChangeRequestNotification(NotificationType):
                 "contentDigest": request.release.content_digest,
             },
         }
+
+
+def _list_review_facts(request: ChangeRequest) -> Iterator[tuple[str, str]]:
+    risks = get_stored_risks(request)
+    for risk in risks[:MAX_RISKS]:
+        label = "Serious risk" if risk.is_serious else "Risk"
+        yield label, truncate_text(to_single_line(risk.message), 400)
+    if others := risks[MAX_RISKS:]:
+        yield "More risks", f"{len(others)} on the request's page"
+    yield "Gates", summarize_gates(request.gate_results.all())
 
 
 def get_requester_ids(request: ChangeRequest) -> set[int]:

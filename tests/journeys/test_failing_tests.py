@@ -33,6 +33,8 @@ def test_tarball_with_failing_tests_is_blocked_and_its_fix_deploys(reader):
         "alice", "ORD-7: add the prices instead of counting them", {"orders.py": ORDERS}
     )
     ship(reader, repository, "1.0.1")
+    reader.run("python3 gatehouse check production --version 1.0.1\n")
+    reader.expect_output("verified in staging: Not applicable.")
     reader.run(
         "python3 gatehouse request production --version 1.0.1\n"
         "python3 gatehouse deploy production --version 1.0.1 --timeout 5m -- ./deploy.sh &\n"

@@ -72,6 +72,13 @@ FROM (
 ) failed ON failed.number = c.number
 """
 
+_GATES_NOT_APPLICABLE_SQL: Final = f"""
+SELECT {CHANGE_COLUMNS_SQL}, c.at, true AS holds,
+    'Not applicable: ' || string_agg(g.name, ', ' ORDER BY g.position) || '.' AS why, 0::bigint AS cases
+FROM changes c JOIN releases_gateresult g ON g.change_request_id = c.number
+WHERE NOT g.applicable GROUP BY c.number, c.at
+"""
+
 # Looking up the other labels of a digest is slow, so only versions without their own evidence need it.
 # Few reports are about a release, and IS NOT NULL lets PostgreSQL find them by index.
 _HAS_EVIDENCE_SQL: Final = f"""
@@ -230,6 +237,15 @@ SOURCE: Final = ControlCheckGroup(
             source=(*_TABLES, "releases_gateresult"),
             sql=_GATES_PASSED_SQL,
             needs=("carried", "changes"),
+        ),
+        ControlCheck(
+            name="gates-not-applicable",
+            title="Changes with a gate that checked nothing",
+            cases="deployed changes",
+            source=(*_TABLES, "releases_gateresult"),
+            sql=_GATES_NOT_APPLICABLE_SQL,
+            needs=("carried", "changes"),
+            informational=True,
         ),
         ControlCheck(
             name="evidence-attached",

@@ -24,7 +24,7 @@ controls:
   - id: CC7.1
     title: Detection of vulnerabilities and configuration changes
     asks: Configurations are monitored for unauthorized changes and new vulnerabilities.
-    shown_by: [digests-compared, evidence-attached, gates-let-through]
+    shown_by: [digests-compared, evidence-attached, gates-let-through, gates-not-applicable]
     left_to: The team that scans hosts and networks must provide evidence for those scans.
   - id: CC7.2
     title: Anomaly monitoring
@@ -57,6 +57,7 @@ controls:
       - requester-did-not-sign
       - makers-did-not-sign
       - gates-let-through
+      - gates-not-applicable
       - evidence-attached
       - bound-to-what-was-signed
       - tried-before-production

@@ -59,6 +59,7 @@ controls:
       - requester-did-not-sign
       - makers-did-not-sign
       - gates-let-through
+      - gates-not-applicable
       - evidence-attached
       - tried-before-production
       - outcomes-recorded

@@ -7,7 +7,7 @@ controls:
   - id: 6.5.1
     title: Production change procedures
     asks: Each change has a reason, a security impact assessment, an approval, tests and a rollback procedure.
-    shown_by: [reasons-given, approved-before-deployment, production-changes-approved, standard-changes, unprotected-production, makers-did-not-sign, gates-let-through, evidence-attached, outcomes-recorded]
+    shown_by: [reasons-given, approved-before-deployment, production-changes-approved, standard-changes, unprotected-production, makers-did-not-sign, gates-let-through, gates-not-applicable, evidence-attached, outcomes-recorded]
   - id: 6.5.2
     title: Compliance confirmation after significant changes
     asks: After a significant change, all applicable requirements are confirmed to be in place.

@@ -7,7 +7,7 @@ controls:
   - id: Art.9
     title: Lifecycle risk management
     asks: Risks are identified, assessed and mitigated, and the system is tested against predefined metrics.
-    shown_by: [gates-let-through, models-measured, bound-to-what-was-signed]
+    shown_by: [gates-let-through, gates-not-applicable, models-measured, bound-to-what-was-signed]
     left_to: The provider must maintain the risk register, including residual risks.
   - id: Art.10
     title: Data governance
@@ -37,7 +37,7 @@ controls:
   - id: Art.15
     title: Accuracy, robustness and security
     asks: Accuracy is declared and measured, and the system is resilient to errors and attacks.
-    shown_by: [models-measured, gates-let-through, digests-compared]
+    shown_by: [models-measured, gates-let-through, gates-not-applicable, digests-compared]
   - id: Art.16
     title: Provider obligations
     asks: The provider ensures that the system meets the requirements and can demonstrate this.

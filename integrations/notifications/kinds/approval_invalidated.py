@@ -17,6 +17,7 @@ class ApprovalInvalidatedNotification(ChangeRequestNotification):
     position = 20
     events = (ReleaseEvent.APPROVALS_VOIDED,)
     needs_action = True
+    shows_risks = True
     verb = "signaturevoided"
     action = "View changes"
 

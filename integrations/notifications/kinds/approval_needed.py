@@ -20,6 +20,7 @@ class ApprovalNeededNotification(ChangeRequestNotification):
     position = 10
     events = (ReleaseEvent.AWAITING_APPROVAL, ReleaseEvent.APPROVERS_ADDED)
     needs_action = True
+    shows_risks = True
     verb = "signaturemissing"
     action = "Review change request"
 

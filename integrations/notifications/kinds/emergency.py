@@ -19,6 +19,7 @@ class EmergencyChangeNotification(ChangeRequestNotification):
     is_mandatory = True
     is_urgent = True
     skips_actor = True
+    shows_risks = True
     verb = "emergency"
 
     def applies_to(self, context: EventContext) -> bool:

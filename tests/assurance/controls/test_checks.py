@@ -18,6 +18,7 @@ from deployments.audit_events import DeploymentEvent
 from releases.audit_events import ReleaseEvent
 from releases.models import Approval, GateResult
 from tests import factories
+from tests.portal.pages.sample_project import POLICY
 
 pytestmark = pytest.mark.django_db(transaction=True)
 
@@ -123,6 +124,15 @@ def test_gate_that_did_not_pass_is_an_exception(world):
     result = run_check("gates-let-through")
     assert result.exceptions == 1
     assert "A gate did not pass" in result.shown[0].why
+
+
+def test_gate_that_checked_nothing_is_listed_and_not_counted(world):
+    world.policy("models", gates=[POLICY["gates"][0] | {"applies_to": {"kinds": ["model"]}}])
+    world.deployed()
+    assert run_check("gates-let-through").cases == 0
+    assert [row.why for row in run_check("gates-not-applicable").listed] == [
+        "Not applicable: tests."
+    ]
 
 
 def test_production_deployment_without_earlier_environment_is_an_exception(world):

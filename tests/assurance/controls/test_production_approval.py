@@ -17,6 +17,7 @@ from releases.actions.reevaluate import reevaluate
 from releases.actions.save_policy_version import save_policy_version
 from releases.models import Approval
 from releases.policy_presets import get_or_create_preset_policy, get_policy_presets
+from releases.policy_presets.updates import get_former_document
 from tests import factories
 from tests.support.api_clients import create_api_client
 
@@ -132,6 +133,7 @@ def test_unmodified_preset_is_not_an_exception(world, preset):
     [
         ({"approvals": []}, 1),
         ({"description": "The wording of an earlier release."}, 0),
+        (get_former_document(get_policy_presets()["soc-2"]["document"]), 0),
         ({"requires": {"verified_in": ["staging"]}}, 0),
     ],
 )

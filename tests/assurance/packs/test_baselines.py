@@ -61,6 +61,7 @@ def test_baseline_history_appears_in_packs_and_point_in_time_view(world, ledger,
     with (tmp_path / "pack/population/change_requests.csv").open(encoding="utf-8-sig") as file:
         [row] = csv.DictReader(file)
     assert (row["baselines"], row["standard_change"]) == (f"small-team v1 {version.digest}", "N")
+    assert (row["gates_passed"], row["gates_not_applicable"]) == ("2", "")
 
     assert failing_comparisons() == []
     BaselinePolicy.objects.all().delete()

@@ -30,7 +30,7 @@ def test_rejection_reaches_a_request_that_is_already_open(project):
     first, second = project.request(version), project.request(version, project.build("worker"))
     with capture_tasks() as tasks:
         project.world.rejected(first)
-    assert ("releases.reevaluate", [second.number]) in [(name, list(args)) for name, args in tasks]
+    assert ("releases.reevaluate", second.number) in tasks
     assert project.get_risks(second).keys() == {"earlier_rejection"}
 
 

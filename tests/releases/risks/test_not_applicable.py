@@ -72,9 +72,9 @@ def test_prerequisite_is_verified_only_if_the_deployment_checked_something(
     assert project.get_risks(request) == {}
 
 
-@pytest.mark.parametrize(("bound", "applicable"), [({}, False), ({"threshold": 0.8}, True)])
+@pytest.mark.parametrize(("bound", "applicable"), [({}, False), ({"threshold": "0.8"}, True)])
 def test_comparison_without_a_champion_checks_only_its_thresholds(project, bound, applicable):
-    metric = {"metric": "auc", "greater_is_better": True, "min_absolute_change": 0.01, **bound}
+    metric = {"metric": "auc", "greater_is_better": True, "min_absolute_change": "0.01", **bound}
     project.activate(
         gates=[{"name": "better", "compare": {"metrics": [metric], "no_champion": "pass"}}]
     )
