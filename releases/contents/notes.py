@@ -26,7 +26,8 @@ def render_notes(notes: str) -> SafeString:
             token.tag = "p"
             token.attrs = {"class": "gh-notes-heading"} if token.nesting == 1 else {}
         _link_urls(token.children or [])
-    return mark_safe(markdown.renderer.render(tokens, markdown.options, {}))  # noqa: S308 -- sanitized
+    html: str = markdown.renderer.render(tokens, markdown.options, {})
+    return mark_safe(html)  # noqa: S308 -- sanitized
 
 
 def list_entries(notes: str) -> list[str]:

@@ -90,8 +90,11 @@ def _find_requests(
         version_id__in=[pk for versions in content.values() for pk in versions]
     )
     for version, versions in content.items():
-        for request in _since_last_success(row for row in requests if row.version_id in versions):
-            if not is_running(versions[vars(request)["version_id"]], request.running):
+        matches = {
+            row: versions[pk] for row in requests if (pk := vars(row)["version_id"]) in versions
+        }
+        for request in _since_last_success(matches):
+            if not is_running(matches[request], request.running):
                 subjects[request] = "this content" if request in subjects else str(version)
     return subjects
 

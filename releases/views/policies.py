@@ -77,7 +77,7 @@ class PoliciesPage(Page):
             "outdated": [
                 policy
                 for policy in policies.rows
-                if policy.newest_document and get_preset_update(policy.newest_document)
+                if (document := vars(policy)["newest_document"]) and get_preset_update(document)
             ],
             "rows": [
                 (policy, counts.get(policy.pk, 0), baselines.get(policy.pk))
