@@ -11,21 +11,21 @@ from releases.models import PolicyVersion
 _TESTS = {
     "name": "tests",
     "title": "All tests passed",
-    "applies_to": {"kinds": ["image"]},
+    "applies_to": {"kinds": ["image", "package", "file"]},
     "evidence": "junit",
     "expression": "evidence.tests > 0 && evidence.failed == 0 && evidence.errors == 0",
 }
 _COVERAGE = {
     "name": "coverage",
     "title": "Line coverage is at least 80%",
-    "applies_to": {"kinds": ["image"]},
+    "applies_to": {"kinds": ["image", "package", "file"]},
     "evidence": "coverage",
     "expression": "evidence.line_percent >= 80",
 }
 _SCAN = {
     "name": "scan",
     "title": "No critical findings",
-    "applies_to": {"kinds": ["image"]},
+    "applies_to": {"kinds": ["image", "package", "file"]},
     "evidence": "sarif",
     "expression": "evidence.critical == 0 && evidence.ungraded == 0",
     "satisfied_by": "Rebuild on a patched base image and scan again.",

@@ -17,8 +17,9 @@ def build_contents(detail: ChangeRequestDetail) -> dict[str, Any]:
     commits, tickets = detail.commits, _find_tickets(detail)
     # Pull requests share the space with the commits.
     limit = MAX_COMMITS - min(len(commits.merged), 2)
+    notes = detail.change_request.release.notes
     return {
-        "notes": detail.change_request.release.notes,
+        "notes": "" if notes.strip() == detail.change_request.reason else notes,
         "commits": (commits.descriptive or commits.new)[:limit],
         "tickets": tickets[:MAX_TICKETS],
         "more_tickets": len(tickets[MAX_TICKETS:]),

@@ -163,6 +163,7 @@ def _build_overview_tab(detail: ChangeRequestDetail) -> dict[str, Any]:
     return {
         "passage": _build_release_summary(detail),
         "contents": build_contents(detail),
+        "previous_request": detail.data.previous_request,
         "doubts": detail.unknown_states,
         "taken_back_by": detail.data.rolled_back_by,
         "takes_back": detail.data.rolls_back,

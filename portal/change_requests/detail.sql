@@ -204,6 +204,13 @@ SELECT json_build_object(
         SELECT json_agg(to_json(f) ORDER BY f.id) FROM forges_repository f
         WHERE f.project_id = cr.project_id AND f.ended_at IS NULL
     ),
+    'previous_request', (
+        SELECT json_build_object('number', earlier.number, 'state', replace(earlier.state, '_', ' '))
+        FROM releases_changerequest earlier
+        WHERE earlier.release_id = cr.release_id AND earlier.environment_id = cr.environment_id
+          AND earlier.number < cr.number
+        ORDER BY earlier.state_since DESC LIMIT 1
+    ),
     'jira_site', (
         SELECT n.address FROM notifications_subscription n
         WHERE n.channel = 'jira' AND n.ended_at IS NULL AND NOT n.only_mine

@@ -88,6 +88,7 @@ class ChangeRequestData:
         review: The post-incident review of an emergency change.
         quarantine_messages: Content quarantined since the deployment started, with the reasons.
         repositories: The project's connected Git repositories.
+        previous_request: The ``number`` and ``state`` of the release's last request for this environment.
         jira_site: The URL of the project's Jira site, if it has one.
         reports: The first current reports of the release and its items, those with problems first.
         overrides: The request's overrides of calendar restrictions.
@@ -120,6 +121,7 @@ class ChangeRequestData:
     comments: list[Comment]
     review: Review | None
     repositories: list[Repository]
+    previous_request: dict[str, Any] | None
     jira_site: str
     reports: list[dict[str, Any]]
     overrides: list[Override]
@@ -183,6 +185,7 @@ def _build_data(data: dict[str, Any], user: User) -> ChangeRequestData:
         comments=[_build_comment(row, request) for row in data["comments"] or ()],
         review=_build_review(data["review"]) if data["review"] else None,
         repositories=[build_instance(Repository, row) for row in data["repositories"] or ()],
+        previous_request=data["previous_request"],
         jira_site=data["jira_site"] or "",
         reports=data["reports"] or [],
         overrides=[

@@ -8,7 +8,7 @@ from dataclasses import replace
 
 from releases.contents.locations import find_relocated_labels
 from releases.contents.version_changes import VersionChange
-from releases.evaluation.failed_reports import find_failed_reports
+from releases.evaluation.failed_reports import FailedReport, find_failed_reports
 from releases.evaluation.gate_finding import GateFinding
 from releases.evaluation.regrouping import find_regrouped_releases
 from releases.evaluation.target_dry_run import DryRun
@@ -18,6 +18,7 @@ from releases.models import ChangeKind, ChangeRequest
 from releases.policy.baselines.effective import EffectivePolicy
 from releases.policy.document import Policy, StandardChangeRules
 from releases.policy.standard_change_result import StandardChangeResult
+from releases.states import GateVerdict
 
 
 def find_content_reasons(
@@ -66,10 +67,18 @@ def _find_unread_failures(
         failure.title
         for failure in find_failed_reports(steps, gates)
         if failure.is_changed
-        and not failure.gates
+        and not _is_decided_by_gates(failure)
         and (since is None or failure.report.added_at > since)
     }
-    return [f"{title} failed, and no gate reads it." for title in sorted(titles)]
+    return [f"{title} failed, and no gate blocks on it." for title in sorted(titles)]
+
+
+def _is_decided_by_gates(failure: FailedReport) -> bool:
+    """One person can add a gate, so a gate that tolerates failed tests must not restore the path."""
+    verdicts = {gate.outcome.outcome for gate in failure.gates}
+    if failure.report.kind == "junit":
+        verdicts -= {GateVerdict.PASS, GateVerdict.WARN}
+    return bool(verdicts)
 
 
 def _has_approval_free_path(effective: EffectivePolicy, kind: str) -> bool:

@@ -43,6 +43,7 @@ def test_objection_outlasts_a_withdrawal_until_its_author_resolves_it(project):
     assert project.get_risks(second)["open_objection"].endswith(f"{first.label}: “Add a limit.”")
     add_comment(first.number, text="There is one.", answers=objection.pk, by=sofia)
     assert project.get_risks(second) == {}
+    assert f"Requested before as {first.label} (withdrawn)" in project.read_overview(second)
 
 
 def test_failed_attempt_is_shown_until_the_content_is_deployed(project):

@@ -103,3 +103,12 @@ def test_rollback_keeps_its_path_if_approvers_accepted_the_failure(project):
     assert rollback.state == "queued"
     project.upload(accepted.release, FAILED)
     assert project.get(rollback)["state"] == "awaiting_approval"
+
+
+def test_adding_a_lenient_gate_does_not_make_failed_tests_a_standard_change(project):
+    project.world.deployed(project.request(project.build()))
+    lenient = {"name": "ran", "evidence": "junit", "expression": "evidence.tests > 0"}
+    project.activate(**APPROVAL_FREE | {"gates": [lenient]})
+    project.protect()
+    assert project.request(project.build()).state == "queued"
+    assert project.request(project.build(report=FAILED)).state == "awaiting_approval"
