@@ -24,7 +24,7 @@ _MESSAGES: Final = {
         "The train has stopped",
         "Nothing else starts. Roll back the train, or resolve the problem and resume it.",
     ),
-    TrainState.COMPLETED: ("The train has completed", "All stages have passed their checks."),
+    TrainState.COMPLETED: ("The train has completed", "All stages have finished."),
     TrainState.CANCELED: (
         "The train was canceled",
         "It starts nothing else. Deployed releases were not changed.",

@@ -1644,15 +1644,21 @@ def submit_change_request(client: ApiClient, release: int | str, args: argparse.
         "environment": args.environment,
         "kind": args.change_kind,
     }
-    for name in ("reason", "not_before", "when", "ticket", "incident", "values"):
-        if getattr(args, name):
-            body[name] = getattr(args, name)
+    names = ("reason", "not_before", "when", "ticket", "incident", "values")
+    body.update({name: getattr(args, name) for name in names if getattr(args, name)})
     try:
         created = post_change_request(client, body, version)
     except CommandError as error:
         if "change_request" not in error.problem:
             raise
-        return int(error.problem["change_request"])
+        number = int(error.problem["change_request"])
+        kind = args.change_kind
+        if kind != "promotion" and client.get(f"change-requests/{number}/")["kind"] != kind:
+            client.console.warn(f"No {kind} request was created. {error.message}")
+        return number
+    for risk in created.get("risks", ()):
+        if risk["severity"] == "serious":
+            client.console.info(f"Risk: {risk['message']}")
     return int(created["number"])
 
 

@@ -14,7 +14,7 @@ from releases.models import ChangeKind, ChangeRequest
 from releases.risks.risk import get_stored_risks
 from releases.states import OPEN_STATES
 
-MAX_RISKS: Final = 3
+MAX_RISKS: Final = 4
 """With the other facts, this fills the ten fields of a Slack section."""
 
 
@@ -113,13 +113,17 @@ class ChangeRequestNotification(NotificationType):
         request = _require_change_request(context)
         environment, release = request.environment.name, request.release.version
         title = f"[{request.project.slug}] {request.label} {self.get_headline(request)}"
+        review = list(_list_review_facts(request)) if self.shows_risks else []
+        text = self.get_body(context, request)
+        if review and request.risks:  # a chat digest shows only the start of the text
+            text = f"{': '.join(review.pop(0))} {text}"
         return Message(
             id=message_id,
             kind=self.name,
             title=to_single_line(title),
-            text=truncate_text(self.get_body(context, request)),
+            text=truncate_text(text),
             facts=(
-                *(_list_review_facts(request) if self.shows_risks else ()),
+                *review,
                 ("Release", release),
                 ("Environment", environment),
                 ("Project", request.project.name),

@@ -9,15 +9,16 @@ from releases.contents.commits import Reference
 from releases.evidence.display import get_kind_title
 
 MAX_COMMITS: Final = 5
+MAX_COMMITS_WITH_SUMMARY: Final = 3
+"""Below release notes or pull requests."""
 MAX_TICKETS: Final = 20
 
 
 def build_contents(detail: ChangeRequestDetail) -> dict[str, Any]:
     """Return the context of ``contents.html``, without further queries."""
     commits, tickets = detail.commits, _find_tickets(detail)
-    # Pull requests share the space with the commits.
-    limit = MAX_COMMITS - min(len(commits.merged), 2)
     notes = detail.change_request.release.notes
+    limit = MAX_COMMITS_WITH_SUMMARY if notes or commits.merged else MAX_COMMITS
     return {
         "notes": "" if notes.strip() == detail.change_request.reason else notes,
         "commits": (commits.descriptive or commits.new)[:limit],

@@ -267,7 +267,7 @@ def _describe_deployed(detail: ChangeRequestDetail) -> NextStep:
         )
     title = f"{request.release.version} is deployed to {environment_name}"
     return _suggest_promotion(detail, title) or NextStep(
-        tone="good", title=title, text="No further action is needed."
+        tone="good", title=title, text="" if detail.data.review else "No further action is needed."
     )
 
 

@@ -390,7 +390,10 @@ class ChangeRequestSerializer(serializers.Serializer[Any]):
         child=serializers.CharField(),
         help_text="Information for approvers. Notices do not block the change.",
     )
-    risks = RiskSerializer(many=True, help_text="Worst first. Empty once the request has ended.")
+    risks = RiskSerializer(
+        many=True,
+        help_text="Worst first. Empty once the request has ended, except for an emergency change.",
+    )
     running = DeployedArtifactSerializer(many=True)
     goes_back = serializers.BooleanField(help_text="Whether the change is a downgrade.")
     dry_run = DryRunSerializer(

@@ -1,5 +1,6 @@
 """The reason of a change request that was submitted without one."""
 
+from itertools import accumulate
 from typing import Final
 
 from django.utils.text import Truncator
@@ -12,7 +13,7 @@ from releases.contents.notes import list_entries
 from releases.models import ChangeKind, Release
 
 MAX_ENTRIES: Final = 3
-MAX_ENTRY_LENGTH: Final = 120
+MAX_LENGTH: Final = 140
 
 
 def build_default_reason(
@@ -27,7 +28,7 @@ def build_default_reason(
     changed = [version for version in versions if deployed.get(version.artifact_id) != version.pk]
     if not changed:
         return f"Redeploy {release.version}"
-    entries = list_entries(release.notes)
+    entries = list_entries(release.notes, release.version)
     if not entries:
         commits = get_commits_between(
             (version, deployed.get(version.artifact_id))
@@ -39,8 +40,11 @@ def build_default_reason(
 
 
 def _summarize(entries: list[str]) -> str:
-    *first, last = [Truncator(entry).chars(MAX_ENTRY_LENGTH) for entry in entries[:MAX_ENTRIES]]
-    more = f" (and {len(entries) - MAX_ENTRIES} more)" if entries[MAX_ENTRIES:] else ""
+    count = max(
+        1, sum(total <= MAX_LENGTH for total in accumulate(map(len, entries[:MAX_ENTRIES])))
+    )
+    *first, last = [Truncator(entry).chars(MAX_LENGTH) for entry in entries[:count]]
+    more = f" (and {len(entries) - count} more)" if entries[count:] else ""
     return (
         "".join(f"{entry} " if entry[-1] in ".:!?" else f"{entry}; " for entry in first)
         + last

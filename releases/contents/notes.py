@@ -5,7 +5,7 @@ from functools import cache
 from itertools import pairwise
 from typing import TYPE_CHECKING, Final
 
-from django.utils.html import urlize
+from django.utils.html import linebreaks, urlize
 from django.utils.safestring import SafeString, mark_safe
 
 if TYPE_CHECKING:
@@ -13,7 +13,12 @@ if TYPE_CHECKING:
     from markdown_it.token import Token
 
 _SAFE_URL: Final = re.compile(r"(?:https?://|mailto:)", re.IGNORECASE)
-_GITHUB_CREDIT: Final = re.compile(r" by @\S{1,100} in https://\S{1,500}\Z")
+_URL: Final = re.compile(r"(?: by @\S{1,100})?(?: in)? ?\(?https?://\S*")
+"""With the credit that GitHub adds to each line of generated notes."""
+_VERSION: Final = re.compile(r"(?:\A|(?i:version|release) )\[?v?(\d{1,9}\.\d[\w.+-]*)")
+_BOILERPLATE: Final = re.compile(r"Full Changelog|Released:? (?:on )?\d|\Z")
+MAX_HTML_LENGTH: Final = 300_000
+"""Link references and tables can multiply the size of the notes, which are then shown as text."""
 
 
 def render_notes(notes: str) -> SafeString:
@@ -27,17 +32,27 @@ def render_notes(notes: str) -> SafeString:
             token.attrs = {"class": "gh-notes-heading"} if token.nesting == 1 else {}
         _link_urls(token.children or [])
     html: str = markdown.renderer.render(tokens, markdown.options, {})
+    if len(html) > MAX_HTML_LENGTH:
+        html = linebreaks(notes, autoescape=True)
     return mark_safe(html)  # noqa: S308 -- sanitized
 
 
-def list_entries(notes: str) -> list[str]:
-    """Return the plain text of each paragraph and list item."""
-    entries = []
+def list_entries(notes: str, version: str) -> list[str]:
+    """Return the plain text of each paragraph and list item, without URLs.
+
+    Of a whole changelog, only the section of this version counts, or else the first one.
+    """
+    sections: dict[str, list[str]] = {}
+    heading = ""
     for before, token in pairwise(_get_parser().parse(notes.removeprefix("\ufeff"))):
-        if before.type == "paragraph_open" and not token.content.startswith(("<", "![", "[![")):
+        if before.type == "heading_open" and (match := _VERSION.search(token.content)):
+            heading = match[1]
+        elif before.type == "paragraph_open" and not token.content.startswith(("<", "![", "[![")):
             parts = (" " if "break" in part.type else part.content for part in token.children or ())
-            entries.append(_GITHUB_CREDIT.sub("", " ".join("".join(parts).split())))
-    return [entry for entry in entries if entry and not entry.startswith("Full Changelog:")]
+            text = _URL.sub("", " ".join("".join(parts).split())).strip()
+            if not _BOILERPLATE.match(text):
+                sections.setdefault(heading, []).append(text)
+    return sections.get(version.removeprefix("v")) or next(iter(sections.values()), [])
 
 
 def _link_urls(tokens: list["Token"]) -> None:

@@ -8,7 +8,7 @@ from dataclasses import replace
 
 from releases.contents.locations import find_relocated_labels
 from releases.contents.version_changes import VersionChange
-from releases.evaluation.failed_reports import FailedReport, find_failed_reports
+from releases.evaluation.failed_reports import FailedReport, Replacement, find_failed_reports
 from releases.evaluation.gate_finding import GateFinding
 from releases.evaluation.regrouping import find_regrouped_releases
 from releases.evaluation.target_dry_run import DryRun
@@ -67,10 +67,11 @@ def _find_unread_failures(
         failure.title
         for failure in find_failed_reports(steps, gates)
         if failure.is_changed
+        and failure.replacement != Replacement.OTHER_PATH
         and not _is_decided_by_gates(failure)
         and (since is None or failure.report.added_at > since)
     }
-    return [f"{title} failed, and no gate blocks on it." for title in sorted(titles)]
+    return [f"{title}." for title in sorted(titles)]
 
 
 def _is_decided_by_gates(failure: FailedReport) -> bool:

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from enum import StrEnum
 from typing import Final
 
 from django.db.models import Q
@@ -13,11 +14,19 @@ from releases.contents.version_changes import VersionChange
 from releases.evaluation.gate_finding import GateFinding
 from releases.evidence.current_reports import get_effective_results
 from releases.evidence.related_reports import exclude_rerun_reports
+from releases.evidence.replacement import may_be_another_job
 from releases.models import Evidence
 from report_formats.discovery import get_evidence_kind
 from report_formats.outcomes import EvidenceOutcome
 
 _FAILED: Final = (EvidenceOutcome.FAIL, EvidenceOutcome.ERROR)
+
+
+class Replacement(StrEnum):
+    """What replaced a failed report, if that does not prove that the failure was fixed."""
+
+    MANUAL = "a manual upload"
+    OTHER_PATH = "a file from another path"
 
 
 @dataclass(frozen=True)
@@ -28,19 +37,18 @@ class FailedReport:
         version: the item with the report's content; None for a report about the release.
         is_changed: false if the item is deployed already and only accompanies the change.
         gates: the results of the gates that read it.
-        is_overridden: whether a person's upload replaced it.
     """
 
     report: Evidence
     version: ArtifactVersion | None
     is_changed: bool
     gates: Sequence[GateFinding]
-    is_overridden: bool
+    replacement: Replacement | None
 
     @property
     def is_own(self) -> bool:
         """Whether it is a current report of the item itself."""
-        return not self.is_overridden and self.report.about == self.version
+        return not self.replacement and self.report.about == self.version
 
     @property
     def title(self) -> str:
@@ -48,18 +56,18 @@ class FailedReport:
         subject = self.report.artifact_version or f"release {self.report.release}"
         if self.version and self.version != subject:
             subject = f"{subject} (the same content as {self.version})"
-        return f"The {get_evidence_kind(self.report.kind).report} for {subject}"
+        return f"Failed {get_evidence_kind(self.report.kind).report} for {subject}"
 
     @property
     def message(self) -> str:
-        if self.is_overridden:
-            return f"{self.title} failed, and a manual upload replaced it: {self.report.summary}"
+        if self.replacement:
+            return f"{self.title}, replaced by {self.replacement}: {self.report.summary}"
         kind, results = get_evidence_kind(self.report.kind), get_effective_results(self.report)
         failures = (
             kind.describe_failure(results.facts, "failed") if results.facts.get("failed") else ""
         )
-        unread = "" if self.gates else ", and no gate reads it"
-        return f"{self.title} failed{unread}: {(failures or results.summary).rstrip('.')}."
+        unread = "" if self.gates else ", which no gate reads"
+        return f"{self.title}{unread}: {(failures or results.summary).rstrip('.')}."
 
 
 def find_failed_reports(
@@ -82,34 +90,43 @@ def find_failed_reports(
     changed = [step.to for step in steps if step.changes_content] or versions
     for version in (*versions, None):
         ids = content[version] if version else {None}
-        for report, is_overridden in _find_failures(
+        for report, replacement in _find_failures(
             [row for row in rows if row.artifact_version_id in ids]
         ):
             readers = [row for row in gates if report in (*row.sources, *row.reports.rows)]
             is_changed = version is None or version in changed
-            yield FailedReport(report, version, is_changed, readers, is_overridden)
+            yield FailedReport(report, version, is_changed, readers, replacement)
 
 
-def _find_failures(reports: Sequence[Evidence]) -> Iterator[tuple[Evidence, bool]]:
-    """Yield each failure, and whether it was overridden. Only CI or its own uploader can end one."""
+def _find_failures(reports: Sequence[Evidence]) -> Iterator[tuple[Evidence, Replacement | None]]:
+    """Yield the failures that neither CI nor their own uploader has rerun."""
     by_id = {row.pk: row for row in reports}
     current = [row for row in reports if row.replaced_by_id is None]
     for row in exclude_rerun_reports(current, []):
         if get_effective_results(row).outcome in _FAILED:
-            yield row, False
-        elif row.outcome in _FAILED and any(_overrides(other, row) for other in current):
-            yield row, True
+            yield row, None
+        elif row.outcome in _FAILED:  # the tests that failed ran again
+            later = [other for other in current if other.pk > row.pk and other.kind == row.kind]
+            manual = [other for other in later if _overrides(other, row)]
+            yield from _check_replacement(row, manual or later)
     for row in reports:
         if row.replaced_by_id and get_effective_results(row).outcome in _FAILED:
-            last = row
-            while (later := by_id.get(last.replaced_by_id or 0)) and _overrides(later, row):
-                last = later
-            if last.replaced_by_id is None:
-                yield row, True
+            chain = [row]
+            while successor := by_id.get(chain[-1].replaced_by_id or 0):
+                chain.append(successor)
+            yield from _check_replacement(row, chain[1:])
+
+
+def _check_replacement(
+    report: Evidence, later: Sequence[Evidence]
+) -> Iterator[tuple[Evidence, Replacement]]:
+    reruns = [row for row in later if not _overrides(row, report)]
+    if later and not reruns:
+        yield report, Replacement.MANUAL
+    elif reruns and all(may_be_another_job(report, row) for row in reruns):
+        yield report, Replacement.OTHER_PATH
 
 
 def _overrides(later: Evidence, report: Evidence) -> bool:
     is_own_rerun = report.is_manual and later.added_by_id == report.added_by_id
-    return (
-        later.pk > report.pk and later.kind == report.kind and later.is_manual and not is_own_rerun
-    )
+    return later.is_manual and not is_own_rerun

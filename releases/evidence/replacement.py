@@ -4,6 +4,7 @@ A report is replaced only by a rerun of the same tool on the same subject and pl
 file of the same client call.
 """
 
+import re
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
@@ -32,6 +33,9 @@ from report_formats.port import Parsed
 
 MAX_CURRENT_REPORTS: Final = 1000
 """The limit per kind and subject. Gates read all current reports, and the approval statement lists each."""
+_RUN_ID: Final = re.compile(r"[0-9a-f][0-9a-f_:T-]{7,}")
+"""A timestamp, hash or UUID in a path."""
+_RETRY: Final = re.compile(r"re-?(?:run|try)|attempt", re.IGNORECASE)
 LEGACY_CLIENT_UPLOAD_WINDOW: Final = timedelta(minutes=5)
 """Uploads of a client that does not send ``sent_with`` count as one call for this long."""
 
@@ -85,7 +89,12 @@ def replace_earlier_reports(
         )
     ids = [report.pk for report in replaced]
     Evidence.objects.filter(pk__in=ids).update(replaced_by=evidence)
-    ReportRun.objects.filter(pk__in=ids).delete()
+    # A failure keeps its path, so that approvers learn when another job's report replaced it.
+    kept = [
+        row.pk for row in replaced if row.outcome == EvidenceOutcome.FAIL and _stored_run(row).path
+    ]
+    ReportRun.objects.filter(pk__in=kept).update(ran=b"")
+    ReportRun.objects.filter(pk__in=set(ids) - set(kept)).delete()
     return replaced
 
 
@@ -196,6 +205,18 @@ def _stored_run(report: Evidence) -> ReportRun:
 
 def _path(report: Evidence) -> str:
     return _stored_run(report).path or report.file_name
+
+
+def may_be_another_job(earlier: Evidence, later: Evidence) -> bool:
+    """Return whether an unnamed report came from another path that is not named like a retry."""
+    before, now = _stored_run(earlier).path, _stored_run(later).path
+    if not before or not now:
+        before, now = earlier.file_name, later.file_name
+    return (
+        later.named_by != ReportNameSource.SENDER
+        and _RUN_ID.sub("", before) != _RUN_ID.sub("", now)
+        and not _RETRY.search(now)
+    )
 
 
 def _get_withdrawn(

@@ -1,6 +1,6 @@
 """Rejections, objections and failed attempts of a request's content or Helm values in its environment.
 
-They follow the content through other labels, releases and kinds of change, until it is deployed there.
+They follow the content through other labels, builds, releases and kinds of change, until it is deployed.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -10,7 +10,9 @@ from django.db.models import F, prefetch_related_objects
 from django.utils.text import Truncator
 
 from catalog.artifacts.identity import find_fact_sources
+from catalog.models import ArtifactVersion
 from releases.changes.list_rows import get_change_request_url, join_first
+from releases.contents.included_versions import NON_CUMULATIVE_KINDS
 from releases.contents.values import changes_values
 from releases.contents.version_changes import VersionChange
 from releases.history.outcomes import is_running
@@ -25,7 +27,7 @@ _FAILED_STATES: Final = (ChangeRequestState.FAILED, ChangeRequestState.ERRORED)
 def find_in_earlier_requests(
     change_request: ChangeRequest, steps: Sequence[VersionChange]
 ) -> Iterator[Risk]:
-    """Yield the risks, newest first. Runs one query if the content is requested for the first time."""
+    """Yield the risks, newest first. Runs two queries if the content is requested for the first time."""
     subjects = _find_requests(change_request, steps)
     requests = sorted(subjects, key=lambda request: -request.number)
     prefetch_related_objects(requests, "approvals__person", "comments__written_by")
@@ -85,7 +87,11 @@ def _find_requests(
         )
         return dict.fromkeys(same, "this release")
     sources = find_fact_sources(changed)
-    content = {row: {other.pk: other for other in (row, *sources[row.pk])} for row in changed}
+    builds = _find_other_builds(changed)
+    content = {
+        row: {other.pk: other for other in (row, *sources[row.pk], *builds.get(row, ()))}
+        for row in changed
+    }
     requests = others.annotate(version_id=F("release__items__artifact_version")).filter(
         version_id__in=[pk for versions in content.values() for pk in versions]
     )
@@ -93,10 +99,34 @@ def _find_requests(
         matches = {
             row: versions[pk] for row in requests if (pk := vars(row)["version_id"]) in versions
         }
-        for request in _since_last_success(matches):
+        # Deploying another build ends nothing that was held against this one.
+        same = [row for row, other in matches.items() if other in (version, *sources[version.pk])]
+        for request in {*_since_last_success(same), *_since_last_success(matches)}:
             if not is_running(matches[request], request.running):
-                subjects[request] = "this content" if request in subjects else str(version)
+                is_same = request in same
+                name = str(version) if is_same else f"another build of commit {version.commit[:8]}"
+                subjects[request] = name if subjects.get(request, name) == name else "this change"
     return subjects
+
+
+def _find_other_builds(
+    versions: Sequence[ArtifactVersion],
+) -> dict[ArtifactVersion, list[ArtifactVersion]]:
+    """A rerun of a pipeline rarely has the same digest. A model depends on more than its commit."""
+    built = [
+        row for row in versions if row.commit and row.artifact.kind not in NON_CUMULATIVE_KINDS
+    ]
+    others = ArtifactVersion.objects.select_related("artifact").filter(
+        artifact__in=[row.artifact_id for row in built], commit__in=[row.commit for row in built]
+    )
+    return {
+        row: [
+            other
+            for other in others
+            if (other.artifact_id, other.commit) == (row.artifact_id, row.commit)
+        ]
+        for row in built
+    }
 
 
 def _since_last_success(requests: Iterable[ChangeRequest]) -> list[ChangeRequest]:

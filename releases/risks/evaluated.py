@@ -11,7 +11,7 @@ from releases.changes.list_rows import join_first
 from releases.contents.diffs import load_diff
 from releases.contents.locations import changes_repository
 from releases.evaluation.evaluator import ChangeRequestEvaluation
-from releases.evaluation.failed_reports import find_failed_reports
+from releases.evaluation.failed_reports import Replacement, find_failed_reports
 from releases.evaluation.manifest_gates import reads_manifest_diff
 from releases.evaluation.regrouping import find_regrouped_releases
 from releases.models import ChangeRequest, Evidence
@@ -37,9 +37,9 @@ def find_evaluated_risks(
         *_find_failed_reports(evaluation),
         *(Risk("regrouped_release", text, severity=Severity.SERIOUS) for text in regrouped),
         *_find_side_effects(change_request, evaluation),
+        *_find_unchecked_items(evaluation),
         *find_warning_risks(evaluation),
         *(Risk("unproven_location", text) for text in evaluation.location_problems),
-        *_find_unchecked_items(evaluation),
     ]
     return [replace(risk, is_evaluated=True) for risk in risks]
 
@@ -53,7 +53,12 @@ def _find_failed_reports(evaluation: ChangeRequestEvaluation) -> Iterator[Risk]:
         is_named = failure.is_own and _has_only_findings(report)
         if GateVerdict.FAIL in verdicts or (verdicts and is_named):
             continue
-        is_minor = is_named or not failure.is_changed or verdicts == {GateVerdict.PASS}
+        is_minor = (
+            is_named
+            or failure.replacement == Replacement.OTHER_PATH
+            or not failure.is_changed
+            or verdicts == {GateVerdict.PASS}
+        )
         severity = Severity.WARNING if is_minor else Severity.SERIOUS
         url = report.get_absolute_url()
         risks.append(Risk("failed_report", failure.message, url, "View report", severity))

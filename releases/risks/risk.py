@@ -40,8 +40,8 @@ RISK_COLLECTOR: Final = Hook[RiskCollector]("risk collector")
 
 
 def get_stored_risks(change_request: ChangeRequest) -> list[Risk]:
-    """Return the risks at the last evaluation, worst first. A request that has ended has none."""
-    return [] if change_request.is_final else [Risk(**entry) for entry in change_request.risks]
+    """Return the risks at the last evaluation, worst first."""
+    return [Risk(**entry) for entry in change_request.risks]
 
 
 def get_other_notices(change_request: ChangeRequest) -> list[str]:

@@ -61,7 +61,8 @@ def apply_transition(
         change_request.blocking = []
         change_request.waiting_for = []
         change_request.notices = []
-        change_request.risks = []
+        if change_request.kind != ChangeKind.EMERGENCY:  # its reviewer still needs them
+            change_request.risks = []
         change_request.held_by = []
         change_request.held_until = None
         change_request.check_again_at = None

@@ -14,8 +14,9 @@ Platform: TypeAlias = frozenset[str]
 _SPELLINGS: Final = {
     "os:linux": "linux|ubuntu",
     "os:windows": "windows|win(?:32|64|32nt)?",
-    "os:darwin": "darwin|mac ?os|macosx|osx",
-    "os:freebsd": "freebsd",
+    "os:darwin": "darwin|mac(?: ?osx?)?|osx",
+    **{f"os:{name}": name for name in ("freebsd", "android", "ios")},
+    **{f"distribution:{name}": name for name in ("alpine", "debian", "ubuntu", "fedora", "rhel")},
     "arch:amd64": "amd64|x86[_-]64|x64",
     "arch:386": "i[36]86|x86(?![_-]64)|(?<=linux.)386",
     "arch:arm64": "arm64(?:v8)?|aarch64",

@@ -29,7 +29,7 @@ def test_first_release_is_approved_and_reaches_production(reader):
         Production requires a test report:
 
         ```sh
-        ! python3 gatehouse request production --version 1.0.0 --reason "First release"
+        ! python3 gatehouse request production --version 1.0.0
         ```
 
         ```text

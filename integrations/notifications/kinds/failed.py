@@ -1,5 +1,6 @@
 """Notification: a deployment failed or was rolled back."""
 
+from collections.abc import Collection
 from typing import Final
 
 from integrations.notifications.kind import ChangeRequestNotification
@@ -28,6 +29,13 @@ class DeploymentFailedNotification(ChangeRequestNotification):
     is_urgent = True
     verb = "failed"
     action = "View deployment"
+
+    def get_recipient_ids(self, context: EventContext) -> Collection[int]:
+        """For a pipeline's request, also notify the approvers: its authors may have no accounts."""
+        recipients, request = set(super().get_recipient_ids(context)), context.request
+        if request and not request.requested_by.is_person:
+            recipients |= {row.person_id for row in request.approvals.all() if not row.voided_at}
+        return recipients
 
     def get_headline(self, request: ChangeRequest) -> str:
         return f"on {request.environment.name}: {request.get_state_display().lower()}"

@@ -19,6 +19,7 @@ class ReviewDueNotification(ChangeRequestNotification):
     events = (ReleaseEvent.REVIEW_OPENED,)
     is_mandatory = True
     needs_action = True
+    shows_risks = True
     verb = "reviewowed"
     action = "Review change"
 
@@ -42,7 +43,7 @@ class ReviewDueNotification(ChangeRequestNotification):
         """State the deadline and the consequence of missing it."""
         due = context.data.get("due")
         return (
-            f"You are the independent reviewer of this emergency change. Review it by {due}. "
+            f"You are the assigned reviewer of this emergency change. Review it by {due}. "
             "After that, the project's normal changes are blocked until the review is complete."
         )
 

@@ -11,6 +11,7 @@ from portal.change_requests.risks.models import find_model_risks
 from portal.change_requests.risks.scans import find_scan_risks
 from portal.change_requests.vulnerabilities import summarize_vulnerabilities
 from releases.changes.list_rows import get_change_request_url, join_first
+from releases.evaluation.gate_finding import KNOWN_AUTHORS_GATE
 from releases.model_review.comparison.panel import ComparisonPanel
 from releases.models import ChangeRequest, CommentKind
 from releases.risks.risk import Risk, Severity
@@ -35,7 +36,7 @@ def collect_risks(
         *_find_open_items(detail),
         *_find_in_gates(detail),
     ]
-    risks.sort(key=lambda risk: (not risk.is_serious, risk.code == "unchecked_item"))
+    risks.sort(key=lambda risk: not risk.is_serious)
     unique: dict[str, Risk] = {}
     return [risk for risk in risks if unique.setdefault(risk.message, risk) is risk]
 
@@ -74,8 +75,9 @@ def _find_open_items(detail: ChangeRequestDetail) -> Iterator[Risk]:
 
 
 def _find_in_gates(detail: ChangeRequestDetail) -> Iterator[Risk]:
-    # Not the titles, which describe a pass, as in "All tests passed".
-    if names := sorted({gate.name for gate in detail.gates if gate.outcome == GateVerdict.WARN}):
+    # Unknown authors that the policy allows are ordinary, and their gate's row stays expanded.
+    warned = {gate.name for gate in detail.gates if gate.outcome == GateVerdict.WARN}
+    if names := sorted(warned - {KNOWN_AUTHORS_GATE}):  # not titles, such as "All tests passed"
         message = f"Gate{pluralize(len(names))} with a warning: {join_first(names)}."
         yield Risk("gate_warning", message, "#gates-title", "View gates")
     # Passed gates are collapsed, which would otherwise hide who supplied their evidence.

@@ -72,6 +72,10 @@ def test_default_reason_lists_the_commits_that_are_new_to_the_environment(projec
             "<!-- x -->\n## What's Changed\n* Add tax by @olga in https://example.com/pull/1",
             "Add tax",
         ),
+        (
+            "Intro\n## [2.1]\n- Later\n## [2.0]\nReleased 2027-01-05\n- Tax https://a.example\n## 1.0\n- Old",
+            "Tax",
+        ),
         ("# Only a heading", "Start"),
     ],
 )
@@ -127,3 +131,8 @@ def test_ticket_links_use_the_tracker_of_a_repository(ticket, url):
 )
 def test_merge_commit_is_listed_by_its_pull_request_title(subject, body, title):
     assert get_pull_request_title(subject, body) == title
+
+
+def test_link_references_do_not_multiply_the_size_of_the_page():
+    notes = f"[a]: https://example.com/{'x' * 5000}\n\n{'[a] ' * 500}"
+    assert len(render_notes(notes)) < 2 * len(notes)

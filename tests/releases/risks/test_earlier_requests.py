@@ -20,6 +20,7 @@ def test_rejection_is_shown_when_the_content_returns_as_an_emergency(project):
     assert project.get_risks(request) == {"earlier_rejection": message}
     assert message in project.read_overview(request)
     assert message in project.read("/")
+    assert message in project.read_overview(world.deployed(request))
     erase(world.sofia)
     request.refresh_from_db()
     assert "Sofia" not in str(request.risks) and "audit" not in str(request.risks)
@@ -57,3 +58,15 @@ def test_failed_attempt_is_shown_until_the_content_is_deployed(project):
     world.deployed(project.request(project.build()))
     rollback = project.request(release=retry.release, kind="rollback")
     assert project.get_risks(rollback).keys() == {"downgrade"}
+
+
+def test_rejection_follows_the_commit_to_another_build(project):
+    version = project.build()
+    project.world.rejected(project.request(version))
+    rebuilt = project.request(project.build(commit=version.commit))
+    assert (
+        f"another build of commit {version.commit[:8]}"
+        in project.get_risks(rebuilt)["earlier_rejection"]
+    )
+    project.world.deployed(rebuilt)
+    assert "earlier_rejection" in project.get_risks(project.request(version))

@@ -1,8 +1,12 @@
 """A failed report blocks, or is a risk."""
 
+import io
+
 import pytest
 
 from catalog.models import ArtifactKind
+from releases.actions.add_evidence import add_evidence
+from releases.evidence.replacement import UploadMetadata
 from releases.policy_presets import get_policy_presets
 from tests import factories
 from tests.portal.pages.sample_project import FAILED, PASSED
@@ -64,7 +68,7 @@ def test_failure_follows_the_digest_to_another_kind_but_not_to_another_project(p
     image = project.build(report=FAILED)
     copy = project.build("copy", kind="file", digest=image.digest, report=None)
     message = project.get_risks(project.request(copy))["failed_report"]
-    assert f"{image} (the same content as {copy}) failed" in message
+    assert f"{image} (the same content as {copy}), which no gate reads" in message
     assert message in project.read("/")
 
 
@@ -74,7 +78,7 @@ def test_only_a_rerun_in_ci_ends_the_failure(project):
     request = project.request(version)
     for report in (FIXED, PASSED):
         project.upload(version, report, by=project.world.priya)
-        assert "a manual upload replaced it" in project.get_risks(request)["failed_report"]
+        assert "replaced by a manual upload" in project.get_risks(request)["failed_report"]
     project.upload(version, FIXED + b"\n")
     assert "failed_report" not in project.get_risks(request)
 
@@ -112,3 +116,31 @@ def test_adding_a_lenient_gate_does_not_make_failed_tests_a_standard_change(proj
     project.protect()
     assert project.request(project.build()).state == "queued"
     assert project.request(project.build(report=FAILED)).state == "awaiting_approval"
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "result"),
+    [
+        ("alpine/junit.xml", "debian/junit.xml", "blocked"),
+        ("junit-win.xml", "junit-mac.xml", "blocked"),
+        ("py39/junit.xml", "py312/junit.xml", "risk"),
+        ("junit-arm64.xml", "junit.xml", "risk"),
+        ("junit.xml", "junit.xml", "clean"),
+        ("junit.xml", "junit-retry.xml", "clean"),
+        ("2027-01-05_10_00_00.xml", "2027-01-05_10_09_30.xml", "clean"),
+    ],
+)
+def test_report_of_another_job_does_not_hide_a_failure(project, first, second, result):
+    version = project.build(report=None)
+    for path, report in ((first, FAILED), (second, FIXED)):
+        add_evidence(version, stream=io.BytesIO(report), upload=UploadMetadata(path), by=project.ci)
+    data = project.get(project.request(version))
+    assert (bool(data["blocking"]), bool(data["risks"])) == (result == "blocked", result == "risk")
+
+
+def test_unknown_author_that_the_policy_allows_is_shown_with_the_gates(project):
+    request = project.request(
+        project.build(authors=[{"name": "GitHub", "email": "bot@example.com"}])
+    )
+    assert project.get_risks(request) == {}
+    assert "Warning Known authors" in project.read_overview(request)
