@@ -9,6 +9,7 @@ from catalog.db.validation import check_text
 from catalog.errors import InvalidInput, InvalidState
 from catalog.models import Membership, Role, User
 from catalog.permissions import Permission, has_permission, require_permission
+from common.governance import Safeguard, governed
 from releases.audit_events import ReleaseEvent
 from releases.changes.locking import lock_change_request
 from releases.models import ChangeRequest, Comment, CommentKind
@@ -21,6 +22,7 @@ _EVENTS = {
 }
 
 
+@governed(Safeguard.ONLY_TIGHTENS)
 @transaction.atomic(durable=True)
 def add_comment(
     number: int,
