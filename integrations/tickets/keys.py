@@ -7,8 +7,8 @@ from typing import Final
 PROJECT_KEY: Final = r"[A-Z][A-Z0-9_]{1,20}"
 ISSUE_KEY: Final = re.compile(rf"\b{PROJECT_KEY}-[1-9][0-9]{{0,9}}\b")
 LOOKALIKES: Final = (
-    "AES-", "AGPL-", "BSD-", "CR-", "CVE-", "CWE-", "GHSA-", "GPL-", "GPT-", "HTTP-", "ISO-", "LGPL-",
-    "PEP-", "PYSEC-", "RFC-", "RUSTSEC-", "SHA-", "TLS-", "UTF-",
+    "AES-", "AGPL-", "BSD-", "COVID-", "CR-", "CVE-", "CWE-", "GHSA-", "GPL-", "GPT-", "HTTP-", "ISO-",
+    "LGPL-", "PEP-", "PYSEC-", "RFC-", "RUSTSEC-", "SHA-", "TLS-", "UTF-",
 )  # fmt: skip
 """The prefixes of strings that are usually not tickets."""
 

@@ -143,8 +143,8 @@ def _build_too_large_response(request: HttpRequest, length: int) -> HttpResponse
     status = HTTPStatus.REQUEST_ENTITY_TOO_LARGE
     if request.path.startswith("/api/"):
         message = (
-            f"The request body is too large ({format_byte_size(length)}). The limit is "
-            f"{format_byte_size(settings.EVIDENCE_MAX_BYTES)} for a report and "
+            f"The request body ({format_byte_size(length)}) exceeds the limit of "
+            f"{format_byte_size(settings.EVIDENCE_MAX_BYTES)} for a report or "
             f"{format_byte_size(MAX_JSON_BODY_BYTES)} for JSON."
         )
         return errors.build_problem_response(status, "too_large", message)

@@ -162,9 +162,7 @@ def test_oversized_report_is_named_and_others_are_uploaded(run, checkout):
     run("register", API)
     result = run("report", "large.json", "report.xml")
     assert result.returncode == 2, result.stdout
-    assert (
-        "large.json: The request body is too large (34 MiB). The limit is 32 MiB" in result.stderr
-    )
+    assert "large.json: The request body (34 MiB) exceeds the limit of 32 MiB" in result.stderr
     assert Evidence.objects.get().kind == "junit"
 
 
