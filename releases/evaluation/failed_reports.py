@@ -15,6 +15,7 @@ from releases.evaluation.gate_finding import GateFinding
 from releases.evidence.current_reports import get_effective_results
 from releases.evidence.related_reports import exclude_rerun_reports
 from releases.evidence.replacement import may_be_another_job
+from releases.gates.explanations import describe_by_kind
 from releases.models import Evidence
 from report_formats.discovery import get_evidence_kind
 from report_formats.outcomes import EvidenceOutcome
@@ -62,9 +63,9 @@ class FailedReport:
     def message(self) -> str:
         if self.replacement:
             return f"{self.title}, replaced by {self.replacement}: {self.report.summary}"
-        kind, results = get_evidence_kind(self.report.kind), get_effective_results(self.report)
+        kind, results = self.report.kind, get_effective_results(self.report)
         failures = (
-            kind.describe_failure(results.facts, "failed") if results.facts.get("failed") else ""
+            describe_by_kind(kind, results.facts, "failed") if results.facts.get("failed") else ""
         )
         unread = "" if self.gates else ", which no gate reads"
         return f"{self.title}{unread}: {(failures or results.summary).rstrip('.')}."

@@ -75,14 +75,14 @@ def _explain_condition(condition: str, variables: Mapping[str, Json], kind: str 
         operator, number = match["operator"], match["number"]
         description = ""
         if kind and reference.root == "evidence" and (operator, float(number)) in _EXPECTS_NONE:
-            description = _describe_by_kind(kind, as_mapping(variables["evidence"]), reference.name)
+            description = describe_by_kind(kind, as_mapping(variables["evidence"]), reference.name)
         return description or f"{actual}, the requirement is {_OPERATORS[operator]} {number}"
     if match and match["operator"] in _VERBS:
         return f"{actual} but {_VERBS[match['operator']]} {match['literal']}"
     return ""
 
 
-def _describe_by_kind(kind: str, facts: Mapping[str, Json], name: str) -> str:
+def describe_by_kind(kind: str, facts: Mapping[str, Json], name: str) -> str:
     try:
         return get_evidence_kind(kind).describe_failure(facts, name)
     except KeyError:  # facts stored by an older parser

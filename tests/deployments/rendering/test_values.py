@@ -170,3 +170,13 @@ def test_standard_change_waits_for_its_diff_and_is_judged_on_it(shop):
     request = shop.ground.complete_dry_run(request.number)
     assert request.state == "awaiting_approval"
     assert "It changes more than its images: Service/cache:apiVersion" in " ".join(request.notices)
+
+
+def test_side_effect_is_a_risk_without_an_approval_free_path(shop):
+    shop.deploy()
+    shop.set_chart(TEMPLATE.replace("name: cache", "name: public"))
+    release = shop.ground.sealed(shop.ground.version())
+    request = submit(release, shop.ground.staging, by=factories.person("priya"))
+    worst = shop.ground.complete_dry_run(request.number).risks[0]
+    assert (worst["code"], worst["severity"]) == ("side_effect", "serious")
+    assert "Service/cache" in worst["message"]

@@ -119,3 +119,4 @@ def test_long_expression_is_read_to_its_end():
 def test_result_counts_unchecked_components(names, ending):
     result = check_licenses(*names, excepted=("pkg:npm/%40acme/p2",), **LENIENT)
     assert result.description.endswith(ending)
+    assert result.applicable == ("no license was checked" not in ending)

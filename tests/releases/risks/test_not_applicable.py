@@ -84,3 +84,11 @@ def test_comparison_without_a_champion_checks_only_its_thresholds(project, bound
     gate = get_gate(project, request, "better")
     assert (gate["outcome"], gate["applicable"]) == ("pass", applicable)
     assert ("unchecked_item" in project.get_risks(request)) != applicable
+
+
+def test_authors_of_a_rollback_are_not_called_known(project):
+    old = project.world.deployed(project.request(project.build(authors=[])))
+    project.world.deployed(project.request(project.build()))
+    project.activate(separation_of_duties={"unknown_authors": "block"})
+    gate = get_gate(project, project.request(release=old.release, kind="rollback"), "known authors")
+    assert (gate["outcome"], gate["applicable"]) == ("pass", False)
