@@ -27,7 +27,7 @@ TARGET_TAKES_VALUES: Final = Hook[Callable[[Environment], bool]](
 """Returns whether the target uses Helm values."""
 
 WAS_VERIFIED: Final = Hook[Callable[[], Exists]]("was verified")
-"""Returns the condition that a change request's deployment checked what runs."""
+"""Returns the condition that a change request's deployment verified the live state."""
 
 
 class MonitoredReports(NamedTuple):

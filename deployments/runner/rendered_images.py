@@ -13,15 +13,14 @@ from deployments.models import Target
 from deployments.rendering import Manifest
 from deployments.rendering.comparison import printable
 from deployments.rendering.diff import find_images
-from releases.changes.list_rows import join_with_and
+from releases.changes.list_rows import join_first
 from releases.models import ChangeRequest
 
 _MAX_LISTED = 5
 
 
 def list_some(names: Sequence[str]) -> str:
-    more = [f"{len(names) - _MAX_LISTED} more"] if len(names) > _MAX_LISTED else []
-    return join_with_and([*map(printable, names[:_MAX_LISTED]), *more])
+    return join_first([*map(printable, names)], _MAX_LISTED)
 
 
 def check_images(

@@ -188,7 +188,10 @@ def build_repository_url(repository: str) -> str:
     """Return a repository's web URL from any of its remote URLs; empty if the URL is invalid."""
     if match := _SSH_REMOTE.fullmatch(repository):
         repository = f"https://{match[1]}/{match[2]}"
-    url = urlsplit(repository)
+    try:
+        url = urlsplit(repository)
+    except ValueError:
+        return ""
     if url.scheme not in {"http", "https"} or not url.hostname:
         return ""
     host = url.netloc.rpartition("@")[2]  # strip credentials

@@ -167,7 +167,7 @@ def _build_result(
     if soak.elapsed >= soak.required and not is_verified:
         message = (
             f"Release {version} was deployed to {name} on {since:%Y-%m-%d}, but Gatehouse did not "
-            "check what ran there."
+            "verify the live state."
         )
         return PriorVerification(name, GateOutcome.not_applicable(message))
     if soak.elapsed >= soak.required:

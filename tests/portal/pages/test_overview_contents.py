@@ -136,3 +136,9 @@ def test_merge_commit_is_listed_by_its_pull_request_title(subject, body, title):
 def test_link_references_do_not_multiply_the_size_of_the_page():
     notes = f"[a]: https://example.com/{'x' * 5000}\n\n{'[a] ' * 500}"
     assert len(render_notes(notes)) < 2 * len(notes)
+
+
+def test_malformed_repository_url_gives_no_link_and_does_not_fail_the_request(project):
+    project.world.deployed(project.request(project.build()))
+    request = project.request(project.build(repository="https://[git/orders"))
+    assert "Compare" not in project.read_overview(request)
