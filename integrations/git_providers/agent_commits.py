@@ -14,7 +14,8 @@ from integrations.git_providers.client import AccessDenied, RepositoryClient, Re
 from integrations.git_providers.commit_ranges import COMMIT_ID, find_repository
 from integrations.git_providers.models import Repository
 from releases.contents.agent_commits import ONLY_AGENTS, AgentCommit
-from releases.contents.authorship import find_skipped_version_authors, match_authors
+from releases.contents.authorship import match_authors
+from releases.contents.change_history import find_change_history
 from releases.evaluation.gate_finding import KNOWN_AUTHORS_GATE
 from releases.history.promotions import load_version_changes
 from releases.models import ChangeRequest
@@ -60,9 +61,10 @@ def _find_agent_commits(repository: Repository) -> Iterator[AgentCommit]:
     )
     for request in requests.select_related("release", "environment"):
         repositories = list(repository.project.repositories.active())
-        versions = request.release.artifact_versions.select_related("artifact")
         changes = load_version_changes(request.release, request.environment)
-        for commit in match_authors(versions, find_skipped_version_authors(changes)).agent_commits:
+        for commit in match_authors(
+            find_change_history(request.environment_id, changes).credits
+        ).agent_commits:
             if find_repository(commit.version, repositories) == repository:
                 yield commit
 

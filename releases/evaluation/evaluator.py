@@ -24,7 +24,8 @@ from releases.approvals.duties.involvement import (
 from releases.approvals.eligibility import EligibleApprovers, find_approvers
 from releases.approvals.statement import build_approval_statement, compute_statement_digest
 from releases.blockers.start_check import DeploymentStartCheck, check_deployment_start
-from releases.contents.authorship import ReleaseAuthors, find_skipped_version_authors, match_authors
+from releases.contents.authorship import ReleaseAuthors, match_authors
+from releases.contents.change_history import find_change_history
 from releases.contents.deployed_versions import present_in
 from releases.contents.hosted_models import find_ended_hosted_models
 from releases.contents.version_changes import VersionChange, build_version_changes
@@ -211,7 +212,7 @@ def evaluate(
         kind = ChangeKind.PROMOTION  # its content never ran here, so the ordinary rules apply
     policy = effective.policy.for_change_kind(kind) if effective.policy else None
     steps = build_version_changes(versions, present)
-    authors = match_authors(versions, find_skipped_version_authors(steps))
+    authors = match_authors(find_change_history(change_request.environment_id, steps).credits)
     legacy_approvers = _get_legacy_approvers(change_request)
     gate_authors = authors if legacy_approvers is None else authors.as_legacy()
     involvement = find_involvement(change_request, versions, authors, legacy_approvers or set())

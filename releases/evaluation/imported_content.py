@@ -10,7 +10,8 @@ from collections.abc import Sequence
 from typing import Final
 
 from catalog.models import ArtifactVersion, Environment
-from releases.contents.authorship import find_skipped_version_authors, match_authors
+from releases.contents.authorship import match_authors
+from releases.contents.change_history import find_change_history
 from releases.contents.version_changes import VersionChange
 from releases.evaluation.gate_finding import KNOWN_AUTHORS_GATE, GateFinding
 from releases.evaluation.manifest_gates import reads_manifest_diff
@@ -104,8 +105,9 @@ def exempt_imported_content(
         others = [step for step in steps if step.to.authors or step.to.digest not in exempt | own]
         if len(others) == len(steps):
             return False
-        versions = [step.to for step in others]
-        return not match_authors(versions, find_skipped_version_authors(others)).unknown
+        return not match_authors(
+            find_change_history(change_request.environment_id, others).credits
+        ).unknown
 
     return [
         _to_warning(finding) if finding in candidates and is_exempt(finding) else finding

@@ -13,6 +13,7 @@ from catalog.models import ArtifactVersion, User
 from models_registry import erasure
 from models_registry.models import ModelVersion
 from releases.contents.authorship import match_authors
+from releases.contents.change_history import get_credits
 from tests import factories
 from tests.models_registry.scenario import register_trained_version
 from tests.support.erasure_events import record_pruned
@@ -59,4 +60,6 @@ def test_erased_trainer_is_pseudonymized_and_remains_author(lab, anna):
     assert version.snapshot_digest == before.snapshot_digest
     assert "anna" not in json.dumps(ArtifactVersion.objects.get().authors)
     versions = ArtifactVersion.objects.select_related("artifact")
-    assert match_authors(versions).known == {tom.pk: "trained or registered credit-risk 1"}
+    assert match_authors(get_credits(versions)).known == {
+        tom.pk: "trained or registered credit-risk 1"
+    }

@@ -21,6 +21,7 @@ from catalog.models import ArtifactKind, ArtifactVersion, User
 from models_registry.models import RetrainingRequest
 from releases.changes.auto_promotion import get_auto_promotion
 from releases.contents.authorship import ReleaseAuthors, match_authors
+from releases.contents.change_history import get_credits
 from releases.errors import SelfApproval
 from releases.models import ChangeKind, ChangeRequest
 
@@ -108,7 +109,11 @@ def get_model_involvement(version: ArtifactVersion) -> ChangeInvolvement:
 
 def find_model_authors(versions: Sequence[ArtifactVersion]) -> dict[int, str]:
     """Return account id → how it contributed to one of these model versions."""
-    return {**match_authors(versions).known, **_find_trainers(versions)} if versions else {}
+    return (
+        {**match_authors(get_credits(versions)).known, **_find_trainers(versions)}
+        if versions
+        else {}
+    )
 
 
 def require_independent_verifier(change_request: ChangeRequest, user: User) -> None:
@@ -159,7 +164,7 @@ def _find_trainers(versions: Sequence[ArtifactVersion]) -> dict[int, str]:
     if not models:
         return {}
     originals = [row for rows in find_earlier_registrations(models).values() for row in rows]
-    trainers = dict(match_authors(originals).known)
+    trainers = dict(match_authors(get_credits(originals)).known)
     by_id = {version.pk: version for version in (*originals, *models)}
     orders = RetrainingRequest.objects.filter(version__artifact_version__in=by_id)
     confirmations = [pk for version in by_id.values() for pk in version.confirmation_ids]

@@ -15,6 +15,7 @@ from models_registry.sync.queue import READ_FILES_TASK
 from models_registry.sync.snapshot import compute_snapshot_digest
 from models_registry.workers import registry_sync
 from releases.contents.authorship import match_authors
+from releases.contents.change_history import get_credits
 from releases.model_review.comparison.version_data import load_version_data
 from tests import factories
 from tests.models_registry.scenario import register_trained_version
@@ -325,14 +326,17 @@ def test_trainer_is_an_author_of_the_version(lab, anna):
     versions = [lab.version("credit-risk", number).artifact_version for number in (1, 2)]
     assert versions[0].authors == [{"mlflow": "anna.k"}]
     tom, sofia = factories.person("tom"), factories.person("sofia")
-    authors = match_authors(versions)
+    authors = match_authors(get_credits(versions))
     assert list(authors.known) == [tom.pk]
     assert authors.unknown == (
         "credit-risk 1 was created by the registry user anna.k, who has no Gatehouse account",
     )
     add_identity(sofia, kind="mlflow", value="Anna.K", by=factories.admin())
-    assert set(match_authors(versions).known) == {tom.pk, sofia.pk}
-    assert match_authors(versions).known[sofia.pk] == "trained or registered credit-risk 1"
+    assert set(match_authors(get_credits(versions)).known) == {tom.pk, sofia.pk}
+    assert (
+        match_authors(get_credits(versions)).known[sofia.pk]
+        == "trained or registered credit-risk 1"
+    )
 
 
 def test_personal_names_are_not_stored_in_log_entries(lab, anna):
