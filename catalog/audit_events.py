@@ -64,6 +64,11 @@ class CatalogEvent(EventName):
         "catalog.identity_added",
         "{actor} linked the identity {identity} to {person}.",
     )
+    IDENTITY_CLAIMED = "catalog.identity_claimed", "{person} claimed the identity {identity}."
+    IDENTITY_CLAIM_REJECTED = (
+        "catalog.identity_claim_rejected",
+        "{actor} rejected the claim of {person} to the identity {identity}.",
+    )
     AUTHORS_ADDED = (
         "catalog.authors_added",
         "{actor} added authors to {object}: {authors}.",

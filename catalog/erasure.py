@@ -44,6 +44,7 @@ def erase(person: User) -> ErasureResult:
     if person.is_active:  # not deactivated earlier, so the user's pending work must be stopped here
         stop_pending_work(WorkInitiator(person), subject=person, by=get_system_user())
     Absence.objects.filter(person=person).delete()
+    person.identity_claims.all().delete()
     identities, _ = Identity.objects.filter(user=person).delete()
     Identity.objects.create(user=person, kind=IdentityKind.SCM_LOGIN, value=person.pseudonym)
     erased.counts |= {

@@ -14,6 +14,7 @@ from catalog.views import (
     time_zone,
     timelines,
     tokens_and_deactivation,
+    unmatched_authors,
     user_actions,
     users,
 )
@@ -82,6 +83,31 @@ user_patterns: list[URLPattern | URLResolver] = [
     ),
     path(
         f"{USER_PATH}reactivate/", user_actions.ReactivateUser.as_view(), name="reactivate-person"
+    ),
+    path(
+        "projects/<slug:slug>/unmatched-authors/",
+        unmatched_authors.UnmatchedAuthorsPage.as_view(),
+        name="unmatched-authors",
+    ),
+    path(
+        "projects/<slug:slug>/unmatched-authors/link/",
+        unmatched_authors.LinkAuthor.as_view(),
+        name="link-author",
+    ),
+    path(
+        "projects/<slug:slug>/unmatched-authors/claims/",
+        unmatched_authors.ClaimAuthor.as_view(),
+        name="claim-author",
+    ),
+    path(
+        "projects/<slug:slug>/unmatched-authors/claims/<int:pk>/confirm/",
+        unmatched_authors.ConfirmClaim.as_view(),
+        name="confirm-claim",
+    ),
+    path(
+        "projects/<slug:slug>/unmatched-authors/claims/<int:pk>/reject/",
+        unmatched_authors.RejectClaim.as_view(),
+        name="reject-claim",
     ),
     path(f"{USER_PATH}identities/", user_actions.AddIdentity.as_view(), name="add-identity"),
     path(

@@ -101,6 +101,11 @@ urlpatterns: list[URLPattern | URLResolver] = [
         name="approve",
     ),
     path(
+        f"{CHANGE_REQUEST_PREFIX}confirm/",
+        change_requests.ConfirmChangeRequest.as_view(),
+        name="confirm",
+    ),
+    path(
         f"{CHANGE_REQUEST_PREFIX}reject/",
         change_requests.RejectChangeRequest.as_view(),
         name="reject",

@@ -63,6 +63,11 @@ class ReleaseEvent(EventName):
         "{actor} waived the gate {gate} {what} until {until}: {reason} {control}",
         "waived",
     )
+    WAIVER_CONFIRMED = (
+        "releases.waiver_confirmed",
+        "{actor} confirmed an author's waiver of the gate {gate}.",
+        "waived",
+    )
     WAIVER_REQUESTED = (
         "releases.waiver_requested",
         "{actor} requested a waiver of the gate {gate}: {reason}",
@@ -89,6 +94,11 @@ class ReleaseEvent(EventName):
         "voided",
     )
     APPROVED = "releases.approved", "{actor} approved {object}{as_roles}. {comment}", "approved"
+    CONFIRMED = (
+        "releases.confirmed",
+        "{actor} confirmed the work of others in {object}{as_roles}. {comment}",
+        "approved",
+    )
     APPROVAL_REFUSED = (
         "releases.approval_refused",
         "{actor} was not allowed to approve or reject {object}: {why}",

@@ -7,6 +7,7 @@ from django.db.models import Model, Q
 
 from audit.privacy.erasers import ErasureResult
 from audit.reading.descriptions import ERASED_PLACEHOLDER
+from catalog.erasure import get_author_names
 from catalog.models import Bar, User
 from models_registry.models import Finding
 from releases.changes.reevaluation import mark_for_evaluation
@@ -53,7 +54,8 @@ def erase(person: User) -> ErasureResult:
         "mentions": _erase_in_rules(person)
         + _erase_in_gates(person)
         + _erase_in_notices(person)
-        + _erase_in_risks(person),
+        + _erase_in_risks(person)
+        + _erase_in_unknown_authors(person),
     }
     return ErasureResult(counts)
 
@@ -132,7 +134,7 @@ def _erase_in_rules(person: User) -> int:
     """Erase the user from the stored lists of eligible and actual approvers."""
     mentioned = 0
     condition = Q()
-    for key in ("eligible", "signed_by"):
+    for key in ("eligible", "signed_by", "excluded", "unreviewed_authors"):
         condition |= Q(rules__contains=[{key: [{"username": person.username}]}])
     for change_request in ChangeRequest.objects.filter(condition):
         rules = _pseudonymize(change_request.rules, person)
@@ -168,6 +170,19 @@ def _erase_in_risks(person: User) -> int:
             numbers.append(number)
     mark_for_evaluation(Q(pk__in=numbers))
     return len(numbers)
+
+
+def _erase_in_unknown_authors(person: User) -> int:
+    """Erase identities that were linked to the person after a request had recorded them as unknown."""
+    names, count = get_author_names(person), 0
+    requests = ChangeRequest.objects.filter(unknown_authors__contains=[{}])
+    for number, authors in requests.values_list("number", "unknown_authors").iterator():
+        erased = [
+            {"login": person.pseudonym} if names & {*row.values()} else row for row in authors
+        ]
+        if erased != authors:
+            count += ChangeRequest.objects.filter(pk=number).update(unknown_authors=erased)
+    return count
 
 
 def _pseudonymize(document: Any, person: User) -> Any:

@@ -141,6 +141,7 @@ change_request_patterns: list[URLPattern | URLResolver] = [
 waiver_patterns: list[URLPattern | URLResolver] = [
     path("waivers/", waivers.WaiversPage.as_view(), name="waivers"),
     path("waivers/<int:pk>/", waivers.WaiverPage.as_view(), name="waiver"),
+    path("waivers/<int:pk>/confirm/", waivers.ConfirmWaiver.as_view(), name="confirm-waiver"),
     path("waivers/<int:pk>/end/", waivers.RevokeWaiver.as_view(), name="end-waiver"),
 ]
 

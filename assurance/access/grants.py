@@ -48,7 +48,11 @@ PERMISSION_LABELS: Final[Mapping[str, str]] = {
 
 _USAGE_EVENTS: Final[Mapping[str, Collection[str]]] = {
     Permission.SUBMIT_CHANGE.codename: {"releases.submitted", "releases.withdrawn"},
-    Permission.APPROVE_CHANGE.codename: {"releases.approved", "releases.rejected"},
+    Permission.APPROVE_CHANGE.codename: {
+        "releases.approved",
+        "releases.confirmed",
+        "releases.rejected",
+    },
     Permission.DEPLOY.codename: {"deployments.attested", "deployments.reported"},
     Permission.ACTIVATE_POLICY.codename: {"releases.policy_activated"},
     EDIT_POLICIES_PERMISSION: {

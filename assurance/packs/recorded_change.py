@@ -99,7 +99,9 @@ class ReconstructedChangeRequest:
                 counted = {self.standing.get(approval) for approval in approvals}
                 if counted:
                     is_self_approved = no_self_approval.is_self_approved(
-                        counted, requester=self.requester, sealer=self.sealer
+                        counted,
+                        requester=self.requester,
+                        sealer="" if self.kind == "rollback" else self.sealer,
                     )
                     self.independently_approved = (
                         not is_self_approved and self.independently_approved is not False

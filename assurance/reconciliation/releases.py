@@ -221,6 +221,11 @@ RECONCILIATION_CHECKS: Final[Sequence[ReconciliationCheck]] = [
         "Approvals independent of the requester and release creator", no_self_approval.CASES_SQL
     ),
     RowCountCheck(
+        "Confirmations",
+        lambda: _select_approval_streams(ApprovalDecision.CONFIRMED),
+        [ReleaseEvent.CONFIRMED],
+    ),
+    RowCountCheck(
         "Rejections",
         lambda: _select_approval_streams(ApprovalDecision.REJECTED),
         [ReleaseEvent.REJECTED],

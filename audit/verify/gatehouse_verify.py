@@ -1685,6 +1685,7 @@ _REPLAYED_TYPES = frozenset(
         "releases.approvals_voided",
         "releases.approved",
         "releases.blocked",
+        "releases.confirmed",
         "releases.awaiting_approval",
         RULES_NOT_MET,
         "releases.deployed",
@@ -1827,6 +1828,8 @@ class Change:
     deployed_at: str = ""
     approvals: dict[Any, tuple[Any, Any, str]] = field(default_factory=dict)
     """The valid approvals as (approver, approval statement, time)."""
+    confirmations: dict[Any, tuple[Any, Any]] = field(default_factory=dict)
+    """The valid confirmations as (user, approval statement)."""
     signed: dict[Any, tuple[str, str]] = field(default_factory=dict)
     counted: set[Any] = field(default_factory=set)
     deployments: dict[Any, bool] = field(default_factory=dict)
@@ -1883,6 +1886,7 @@ class HistoryReplay:
             "releases.approved": self._on_decision,
             "releases.awaiting_approval": self._on_awaiting_approval,
             RULES_NOT_MET: self._on_checking,
+            "releases.confirmed": self._on_confirmed,
             "releases.deployed": self._on_deployed,
             "releases.deploying": self._on_deploying,
             "releases.policy_activated": self._on_policy_activated,
@@ -1987,8 +1991,17 @@ class HistoryReplay:
         for approval, (signer, *_) in list(change.approvals.items()):
             if signer == actor:
                 del change.approvals[approval]
+        change.confirmations = {
+            key: row for key, row in change.confirmations.items() if row[0] != actor
+        }
         if decision == "approved":
             change.approvals[data.get("approval")] = (actor, data.get("statement_digest"), e.at)
+
+    def _on_confirmed(
+        self, change: Change | None, _e: Event, body: dict[str, Any], data: Any
+    ) -> None:
+        if change is not None:
+            change.confirmations[data["approval"]] = (body["actor"]["id"], data["statement_digest"])
 
     def _on_approvals_invalidated(
         self, change: Change | None, _e: Event, _b: Any, data: dict[str, Any]
@@ -1996,6 +2009,7 @@ class HistoryReplay:
         if change is not None:
             for approval in data.get("approvals") or []:
                 change.approvals.pop(approval, None)
+                change.confirmations.pop(approval, None)
 
     def _on_checking(self, change: Change | None, _e: Event, _b: Any, data: dict[str, Any]) -> None:
         if change is not None:
@@ -2060,6 +2074,21 @@ class HistoryReplay:
                 continue
             change.counted.add(actor)
             self._check_separation_of_duties(change, actor)
+        self._check_second_person(change, data)
+
+    def _check_second_person(self, change: Change, data: Any) -> None:
+        """An approving author needs one person more than the rules require, and an unknown author two."""
+        people = change.counted | {
+            actor
+            for actor, statement in change.confirmations.values()
+            if statement == data.get("statement_digest")
+        }
+        needed = (change.required or 1) + 1 if data.get("by_authors") else 0
+        if len(people) < max(needed, 2 if data.get("needs_two_people") else 0):
+            self._report_error(
+                "separation of duties",
+                f"CR-{change.number} was approved without a second person for an author's commits.",
+            )
 
     def _check_separation_of_duties(self, change: Change, actor: Any) -> None:
         label = f"{change.body.get('project')} {change.data.get('release')}"
@@ -2071,7 +2100,8 @@ class HistoryReplay:
             ("created the release of", {self._release_creators.get(label)}),
             ("registered a model in", models),
         ):
-            if actor in actors:
+            # A rollback returns to content that ran there, so only its requester is excluded.
+            if actor in actors and (action == "requested" or change.data.get("kind") != "rollback"):
                 self._report_error(
                     "separation of duties",
                     f"{actor} {action} CR-{change.number} and also approved it.",
@@ -2118,6 +2148,7 @@ class HistoryReplay:
             "approvals_required": change.required,
             "approvals_given": len(change.approvals),
             "approved_by": " ".join(sorted(map(str, approvers))),
+            "confirmed_by": " ".join(sorted(str(row[0]) for row in change.confirmations.values())),
             "approver_is_requester": _format_yes_no(change.requester in approvers)
             if approvers
             else "",
@@ -2681,7 +2712,7 @@ _CHANGE_COLUMNS = (
     *_IMMUTABLE_COLUMNS, "tier", "state", "policy", "policy_version", "policy_digest", "statement_digest",
     "approvals_required", "approvals_given", "approved_by", "approver_is_requester", "approver_is_sealer",
     "first_approved_at", "last_approved_at", "rules_met_at", "deployment_started_at", "deployed_at",
-    "approval_before_deployment", "events", "unsealed_events", "last_leaf",
+    "approval_before_deployment", "events", "unsealed_events", "last_leaf", "confirmed_by",
 )  # fmt: skip
 """Change request columns that can be derived from the entries."""
 
@@ -2741,6 +2772,7 @@ class PopulationChecks(PackFiles):
                 number, f"the row lists {sealed} entries, but the pack has {change.events}"
             )
         expected = self.history.get_expected_cells(change)
+        row = {"confirmed_by": expected["confirmed_by"], **row}  # packs of 0.4.0 lack the column
         may_have_progressed = self._may_have_progressed(row["change_request"])
         if may_have_progressed:
             expected = {column: expected[column] for column in _IMMUTABLE_COLUMNS}

@@ -22,9 +22,14 @@ def reevaluate_authorship(account: User) -> None:
     """Re-evaluate the change requests that adding or removing an identity can affect.
 
     Bots and former employees author commits in projects where they have no role, so this includes
-    every project with a blocked request.
+    every project with a blocked request, or a waiting one with an unknown author.
     """
-    blocked = Project.objects.filter(change_requests__state="blocked").values_list("pk", flat=True)
+    is_waiting = Q(
+        change_requests__state="awaiting_approval", change_requests__unknown_authors__contains=[{}]
+    )
+    blocked = Project.objects.filter(Q(change_requests__state="blocked") | is_waiting).values_list(
+        "pk", flat=True
+    )
     for project_id in sorted({*get_user_project_ids(account), *blocked.distinct()}):
         enqueue_task(REEVALUATE_PROJECT_TASK, project_id)
 

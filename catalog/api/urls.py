@@ -2,7 +2,7 @@
 
 from django.urls import URLPattern, URLResolver, path, register_converter
 
-from catalog.api import config_changes
+from catalog.api import config_changes, unmatched_authors
 from catalog.api.absences import AbsencesView, DelegatesView, EndAbsenceView
 from catalog.api.artifact_versions import (
     ArtifactVersionsView,
@@ -86,6 +86,18 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path("privacy/holds/<int:pk>/lift/", ReleaseHoldView.as_view()),
     path("privacy/retention/", RetentionView.as_view()),
     path("privacy/retention/<slug:name>/", RetentionClassView.as_view()),
+    path(
+        "projects/<slug:slug>/unmatched-authors/", unmatched_authors.UnmatchedAuthorsView.as_view()
+    ),
+    path("projects/<slug:slug>/unmatched-authors/claims/", unmatched_authors.ClaimsView.as_view()),
+    path(
+        "projects/<slug:slug>/unmatched-authors/claims/<int:pk>/confirm/",
+        unmatched_authors.ConfirmClaimView.as_view(),
+    ),
+    path(
+        "projects/<slug:slug>/unmatched-authors/claims/<int:pk>/reject/",
+        unmatched_authors.RejectClaimView.as_view(),
+    ),
     path(f"{USER_PATH}identities/", IdentitiesView.as_view()),
     path(f"{USER_PATH}identities/<int:pk>/", IdentityView.as_view()),
     path(SERVICE_ACCOUNT_PATH, ServiceAccountView.as_view()),

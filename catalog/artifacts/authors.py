@@ -20,9 +20,11 @@ _NAME_AND_EMAIL: Final = re.compile(r"(?P<name>[^<>]*)<\s*(?:mailto:)?(?P<email>
 
 # Git providers issue private commit addresses that contain the login:
 # ID+LOGIN@users.noreply.github.com (GitHub's guide to commit email addresses; only LOGIN before
-# 2017) and ID-LOGIN@users.noreply.gitlab.com (GitLab's lib/gitlab/private_commit_email.rb).
+# 2017) and ID-LOGIN@users.noreply.gitlab.com (GitLab's lib/gitlab/private_commit_email.rb). Gitea and
+# Forgejo use LOGIN@noreply.DOMAIN (the setting NO_REPLY_ADDRESS), with or without ID+.
 _NOREPLY_EMAIL: Final = re.compile(
-    r"(?:\d+\+)?(?P<github>[^@+]+)@users\.noreply\.github\..+|\d+[+-](?P<other>[^@]+)@users\.noreply\..+"
+    r"(?:\d+\+)?(?P<github>[^@+]+)@(?:users\.noreply\.github|noreply)\..+"
+    r"|\d+[+-](?P<other>[^@]+)@users\.noreply\..+"
 )
 
 

@@ -19,7 +19,14 @@ from catalog.models.project import (
 )
 from catalog.models.quarantine import Bar, QuarantineKind
 from catalog.models.service_account import ApiToken, ServiceAccount, TokenScope
-from catalog.models.user import Identity, IdentityKind, User, UserKind, get_system_user
+from catalog.models.user import (
+    Identity,
+    IdentityClaim,
+    IdentityKind,
+    User,
+    UserKind,
+    get_system_user,
+)
 
 __all__ = [
     "DIGEST",
@@ -38,6 +45,7 @@ __all__ = [
     "Environment",
     "EnvironmentUserObjectPermission",
     "Identity",
+    "IdentityClaim",
     "IdentityKind",
     "ImageCheck",
     "ImageCheckResult",

@@ -152,3 +152,26 @@ class Identity(models.Model):
 
     def __str__(self) -> str:
         return f"{self.get_kind_display()} {self.value}"
+
+
+class IdentityClaim(models.Model):
+    """A user's statement that an identity is theirs, until someone else confirms or rejects it.
+
+    The user counts as the author at once, but the author also remains unknown.
+    """
+
+    user = models.ForeignKey(User, models.PROTECT, related_name="identity_claims")
+    kind = models.CharField(max_length=10, choices=IdentityKind)
+    value = models.CharField(max_length=254)
+    """In lower case."""
+
+    class Meta:
+        ordering = ["id"]
+        constraints = [
+            models.UniqueConstraint(
+                fields=["value", "kind", "user"], name="identity_claimed_once_per_user"
+            ),
+        ]
+
+    def __str__(self) -> str:
+        return f"claim to {self.value}"

@@ -101,6 +101,7 @@ STATUS_STYLES: Final[dict[str, StatusStyle]] = {
     "locked": StatusStyle("warn", "lock", "Locked"),
     "frozen": StatusStyle("warn", "snowflake", "Frozen"),
     "overridden": StatusStyle("warn", "urgent", "Overridden"),
+    "review_confirmed": StatusStyle("good", "circle-check", "Confirmed"),
     "voided": StatusStyle("neutral", "eraser", "Invalidated"),
     "recorded": StatusStyle("neutral", "point-filled", "Recorded"),
     "witnessed": StatusStyle("good", "certificate", "Witnessed"),

@@ -123,7 +123,7 @@ def _load_waivers(numbers: list[int], versions: list[int]) -> QuerySet[Waiver]:
         evidence__kind__in=("vulnerabilities", "sarif"),
     )
     is_candidate = Q(change_request__in=numbers) | Q(artifact_version__in=versions)
-    return Waiver.objects.filter(is_candidate, Exists(reads_scan))
+    return Waiver.objects.filter(is_candidate, Exists(reads_scan), needs_confirmation=False)
 
 
 def waiver_covers(waiver: Waiver, finding: IndexedFinding, item: RunningArtifact) -> bool:

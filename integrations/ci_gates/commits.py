@@ -1,11 +1,16 @@
 """Check that a run deploys a commit of the change request that it names."""
 
+from collections.abc import Sequence
 from typing import Final
 from urllib.parse import urlsplit
 
+from catalog.models import ArtifactVersion
 from integrations.ci_gates.models import GateRequest
+from releases.contents.claims import find_unseen_claims
 from releases.contents.commits import build_repository_url
 from releases.models import ChangeRequest
+from releases.policy.baselines.effective import get_evaluated_policy
+from releases.states import APPROVED_STATES, STARTED_STATES
 
 MIN_SHORT_SHA_LENGTH: Final = 7
 
@@ -19,19 +24,40 @@ def describe_commit_mismatch(gate_request: GateRequest, request: ChangeRequest) 
     if not gate_request.commit:
         return ""
     repository = _normalize_repository_url(gate_request.repository)
-    sources = request.release.artifact_versions.exclude(commit="")
-    commits = {
-        commit
-        for commit, source in sources.values_list("commit", "repository")
-        if not repository or _normalize_repository_url(source) in {"", repository}
-    }
-    if not commits or any(_is_same_commit(gate_request.commit, commit) for commit in commits):
+    versions = list(request.release.artifact_versions.exclude(commit=""))
+    sources = [
+        row
+        for row in versions
+        if not repository or _normalize_repository_url(row.repository) in {"", repository}
+    ]
+    matches = [row for row in sources if _is_same_commit(gate_request.commit, row.commit)]
+    if matches:
+        return _describe_unseen_claim(request, matches)
+    if not sources:
         return ""
+    commits = {row.commit for row in sources}
     expected = ", ".join(sorted(commit[:12] for commit in commits))
     hint = "" if repository else " If the run belongs to another repository, send `repository`."
     return (
         f"This run deploys commit {gate_request.commit[:12]}, but {request.label} was built from {expected}. "
         f"Run the job on the release's commit, or submit a change request for this one.{hint}"
+    )
+
+
+def _describe_unseen_claim(request: ChangeRequest, matches: Sequence[ArtifactVersion]) -> str:
+    """A commit that a person typed counts in a protected environment only if approvers saw it there."""
+    is_approved = request.state in {*APPROVED_STATES, *STARTED_STATES} or request.deployed_at
+    if request.rules or not is_approved or not request.environment.protected:
+        return ""
+    claims = find_unseen_claims(request.environment_id, matches)
+    if {claim.version for claim in claims} != set(matches):
+        return ""
+    policy = get_evaluated_policy(request)
+    if policy is None or not policy.approvals:
+        return ""
+    return (
+        f"Only {claims[0].version} names commit {claims[0].version.commit[:12]}, but it was registered "
+        f"{claims[0].method} and no approver has seen that. Register a version of this commit from CI."
     )
 
 

@@ -10,7 +10,7 @@ from models_registry.sync.identity import NEW_RELEASE_HINT
 from portal.change_requests.detail import ChangeRequestDetail
 from releases.evaluation.evaluator import ASSIGN_ROLE_HINT
 from releases.evaluation.gate_finding import BUILD_LABEL, KNOWN_AUTHORS_GATE
-from releases.models import GateResult
+from releases.models import ChangeRequest, GateResult
 from releases.quarantine.lookup import IS_QUARANTINED
 from releases.states import GateVerdict
 
@@ -56,9 +56,15 @@ def link_confirmation(message: str) -> BlockerLink | None:
     return BlockerLink(f"{message[: match.start()]}.", url, "View confirmation")
 
 
+def _get_authors_link(request: ChangeRequest) -> tuple[str, str]:
+    if any(request.unknown_authors or ()):
+        return reverse("catalog:unmatched-authors", args=[request.project.slug]), "Match authors"
+    return "#authors-title", "View authors"
+
+
 def _get_gate_link(gate: GateResult, detail: ChangeRequestDetail) -> tuple[str, str]:
     if gate.name == KNOWN_AUTHORS_GATE:
-        return "#authors-title", "View authors"
+        return _get_authors_link(detail.change_request)
     if gate.item is None:
         return "#gates-title", "View gate"
     page = reverse("releases:artifact-version", args=[gate.item.artifact_version_id])

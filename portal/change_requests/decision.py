@@ -17,7 +17,7 @@ from deployments.models import DeploymentState
 from portal.change_requests.detail import ChangeRequestDetail
 from portal.change_requests.gates_and_approvals import ApprovalRow, build_approval_row
 from portal.change_requests.options import get_waiver_request_rows
-from releases.changes.list_rows import get_approvable_rules
+from releases.changes.list_rows import get_approvable_rules, is_listed
 from releases.changes.list_rows import join_with_and as listed_in_words
 from releases.clearance.queue_order import PIPELINE_EXECUTOR
 from releases.evaluation.approval_progress import SHARED_DELEGATE_APPROVAL_MESSAGE
@@ -56,6 +56,8 @@ class DecisionPanel:
     may_report_result: bool = False
     statement_digest: str = ""
     approve_url: str = ""
+    confirm_url: str = ""
+    """Set if the viewer can confirm instead of approving."""
     reject_url: str = ""
     approver_groups: list[str] = field(default_factory=list)
     has_risks: bool = False
@@ -74,7 +76,7 @@ class DecisionPanel:
     def key(self) -> str:
         """A fingerprint of the panel. Polling renders the panel again when it changes."""
         flags = f"{self.may_decide:d}{self.may_reject:d}{self.may_report_result:d}{bool(self.own_approval):d}"
-        text = f"{self.unavailable_reason}{self.has_risks}"
+        text = f"{self.unavailable_reason}{self.has_risks}{self.confirm_url}"
         return f"{flags}-{self.statement_digest[-12:]}-{compute_checksum(text)}"
 
 
@@ -103,6 +105,12 @@ def build_decision_panel(detail: ChangeRequestDetail, *, has_risks: bool = False
     if decision.may_decide:
         decision.approval_effect = _describe_approval_effect(detail)
         decision.form = ApprovalForm(initial=initial)
+        if is_listed(detail.rules, "can_confirm", detail.viewer):
+            decision.confirm_url = reverse("portal:confirm", args=[request.number])
+            decision.unavailable_reason = (
+                f"You cannot approve: you {_get_exclusion_reason(detail)}."
+            )
+            decision.form = DecisionForm(initial=initial)
         if detail.policy and detail.policy.reauthentication:
             decision.reauthentication = detail.policy.reauthentication.description
     else:
@@ -118,7 +126,10 @@ def _can_approve(detail: ChangeRequestDetail) -> bool:
     return (
         request.state == _State.AWAITING_APPROVAL
         and request.statement is not None
-        and detail.viewer.pk in request.waiting_for
+        and (
+            detail.viewer.pk in request.waiting_for
+            or is_listed(detail.rules, "can_confirm", detail.viewer)
+        )
         and _has_approve_permission(detail)
     )
 
@@ -161,6 +172,10 @@ def _is_manual(statement: Statement) -> bool:
 
 def _describe_approval_effect(detail: ChangeRequestDetail) -> str:
     """Describe the effect of the viewer's approval. The last approval starts the deployment."""
+    if any("can_complete" in rule for rule in detail.rules):
+        if not is_listed(detail.rules, "can_complete", detail.viewer):
+            return "Someone else must also review this change."
+        return f"Yours is the last required review: {describe_deployment_start(detail.change_request)}."
     remaining = sum(rule["missing"] for rule in detail.rules) - 1
     if remaining > 0:
         return (
@@ -189,13 +204,8 @@ def _has_approve_permission(detail: ChangeRequestDetail) -> bool:
 
 
 def _is_listed_in_rules(detail: ChangeRequestDetail) -> bool:
-    name = detail.viewer.username
-    return any(
-        name == user["username"]
-        for rule in detail.rules
-        for group in ("eligible", "signed_by", "excluded")
-        for user in rule[group]
-    )
+    groups = ("eligible", "signed_by", "excluded")
+    return any(is_listed(detail.rules, group, detail.viewer) for group in groups)
 
 
 def _describe_waiver_decision(detail: ChangeRequestDetail) -> tuple[str, str] | None:
@@ -217,10 +227,12 @@ def _explain_cannot_approve(detail: ChangeRequestDetail) -> tuple[str, str]:
             "Review closed",
             f"{request.label} {_CLOSED_PHRASES.get(state) or f'is {state.label.lower()}'}.",
         )
-    if detail.own_approval and detail.own_approval.decision == ApprovalDecision.APPROVED:
+    if detail.own_approval and detail.own_approval.decision != ApprovalDecision.REJECTED:
+        is_approval = detail.own_approval.decision == ApprovalDecision.APPROVED
+        noun = "approval" if is_approval else "confirmation"
         return (
-            "You approved this request",
-            "Your approval stays valid unless the approval statement changes.",
+            f"You {detail.own_approval.decision} this request",
+            f"Your {noun} stays valid unless the approval statement changes.",
         )
     if reason := _get_exclusion_reason(detail):
         if reason == SHARED_DELEGATE_APPROVAL_MESSAGE:
@@ -234,10 +246,10 @@ def _explain_cannot_approve(detail: ChangeRequestDetail) -> tuple[str, str]:
         )
     if not _is_listed_in_rules(detail) or not _has_approve_permission(detail):
         return "Your approval is not required", _explain_missing_role(detail)
-    return _explain_state(state)
+    return _explain_state(state, detail)
 
 
-def _explain_state(state: ChangeRequestState) -> tuple[str, str]:
+def _explain_state(state: ChangeRequestState, detail: ChangeRequestDetail) -> tuple[str, str]:
     if state == _State.BLOCKED:
         return (
             "Not ready for approval",
@@ -247,6 +259,8 @@ def _explain_state(state: ChangeRequestState) -> tuple[str, str]:
         return "Not ready for approval", "The gates are being evaluated."
     if state in APPROVED_STATES:
         return "Fully approved", "All approval rules are met. Your approval is not required."
+    if is_listed(detail.rules, "unreviewed_authors", detail.viewer):
+        return "Another approver is required", "Your commits need approval from someone else."
     return "Your approval is not required", "All approval rules that include you are already met."
 
 

@@ -130,8 +130,8 @@ SELECT json_build_object(
         SELECT to_json(pr) FROM releases_autopromotion pr WHERE pr.source_id = cr.number
     ) END,
     'overtaken_by', {overtaken_by},
-    'is_contributor', EXISTS (
-        SELECT FROM releases_contributor co
+    'contributor_may_approve', (
+        SELECT co.may_approve FROM releases_contributor co
         WHERE co.change_request_id = cr.number AND co.person_id = %(caller)s
     ),
     'waiver_requests', (

@@ -13,6 +13,8 @@ from portal.change_requests.blockers import link_gate
 from portal.change_requests.detail import ChangeRequestDetail
 from portal.change_requests.gate_metrics import GateMetric, split_metrics
 from portal.change_requests.tabs import PageTabs
+from releases.changes.list_rows import describe_second_person
+from releases.evaluation.gate_finding import KNOWN_AUTHORS_GATE
 from releases.evidence.display import get_kind_title
 from releases.models import Approval, ApprovalDecision, GateResult, Release, Waiver
 from releases.policy.document import Policy
@@ -90,6 +92,7 @@ class RuleRow:
     required: int
     given: int
     missing: int
+    note: str = ""
     eligible: list[str] = field(default_factory=list)
     signatures: list[ApprovalRow] = field(default_factory=list)
     excluded: list[ExcludedApprover] = field(default_factory=list)
@@ -100,8 +103,9 @@ def get_gate_rows(detail: ChangeRequestDetail, tabs: PageTabs) -> list[GateRow]:
     results = _sort_results(detail.gates)
     rows = build_gate_rows(results, detail.policy, detail.change_request.release)
     for index, result in enumerate(results):
-        if GateVerdict(result.outcome).is_passing:
-            break
+        has_unknown = result.name == KNOWN_AUTHORS_GATE and detail.change_request.unknown_authors
+        if GateVerdict(result.outcome).is_passing and not has_unknown:
+            continue
         link = link_gate(result, result.satisfied_by, detail)
         if link.url != "#gates-title":
             rows[index] = replace(
@@ -138,7 +142,7 @@ def get_rule_rows(detail: ChangeRequestDetail) -> list[RuleRow]:
     valid_approvals = {
         approval.person.username: build_approval_row(approval, detail)
         for approval in detail.approvals
-        if approval.voided_at is None and approval.decision == ApprovalDecision.APPROVED
+        if approval.voided_at is None and approval.decision != ApprovalDecision.REJECTED
     }
     return build_rule_rows(detail.rules, valid_approvals)
 
@@ -152,7 +156,7 @@ def build_rule_rows(
 
 def get_other_reviews(detail: ChangeRequestDetail) -> list[ApprovalRow]:
     """Return reviews that count toward no rule: rejections, and invalidated or extra approvals."""
-    counted = {approver["username"] for rule in detail.rules for approver in rule["signed_by"]}
+    counted = {approver["username"] for rule in detail.rules for approver in _get_reviewers(rule)}
     return [
         build_approval_row(approval, detail)
         for approval in detail.approvals
@@ -256,14 +260,19 @@ def get_report_url(report: int, artifact_version: int | None, release: Release) 
     return f"{page}#evidence-{report}"
 
 
+def _get_reviewers(rule: Mapping[str, Any]) -> list[dict[str, str]]:
+    return [*rule["signed_by"], *rule.get("confirmed_by", ())]
+
+
 def _build_rule_row(rule: Mapping[str, Any], valid_approvals: Mapping[str, ApprovalRow]) -> RuleRow:
-    names = [entry["username"] for entry in rule["signed_by"]]
+    names = [entry["username"] for entry in _get_reviewers(rule)]
     approvals = [valid_approvals[name] for name in names if name in valid_approvals]
     return RuleRow(
         name=rule["title"],
         required=rule["required"],
         given=rule["given"],
         missing=rule["missing"],
+        note=describe_second_person(rule),
         eligible=[
             _format_approver(entry)
             for entry in sorted(rule["eligible"], key=lambda entry: "away_until" in entry)

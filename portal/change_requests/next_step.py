@@ -16,7 +16,7 @@ from deployments.models import DeploymentState
 from portal.change_requests.blockers import BlockerLink, get_blocker_links
 from portal.change_requests.decision import can_submit_result
 from portal.change_requests.detail import ChangeRequestDetail
-from releases.changes.list_rows import describe_needed_approval, get_change_request_url
+from releases.changes.list_rows import describe_needed_approval, get_change_request_url, is_listed
 from releases.clearance.queue_order import find_request_ahead_in_queue
 from releases.evaluation.target_dry_run import DryRunResult
 from releases.models import ChangeKind
@@ -78,6 +78,13 @@ def _describe_blocked(detail: ChangeRequestDetail) -> NextStep:
 
 def _describe_awaiting_approval(detail: ChangeRequestDetail) -> NextStep:
     if detail.viewer.pk in detail.change_request.waiting_for:
+        if is_listed(detail.rules, "can_confirm", detail.viewer):
+            return NextStep(
+                tone="warn",
+                title="Needs your confirmation",
+                action_url="#decision",
+                action_label="Review",
+            )
         text = (
             f"{describe_needed_approval(detail.change_request, detail.viewer)} Review the "
             "changes, then approve "

@@ -100,7 +100,9 @@ def _offer_fix(detail: ChangeRequestDetail) -> Iterator[Option]:
 def _offer_waiver(detail: ChangeRequestDetail) -> Iterator[Option]:
     request = detail.change_request
     requested = {
-        row.gate for row in detail.data.waiver_requests if row.state == WaiverRequestState.PENDING
+        row.gate
+        for row in detail.data.waiver_requests
+        if row.state == WaiverRequestState.PENDING and not (row.waiver_id and _can_waive(detail))
     }
     if not _get_blocking_gates(detail) - requested:
         return
@@ -130,7 +132,6 @@ def _get_blocking_gates(detail: ChangeRequestDetail) -> set[str]:
 
 def _can_waive(detail: ChangeRequestDetail) -> bool:
     environment_id = detail.change_request.environment_id
-    return (
-        detail.permissions.has(Permission.WAIVE_GATE, environment_id)
-        and not detail.data.is_contributor
+    return detail.permissions.has(Permission.WAIVE_GATE, environment_id) and (
+        not detail.data.is_contributor or detail.data.is_cross_reviewer
     )

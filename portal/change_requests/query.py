@@ -80,6 +80,7 @@ class ChangeRequestData:
         auto_promotion: The automatic promotion to the next environment, once this request is deployed.
         overtaken_by: The number of a request for a newer release that is ahead of this one.
         is_contributor: Whether the viewer is involved in the change.
+        is_cross_reviewer: Whether they are involved only as an author, under cross review.
         principals: The names of the users for whom a delegate approved, by approval ID.
         waiver_requests: All waiver requests, oldest first.
         drift: The drift in the environment, by artifact name.
@@ -113,6 +114,7 @@ class ChangeRequestData:
     auto_promotion: AutoPromotion | None
     overtaken_by: int | None
     is_contributor: bool
+    is_cross_reviewer: bool
     principals: dict[int, list[str]]
     waiver_requests: list[WaiverRequest]
     quarantine_messages: list[str]
@@ -176,7 +178,8 @@ def _build_data(data: dict[str, Any], user: User) -> ChangeRequestData:
         auto_promotion=data["auto_promotion"]
         and build_instance(AutoPromotion, data["auto_promotion"]),
         overtaken_by=data["overtaken_by"],
-        is_contributor=data["is_contributor"],
+        is_contributor=data["contributor_may_approve"] is not None,
+        is_cross_reviewer=bool(data["contributor_may_approve"]),
         principals={row["approval"]["id"]: row["principals"] for row in data["approvals"] or ()},
         waiver_requests=[_build_waiver_request(row) for row in data["waiver_requests"] or ()],
         quarantine_messages=data["barred"] or [],

@@ -17,6 +17,7 @@ from releases.changes.list_rows import (
     RequestSummary,
     get_approvable_rules,
     get_change_request_url,
+    is_listed,
     load_summaries_by_number,
 )
 from releases.risks.risk import Risk
@@ -79,6 +80,8 @@ def _build_row(section: InboxSection, request: RequestSummary, note: str, user: 
     required = sum(rule["required"] for rule in request.rules)
     missing = sum(rule["missing"] for rule in request.rules)
     groups = [] if section.shows_state else get_approvable_rules(request.rules, user)
+    if not section.shows_state and is_listed(request.rules, "can_confirm", user):
+        groups = ["Confirmation"]
     return InboxRow(
         key=f"CR-{request.number}",
         label=f"CR-{request.number}",

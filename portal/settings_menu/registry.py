@@ -99,6 +99,12 @@ _PROJECT: Final[Groups] = {
     ),
     "Access": (
         Entry("catalog:project-members", "Members", "users", "roles"),
+        Entry(
+            "catalog:unmatched-authors",
+            "Unmatched authors",
+            "user",
+            "unknown commit email identities",
+        ),
         Entry("catalog:project-reach", "Effective permissions", "list-check"),
         Entry("catalog:project-absences", "Absences", "user-off", "delegates"),
         Entry(

@@ -1,4 +1,4 @@
-"""Approve a change request: one user's approval of one approval statement."""
+"""Approve or confirm a change request: one user's decision on one approval statement."""
 
 from collections.abc import Sequence
 from typing import Any
@@ -15,6 +15,7 @@ from catalog.models import User
 from catalog.permissions import Permission, require_permission
 from common.db.compiled_query import compiled_values
 from common.governance import Safeguard, governed
+from releases.approvals.duties.token_issuers import has_issued_build_token
 from releases.audit_events import ReleaseEvent
 from releases.changes.locking import lock_change_request
 from releases.errors import (
@@ -71,8 +72,9 @@ def approve(
         ReauthenticationRequired: the policy requires a method that the user has not just used.
     """
     try:
-        return _approve(
+        return _decide(
             number,
+            ApprovalDecision.APPROVED,
             statement_digest=statement_digest,
             comment=comment,
             conditions=conditions,
@@ -84,9 +86,30 @@ def approve(
         raise
 
 
+@governed(Safeguard.SECOND_PERSON)
+def confirm_change(
+    number: int, *, statement_digest: str, comment: str = "", reauthentication: str = "", by: User
+) -> ChangeRequest:
+    """Record that a requester or registrar has reviewed the work of others. Someone else must approve.
+
+    Raises:
+        NotAnApprover: the user's confirmation cannot count. Otherwise as ``approve``.
+    """
+    return _decide(
+        number,
+        ApprovalDecision.CONFIRMED,
+        statement_digest=statement_digest,
+        comment=comment,
+        conditions=(),
+        reauthentication=reauthentication,
+        by=by,
+    )
+
+
 @transaction.atomic(durable=True)
-def _approve(
+def _decide(
     number: int,
+    decision: ApprovalDecision,
     *,
     statement_digest: str,
     comment: str,
@@ -98,7 +121,8 @@ def _approve(
     require_permission(Permission.APPROVE_CHANGE, by, change_request.environment)
     comment = clean_comment(comment)
     evaluation = evaluate(change_request, at=timezone.now())
-    check_can_approve(change_request, evaluation, by=by)
+    is_approval = decision == ApprovalDecision.APPROVED
+    (check_can_approve if is_approval else _check_can_confirm)(change_request, evaluation, by=by)
     _check_not_already_approved(change_request, by=by)
     if by.pk in find_users_covered_by_delegation(evaluation):
         raise AlreadyDecided(
@@ -114,23 +138,25 @@ def _approve(
         person=by,
         person_name=by.display_name,
         roles=roles,
-        decision=ApprovalDecision.APPROVED,
+        decision=decision,
         comment=comment,
         reauthentication=reauthentication,
     )
-    # Omit the field when there is no method, so that other entries keep their format.
-    method: dict[str, Any] = {"reauthentication": reauthentication} if reauthentication else {}
+    has_issued = has_issued_build_token(by, evaluation.history.versions)
+    # Omit these fields when they are empty, so that other entries keep their format.
+    optional: dict[str, Any] = {"reauthentication": reauthentication, "issued_ci_token": has_issued}
     record(
-        ReleaseEvent.APPROVED,
+        ReleaseEvent.APPROVED if is_approval else ReleaseEvent.CONFIRMED,
         subject=change_request,
         by=by,
         private={"comment": comment},
         approval=approval.pk,
         statement_digest=statement_digest,
         roles=roles,
-        as_roles=_describe_approver(roles, reauthentication),
-        meaning="approval",
-        **method,
+        as_roles=_describe_approver(roles, reauthentication)
+        + (", and had issued the CI token that built it" if has_issued else ""),
+        meaning="approval" if is_approval else "confirmation",
+        **{name: value for name, value in optional.items() if value},
     )
     add_conditions(change_request, conditions, by=by)
     # If the request still shows an earlier statement, it must be evaluated again.
@@ -152,14 +178,31 @@ def check_can_approve(
             f"Cannot approve because {change_request.environment.name} has no active policy."
         )
     if by.pk in approvers.excluded:
+        can_confirm = by.pk in evaluation.review.get_useful_confirmers()
         raise SelfApproval(
             f"You cannot approve your own change: you {approvers.excluded[by.pk]}. Another user "
             "with the required role must approve it."
+            + (" You can confirm the work of others in it." if can_confirm else "")
         )
     if not any(by.pk in user_ids for user_ids in approvers.holders.values()):
         names = ", ".join(rule.title or rule.name for rule in evaluation.policy.approvals)
         raise NotAnApprover(
             f"You are not an approver for this change request. Required approvals: {names or 'none'}."
+        )
+
+
+def _check_can_confirm(
+    change_request: ChangeRequest, evaluation: ChangeRequestEvaluation, *, by: User
+) -> None:
+    if not evaluation.policy or not evaluation.policy.accepts_confirmations:
+        raise NotAnApprover(
+            f"The policy of {change_request.environment.name} accepts no confirmations: it has neither "
+            "cross review nor a second approver."
+        )
+    if by.pk not in evaluation.review.confirmers:
+        raise NotAnApprover(
+            "Only a user whom an approval rule includes, and who cannot approve because of their own part "
+            "in the change, can confirm it."
         )
 
 
@@ -184,14 +227,14 @@ def _describe_approver(roles: list[str], method: str) -> str:
 
 
 def _check_not_already_approved(change_request: ChangeRequest, *, by: User) -> None:
-    if _load_decisions(change_request.pk, by.pk):
-        raise AlreadyDecided(f"You have already approved {change_request.label}.")
+    for (decision,) in _load_decisions(change_request.pk, by.pk):
+        raise AlreadyDecided(f"You have already {decision} {change_request.label}.")
 
 
 @compiled_values
 def _load_decisions(number: int, person: int) -> QuerySet[Approval, Any]:
     decisions = Approval.objects.filter(change_request=number, person=person, voided_at=None)
-    return decisions.values_list("pk").order_by()
+    return decisions.values_list("decision").order_by()
 
 
 def _get_pending_statement(change_request: ChangeRequest) -> Statement:

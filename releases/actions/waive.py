@@ -45,6 +45,8 @@ def waive_gate(
 ) -> Waiver:
     """Accept the gate's current violations until a date. New or worse ones block again.
 
+    Under cross review, a commit author's waiver waits for ``confirm_waiver``.
+
     Args:
         gate: the gate's name in the policy.
         compensating_control: the measure that mitigates the risk in the meantime.
@@ -83,6 +85,7 @@ def waive_gate(
     finding = findings[0]
     require_baseline_gate_permission(gate, by)
     _check_not_involved(evaluation, findings, by)
+    is_author = bool(evaluation.involvement.reason(by.pk, now))
     if statement_digest:
         check_statement_is_current(change_request, statement_digest, evaluation)
     waiver = Waiver.objects.create(
@@ -96,6 +99,7 @@ def waive_gate(
         reason=clean_reason,
         compensating_control=control.strip(),
         waived_by=by,
+        needs_confirmation=is_author,
         expires_at=expires_at,
     )
     record(
@@ -108,14 +112,24 @@ def waive_gate(
         found=str(waiver.outcome),
         about=str(finding.item.artifact_version) if finding.item and artifact_version else None,
         until=f"{expires_at:%Y-%m-%d %H:%M} UTC",
-        what=_describe_scope(waiver, finding),
+        what=_describe_scope(waiver, finding) + (", subject to confirmation," if is_author else ""),
     )
-    evaluation = apply_evaluation(change_request, by=by, why=f"the gate {gate} was waived")
-    if all(result.is_passing for result in evaluation.gates if result.gate == gate):
-        _grant_pending_request(waiver)
-    if artifact_version is not None:
-        mark_for_evaluation(find_requests_affected_by_waiver(waiver) & ~Q(pk=change_request.pk))
+    if is_author:
+        _request_confirmation(waiver)
+    else:
+        apply_waiver(waiver, change_request, by=by)
     return waiver
+
+
+def apply_waiver(waiver: Waiver, change_request: ChangeRequest, *, by: User) -> None:
+    """Evaluate the requests for which the waiver has just taken effect. Its own must be locked."""
+    evaluation = apply_evaluation(change_request, by=by, why=f"the gate {waiver.gate} was waived")
+    if waiver.confirmed_by_id or all(
+        row.is_passing for row in evaluation.gates if row.gate == waiver.gate
+    ):
+        _grant_pending_request(waiver, by)
+    if waiver.artifact_version_id is not None:
+        mark_for_evaluation(find_requests_affected_by_waiver(waiver) & ~Q(pk=change_request.pk))
 
 
 def find_requests_affected_by_waiver(waiver: Waiver) -> Q:
@@ -176,16 +190,37 @@ def get_blocking_findings(
     )
 
 
-def _grant_pending_request(waiver: Waiver) -> None:
+def _request_confirmation(waiver: Waiver) -> None:
+    """Attach the waiver to the gate's waiver request, which reaches the inboxes of those who may waive."""
+    fields = {"waiver": waiver, "excluded_ids": [waiver.waived_by_id]}
+    request, is_new = WaiverRequest.objects.update_or_create(
+        change_request=waiver.change_request,
+        gate=waiver.gate,
+        state=WaiverRequestState.PENDING,
+        defaults=fields,
+        create_defaults={**fields, "reason": waiver.reason, "requested_by": waiver.waived_by},
+    )
+    if is_new:
+        record(
+            ReleaseEvent.WAIVER_REQUESTED,
+            subject=waiver.change_request,
+            by=waiver.waived_by,
+            private={"reason": waiver.reason},
+            waiver_request=request.pk,
+            gate=waiver.gate,
+        )
+
+
+def _grant_pending_request(waiver: Waiver, by: User) -> None:
     pending = WaiverRequest.objects.pending()
     for request in pending.filter(change_request=waiver.change_request, gate=waiver.gate):
         request.state, request.waiver = WaiverRequestState.GRANTED, waiver
-        request.decided_by, request.decided_at = waiver.waived_by, waiver.waived_at
+        request.decided_by, request.decided_at = by, timezone.now()
         request.save()
         record(
             ReleaseEvent.WAIVER_REQUEST_GRANTED,
             subject=waiver.change_request,
-            by=waiver.waived_by,
+            by=by,
             waiver_request=request.pk,
             waiver=waiver.pk,
             gate=waiver.gate,
@@ -200,7 +235,9 @@ def _check_not_involved(
             "You cannot waive this gate because you uploaded a report that it reads. Ask another user."
         )
     involvement = include_model_owners(evaluation.involvement, findings)
-    involvement.require_uninvolved(by, "You cannot waive a gate on your own change")
+    involvement.without_cross_reviewers().require_uninvolved(
+        by, "You cannot waive a gate on your own change"
+    )
 
 
 def _describe_scope(waiver: Waiver, finding: GateFinding) -> str:

@@ -54,7 +54,7 @@ SELECT json_build_object(
         FROM releases_approval a
         JOIN catalog_user au ON au.id = a.person_id
         JOIN releases_statement st ON st.id = a.statement_id
-        WHERE a.change_request_id = cr.number
+        WHERE a.change_request_id = cr.number AND a.decision <> 'confirmed'
     ), '[]'),
     'waivers', COALESCE((
         SELECT json_agg(json_build_object(
@@ -69,7 +69,7 @@ SELECT json_build_object(
             'ended_at', {ended_at}
         ) ORDER BY w.id)
         FROM releases_waiver w JOIN catalog_user wu ON wu.id = w.waived_by_id
-        WHERE w.change_request_id = cr.number OR w.id = ANY(ARRAY(
+        WHERE (w.change_request_id = cr.number AND NOT w.needs_confirmation) OR w.id = ANY(ARRAY(
             SELECT g.waiver_id FROM releases_gateresult g WHERE g.change_request_id = cr.number
         ))
     ), '[]'),

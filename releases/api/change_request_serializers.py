@@ -79,6 +79,13 @@ class DecisionSerializer(StrictSerializer):
     )
 
 
+class ConfirmationSerializer(StrictSerializer):
+    """A confirmation of the statement identified by the change request's ``statement_digest``."""
+
+    statement_digest = StrictCharField(max_length=71)
+    comment = StrictCharField(max_length=4000, required=False, allow_blank=True)
+
+
 class RejectionSerializer(StrictSerializer):
     """A rejection and its reason."""
 
@@ -239,6 +246,25 @@ class RuleSerializer(serializers.Serializer[Any]):
     eligible = EligibleApproverSerializer(many=True)
     signed_by = UserReadSerializer(many=True)
     excluded = ExcludedApproverSerializer(many=True)
+    needs_two_people = serializers.BooleanField(
+        required=False,
+        help_text="Whether an unknown author makes the change need two people. This and the following "
+        "fields are present only if it does, or if an author may approve.",
+    )
+    unreviewed_authors = UserReadSerializer(
+        many=True, required=False, help_text="Approvers whose own commits still need someone else."
+    )
+    can_confirm = UserReadSerializer(
+        many=True,
+        required=False,
+        help_text="Requesters and registrars whose confirmation can count.",
+    )
+    confirmed_by = UserReadSerializer(many=True, required=False)
+    can_complete = UserReadSerializer(
+        many=True,
+        required=False,
+        help_text="Users whose approval or confirmation would meet all rules.",
+    )
 
 
 class ApprovalSerializer(serializers.Serializer[Any]):
@@ -247,7 +273,9 @@ class ApprovalSerializer(serializers.Serializer[Any]):
     id = serializers.IntegerField()
     person = UserReadSerializer()
     roles = serializers.ListField(child=serializers.CharField())
-    decision = serializers.ChoiceField(ApprovalDecision.choices)
+    decision = serializers.ChoiceField(
+        [row for row in ApprovalDecision.choices if row[0] != ApprovalDecision.CONFIRMED]
+    )
     comment = serializers.CharField()
     reauthentication = serializers.CharField(
         help_text="How the approver re-authenticated: `passkey`, `totp`, `recovery_code`, "

@@ -20,7 +20,7 @@ from catalog.models.project import find_environment
 from catalog.models.visibility import build_project_is_visible_sql, get_visibility_parameters
 from common.db.raw_sql import fetch_rows
 from common.long_polls.hold import ENVIRON_KEY
-from releases.actions.approve import approve
+from releases.actions.approve import approve, confirm_change
 from releases.actions.override import override_restrictions
 from releases.actions.reject import reject
 from releases.actions.reschedule import reschedule
@@ -32,6 +32,7 @@ from releases.api.change_request_queries import fetch_change_request_json
 from releases.api.change_request_serializers import (
     ChangeRequestSerializer,
     ChangeRequestSummarySerializer,
+    ConfirmationSerializer,
     DecisionSerializer,
     NewChangeRequestSerializer,
     OverrideSerializer,
@@ -186,6 +187,32 @@ class ApproveView(ChangeRequestEndpoint):
             if not wait_for_dry_run(number, caller=self.caller):
                 raise
             approve(number, **decision, by=self.caller)
+        return self.read(number)
+
+
+class ConfirmView(ChangeRequestEndpoint):
+    """``change-requests/{number}/confirm/``."""
+
+    required_scope = Scope.APPROVE
+
+    @api_operation(
+        "change requests",
+        "Confirm a change request",
+        name="change_requests_confirm",
+        body=ConfirmationSerializer,
+        response=ChangeRequestSerializer,
+        scope=Scope.APPROVE,
+    )
+    def post(self, request: Request, number: int) -> HttpResponse:
+        """For the requesters and registrars in a rule's `can_confirm`. Someone else must still approve.
+
+        A confirmation covers other people's commits, and is the second person for an unknown author.
+        """
+        self.ensure_visible(number)
+        fields = self.validate_body(ConfirmationSerializer)
+        confirm_change(
+            number, **fields, reauthentication=get_reauthentication_method(request), by=self.caller
+        )
         return self.read(number)
 
 

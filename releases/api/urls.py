@@ -17,6 +17,7 @@ from releases.api.change_requests import (
     ApproveView,
     ChangeRequestsView,
     ChangeRequestView,
+    ConfirmView,
     OverrideView,
     ProjectChangeRequestsView,
     RejectView,
@@ -67,7 +68,13 @@ from releases.api.validations import (
     ValidationsView,
 )
 from releases.api.waiver_requests import DeclineWaiverRequestView, WaiverRequestsView
-from releases.api.waivers import ChangeRequestWaiversView, RevokeWaiverView, WaiversView, WaiverView
+from releases.api.waivers import (
+    ChangeRequestWaiversView,
+    ConfirmWaiverView,
+    RevokeWaiverView,
+    WaiversView,
+    WaiverView,
+)
 
 register_converter(ChangeRequestConverter, "api_number")
 
@@ -119,6 +126,7 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path("releases/<int:pk>/", ReleaseView.as_view()),
     path("projects/<slug:slug>/change-requests/", ProjectChangeRequestsView.as_view()),
     path(f"{CHANGE_REQUEST_PATH}approve/", ApproveView.as_view()),
+    path(f"{CHANGE_REQUEST_PATH}confirm/", ConfirmView.as_view()),
     path(f"{CHANGE_REQUEST_PATH}reject/", RejectView.as_view()),
     path(f"{CHANGE_REQUEST_PATH}override/", OverrideView.as_view()),
     path(f"{CHANGE_REQUEST_PATH}withdraw/", WithdrawView.as_view()),
@@ -137,6 +145,7 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path("conditions/<int:pk>/close/", CloseConditionView.as_view()),
     path("waivers/", WaiversView.as_view()),
     path("waivers/<int:pk>/", WaiverView.as_view()),
+    path("waivers/<int:pk>/confirm/", ConfirmWaiverView.as_view()),
     path("waivers/<int:pk>/end/", RevokeWaiverView.as_view()),
     path("baseline-policies/", BaselinesView.as_view()),
     path("baseline-policies/<slug:name>/", BaselineView.as_view()),

@@ -16,6 +16,7 @@ from catalog.models import User
 from common.long_polls.channels import get_account_channel, get_queue_channel, get_request_channel
 from common.long_polls.hold import Hold
 from releases.api.change_request_queries import RequestStatusRow, fetch_request_status
+from releases.changes.list_rows import describe_second_person
 from releases.clearance.queue_order import describe_request_ahead_in_queue
 from releases.states import FINAL_STATES, ChangeRequestState
 
@@ -203,8 +204,8 @@ def _describe_missing_approvals(rules: list[dict[str, Any]]) -> Iterator[str]:
             title = rule.get("title") or rule["name"]
             yield (
                 f"{title}: {rule['given']} of {rule['required']} approvals, {rule['missing']} "
-                f"missing. Eligible approvers: {names}."
-            )
+                f"missing. Eligible approvers: {names}. {describe_second_person(rule)}"
+            ).rstrip()
 
 
 def _decode_json(value: Any) -> Any:

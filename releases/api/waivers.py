@@ -13,6 +13,7 @@ from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictSerializer
 from catalog.models import TokenScope as Scope
+from releases.actions.confirm_waiver import confirm_waiver
 from releases.actions.revoke_waiver import revoke_waiver
 from releases.actions.waive import waive_gate
 from releases.api.change_requests import ChangeRequestEndpoint
@@ -50,6 +51,12 @@ class WaiverSerializer(serializers.Serializer[Any]):
     compensating_control = serializers.CharField()
     waived_by = serializers.CharField(source="waived_by.username")
     waived_at = serializers.DateTimeField()
+    needs_confirmation = serializers.BooleanField(
+        help_text="If true, it is an author's waiver that has no effect until a second person confirms it."
+    )
+    confirmed_by = serializers.CharField(
+        source="confirmed_by.username", allow_null=True, default=None
+    )
     expires_at = serializers.DateTimeField()
     ended_by = serializers.CharField(source="ended_by.username", allow_null=True, default=None)
     ended_at = serializers.DateTimeField(allow_null=True)
@@ -85,8 +92,8 @@ class WaiverFilter(filters.FilterSet):
     def filter_active(
         self, waivers: QuerySet[Waiver], _name: str, value: object
     ) -> QuerySet[Waiver]:
-        """Return the active waivers, or the expired and revoked ones."""
-        active = {"ended_at": None, "expires_at__gt": timezone.now()}
+        """Return the active waivers, or all others."""
+        active = {"ended_at": None, "needs_confirmation": False, "expires_at__gt": timezone.now()}
         return waivers.filter(**active) if value else waivers.exclude(**active)
 
 
@@ -134,6 +141,24 @@ class RevokeWaiverView(BaseApiView):
         return Response(WaiverSerializer(_get_visible_waivers(self).get(pk=pk)).data)
 
 
+class ConfirmWaiverView(BaseApiView):
+    """``waivers/{id}/confirm/``."""
+
+    required_scope = Scope.APPROVE
+
+    @api_operation(
+        "waivers",
+        "Confirm a waiver",
+        name="waivers_confirm",
+        response=WaiverSerializer,
+        scope=Scope.APPROVE,
+    )
+    def post(self, request: Request, pk: int) -> Response:
+        """Makes an author's waiver take effect. Requires ``waive_gate`` or ``approve_change``."""
+        waiver = get_or_not_found(_get_visible_waivers(self).filter(pk=pk), f"no waiver {pk}")
+        return Response(WaiverSerializer(confirm_waiver(waiver, by=self.caller)).data)
+
+
 class ChangeRequestWaiversView(ChangeRequestEndpoint):
     """``change-requests/{number}/waivers/``."""
 
@@ -163,4 +188,4 @@ class ChangeRequestWaiversView(ChangeRequestEndpoint):
 
 def _get_visible_waivers(view: BaseApiView) -> QuerySet[Waiver]:
     waivers = Waiver.objects.visible_to(view.caller)
-    return waivers.select_related("environment__project", "waived_by", "ended_by")
+    return waivers.select_related("environment__project", "waived_by", "confirmed_by", "ended_by")

@@ -6,7 +6,7 @@ delegated role and in the place of the absent person where a rule names them or 
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from itertools import combinations
 from typing import Any, NamedTuple, TypeAlias
@@ -29,8 +29,9 @@ from catalog.permissions import Permission
 from common.db.compiled_query import compiled_query, compiled_values
 from releases.approvals.duties.involvement import ChangeInvolvement
 from releases.models import Approval
-from releases.policy.document import ApprovalRule
+from releases.policy.document import ApprovalRule, Policy
 from releases.policy.quorum import QuorumRule
+from releases.policy.review import ReviewProgress
 
 AbsenceSpan: TypeAlias = tuple[datetime, datetime]
 """The start and end of an absence."""
@@ -59,6 +60,8 @@ class EligibleApprovers:
         roles: user ID → the user's roles in the environment.
         away: user ID → current and future absences.
         count_once: pairs of users who act for the same person.
+        confirmers: the excluded users who are involved themselves, and not only as delegates.
+        authors: under cross review, each author who could approve → they and their delegates.
     """
 
     people: Mapping[int, Approver]
@@ -67,6 +70,8 @@ class EligibleApprovers:
     roles: Mapping[int, tuple[str, ...]] = field(default_factory=dict)
     away: Mapping[int, Sequence[AbsenceSpan]] = field(default_factory=dict)
     count_once: frozenset[tuple[int, int]] = frozenset()
+    confirmers: frozenset[int] = frozenset()
+    authors: Mapping[int, frozenset[int]] = field(default_factory=dict)
 
     def eligible(self, rule: str) -> frozenset[int]:
         """Return the users who may approve for the rule."""
@@ -85,6 +90,17 @@ class EligibleApprovers:
             )
             for rule in rules
         ]
+
+    def start_review(self, policy: Policy, *, needs_two_people: bool) -> ReviewProgress:
+        """Return the progress of a change that nobody has approved or confirmed yet."""
+        confirmers = self.confirmers if policy.accepts_confirmations else frozenset()
+        rules = [
+            replace(rule, eligible=rule.eligible | (confirmers & self.holders[rule.name]))
+            for rule in self.quorum_rules(policy.approvals)
+        ]
+        everyone = {person for rule in rules for person in rule.eligible}
+        authors = {author: group for author, group in self.authors.items() if group & everyone}
+        return ReviewProgress(rules, confirmers & everyone, authors, needs_two_people)
 
 
 def find_approvers(
@@ -123,6 +139,7 @@ def find_approvers(
         if approval.person_id in represents and approval.person.is_active
     }
     teams = _get_team_members({slug for rule in rules for slug in rule.teams})
+    excluded = involvement.without_cross_reviewers()
     return EligibleApprovers(
         people=people,
         holders={
@@ -132,7 +149,14 @@ def find_approvers(
         excluded={
             person: reason
             for person, time in times.items()
-            if (reason := involvement.reason(person, time))
+            if (reason := excluded.reason(person, time))
+        },
+        confirmers=frozenset(excluded.direct),
+        authors={
+            author: frozenset(
+                pk for pk in people if author in {pk, *delegations.principals_of(pk, times[pk])}
+            )
+            for author in sorted(involvement.cross_reviewers)
         },
         roles={person: tuple(sorted(slugs)) for person, slugs in roles.items()},
         away=_get_absences(people),

@@ -9,7 +9,12 @@ from audit.models import Event
 from audit.recording.data_subjects import personal_name
 from audit.recording.record import record
 from catalog.models import Absence, EnvironmentUserObjectPermission, User, UserKind
-from releases.approvals.duties.involvement import ChangeInvolvement, get_recorded_involvement
+from catalog.permissions import Permission
+from releases.approvals.duties.involvement import (
+    ChangeInvolvement,
+    admit_authors_if_needed,
+    get_recorded_involvement,
+)
 from releases.audit_events import ReleaseEvent
 from releases.models import ChangeKind, ChangeRequest, Review
 from releases.policy.baselines.effective import get_evaluated_policy
@@ -43,9 +48,10 @@ def get_review_involvement(change_request: ChangeRequest) -> ChangeInvolvement:
         stream=change_request.audit_stream, type=MANUAL_DEPLOYMENT_EVENT
     )
     operators = User.objects.filter(pseudonym__in=attestations.values("actor"))
-    return get_recorded_involvement(change_request).including(
+    involvement = get_recorded_involvement(change_request).including(
         operators.values_list("pk", flat=True), "were involved in this change"
     )
+    return admit_authors_if_needed(involvement, change_request, Permission.APPROVE_CHANGE)
 
 
 def _choose_reviewer(change_request: ChangeRequest) -> User | None:

@@ -3,15 +3,18 @@
 from django.db.models import QuerySet
 from django.utils import timezone
 
+from catalog.access.delegations import load_delegations
 from catalog.models import EnvironmentUserObjectPermission, User, UserKind
 from catalog.permissions import (
     GlobalPermission,
     Permission,
     has_global_permission,
+    has_permission,
     require_permission,
 )
 from releases.approvals.duties.involvement import ChangeInvolvement
-from releases.models import ChangeRequest, WaiverRequest
+from releases.errors import SelfApproval
+from releases.models import ChangeRequest, Waiver, WaiverRequest
 from releases.policy.document import is_baseline_name
 
 
@@ -21,6 +24,19 @@ def require_may_request_waiver(change_request: ChangeRequest, user: User) -> Non
         require_permission(Permission.VIEW_PROJECT, user, change_request.project)
     else:
         require_permission(Permission.SUBMIT_CHANGE, user, change_request.environment)
+
+
+def require_may_confirm_waiver(waiver: Waiver, user: User) -> None:
+    """Require another person who may waive or approve in the environment."""
+    environment, now = waiver.environment, timezone.now()
+    if not has_permission(user, Permission.WAIVE_GATE, environment):
+        require_permission(Permission.APPROVE_CHANGE, user, environment)
+    principals_of = load_delegations(environment.project_id).principals_of
+    first = {waiver.waived_by_id, *principals_of(waiver.waived_by_id, waiver.waived_at)}
+    if not user.is_person or first & {user.pk, *principals_of(user.pk, now)}:
+        raise SelfApproval(
+            "A second person must confirm this waiver. A user and their delegate count once."
+        )
 
 
 def get_users_who_may_waive(environment_id: int) -> QuerySet[User]:
@@ -33,7 +49,7 @@ def get_users_who_may_waive(environment_id: int) -> QuerySet[User]:
 
 def can_grant_waiver(user: User, gate: str, involvement: ChangeInvolvement) -> bool:
     """Return whether a user with ``waive_gate`` also meets the other conditions for this gate."""
-    return not involvement.reason(user.pk, timezone.now()) and (
+    return not involvement.without_cross_reviewers().reason(user.pk, timezone.now()) and (
         not is_baseline_name(gate) or has_global_permission(user, GlobalPermission.EDIT_POLICIES)
     )
 
@@ -41,9 +57,10 @@ def can_grant_waiver(user: User, gate: str, involvement: ChangeInvolvement) -> b
 def get_waiver_reviewer_ids(request: WaiverRequest) -> set[int]:
     """Return the users to notify. The inbox selects the same users in SQL."""
     change_request = request.change_request
+    involved = change_request.contributors.filter(may_approve=False).values("person")
     users = (
         get_users_who_may_waive(change_request.environment_id)
         .exclude(pk__in=request.excluded_ids)
-        .exclude(pk__in=change_request.contributors.values("person"))
+        .exclude(pk__in=() if request.waiver_id else involved)
     )
     return set(users.values_list("pk", flat=True))

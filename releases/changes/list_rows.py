@@ -1,6 +1,6 @@
 """A change request as a list row, shared by the inbox, project pages and other lists."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from functools import lru_cache
@@ -174,8 +174,29 @@ def _to_avatar_kind(kind: str) -> str:
 
 def describe_needed_approval(change_request: ChangeRequest | RequestSummary, user: User) -> str:
     """Return a message that names the rules waiting for this user's approval."""
+    if is_listed(change_request.rules, "can_confirm", user):
+        return "Needs your confirmation."
     titles = get_approvable_rules(change_request.rules, user)
     return f"Needs your approval for {join_with_and(titles)}." if titles else "Needs your approval."
+
+
+def is_listed(rules: list[dict[str, Any]], group: str, user: User) -> bool:
+    """Return whether the user is in this group of any rule, such as ``can_confirm``."""
+    return any(row["username"] == user.username for rule in rules for row in rule.get(group, ()))
+
+
+def describe_second_person(rule: Mapping[str, Any]) -> str:
+    """Say why an unmet rule may need more people than its count; empty if it does not."""
+    authors, confirmers = (
+        [row["name"] for row in rule.get(group, ())]
+        for group in ("unreviewed_authors", "can_confirm")
+    )
+    parts = [
+        f"Commits by {join_first(authors)} need someone else's review." if authors else "",
+        "An author is unknown, so two people must review." if rule.get("needs_two_people") else "",
+        f"{join_first(confirmers)} can confirm." if confirmers else "",
+    ]
+    return " ".join(filter(None, parts)) if rule["missing"] else ""
 
 
 def get_approvable_rules(rules: list[dict[str, Any]], user: User) -> list[str]:

@@ -1,32 +1,25 @@
 """Match the authors of a change to user accounts."""
 
-from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
-from typing import Final, TypeAlias
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
 
-from django.db.models import QuerySet
-from django.db.models.functions import Lower
-
+from catalog.artifacts.author_accounts import (
+    IDENTITY_KINDS,
+    IdentityKey,
+    find_accounts,
+    find_identity_claims,
+    get_identity_keys,
+    is_dependency_bot,
+    is_merge_committer,
+    needs_account,
+)
 from catalog.artifacts.authors import (
     BEFORE_STARTING_COMMIT_KEY,
     MLFLOW,
-    normalize_author,
-    parse_noreply_login,
 )
 from catalog.artifacts.coding_agents import is_coding_agent
-from catalog.models import Identity, IdentityKind, User
-from common.db.compiled_query import compiled_query
 from releases.contents.agent_commits import AgentCommit, find_agent_commits
 from releases.contents.change_history import Author, AuthorCredit, is_mlflow_user
-
-IdentityKey: TypeAlias = tuple[str, str]
-"""An identity's kind, and its value in lower case."""
-
-_IDENTITY_KINDS: Final = {
-    "email": IdentityKind.EMAIL,
-    "login": IdentityKind.SCM_LOGIN,
-    MLFLOW: IdentityKind.MLFLOW,
-}
 
 
 @dataclass(frozen=True)
@@ -39,9 +32,10 @@ class ReleaseAuthors:
         has_former_authors: whether authors without an account were ignored, because all their
             commits precede the repository's starting commit.
         agent_commits: the commits whose only authors are coding agents. Each is also in ``unknown``.
-        unlinked_agents: one message per coding agent without an account. An agent needs none.
+        unmatched: the authors behind ``unknown``, with ``{}`` for one who has no name.
+        other_roles: those of ``known`` who trained a model or declared authors.
         declared: the credits of the users who added authors after a version was registered.
-        has_only_bots: whether every author is a service account.
+        has_only_bots: whether every author is a service account or a dependency bot.
         legacy_known, legacy_unknown: the same under the legacy rule, which considered only the
             release's own versions and the exact names from CI. Approvals given under that rule stay
             valid.
@@ -53,7 +47,8 @@ class ReleaseAuthors:
     legacy_unknown: tuple[str, ...] = ()
     has_former_authors: bool = False
     agent_commits: tuple[AgentCommit, ...] = ()
-    unlinked_agents: tuple[str, ...] = ()
+    unmatched: tuple[Mapping[str, str], ...] = ()
+    other_roles: Mapping[int, str] = field(default_factory=dict)
     has_only_bots: bool = False
     declared: tuple[AuthorCredit, ...] = ()
 
@@ -63,48 +58,84 @@ class ReleaseAuthors:
 
 
 def match_authors(credited: Sequence[AuthorCredit]) -> ReleaseAuthors:
-    """Match the authors to accounts by email and login; two queries.
+    """Match the authors to accounts by email and login; two queries, and one more if some have none.
 
     A version that lists no author counts as having an unknown one.
     """
-    accounts, bots = _find_accounts(
-        {name for credit in credited for name in _get_identity_keys(credit.author)}
-    )
-    known: dict[int, str] = {}
-    for credit in credited:
-        if (user_id := _find_user_id(credit, accounts)) is not None:
-            known.setdefault(user_id, _describe_contribution(credit))
+    users = find_accounts({key for credit in credited for key in get_identity_keys(credit.author)})
+    accounts = {key: user.pk for key, user in users.items()}
+    bots = {user.pk for user in users.values() if not user.is_person}
+
+    def is_bot(author: Author) -> bool:
+        is_linked = _find_user_id(AuthorCredit(author, ""), accounts) in bots
+        return is_linked or is_merge_committer(author) or is_dependency_bot(author)
+
     unmatched = [credit for credit in credited if _find_user_id(credit, accounts) is None]
+    matches = [(pk, credit) for credit in credited if (pk := _find_user_id(credit, accounts))]
+    matches = [*matches, *_match_claimants(unmatched)][::-1]  # the first credit describes a user
     own = [credit for credit in credited if not credit.is_from_skipped_version]
     exact = [credit for credit in own if _is_exact_match(credit, accounts)]
-    recent = [credit for credit in unmatched if not _is_before_start(credit)]
+    agents = [credit for credit in credited if is_coding_agent(credit.author)]
     agent_commits = tuple(
-        find_agent_commits(
-            {
-                pk
-                for credit in credited
-                if is_coding_agent(credit.author)
-                for pk in credit.version_ids
-            },
-            lambda author: _find_user_id(AuthorCredit(author, ""), accounts) in bots,
-        )
+        find_agent_commits({pk for row in agents for pk in row.version_ids}, is_bot)
     )
-    unknown = [credit for credit in recent if not is_coding_agent(credit.author)]
+    unknown = [
+        credit
+        for credit in unmatched
+        if not _is_before_start(credit)
+        and (needs_account(credit.author) or _hides_author(credit, credited))
+    ]
     return ReleaseAuthors(
-        known=known,
+        known={pk: _describe_contribution(credit) for pk, credit in matches},
+        other_roles={
+            pk: _describe_contribution(credit)
+            for pk, credit in matches
+            if credit.was_trained or isinstance(credit.author, int)
+        },
         unknown=(*map(_describe_unknown_author, unknown), *(row.message for row in agent_commits)),
-        agent_commits=agent_commits,
-        unlinked_agents=tuple(
-            _describe_unknown_author(credit) for credit in recent if is_coding_agent(credit.author)
+        unmatched=(
+            *(_get_identities(row.author) for row in unknown),
+            *({} for _ in agent_commits[:1]),
         ),
+        agent_commits=agent_commits,
         declared=tuple(credit for credit in credited if isinstance(credit.author, int)),
-        has_only_bots=bool(known) and known.keys() <= bots and not unknown,
+        has_only_bots=not unknown
+        and {pk for pk, _ in matches} <= bots
+        and (bool(matches) or any(is_dependency_bot(credit.author) for credit in credited)),
         has_former_authors=any(map(_is_before_start, unmatched)),
         legacy_known=frozenset(_find_user_id(credit, accounts) or 0 for credit in exact),
         legacy_unknown=tuple(
             _describe_unknown_author(credit) for credit in own if credit not in exact
         ),
     )
+
+
+def _match_claimants(unmatched: Sequence[AuthorCredit]) -> Iterator[tuple[int, AuthorCredit]]:
+    keys = [
+        (key, row)
+        for row in unmatched
+        if needs_account(row.author)
+        for key in get_identity_keys(row.author)
+    ]
+    claims = find_identity_claims({key for key, _ in keys})
+    return ((claim.user_id, credit) for key, credit in keys for claim in claims.get(key, ()))
+
+
+def _hides_author(credit: AuthorCredit, credited: Sequence[AuthorCredit]) -> bool:
+    """A Git provider commits for someone else, so it is never a commit's only author."""
+    if not is_merge_committer(credit.author):
+        return False
+    others = [
+        row for row in credited if not is_merge_committer(row.author) and not _is_before_start(row)
+    ]
+    if credit.commits:
+        return not {pk for row in others for pk in row.commits}.issuperset(credit.commits)
+    return not {pk for row in others for pk in row.version_ids}.issuperset(credit.version_ids)
+
+
+def _get_identities(author: Author) -> dict[str, str]:
+    keys = dict(get_identity_keys(author)) if needs_account(author) else {}
+    return {part: keys[kind] for part, kind in IDENTITY_KINDS.items() if kind in keys}
 
 
 def _is_before_start(credit: AuthorCredit) -> bool:
@@ -115,7 +146,7 @@ def _find_user_id(credit: AuthorCredit, accounts: Mapping[IdentityKey, int]) -> 
     if isinstance(credit.author, int):
         return credit.author
     return next(
-        (accounts[name] for name in _get_identity_keys(credit.author) if name in accounts), None
+        (accounts[name] for name in get_identity_keys(credit.author) if name in accounts), None
     )
 
 
@@ -125,7 +156,7 @@ def _is_exact_match(credit: AuthorCredit, accounts: Mapping[IdentityKey, int]) -
         return False
     return any(
         (str(kind), credit.author.get(part, "").lower()) in accounts
-        for part, kind in _IDENTITY_KINDS.items()
+        for part, kind in IDENTITY_KINDS.items()
     )
 
 
@@ -133,8 +164,11 @@ def _describe_contribution(credit: AuthorCredit) -> str:
     suffix = " (an included earlier version)" if credit.is_from_skipped_version else ""
     if isinstance(credit.author, int):
         return f"declared the authors of {credit.version}{suffix}"
-    action = "trained or registered" if credit.was_trained else "authored a commit in"
-    return f"{action} {credit.version}{suffix}"
+    if credit.was_trained:
+        return f"trained or registered {credit.version}{suffix}"
+    more = f" and {len(credit.commits) - 1} more" if credit.commits[1:] else ""
+    commits = f" ({credit.commits[0][:8]}{more})" if credit.commits else ""
+    return f"authored a commit in {credit.version}{commits}{suffix}"
 
 
 def _describe_unknown_author(credit: AuthorCredit) -> str:
@@ -151,43 +185,3 @@ def _describe_unknown_author(credit: AuthorCredit) -> str:
     parts = (credit.author.get(part) for part in ("email", "login", MLFLOW, "name"))
     display_name = next((part for part in parts if part), "an unnamed author")
     return f"{version} {action} {display_name}, who has no Gatehouse account"
-
-
-def _get_identity_keys(author: Author) -> list[IdentityKey]:
-    if not isinstance(author, Mapping):
-        return []
-    clean = normalize_author(author)
-    names = [(str(kind), clean.get(part, "").lower()) for part, kind in _IDENTITY_KINDS.items()]
-    names.append((str(IdentityKind.SCM_LOGIN), parse_noreply_login(clean.get("email", ""))))
-    return [(kind, name) for kind, name in names if name]
-
-
-def _find_accounts(names: set[IdentityKey]) -> tuple[dict[IdentityKey, int], set[int]]:
-    """Return (kind, lowercase name) → user ID, and the service accounts among them.
-
-    An account's own email address counts too.
-    """
-    if not names:
-        return {}, set()
-    values = [value for _, value in names]
-    users: dict[tuple[str, str], User] = {
-        (IdentityKind.EMAIL.value, user.email.lower()): user
-        for user in _load_users_by_email(values)
-    }
-    users |= {(row.kind, row.value.lower()): row.user for row in _load_identities(values)}
-    bots = {user.pk for user in users.values() if not user.is_person}
-    return {name: user.pk for name, user in users.items()}, bots
-
-
-@compiled_query()
-def _load_users_by_email(emails: list[str]) -> QuerySet[User]:
-    # The condition on the empty address lets PostgreSQL use the unique index.
-    return User.objects.exclude(email="").alias(lowered=Lower("email")).filter(lowered__in=emails)
-
-
-@compiled_query("user")
-def _load_identities(values: list[str]) -> QuerySet[Identity]:
-    # So does the condition on the kind.
-    return Identity.objects.alias(lowered=Lower("value")).filter(
-        kind__in=IdentityKind.values, lowered__in=values
-    )

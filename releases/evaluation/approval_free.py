@@ -6,12 +6,16 @@ A change with any reason against them follows the ordinary approval rules instea
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 
+from releases.approvals.duties.manual_evidence import find_manual_uploaders
+from releases.contents.change_history import ChangeHistory
+from releases.contents.claims import find_approved_versions, find_unseen_claims, get_new_versions
 from releases.contents.locations import find_relocated_labels
 from releases.contents.version_changes import VersionChange
 from releases.evaluation.failed_reports import FailedReport, Replacement, find_failed_reports
 from releases.evaluation.gate_finding import GateFinding
 from releases.evaluation.regrouping import find_regrouped_releases
 from releases.evaluation.target_dry_run import DryRun
+from releases.history.refused_commits import find_refused_commits
 from releases.history.rejections import find_standing_rejections
 from releases.history.reused_uris import find_reused_uris
 from releases.models import ChangeKind, ChangeRequest
@@ -28,6 +32,7 @@ def find_content_reasons(
     restored: ChangeRequest | None,
     dry_run: DryRun | None,
     gates: Sequence[GateFinding],
+    history: ChangeHistory,
 ) -> Iterator[str]:
     """Yield what the content's history, its reports and its effect hold against approval-free paths.
 
@@ -39,11 +44,16 @@ def find_content_reasons(
     kinds = None
     if change_request.environment.protected:
         yield from _find_unread_failures(steps, gates, restored)
+        yield from _find_unseen_claims(change_request, steps, () if restored else gates)
     else:
         kinds = {gate.evidence for gate in effective.policy.gates if gate.evidence}
     yield from find_regrouped_releases(change_request, steps, kinds, restored)
     if change_request.kind != ChangeKind.PROMOTION:  # standard changes have stricter rules
         yield from find_standing_rejections(change_request, steps)
+    changed = [step.to for step in steps if step.changes_content]
+    approved = find_approved_versions(change_request.environment_id, changed if restored else ())
+    changed = [version for version in changed if version.pk not in approved]
+    yield from dict.fromkeys(find_refused_commits(change_request, changed, history.commits))
     if dry_run and change_request.kind != ChangeKind.EMERGENCY:
         yield from dry_run.side_effects
 
@@ -56,6 +66,22 @@ def find_location_problems(
         yield from find_reused_uris(change_request, steps)
         if change_request.kind != ChangeKind.EMERGENCY:  # it claims nothing from earlier labels
             yield from _find_other_locations(change_request, steps)
+
+
+def _find_unseen_claims(
+    change_request: ChangeRequest, steps: Sequence[VersionChange], gates: Sequence[GateFinding]
+) -> Iterator[str]:
+    """Only confirmed CI and registry syncs are trusted without an approver."""
+    for claim in find_unseen_claims(change_request.environment_id, get_new_versions(steps)):
+        yield f"{claim.version} was registered {claim.method}."
+    vex = find_manual_uploaders([row for gate in gates for row in gate.vex_reports.rows])
+    manual = (
+        gate
+        for gate in gates
+        if gate.uploaders or any(row.pk in vex for row in gate.vex_reports.rows)
+    )
+    for name in dict.fromkeys(gate.gate for gate in manual):
+        yield f"The gate {name} reads a report that does not come from confirmed CI."
 
 
 def _find_unread_failures(

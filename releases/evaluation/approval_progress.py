@@ -1,10 +1,12 @@
 """The progress of the approval rules, serialized for the API and pages."""
 
+from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from releases.approvals.eligibility import Approver
 from releases.evaluation.evaluator import ChangeRequestEvaluation
-from releases.policy.quorum import find_needed_approvers, get_delegation_partners
+from releases.policy.quorum import get_delegation_partners
+from releases.policy.review import ReviewProgress
 
 SHARED_DELEGATE_APPROVAL_MESSAGE: Final = (
     "would share one approval with a user who has already approved, because of a delegation"
@@ -13,22 +15,20 @@ SHARED_DELEGATE_APPROVAL_MESSAGE: Final = (
 
 def find_users_covered_by_delegation(evaluation: ChangeRequestEvaluation) -> set[int]:
     """Return the people whose approval would add nothing to that of their delegate or principal."""
-    approvers, policy = evaluation.approvers, evaluation.policy
-    if policy is None or approvers is None or not approvers.count_once:
-        return set()
-    rules = approvers.quorum_rules(policy.approvals)
-    approved = {approval.person_id for approval in evaluation.approvals}
+    review = evaluation.review
     partners = {
-        partner for person in approved for partner in get_delegation_partners(person, rules)
+        partner
+        for person in review.reviewers
+        for partner in get_delegation_partners(person, review.rules)
     }
-    return partners - approved - find_needed_approvers(rules, approved)
+    return partners and partners - review.reviewers - review.get_needed_people()
 
 
 def serialize_rule_progress(evaluation: ChangeRequestEvaluation) -> list[dict[str, Any]]:
     """Return ``[{name, title, required, given, missing, eligible, signed_by, excluded}]``.
 
     ``eligible`` are the users who can still approve. ``excluded`` are those who match the rule but
-    may not approve this change, with the reason.
+    may not approve this change, with the reason. ``RuleSerializer`` describes the optional keys.
     """
     if evaluation.policy is None or evaluation.approvers is None:
         return []
@@ -41,7 +41,7 @@ def serialize_rule_progress(evaluation: ChangeRequestEvaluation) -> list[dict[st
         ),
         **evaluation.approvers.excluded,
     }
-    rules = []
+    rules, unreviewed = [], evaluation.review.get_unreviewed_authors()
     for progress in evaluation.quorum.rules:
         holders = sorted(
             evaluation.approvers.holders[progress.name], key=lambda pk: people[pk].display_name
@@ -64,9 +64,37 @@ def serialize_rule_progress(evaluation: ChangeRequestEvaluation) -> list[dict[st
                     for pk in holders
                     if pk in excluded
                 ],
+                **_serialize_second_person(
+                    evaluation.review,
+                    people,
+                    holders,
+                    unreviewed.get(progress.name, ()) if progress.missing else (),
+                ),
             }
         )
     return rules
+
+
+def _serialize_second_person(
+    review: ReviewProgress,
+    people: Mapping[int, Approver],
+    holders: Sequence[int],
+    unreviewed: Sequence[int],
+) -> dict[str, Any]:
+    if not review.needs_more_than_count:
+        return {}
+    waiting = [] if review.quorum.met else [pk for pk in holders if pk not in review.reviewers]
+    confirmers = review.get_useful_confirmers()
+    groups = {
+        "unreviewed_authors": [pk for pk in unreviewed if pk in people],
+        "can_confirm": [pk for pk in waiting if pk in confirmers],
+        "confirmed_by": [pk for pk in holders if pk in review.confirmers & review.reviewers],
+        "can_complete": [pk for pk in waiting if review.with_reviewers({pk}).quorum.met],
+    }
+    return {
+        "needs_two_people": review.needs_two_people,
+        **{name: [_serialize_user(people[pk]) for pk in ids] for name, ids in groups.items()},
+    }
 
 
 def _serialize_absence(evaluation: ChangeRequestEvaluation, person: int) -> dict[str, str]:

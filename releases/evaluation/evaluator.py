@@ -6,26 +6,28 @@ Read-only. ``releases.workflow.apply_evaluation`` applies the result.
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
-from functools import cached_property, partial
+from functools import partial
 from typing import Any, Final
 
-from django.db.models import F, QuerySet
+from django.db.models import QuerySet
 
 from catalog.access.issuers import describe_unconfirmed_credentials, find_issuers
 from catalog.artifacts.identity import prefetch_same_content
 from catalog.models import ArtifactVersion
 from common.db.compiled_query import compiled_query
 from models_registry.sync import identity
+from releases.approvals.counting import count_decisions, get_current_decisions, load_decisions
 from releases.approvals.duties.involvement import (
     ChangeInvolvement,
     find_involvement,
     limit_to_requesters,
 )
-from releases.approvals.eligibility import EligibleApprovers, find_approvers
+from releases.approvals.eligibility import EligibleApprovers
 from releases.approvals.statement import build_approval_statement, compute_statement_digest
 from releases.blockers.start_check import DeploymentStartCheck, check_deployment_start
 from releases.contents.authorship import ReleaseAuthors, match_authors
-from releases.contents.change_history import find_change_history
+from releases.contents.change_history import ChangeHistory, find_change_history
+from releases.contents.claims import get_new_versions
 from releases.contents.deployed_versions import present_in
 from releases.contents.hosted_models import find_ended_hosted_models
 from releases.contents.version_changes import VersionChange, build_version_changes
@@ -38,9 +40,9 @@ from releases.evaluation.gate_finding import GateFinding
 from releases.evaluation.gate_results import (
     evaluate_gates,
     evaluate_gates_in_past,
-    exempt_restored_authors,
 )
 from releases.evaluation.imported_content import exempt_imported_content, find_import_blockers
+from releases.evaluation.known_authors import resolve_unknown_authors
 from releases.evaluation.model_inventory import apply_model_tiers, find_retirement_blockers
 from releases.evaluation.prior_verification import inherit_prior_verification
 from releases.evaluation.self_service import (
@@ -63,20 +65,17 @@ from releases.history.rollbacks import find_restored_request
 from releases.hooks import STATEMENT_TARGET, TARGET_OBSTACLES
 from releases.models import (
     Approval,
-    ApprovalDecision,
     ChangeKind,
     ChangeRequest,
     PolicyVersion,
     ReleaseItem,
 )
 from releases.policy.baselines.effective import get_effective_policy
-from releases.policy.document import ApprovalRule, Policy
+from releases.policy.document import Policy
 from releases.policy.quorum import (
     Quorum,
-    check_quorum_feasibility,
-    find_needed_approvers,
-    solve_quorum,
 )
+from releases.policy.review import ReviewProgress
 from releases.policy.standard_change_result import StandardChangeResult
 from releases.quarantine.lookup import (
     QuarantineMatch,
@@ -100,16 +99,18 @@ class ChangeRequestEvaluation:
     policy: Policy | None
     gates: tuple[GateFinding, ...]
     authors: ReleaseAuthors
+    history: ChangeHistory
     involvement: ChangeInvolvement
-    contributors: frozenset[int]
-    """The accounts that may not approve it, without their delegates."""
+    contributors: Mapping[int, bool]
+    """The involved accounts, without their delegates → whether they may approve under cross review."""
     approvers: EligibleApprovers | None
+    review: ReviewProgress
     document: Mapping[str, Any]
     digest: str
     steps: tuple[VersionChange, ...]
     """The deployed and the requested version of each artifact."""
     approvals: tuple[Approval, ...]
-    """Valid approvals of this exact statement by users who are still eligible."""
+    """Valid approvals and confirmations of this exact statement by users who are still eligible."""
     invalid_approvals: tuple[Approval, ...]
     """The other approvals that have not been voided yet."""
     obstacles: tuple[str, ...]
@@ -163,13 +164,10 @@ class ChangeRequestEvaluation:
         """Whether the target's dry run must finish before approvals are requested."""
         return self.dry_run is not None and self.dry_run.result == DryRunResult.WAITING
 
-    @cached_property
+    @property
     def quorum(self) -> Quorum[int]:
         """The progress of the approval rules."""
-        approver_ids = {approval.person_id for approval in self.approvals}
-        if self.policy is None or self.approvers is None:
-            return Quorum(met=False, rules=(), assignment={})
-        return solve_quorum(self.approvers.quorum_rules(self.policy.approvals), approver_ids)
+        return self.review.quorum if self.policy else Quorum(met=False, rules=(), assignment={})
 
     @property
     def is_approved(self) -> bool:
@@ -177,17 +175,13 @@ class ChangeRequestEvaluation:
         return not self.blocking and self.quorum.met
 
     def with_approval(self, approval: Approval) -> "ChangeRequestEvaluation":
-        """Return a copy with one more approval from an eligible user."""
-        return replace(self, approvals=(*self.approvals, approval))
+        """Return a copy with one more approval or confirmation from an eligible user."""
+        review = self.review.with_reviewers({approval.person_id})
+        return replace(self, approvals=(*self.approvals, approval), review=review)
 
     def get_needed_approvers(self) -> list[int]:
-        """Return the IDs of the users whose approval would count toward the quorum."""
-        if self.policy is None or self.approvers is None or self.blocking:
-            return []
-        approver_ids = {approval.person_id for approval in self.approvals}
-        return sorted(
-            find_needed_approvers(self.approvers.quorum_rules(self.policy.approvals), approver_ids)
-        )
+        """Return the IDs of the users to ask for an approval or a confirmation."""
+        return [] if self.blocking else sorted(self.review.get_needed_people())
 
 
 def evaluate(
@@ -207,15 +201,22 @@ def evaluate(
     prefetch_same_content([*versions, *(deployed.version for deployed in present)])
     effective, tiers = apply_model_tiers(effective, versions)
     restored = find_restored_request(change_request, versions)
-    kind = change_request.kind
-    if kind == ChangeKind.ROLLBACK and restored is None:
-        kind = ChangeKind.PROMOTION  # its content never ran here, so the ordinary rules apply
+    kind = _get_effective_kind(change_request, restored)
     policy = effective.policy.for_change_kind(kind) if effective.policy else None
     steps = build_version_changes(versions, present)
-    authors = match_authors(find_change_history(change_request.environment_id, steps).credits)
+    history = find_change_history(change_request.environment_id, steps)
+    authors = match_authors(history.credits)
     legacy_approvers = _get_legacy_approvers(change_request)
     gate_authors = authors if legacy_approvers is None else authors.as_legacy()
-    involvement = find_involvement(change_request, versions, authors, legacy_approvers or set())
+    involvement = find_involvement(
+        change_request,
+        versions,
+        [*get_new_versions(steps), *history.versions],
+        authors,
+        legacy_approvers or set(),
+        cross_review=bool(policy and policy.cross_review),
+    )
+    given, needs_two_people = load_decisions(change_request.pk), False
     target = STATEMENT_TARGET.load()(change_request.environment)
     target_blockers, supports_dry_run = _check_target(change_request, versions)
     dry_run = get_target_dry_run(change_request, target) if supports_dry_run else None
@@ -240,7 +241,13 @@ def evaluate(
         )
         past = partial(evaluate_gates_in_past, change_request, policy, items)
         findings = apply_waivers(findings, change_request, involvement, at, past)
-        findings = exempt_restored_authors(findings) if restored else findings
+        findings, needs_two_people = resolve_unknown_authors(
+            findings,
+            policy,
+            gate_authors,
+            change_request.statement if given else None,
+            is_rollback=restored is not None,
+        )
         gates = tuple(inherit_prior_verification(findings, policy, restored))
     bars = find_release_quarantines(change_request.release, versions)
     all_rules = policy.approvals if policy else ()
@@ -248,8 +255,9 @@ def evaluate(
     location_problems = tuple(find_location_problems(change_request, steps, restored))
     # Every reason why this change has no approval-free path, one sentence each.
     approval_reasons = [
-        *find_content_reasons(change_request, effective, steps, restored, dry_run, gates),
+        *find_content_reasons(change_request, effective, steps, restored, dry_run, gates, history),
         *location_problems,
+        *(["An author is unknown."] if needs_two_people and not all_rules else ()),
     ]
     if policy:
         self_service = find_self_service(
@@ -267,7 +275,8 @@ def evaluate(
             lambda section: classify_standard_change(section, change_request, steps, gates),
             approval_reasons,
         )
-        policy = require_independent_review(policy, change_request.environment, self_service)
+        if needs_two_people or (people and change_request.environment.protected):
+            policy = require_independent_review(policy)
     is_plain_rollback = restored is not None and not approval_reasons
     excluded = (
         limit_to_requesters(involvement, change_request) if is_plain_rollback else involvement
@@ -284,10 +293,14 @@ def evaluate(
         model_risk_tiers=tiers,
     )
     digest = compute_statement_digest(document)
-    given = _load_approvals(change_request.pk)
-    current = _get_current_approvals(given, digest, policy, at) if policy else []
-    approvers, approvals = _count_approvals(
-        change_request, policy, all_rules, excluded, current, at
+    approvers, review, approvals = count_decisions(
+        change_request.environment,
+        policy,
+        all_rules,
+        excluded,
+        get_current_decisions(given, digest, policy, at) if policy else [],
+        at,
+        needs_two_people=needs_two_people,
     )
     confirmations = _find_missing_confirmations(change_request, versions, gates)
     return ChangeRequestEvaluation(
@@ -297,7 +310,12 @@ def evaluate(
         gates=gates,
         authors=authors,
         involvement=involvement,
-        contributors=frozenset(excluded.direct).union(() if is_plain_rollback else authors.known),
+        history=history,
+        contributors={
+            pk: pk in excluded.cross_reviewers
+            for pk in (*excluded.direct, *(() if is_plain_rollback else authors.known))
+        },
+        review=review,
         approvers=approvers,
         document=document,
         digest=digest,
@@ -306,7 +324,7 @@ def evaluate(
         invalid_approvals=tuple(approval for approval in given if approval not in approvals),
         obstacles=(
             *_find_policy_blockers(
-                change_request, policy if effective.version else None, approvers, confirmations
+                change_request, policy if effective.version else None, review, confirmations
             ),
             *effective.find_unmet_requirements(change_request.environment),
             *identity.get_model_blockers(versions),
@@ -336,21 +354,10 @@ def evaluate(
     )
 
 
-def _count_approvals(
-    change_request: ChangeRequest,
-    policy: Policy | None,
-    exempted_rules: Sequence[ApprovalRule],
-    involvement: ChangeInvolvement,
-    current: Sequence[Approval],
-    at: datetime,
-) -> tuple[EligibleApprovers | None, list[Approval]]:
-    """Return who may approve, and the valid approvals of those who still may."""
-    if policy is None:
-        return None, []
-    rules = policy.approvals or exempted_rules
-    approvers = find_approvers(change_request.environment, rules, involvement, current, at)
-    eligible = {person for rule in policy.approvals for person in approvers.eligible(rule.name)}
-    return approvers, [approval for approval in current if approval.person_id in eligible]
+def _get_effective_kind(change_request: ChangeRequest, restored: ChangeRequest | None) -> str:
+    """A rollback whose content never ran here follows the ordinary rules."""
+    is_new = change_request.kind == ChangeKind.ROLLBACK and restored is None
+    return ChangeKind.PROMOTION if is_new else change_request.kind
 
 
 def _get_legacy_approvers(change_request: ChangeRequest) -> set[int] | None:
@@ -368,13 +375,13 @@ def _get_legacy_approvers(change_request: ChangeRequest) -> set[int] | None:
 def _find_policy_blockers(
     change_request: ChangeRequest,
     policy: Policy | None,
-    approvers: EligibleApprovers | None,
+    review: ReviewProgress,
     confirmations: Sequence[int],
 ) -> list[str]:
-    if policy is None or approvers is None:
+    if policy is None:
         name = change_request.environment.name
         return [f"{name} has no active policy. Activate a published policy there."]
-    possible = check_quorum_feasibility(approvers.quorum_rules(policy.approvals))
+    possible = review.check_feasibility()
     if possible:
         return []
     unconfirmed = [describe_unconfirmed_credentials(confirmations)] if confirmations else []
@@ -436,32 +443,6 @@ def _get_items(change_request: ChangeRequest) -> list[ReleaseItem]:
 @compiled_query("artifact_version", "artifact_version__artifact")
 def _load_items(release_id: int) -> QuerySet[ReleaseItem]:
     return ReleaseItem.objects.filter(release=release_id).order_by("id")
-
-
-@compiled_query()
-def _load_approvals(number: int) -> QuerySet[Approval]:
-    approvals = Approval.objects.filter(
-        change_request=number, voided_at=None, decision=ApprovalDecision.APPROVED
-    )
-    return approvals.annotate(statement_digest=F("statement__digest"))
-
-
-def _get_current_approvals(
-    approvals: Sequence[Approval], digest: str, policy: Policy, at: datetime
-) -> list[Approval]:
-    """Return the approvals of this statement that are unexpired and re-authenticated as required.
-
-    A process of an earlier release may have stored an approval without checking re-authentication.
-    """
-    requirement = policy.reauthentication
-    oldest = at - timedelta(hours=policy.approval_ttl_hours) if policy.approval_ttl_hours else None
-    return [
-        approval
-        for approval in approvals
-        if vars(approval)["statement_digest"] == digest
-        and (oldest is None or approval.given_at > oldest)
-        and (requirement is None or requirement.accepts(approval.reauthentication))
-    ]
 
 
 def _get_next_check_time(gates: Sequence[GateFinding], at: datetime) -> datetime:

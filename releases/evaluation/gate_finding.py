@@ -40,6 +40,8 @@ class GateFinding(NamedTuple):
     uploaders: frozenset[int] = frozenset()
     """The users who uploaded any of those reports manually."""
     reads_validation: bool = False
+    unless_waived: GateOutcome | None = None
+    """The warning that replaces a failure. A waiver comes first, because approvals may rest on it."""
 
     @property
     def violations(self) -> Violations:

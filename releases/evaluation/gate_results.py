@@ -18,9 +18,15 @@ from releases.approvals.duties.manual_evidence import (
 )
 from releases.contents.authorship import ReleaseAuthors
 from releases.evaluation.expired_evidence import TIME_BEFORE_ANY_EXPIRY, downgrade_expiry_to_warning
-from releases.evaluation.gate_finding import KNOWN_AUTHORS_GATE, GateFinding
+from releases.evaluation.gate_finding import GateFinding
+from releases.evaluation.known_authors import check_known_authors
 from releases.evaluation.prior_verification import check_prior_verification
 from releases.evaluation.redundant_reports import find_redundant_reports
+from releases.evaluation.running_vulnerabilities import (
+    SCAN_KIND,
+    downgrade_running_to_warning,
+    load_running_vulnerabilities,
+)
 from releases.evaluation.single_gate import (
     GateInputs,
     evaluate_on_items,
@@ -29,14 +35,13 @@ from releases.evaluation.single_gate import (
 )
 from releases.evidence.current_reports import CurrentReports, load_current_reports
 from releases.evidence.related_reports import load_related_reports
-from releases.gates import GateContext, GateItem, GateOutcome
+from releases.gates import GateContext, GateItem
 from releases.model_review.cards.card_state import ModelCardStateMap, load_card_states
 from releases.model_review.comparison.evaluation import (
     build_comparison_evaluator,
 )
 from releases.models import ChangeKind, ChangeRequest, Evidence, ReleaseItem
-from releases.policy.document import Policy, UnknownAuthorsAction
-from releases.states import GateVerdict
+from releases.policy.document import Policy
 from releases.validation.status import load_validation_statuses
 
 
@@ -90,9 +95,13 @@ def evaluate_gates(
         ),
     )
     pairs = build_gate_items(policy, items)
-    findings = [
-        finding for gate in policy.gates for finding in evaluate_on_items(gate, pairs, gate_inputs)
-    ]
+
+    def evaluate_all(inputs: GateInputs) -> list[GateFinding]:
+        return [
+            finding for gate in policy.gates for finding in evaluate_on_items(gate, pairs, inputs)
+        ]
+
+    findings = evaluate_all(gate_inputs)
     if change_request.kind == ChangeKind.ROLLBACK and not all(
         result.is_passing for result in findings
     ):
@@ -102,19 +111,15 @@ def evaluate_gates(
             **find_manual_uploaders(judges.reports if judges else ()),
         }
         gate_inputs = replace(gate_inputs, judges=judges, uploaders=uploaders, ignores_expiry=True)
-        ignoring_expiry = [
-            finding
-            for gate in policy.gates
-            for finding in evaluate_on_items(gate, pairs, gate_inputs)
-        ]
-        findings = [
-            downgrade_expiry_to_warning(*pair)
-            for pair in zip(findings, ignoring_expiry, strict=True)
-        ]
+        findings = list(map(downgrade_expiry_to_warning, findings, evaluate_all(gate_inputs)))
+        if restored and SCAN_KIND in kinds:
+            running = load_running_vulnerabilities(change_request.environment_id, items)
+            gate_inputs = replace(gate_inputs, ignored_vulnerabilities=running)
+            findings = list(map(downgrade_running_to_warning, findings, evaluate_all(gate_inputs)))
     return [
         *findings,
         *_check_prior_verification(change_request, policy, items, at),
-        _check_known_authors(policy, authors),
+        check_known_authors(policy, authors),
     ]
 
 
@@ -209,47 +214,4 @@ def _check_prior_verification(
         )
         for requires in policy.promotion_requirements
         for result in check_prior_verification(change_request, requires, versions, at)
-    ]
-
-
-def _check_known_authors(policy: Policy, authors: ReleaseAuthors) -> GateFinding:
-    gate = KNOWN_AUTHORS_GATE
-    allows_unknown = policy.unknown_authors is UnknownAuthorsAction.ALLOW
-    # An agent needs no account. The warning stays, because it is part of pending approvals.
-    messages = [*authors.unknown, *(authors.unlinked_agents if allows_unknown else ())]
-    if not messages and not authors.known:
-        message = "No person wrote a commit since the repository's starting commit."
-        return GateFinding(gate, None, GateOutcome.not_applicable(message), None)
-    if not messages:
-        since = " since the repository's starting commit" if authors.has_former_authors else ""
-        outcome = GateOutcome(
-            GateVerdict.PASS, f"Every commit author{since} has a Gatehouse account."
-        )
-        return GateFinding(gate, None, outcome, None)
-    unknown = "; ".join(messages[:5])
-    if allows_unknown:
-        outcome = GateOutcome(
-            GateVerdict.WARN,
-            f"Some authors are unknown: {unknown}. The policy allows unknown authors.",
-        )
-    else:
-        outcome = GateOutcome(
-            GateVerdict.FAIL,
-            f"Separation of duties cannot be enforced while an author is unknown: {unknown}.",
-            "Add the person who directed the agent as an author on the version's page."
-            if len(authors.agent_commits) == len(authors.unknown)
-            else "Add the missing authors on the version's page, and add their email addresses or "
-            "usernames to their accounts. Add a bot's address to a service account.",
-        )
-    return GateFinding(gate, None, outcome, None)
-
-
-def exempt_restored_authors(findings: Sequence[GateFinding]) -> list[GateFinding]:
-    """For a rollback to content that was approved here: its authors are not excluded, known or not."""
-    outcome = GateOutcome.not_applicable("This content was approved for this environment before.")
-    return [
-        finding._replace(outcome=outcome)
-        if finding.gate == KNOWN_AUTHORS_GATE and not finding.is_passing
-        else finding
-        for finding in findings
     ]

@@ -15,7 +15,7 @@ from django.db.models import Exists, Max, OuterRef, Q, QuerySet, prefetch_relate
 from catalog.access.involvement import Involvement
 from catalog.access.issuers import find_issuers
 from catalog.artifacts.identity import find_fact_sources
-from catalog.models import ArtifactVersion, Environment, QuarantineKind, User, UserKind
+from catalog.models import ArtifactVersion, QuarantineKind, User, UserKind
 from catalog.permissions import Permission, has_permission
 from common.db.compiled_query import compiled_query
 from releases.approvals.duties.manual_evidence import find_manual_uploaders
@@ -86,11 +86,9 @@ def find_self_service(
     return list(dict.fromkeys([*acts, *_find_indirect_requesters(change_request)]))
 
 
-def require_independent_review(
-    policy: Policy, environment: Environment, acts: Sequence[SelfService]
-) -> Policy:
-    """Add a rule for any one approver, if a protected environment has none for a self-service change."""
-    if policy.approvals or not environment.protected or not any(act.needs_approver for act in acts):
+def require_independent_review(policy: Policy) -> Policy:
+    """Add a rule for any one approver, if the policy has none."""
+    if policy.approvals:
         return policy
     rule = ApprovalRule("independent-review", 1, title="Independent review", matches_anyone=True)
     return replace(policy, approvals=(rule,))

@@ -14,6 +14,11 @@ from releases.approvals.duties.manual_evidence import (
 from releases.evaluation.expired_evidence import TIME_BEFORE_ANY_EXPIRY
 from releases.evaluation.gate_finding import GateFinding
 from releases.evaluation.manifest_gates import evaluate_on_diff, reads_manifest_diff
+from releases.evaluation.running_vulnerabilities import (
+    SCAN_KIND,
+    Vulnerabilities,
+    ignore_vulnerabilities,
+)
 from releases.evidence.current_reports import NO_REPORTS, CurrentReports
 from releases.evidence.related_reports import RelatedReports, find_overriding_reports
 from releases.gates import Gate as PolicyGate
@@ -48,6 +53,8 @@ class GateInputs:
     validations: Mapping[int, ValidationStatus] = field(default_factory=dict)
     related: RelatedReports = field(default_factory=dict)
     pending_confirmations: frozenset[int] = frozenset()
+    ignored_vulnerabilities: Mapping[int, Vulnerabilities] = field(default_factory=dict)
+    """By artifact ID."""
 
     def get_uploaders(self, reports: Iterable[Evidence]) -> set[int]:
         return {user for report in reports for user in self.uploaders.get(report.pk, ())}
@@ -208,6 +215,9 @@ def _evaluate_on_item(
             vex_note = f"{vex_note} {IGNORED_VEX_MESSAGE}".strip()
         ends += [row.valid_until for row in vex_reports.rows]
         inputs += vex_reports.digests
+    ignored = gate_inputs.ignored_vulnerabilities.get(item.artifact_version.artifact_id)
+    if ignored and gate.evidence == SCAN_KIND:
+        gate_reports = [ignore_vulnerabilities(report, ignored) for report in gate_reports]
     outcome = evaluate_on_reports(
         gate,
         item_data,

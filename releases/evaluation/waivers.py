@@ -1,8 +1,9 @@
 """Apply waivers: a waived gate keeps its message, and passes until the waiver ends.
 
 A waiver covers the violations that its author saw (``releases.gates.violations``) and no others. It does not
-count if its author is involved in the change. Both are checked at every evaluation, because new evidence
-arrives and a waiver for an artifact version also applies to later requests.
+count if its author is involved in the change, except a commit author's confirmed one under cross review. Both
+are checked at every evaluation, because new evidence arrives and a waiver for an artifact version also
+applies to later requests.
 """
 
 from collections.abc import Callable, Iterable, Sequence
@@ -77,12 +78,15 @@ def apply_waivers(
     waivers = [
         waiver
         for waiver in _get_active_waivers(change_request, blocking, at)
-        if not involvement.reason(waiver.waived_by_id, waiver.waived_at)
+        if not (
+            involvement.without_cross_reviewers() if waiver.confirmed_by_id else involvement
+        ).reason(waiver.waived_by_id, waiver.waived_at)
     ]
     past = cache(past_findings)
+    results = [row if row.is_passing else _apply_waiver(row, waivers, past) for row in findings]
     return [
-        _apply_waiver(finding, waivers, past) if not finding.is_passing else finding
-        for finding in findings
+        row._replace(outcome=row.unless_waived) if row.unless_waived and not row.waiver else row
+        for row in results
     ]
 
 

@@ -49,27 +49,32 @@ def suppress_findings(
     Only listed findings can be suppressed. Reports list the most severe ones, so counts are never
     too low.
     """
-    suppressed: list[SuppressedFinding] = []
-    remaining: list[Json] = []
-    for finding in as_list(report.facts.get("findings")):
-        statement = find_suppressing_statement(as_mapping(finding), statements, item)
-        if statement is None:
-            remaining.append(finding)
-        else:
-            suppressed.append(SuppressedFinding(as_mapping(finding), statement))
-    facts = {**report.facts, "findings": remaining, "excused": len(suppressed)}
+    suppressed = [
+        SuppressedFinding(finding, statement)
+        for finding in map(as_mapping, as_list(report.facts.get("findings")))
+        if (statement := find_suppressing_statement(finding, statements, item)) is not None
+    ]
+    report = remove_findings(report, [suppression.finding for suppression in suppressed])
+    return replace(report, facts={**report.facts, "excused": len(suppressed)}), suppressed
+
+
+def remove_findings(report: GateReport, removed: Sequence[Facts]) -> GateReport:
+    """Return the scan without these of its findings, and with its counts reduced."""
+    ids = set(map(id, removed))
+    remaining = [row for row in as_list(report.facts.get("findings")) if id(row) not in ids]
+    facts = {**report.facts, "findings": remaining}
     fixable = dict(as_mapping(facts.get("fixable")))
-    for suppression in suppressed:
-        severity = str(suppression.finding["severity"])
+    for finding in removed:
+        severity = str(finding["severity"])
         _decrement(facts, severity)
         _decrement(facts, "total")
         if not facts.get(severity):
             fixable[severity] = 0  # also for formats that do not report fixes
-        elif suppression.finding.get("fixed_in"):
+        elif finding.get("fixed_in"):
             _decrement(fixable, severity)
-        if suppression.finding.get("known_exploited"):
+        if finding.get("known_exploited"):
             _decrement(facts, "known_exploited")
-    return replace(report, facts={**facts, "fixable": fixable}), suppressed
+    return replace(report, facts={**facts, "fixable": fixable})
 
 
 def get_vex_statements(reports: Iterable[GateReport], now: datetime) -> list[Facts]:

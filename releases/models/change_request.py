@@ -170,6 +170,11 @@ class ChangeRequest(Confirmable):
     """Non-blocking warnings for approvers. A deployed request has one only if it was partly rolled back."""
     risks = models.JSONField(default=list, db_default=models.Value([], models.JSONField()))
     """The risks at the last evaluation, worst first; see ``releases.risks``."""
+    unknown_authors = models.JSONField(null=True, blank=True, editable=False)
+    """The authors without an account at the last evaluation, with ``{}`` for one who has no name.
+
+    Null if it was last evaluated by 0.4.0 or earlier.
+    """
     held_by = models.JSONField(default=list)
     """Why the deployment may not start now, even if approved; see releases.may_begin."""
     held_until = models.DateTimeField(null=True, blank=True)
@@ -410,10 +415,12 @@ class GateResult(models.Model):
 class ApprovalDecision(models.TextChoices):
     APPROVED = "approved", "Approved"
     REJECTED = "rejected", "Rejected"
+    CONFIRMED = "confirmed", "Confirmed"
+    """By a requester or registrar. It is not an approval; see ``releases.policy.review``."""
 
 
 class Approval(models.Model):
-    """One user's approval or rejection of one statement. Used once; invalidated if the statement changes."""
+    """One user's decision on one statement. Used once; invalidated if the statement changes."""
 
     change_request = models.ForeignKey(ChangeRequest, models.PROTECT, related_name="approvals")
     statement = models.ForeignKey(Statement, models.PROTECT, related_name="approvals")

@@ -7,7 +7,7 @@ from releases.models.change_request import ChangeRequest
 
 
 class Contributor(models.Model):
-    """A requester, release creator, commit author, model trainer or evidence uploader.
+    """A requester, release creator, registrar, commit author, model trainer or evidence uploader.
 
     Contributors may not approve the request (``releases.approvals.duties.involvement``) and are notified
     about it.
@@ -17,6 +17,8 @@ class Contributor(models.Model):
     person = models.ForeignKey(
         settings.AUTH_USER_MODEL, models.PROTECT, related_name="+", db_index=False
     )
+    may_approve = models.BooleanField(default=False, db_default=False)
+    """True for someone who is involved only as a commit author, under cross review."""
 
     class Meta:
         constraints = [

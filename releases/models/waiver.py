@@ -25,7 +25,11 @@ class WaiverQuerySet(models.QuerySet["Waiver"]):
 
     def active(self, at: "datetime | None" = None) -> "WaiverQuerySet":
         """Return the waivers that are active at that time (default: now)."""
-        return self.filter(ended_at=None, expires_at__gt=timezone.now() if at is None else at)
+        return self.filter(
+            ended_at=None,
+            needs_confirmation=False,
+            expires_at__gt=timezone.now() if at is None else at,
+        )
 
 
 class Waiver(models.Model):
@@ -49,6 +53,11 @@ class Waiver(models.Model):
     compensating_control = models.TextField(max_length=2000, blank=True)
     waived_by = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
     waived_at = models.DateTimeField(auto_now_add=True)
+    needs_confirmation = models.BooleanField(default=False, db_default=False)
+    """Under cross review, an author's waiver has no effect until a second person confirms it."""
+    confirmed_by = models.ForeignKey(
+        settings.AUTH_USER_MODEL, models.PROTECT, null=True, blank=True, related_name="+"
+    )
     expires_at = models.DateTimeField()
     ended_at = models.DateTimeField(null=True, blank=True)
     """Set if the waiver was revoked before it expired."""
@@ -84,3 +93,18 @@ class Waiver(models.Model):
     def is_standing(self) -> bool:
         """Whether the waiver is neither revoked nor expired."""
         return self.ended_at is None and self.expires_at > timezone.now()
+
+    @property
+    def is_pending(self) -> bool:
+        """Whether it can still be confirmed: its request was neither declined nor given another waiver."""
+        return (
+            self.needs_confirmation
+            and self.is_standing
+            and self.change_request.waiver_requests.filter(waiver=self, state="pending").exists()
+        )
+
+    @property
+    def status(self) -> str:
+        if not self.is_standing:
+            return "ended"
+        return "unconfirmed" if self.needs_confirmation else "waived"

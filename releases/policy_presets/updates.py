@@ -10,10 +10,14 @@ _FORMER_SCOPE: Final = {"kinds": ["image"]}
 
 
 def get_preset_update(document: Mapping[str, Any]) -> dict[str, Any] | None:
-    """Return the document with its preset gates brought up to date, or None if they are.
+    """Return the document brought up to date, or None if it is.
 
-    A policy does not record its preset, so gates are recognized one by one. All other edits are kept.
+    A policy does not record its preset. An unedited one gets the whole update. In any other, gates are
+    recognized one by one, and all edits are kept.
     """
+    for preset in get_policy_presets().values():
+        if document == get_former_document(preset["document"]) != preset["document"]:
+            return dict(preset["document"])
     scopes = {
         (gate["name"], gate.get("evidence")): gate["applies_to"]
         for preset in get_policy_presets().values()
@@ -35,7 +39,10 @@ def get_former_document(document: Mapping[str, Any]) -> dict[str, Any]:
         gate | {"applies_to": _FORMER_SCOPE} if _was_widened(gate) else gate
         for gate in document["gates"]
     ]
-    return {**document, "gates": gates}
+    former = {key: value for key, value in document.items() if key != "rollback"}
+    if document["separation_of_duties"].get("second_approver"):
+        former["separation_of_duties"] = {"unknown_authors": "allow"}
+    return {**former, "gates": gates}
 
 
 def _was_widened(gate: Mapping[str, Any]) -> bool:

@@ -16,7 +16,7 @@ from releases.calendar.start_times import DEFAULT_CHANGE_REQUEST_TTL
 from releases.gates.gate import Gate
 from releases.models import ChangeKind
 from releases.policy.baselines.effective import EffectivePolicy
-from releases.policy.document import ApprovalRule, SemverBump
+from releases.policy.document import ApprovalRule, SemverBump, UnknownAuthorsAction
 from releases.policy.document.combine import combine_policies, combine_rules
 from releases.policy.document.document import PromotionRequirement
 from releases.policy.quorum import QuorumRule, solve_quorum
@@ -188,7 +188,8 @@ _POLICY_FIELDS: Final[Mapping[str, StrictnessComparator]] = {
         {"approvals": _ignored, "review_within_hours": _smaller, "needs_incident": _turned_on}
     ),
     "baseline_requires": _keeps_prerequisites,
-    "unknown_authors": _blocks,
+    "unknown_authors": lambda new, old: UnknownAuthorsAction.strictest({new, old}) is new,
+    "cross_review": lambda new, _old: not new,
     "reauthentication": lambda new, old: old is None or new == "passkey",
     "approval_ttl_hours": _smaller,
     "request_ttl_hours": lambda new, old: (

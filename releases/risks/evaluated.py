@@ -6,8 +6,9 @@ from typing import Final
 
 from django.template.defaultfilters import pluralize
 
-from catalog.models import ArtifactKind, ArtifactVersion
-from releases.changes.list_rows import join_first
+from catalog.models import ArtifactKind, ArtifactVersion, User
+from releases.changes.list_rows import join_first, join_with_and
+from releases.contents.claims import find_unseen_claims
 from releases.contents.diffs import load_diff
 from releases.contents.locations import changes_repository
 from releases.evaluation.evaluator import ChangeRequestEvaluation
@@ -37,6 +38,7 @@ def find_evaluated_risks(
         *_find_failed_reports(evaluation),
         *(Risk("regrouped_release", text, severity=Severity.SERIOUS) for text in regrouped),
         *_find_side_effects(change_request, evaluation),
+        *_find_claims(change_request, evaluation),
         *_find_unchecked_items(evaluation),
         *find_warning_risks(evaluation),
         *(Risk("unproven_location", text) for text in evaluation.location_problems),
@@ -73,6 +75,36 @@ def _has_only_findings(report: Evidence) -> bool:
     """A scan also fails if it finds secrets or does not finish."""
     is_scan = get_evidence_kind(report.kind).names_flaws
     return is_scan and report.outcome == EvidenceOutcome.FAIL and not report.facts.get("secrets")
+
+
+def _find_claims(
+    change_request: ChangeRequest, evaluation: ChangeRequestEvaluation
+) -> Iterator[Risk]:
+    """Name each commit, because an approval lets a CI gate match it."""
+    if change_request.imported:  # Gatehouse read these versions from the cluster
+        return
+    items = [step.to for step in evaluation.steps]
+    names: dict[tuple[User, str], tuple[list[str], list[str]]] = {}
+    for claim in find_unseen_claims(
+        change_request.environment_id, [*items, *evaluation.history.versions]
+    ):
+        version = claim.version
+        own, earlier = names.setdefault((claim.person, claim.method), ([], []))
+        if version in items:
+            own.append(
+                f"{version} ({f'commit {version.commit[:12]}' if version.commit else 'no commit'})"
+            )
+        else:
+            earlier.append(str(version))
+    for (person, method), (own, earlier) in names.items():
+        versions = join_with_and(
+            [*own, *([f"the included {join_first(earlier)}"] if earlier else ())]
+        )
+        message = (
+            f"{person.display_name} registered {versions} {method}. "
+            "The content and its authors are that person's claim."
+        )
+        yield Risk("manual_version", message, "#authors-title", "View authors")
 
 
 def _find_unchecked_items(evaluation: ChangeRequestEvaluation) -> Iterator[Risk]:

@@ -1,7 +1,6 @@
 """Non-blocking warnings for approvers, shown on pages and in the API."""
 
 from collections.abc import Iterator
-from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final
 
@@ -13,7 +12,6 @@ from releases.contents.version_changes import VersionChange
 from releases.evaluation.evaluator import ChangeRequestEvaluation
 from releases.evaluation.target_dry_run import WARNING_MARKER, DryRunResult
 from releases.models import InProgressAction
-from releases.policy.quorum import check_quorum_feasibility
 from releases.risks.risk import Risk, Severity
 
 FREEZE_WARNING_PERIOD: Final = timedelta(days=3)
@@ -142,11 +140,7 @@ def _warn_absent_approvers(evaluation: ChangeRequestEvaluation) -> Iterator[str]
         {max(starts_at, evaluation.at) for starts_at, _ in spans if starts_at < soon}
     ):
         absent = {person for person in approvers.away if approvers.away_until(person, time)}
-        rules = [
-            replace(rule, eligible=rule.eligible - (absent - approver_ids))
-            for rule in approvers.quorum_rules(policy.approvals)
-        ]
-        feasibility = check_quorum_feasibility(rules)
+        feasibility = evaluation.review.check_feasibility(absent - approver_ids)
         if not feasibility:
             if time == evaluation.at:
                 when, advice = "now", "A user who manages roles can assign a delegate."

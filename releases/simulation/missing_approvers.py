@@ -5,7 +5,6 @@ from django.utils import timezone
 from catalog.models import Environment, User
 from releases.evaluation.evaluator import ASSIGN_ROLE_HINT, evaluate
 from releases.models import ChangeKind, ChangeRequest, Release
-from releases.policy.quorum import check_quorum_feasibility
 from releases.simulation.dry_run import simulate_change_request
 
 
@@ -28,11 +27,7 @@ def describe_missing_approvers(
         evaluation = simulate_change_request(
             release, environment, kind=kind, has_values=has_values, by=by
         )
-    if evaluation.policy is None or evaluation.approvers is None:
-        return ""
-    result = check_quorum_feasibility(
-        evaluation.approvers.quorum_rules(evaluation.policy.approvals)
-    )
+    result = evaluation.review.check_feasibility()
     if result:
         return ""
     return f"{environment.project.name} {release} to {environment.name}: {result.message} {ASSIGN_ROLE_HINT}"

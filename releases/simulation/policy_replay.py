@@ -187,6 +187,8 @@ class _History:
             results[result.change_request_id].append(result)
         makers: dict[int, set[int]] = defaultdict(set)
         contributors = Contributor.objects.filter(change_request__in=numbers)
+        if policy.cross_review:
+            contributors = contributors.filter(may_approve=False)
         for number, person in contributors.values_list("change_request", "person"):
             makers[number].add(person)
         digests = {request.release.content_digest for request in requests}
@@ -417,7 +419,7 @@ class _Replayer:
         stored = next((result for result in results if result.name == KNOWN_AUTHORS_GATE), None)
         if stored is None or stored.outcome == GateVerdict.PASS:
             return GateVerdict.PASS, ""
-        allowed = self.policy.unknown_authors is UnknownAuthorsAction.ALLOW
+        allowed = self.policy.unknown_authors is not UnknownAuthorsAction.BLOCK
         return GateVerdict.WARN if allowed else GateVerdict.FAIL, "An author is unknown."
 
 

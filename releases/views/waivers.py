@@ -16,6 +16,7 @@ from catalog.models import get_system_user
 from catalog.permissions import Permission, has_permission, require_permission
 from catalog.views.page import Page, PageAction
 from catalog.views.pagination import paginate
+from releases.actions.confirm_waiver import confirm_waiver
 from releases.actions.reevaluate import reevaluate
 from releases.actions.revoke_waiver import revoke_waiver
 from releases.actions.waive import get_waivable_gates, waive_gate
@@ -66,6 +67,12 @@ class WaiverPage(Page):
         can_revoke = has_permission(self.caller, Permission.WAIVE_GATE, waiver.environment)
         return {
             "waiver": waiver,
+            "may_confirm": waiver.is_pending
+            and waiver.waived_by_id != self.caller.pk
+            and (
+                can_revoke
+                or has_permission(self.caller, Permission.APPROVE_CHANGE, waiver.environment)
+            ),
             "crumbs": [("Waivers", reverse("releases:waivers"))],
             "form": RevokeWaiverForm() if waiver.is_standing and can_revoke else None,
         }
@@ -80,6 +87,16 @@ class RevokeWaiver(PageAction, WaiverPage):
     def perform_action(self, fields: dict[str, Any]) -> str:
         revoke_waiver(self.waiver, **fields, by=self.caller)
         return "Waiver revoked."
+
+
+class ConfirmWaiver(PageAction, WaiverPage):
+    """``/waivers/<id>/confirm/``."""
+
+    def get_success_url(self) -> str:
+        return reverse("portal:change-request", args=[self.waiver.change_request_id])
+
+    def perform_action(self, fields: dict[str, Any]) -> str:
+        return f"Gate {confirm_waiver(self.waiver, by=self.caller).gate} waived."
 
 
 class WaivableGate(NamedTuple):
@@ -164,6 +181,8 @@ class WaiveGate(ChangeRequestFormPage):
 
     def perform_action(self, fields: dict[str, Any]) -> str:
         waiver = waive_gate(self.change_request.number, **fields, by=self.caller)
+        if waiver.needs_confirmation:
+            return "Waiver saved. It takes effect when a second person confirms it."
         return f"Gate {waiver.gate} waived."
 
 
@@ -173,5 +192,6 @@ def _get_visible_waivers(page: Page) -> WaiverQuerySet:
         "artifact_version__artifact",
         "change_request",
         "waived_by",
+        "confirmed_by",
         "ended_by",
     )

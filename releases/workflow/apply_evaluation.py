@@ -34,7 +34,7 @@ WORDING_VERSION = 4
 
 _EVALUATION_FIELDS = [
     "blocking", "blocking_wording", "rules", "waiting_for", "running", "notices", "dry_run", "dry_run_due_at",
-    "held_by", "held_until", "check_again_at",
+    "held_by", "held_until", "check_again_at", "unknown_authors",
 ]  # fmt: skip
 """The fields that may change while the state, the statement and the policy stay the same."""
 
@@ -170,6 +170,9 @@ def _store_evaluation(change_request: ChangeRequest, evaluation: ChangeRequestEv
     change_request.blocking_wording = WORDING_VERSION
     change_request.rules = serialize_rule_progress(evaluation)
     change_request.waiting_for = evaluation.get_needed_approvers()
+    change_request.unknown_authors = (
+        [] if evaluation.restored else list(evaluation.authors.unmatched)
+    )
     change_request.running = serialize_for_display(evaluation.steps)
     change_request.notices = collect_warnings(evaluation, change_request.expires_at)
     change_request.held_by = evaluation.start.reasons
@@ -315,6 +318,7 @@ def mark_approved(
         by=by,
         statement_digest=evaluation.digest,
         counted=_serialize_assignment(evaluation),
+        **_serialize_second_person(evaluation),
     )
     _queue_or_wait(change_request, evaluation.start, by=by, changed=())
 
@@ -370,3 +374,17 @@ def _serialize_assignment(evaluation: ChangeRequestEvaluation) -> list[dict[str,
         for approval in evaluation.approvals
         if approval.person_id in assignment
     ]
+
+
+def _serialize_second_person(evaluation: ChangeRequestEvaluation) -> dict[str, Any]:
+    """Return what the verifier needs to judge cross review and unknown authors, where they apply."""
+    review = evaluation.review
+    authors = {person for group in review.authors.values() for person in group} - review.confirmers
+    facts = {
+        "by_authors": [row.pk for row in evaluation.approvals if row.person_id in authors],
+        "confirmations": [
+            row.pk for row in evaluation.approvals if row.person_id in review.confirmers
+        ],
+        "needs_two_people": review.needs_two_people,
+    }
+    return {name: value for name, value in facts.items() if value}

@@ -11,9 +11,11 @@ WITH gone AS (
     DELETE FROM releases_contributor
     WHERE change_request_id = %(number)s::bigint AND person_id <> ALL(%(people)s::bigint[])
 )
-INSERT INTO releases_contributor (change_request_id, person_id)
-SELECT %(number)s::bigint, unnest(%(people)s::bigint[])
-ON CONFLICT DO NOTHING
+INSERT INTO releases_contributor (change_request_id, person_id, may_approve)
+SELECT %(number)s::bigint, person, person = ANY(%(authors)s::bigint[])
+FROM unnest(%(people)s::bigint[]) person
+ON CONFLICT (person_id, change_request_id) DO UPDATE SET may_approve = excluded.may_approve
+    WHERE releases_contributor.may_approve <> excluded.may_approve
 RETURNING person_id
 """
 
@@ -21,4 +23,11 @@ RETURNING person_id
 def sync_contributors(change_request: ChangeRequest, evaluation: ChangeRequestEvaluation) -> None:
     """Update the contributors in the caller's transaction; one query."""
     people = sorted(evaluation.contributors)
-    run_prepared_statement(_SYNC_SQL, {"number": change_request.pk, "people": people})
+    run_prepared_statement(
+        _SYNC_SQL,
+        {
+            "number": change_request.pk,
+            "people": people,
+            "authors": [pk for pk in people if evaluation.contributors[pk]],
+        },
+    )

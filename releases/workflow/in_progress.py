@@ -18,7 +18,7 @@ from releases.audit_events import ReleaseEvent
 from releases.changes.list_rows import get_change_request_url
 from releases.changes.locking import lock_change_request
 from releases.changes.reevaluation import mark_for_evaluation
-from releases.models import Approval, ApprovalDecision, ChangeRequest
+from releases.models import Approval, ChangeRequest
 from releases.states import (
     ACTIVE_STATES,
     OPEN_STATES,
@@ -44,18 +44,21 @@ def find_active_change_requests(cause: WorkInitiator) -> list[UnfinishedWorkItem
 
 
 def find_token_approvals(cause: WorkInitiator) -> list[UnfinishedWorkItem]:
-    """Return the approvals given with the token for changes that have not started; two queries.
+    """Return the approvals given with the token for changes that have not started.
 
     Approvals of a deactivated account are invalidated regardless, so they are not listed.
     """
     if cause.token is None or not cause.account.is_person:
         return []
-    approval_ids = get_ids_from_token_events(cause.token, ReleaseEvent.APPROVED, "data__approval")
+    approval_ids = [
+        pk
+        for event in (ReleaseEvent.APPROVED, ReleaseEvent.CONFIRMED)
+        for pk in get_ids_from_token_events(cause.token, event, "data__approval")
+    ]
     rows = (
         Approval.objects.filter(
             pk__in=approval_ids,
             voided_at=None,
-            decision=ApprovalDecision.APPROVED,
             change_request__state__in=OPEN_STATES,
         )
         .select_related("change_request__release", "change_request__environment")

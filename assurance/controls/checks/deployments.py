@@ -230,6 +230,7 @@ SOURCE: Final = ControlCheckGroup(
         ),
         no_self_approval.REQUESTER_CHECK,
         no_self_approval.CONTRIBUTOR_CHECK,
+        no_self_approval.TOKEN_ISSUER_CHECK,
         ControlCheck(
             name="gates-let-through",
             title="Every policy gate passed or was waived",

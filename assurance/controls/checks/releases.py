@@ -86,7 +86,8 @@ FROM releases_approval a
     LEFT JOIN releases_changerequest cr ON cr.number = a.change_request_id
     LEFT JOIN catalog_environment en ON en.id = cr.environment_id
     LEFT JOIN catalog_project p ON p.id = cr.project_id
-WHERE {IN_PERIOD_SQL.format("a.given_at")} AND {IN_PROJECTS_SQL.format("p.slug")}
+WHERE a.decision <> 'confirmed'
+    AND {IN_PERIOD_SQL.format("a.given_at")} AND {IN_PROJECTS_SQL.format("p.slug")}
     AND {IN_ENVIRONMENT_SQL}
 """
 

@@ -16,7 +16,7 @@ controls:
   - id: CC6.3
     title: Role-based access and separation of duties
     asks: Access is role-based, follows least privilege, separates conflicting duties and is reviewed regularly.
-    shown_by: [access-reviewed, roles-given-by-others, requester-did-not-sign, makers-did-not-sign, policies-activated-by-others]
+    shown_by: [access-reviewed, roles-given-by-others, requester-did-not-sign, makers-did-not-sign, token-issuers-approved, policies-activated-by-others]
   - id: CC6.4
     title: Physical access
     asks: Only authorized personnel can enter the facilities that host the systems.
@@ -56,6 +56,7 @@ controls:
       - signed-before-deployment
       - requester-did-not-sign
       - makers-did-not-sign
+      - token-issuers-approved
       - gates-let-through
       - gates-not-applicable
       - evidence-attached

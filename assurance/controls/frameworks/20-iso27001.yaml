@@ -7,7 +7,7 @@ controls:
   - id: A.5.3
     title: Separation of duties
     asks: No single person can request a change, approve it and set the approval rules.
-    shown_by: [requester-did-not-sign, makers-did-not-sign, policies-activated-by-others, roles-given-by-others, access-reviewed]
+    shown_by: [requester-did-not-sign, makers-did-not-sign, token-issuers-approved, policies-activated-by-others, roles-given-by-others, access-reviewed]
   - id: A.5.15
     title: Access control
     asks: Access for users and service accounts follows rules based on business requirements.
@@ -58,6 +58,7 @@ controls:
       - unprotected-production
       - requester-did-not-sign
       - makers-did-not-sign
+      - token-issuers-approved
       - gates-let-through
       - gates-not-applicable
       - evidence-attached

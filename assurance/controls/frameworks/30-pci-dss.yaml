@@ -7,7 +7,7 @@ controls:
   - id: 6.5.1
     title: Production change procedures
     asks: Each change has a reason, a security impact assessment, an approval, tests and a rollback procedure.
-    shown_by: [reasons-given, approved-before-deployment, production-changes-approved, standard-changes, unprotected-production, makers-did-not-sign, gates-let-through, gates-not-applicable, evidence-attached, outcomes-recorded]
+    shown_by: [reasons-given, approved-before-deployment, production-changes-approved, standard-changes, unprotected-production, makers-did-not-sign, token-issuers-approved, gates-let-through, gates-not-applicable, evidence-attached, outcomes-recorded]
   - id: 6.5.2
     title: Compliance confirmation after significant changes
     asks: After a significant change, all applicable requirements are confirmed to be in place.
@@ -20,7 +20,7 @@ controls:
   - id: 6.5.4
     title: Only reviewed and approved changes are deployed
     asks: Duties are separated between pre-production and production, so that no one can deploy a change alone.
-    shown_by: [requester-did-not-sign, makers-did-not-sign, tried-before-production, digests-compared]
+    shown_by: [requester-did-not-sign, makers-did-not-sign, token-issuers-approved, tried-before-production, digests-compared]
   - id: 6.5.5
     title: No live card numbers in pre-production
     asks: Live account numbers are not used in test environments unless those are protected like production.

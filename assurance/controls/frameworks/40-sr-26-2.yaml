@@ -21,7 +21,7 @@ controls:
   - id: validation
     title: Independent validation
     asks: Qualified people who did not develop the model examine it and can block its use.
-    shown_by: [models-validated, makers-did-not-sign, requester-did-not-sign]
+    shown_by: [models-validated, makers-did-not-sign, token-issuers-approved, requester-did-not-sign]
   - id: change
     title: Model change control
     asks: A new model version is approved before use, and the deployed version matches the approved one.

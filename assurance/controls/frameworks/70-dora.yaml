@@ -20,7 +20,7 @@ controls:
   - id: Art.9(4)(e)
     title: Change management
     asks: Changes are recorded, tested, assessed, approved, implemented and verified in a controlled manner.
-    shown_by: [reasons-given, approved-before-deployment, production-changes-approved, standard-changes, unprotected-production, makers-did-not-sign, gates-let-through, gates-not-applicable, evidence-attached, tried-before-production, outcomes-recorded, digests-compared]
+    shown_by: [reasons-given, approved-before-deployment, production-changes-approved, standard-changes, unprotected-production, makers-did-not-sign, token-issuers-approved, gates-let-through, gates-not-applicable, evidence-attached, tried-before-production, outcomes-recorded, digests-compared]
   - id: Art.10
     title: Anomaly detection
     asks: Mechanisms to detect anomalies are in place and are tested.
@@ -45,7 +45,7 @@ controls:
   - id: RTS-17
     title: Change management procedures
     asks: Approvers are independent of requesters and implementers. Procedures cover testing, rollback and emergency changes.
-    shown_by: [requester-did-not-sign, makers-did-not-sign, policies-activated-by-others, gates-let-through, gates-not-applicable, emergencies-reviewed]
+    shown_by: [requester-did-not-sign, makers-did-not-sign, token-issuers-approved, policies-activated-by-others, gates-let-through, gates-not-applicable, emergencies-reviewed]
   - id: RTS-21
     title: Access control procedures
     asks: Access is based on need, duties are separated, and access is reviewed at least yearly, or every six months for critical systems.

@@ -109,7 +109,11 @@ SELECT 'CR-' || c.number AS change_request, c.project, c.environment, en.tier,
             '; ' ORDER BY b ->> 'name'), '')
         FROM jsonb_array_elements(st.document -> 'baselines') b) AS baselines,
     coalesce(st.document #> '{{standard,result}}' = 'true', false) AS standard_change,
-    coalesce(g.passed, 0) AS gates_passed, coalesce(g.inapplicable, '') AS gates_not_applicable
+    coalesce(g.passed, 0) AS gates_passed, coalesce(g.inapplicable, '') AS gates_not_applicable,
+    (SELECT coalesce(string_agg(u.pseudonym, ' ' ORDER BY u.pseudonym COLLATE "C"), '')
+        FROM releases_approval a JOIN catalog_user u ON u.id = a.person_id
+        WHERE a.change_request_id = c.number AND a.decision = 'confirmed' AND a.voided_at IS NULL
+    ) AS confirmed_by
 FROM chosen c
     JOIN releases_changerequest cr ON cr.number = c.number
     JOIN catalog_project p ON p.id = cr.project_id
@@ -140,7 +144,7 @@ SELECT a.id AS approval, 'CR-' || c.number AS change_request, u.pseudonym AS per
     st.digest AS statement_digest, a.given_at, a.voided_at, a.void_reason,
     e.uid AS event, e.idx AS leaf_index, encode(e.leaf_hash, 'hex') AS leaf_hash, a.reauthentication
 FROM chosen c
-    JOIN releases_approval a ON a.change_request_id = c.number
+    JOIN releases_approval a ON a.change_request_id = c.number AND a.decision <> 'confirmed'
     JOIN releases_statement st ON st.id = a.statement_id
     JOIN catalog_user u ON u.id = a.person_id
     LEFT JOIN recorded e ON e.approval = a.id::text
@@ -211,13 +215,14 @@ _WAIVERS: Final = f"""
 WITH {CHANGES_IN_SCOPE_CTE},
 used AS (
     SELECT w.id FROM chosen c JOIN releases_waiver w ON w.change_request_id = c.number
+    WHERE NOT w.needs_confirmation
     UNION
     SELECT g.waiver_id FROM chosen c JOIN releases_gateresult g ON g.change_request_id = c.number
 )
 SELECT w.id AS waiver, 'CR-' || w.change_request_id AS change_request, w.gate,
     a.name || ' ' || v.version AS version, en.name AS environment, w.outcome,
     w.compensating_control <> '' AS compensated, u.pseudonym AS waived_by, w.waived_at, w.expires_at,
-    w.ended_at
+    w.ended_at, (SELECT pseudonym FROM catalog_user WHERE id = w.confirmed_by_id) AS confirmed_by
 FROM used
     JOIN releases_waiver w ON w.id = used.id
     JOIN catalog_environment en ON en.id = w.environment_id
@@ -275,7 +280,7 @@ _COLUMNS: Final = {
     "approvals_required": "Total number of approvals that the policy requires",
     "approved_by": "Pseudonyms of the users with valid approvals",
     "approver_is_requester": "Y if an approver also requested the change (a violation)",
-    "approver_is_sealer": "Y if an approver also created the release (a violation)",
+    "approver_is_sealer": "Y if an approver also created the release (a violation, except in a rollback)",
     "artifact": "Name of the artifact",
     "authors": "Number of known authors; packs do not include their identities",
     "baselines": "Name, version and digest of each baseline policy that also applied",
@@ -346,6 +351,7 @@ _COLUMNS: Final = {
     "waiver": "ID of the waiver",
     "voided_at": "Time the approval was invalidated (UTC); empty while it is valid",
     "gates_passed": "Number of gates that checked something and passed",
+    "confirmed_by": "Pseudonyms of those who confirmed it as the second person; not approvers",
     "gates_not_applicable": "Gates that were not applicable, because they checked nothing",
 }
 
@@ -437,7 +443,7 @@ SOURCE: Final = PopulationSource(
                 JOIN audit_event e ON e.stream = c.stream
                 WHERE e.type IN ('releases.approved', 'releases.rejected')""",
             actual=f"""WITH {CHANGES_IN_SCOPE_CTE} SELECT count(*) FROM chosen c
-                JOIN releases_approval a ON a.change_request_id = c.number""",
+                JOIN releases_approval a ON a.change_request_id = c.number AND a.decision <> 'confirmed'""",
         ),
         PopulationReconciliation(
             check="Releases: audit log vs. database",

@@ -28,6 +28,7 @@ _REPLAYED_TYPES = frozenset(
         "releases.approvals_voided",
         "releases.approved",
         "releases.blocked",
+        "releases.confirmed",
         "releases.awaiting_approval",
         RULES_NOT_MET,
         "releases.deployed",

@@ -32,7 +32,7 @@ _CHANGE_COLUMNS = (
     *_IMMUTABLE_COLUMNS, "tier", "state", "policy", "policy_version", "policy_digest", "statement_digest",
     "approvals_required", "approvals_given", "approved_by", "approver_is_requester", "approver_is_sealer",
     "first_approved_at", "last_approved_at", "rules_met_at", "deployment_started_at", "deployed_at",
-    "approval_before_deployment", "events", "unsealed_events", "last_leaf",
+    "approval_before_deployment", "events", "unsealed_events", "last_leaf", "confirmed_by",
 )  # fmt: skip
 """Change request columns that can be derived from the entries."""
 
@@ -92,6 +92,7 @@ class PopulationChecks(PackFiles):
                 number, f"the row lists {sealed} entries, but the pack has {change.events}"
             )
         expected = self.history.get_expected_cells(change)
+        row = {"confirmed_by": expected["confirmed_by"], **row}  # packs of 0.4.0 lack the column
         may_have_progressed = self._may_have_progressed(row["change_request"])
         if may_have_progressed:
             expected = {column: expected[column] for column in _IMMUTABLE_COLUMNS}

@@ -19,7 +19,12 @@ from deployments.trains.actions.approve_members import ApprovalResult, approve_m
 from deployments.trains.forms import ApproveMembersForm
 from deployments.trains.models import TrainMember
 from deployments.trains.views.trains import BaseTrainPage
-from releases.changes.list_rows import get_approvable_rules, join_with_and, summarize_blockers
+from releases.changes.list_rows import (
+    get_approvable_rules,
+    is_listed,
+    join_with_and,
+    summarize_blockers,
+)
 from releases.errors import ReauthenticationRequired
 from releases.evaluation.gate_summary import summarize_gates
 from releases.models import ChangeRequest, GateResult, ReleaseItem
@@ -149,8 +154,11 @@ def _build_review(member: TrainMember, user: User, shared_notices: list[str]) ->
     gates = list(request.gate_results.all())
     notable = [gate for gate in gates if gate.status != GateVerdict.PASS]
     is_awaiting = request.state == ChangeRequestState.AWAITING_APPROVAL
-    can_approve = is_awaiting and user.pk in request.waiting_for
-    if can_approve:
+    can_confirm = is_awaiting and is_listed(request.rules, "can_confirm", user)
+    can_approve = is_awaiting and user.pk in request.waiting_for and not can_confirm
+    if can_confirm:
+        note = f"You cannot approve {request.label}. Open it to confirm the work of the others."
+    elif can_approve:
         rules = " or ".join(get_approvable_rules(request.rules, user))
         note = f"Your approval counts toward {rules}." if rules else ""
     else:

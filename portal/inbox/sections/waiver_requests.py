@@ -23,7 +23,8 @@ class WaiverRequestsSection(InboxSection):
             WHERE held.content_object_id = blocked.environment_id AND held.user_id = %(caller)s
               AND (held.expires_at IS NULL OR held.expires_at > statement_timestamp()))
           AND NOT EXISTS (SELECT FROM releases_contributor own
-            WHERE own.change_request_id = blocked.number AND own.person_id = %(caller)s)
+            WHERE own.change_request_id = blocked.number AND own.person_id = %(caller)s
+              AND NOT own.may_approve AND wr.waiver_id IS NULL)
         GROUP BY wr.change_request_id
     ) oldest JOIN releases_changerequest cr USING (number) WHERE true"""
     order = "oldest.id"

@@ -1,6 +1,7 @@
 """Setup step: assign a user to each approver group that the policies require."""
 
 from collections import Counter
+from collections.abc import Iterator
 from typing import Any, Final
 
 from django import forms
@@ -63,11 +64,14 @@ class ApproversStep(SetupStep):
             for rules in state.rules
         )
         messages = list(dict.fromkeys(result.message for result in results if not result))
-        if not messages:
-            return StepProgress(
-                is_done=True, messages=["Every approval rule has enough approvers."]
-            )
         members = reverse("catalog:project-members", args=[state.project.slug])
+        if not messages:
+            notes = list(dict.fromkeys(_warn_about_authors(state)))
+            return StepProgress(
+                is_done=True,
+                messages=["Every approval rule has enough approvers.", *notes],
+                links=[(members, "Manage members")] if notes else [],
+            )
         # Every group has members, but they overlap. An administrator must choose whom to add.
         links = [] if find_understaffed_rules(state) else [(members, "Manage members")]
         return StepProgress(messages=messages, links=links)
@@ -98,6 +102,19 @@ def find_understaffed_rules(state: SetupState) -> list[ApprovalRule]:
         rule for rule in role_rules if len(_get_approver_ids(rule, state)) < rule.required
     )
     return list({rule.roles: rule for rule in understaffed}.values())
+
+
+def _warn_about_authors(state: SetupState) -> Iterator[str]:
+    for policy in state.combined_policies.values():
+        for rule in policy.approvals:
+            if (
+                policy.accepts_confirmations
+                and len(_get_approver_ids(rule, state)) == rule.required
+            ):
+                yield (
+                    f"{rule.title or rule.name} needs one more for commits by an approver or an unknown "
+                    "author. Give its role to everyone who commits."
+                )
 
 
 def _get_field_name(rule: ApprovalRule) -> str:

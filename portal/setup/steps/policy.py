@@ -143,9 +143,7 @@ def _build_choices(offered: Iterable[PolicyVersion], state: SetupState) -> list[
 
 
 def _format_policy(version: PolicyVersion) -> str:
-    scope = (
-        "; checks only images until it is updated" if get_preset_update(version.document) else ""
-    )
+    scope = "; a preset update is available" if get_preset_update(version.document) else ""
     return f"{version.policy.title} ({_summarize_requirements(version.document)}{scope})"
 
 

@@ -1,15 +1,15 @@
 """Who is involved in a change request. ``catalog.access.involvement`` adds their delegates.
 
-Involved are the requester, the release creator, commit authors, model trainers, people whose manually
-uploaded evidence a gate reads, and issuers of unconfirmed credentials that did any of this. The people who
-caused an automatic request count as its requesters.
+Involved are the requester, the release creator, registrars of the versions that it adds, commit authors,
+model trainers, people whose manually uploaded evidence a gate reads, and issuers of unconfirmed credentials
+that did any of this. The people who caused an automatic request count as its requesters.
 """
 
 from collections.abc import Iterable, Sequence
 from collections.abc import Set as AbstractSet
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import datetime
-from typing import Final
+from typing import Final, Self
 
 from django.utils import timezone
 
@@ -17,7 +17,14 @@ from catalog.access.delegations import load_delegations
 from catalog.access.involvement import Involvement
 from catalog.access.issuers import find_issuers
 from catalog.artifacts.identity import find_earlier_registrations
-from catalog.models import ArtifactKind, ArtifactVersion, User
+from catalog.models import (
+    ArtifactKind,
+    ArtifactVersion,
+    EnvironmentUserObjectPermission,
+    User,
+    UserKind,
+)
+from catalog.permissions import Permission
 from models_registry.models import RetrainingRequest
 from releases.changes.auto_promotion import get_auto_promotion
 from releases.contents.authorship import ReleaseAuthors, match_authors
@@ -31,8 +38,29 @@ _PROMOTED: Final = "requested the change that this one promotes automatically"
 _ISSUED: Final = "issued an unconfirmed credential that was used for this change"
 
 
+@dataclass(frozen=True)
 class ChangeInvolvement(Involvement):
-    """The people involved in one change request."""
+    """The people involved in one change request.
+
+    Attributes:
+        cross_reviewers: under cross review, those who are involved only as commit authors.
+    """
+
+    cross_reviewers: frozenset[int] = frozenset()
+
+    def including(self, people: Iterable[int], reason: str) -> Self:
+        """Return a copy with more people, who are then more than commit authors."""
+        added = dict.fromkeys(people, reason)
+        return replace(
+            self,
+            direct={**self.direct, **added, **self.without_cross_reviewers().direct},
+            cross_reviewers=self.cross_reviewers.difference(added),
+        )
+
+    def without_cross_reviewers(self) -> Self:
+        """Return those who may not approve or waive even together with a second person."""
+        direct = {pk: why for pk, why in self.direct.items() if pk not in self.cross_reviewers}
+        return replace(self, direct=direct, cross_reviewers=frozenset())
 
     def with_uploaders(self, people: Iterable[int]) -> "ChangeInvolvement":
         """Return a copy that includes these uploaders of manual evidence."""
@@ -55,30 +83,40 @@ class ChangeInvolvement(Involvement):
 def find_involvement(
     change_request: ChangeRequest,
     versions: Sequence[ArtifactVersion],
+    added: Sequence[ArtifactVersion],
     authors: ReleaseAuthors,
     earlier_approvers: AbstractSet[int] = frozenset(),
+    *,
+    cross_review: bool = False,
 ) -> ChangeInvolvement:
     """Return who is involved, except uploaders: those are known once the gates have been evaluated.
 
     Args:
+        versions: the release's versions.
+        added: the versions that the change adds or includes.
         earlier_approvers: people who approved before authors of skipped versions counted. The older
             author rule applies to them, so that an upgrade keeps their approvals valid.
     """
     release = change_request.release
-    direct = {
+    writers = {
         person: f"{contribution} in this release"
-        for person, contribution in authors.known.items()
+        for person, contribution in {**authors.known, **authors.other_roles}.items()
         if person not in earlier_approvers or person in authors.legacy_known
     }
-    direct |= _find_trainers(versions)
-    issuers = find_issuers(pk for row in (release, *versions) for pk in row.confirmation_ids)
-    direct |= dict.fromkeys(issuers.values(), _ISSUED)
-    direct[release.sealed_by_id] = "created this release"
+    # Released verifiers reject an approval by the registrar of any model in the release.
+    models = [version for version in versions if version.artifact.kind == ArtifactKind.MODEL]
     requesters = _find_requesters(change_request)
+    others = {
+        **{person: why for person, why in writers.items() if person in authors.other_roles},
+        **_find_registrars([*added, *models], release.confirmation_ids),
+        release.sealed_by_id: "created this release",
+        **requesters,
+    }
     return ChangeInvolvement(
-        direct | requesters,
+        writers | others,
         load_delegations(change_request.project_id),
         _get_acts(change_request, requesters),
+        frozenset(writers.keys() - others if cross_review else ()),
     )
 
 
@@ -88,17 +126,32 @@ def limit_to_requesters(
     """Return who may not approve a rollback to content that was already approved in the environment."""
     requesters = _find_requesters(change_request)
     acts = [(person, at) for person, at in involvement.acts if person in requesters]
-    return replace(involvement, direct=requesters, acts=acts)
+    return replace(involvement, direct=requesters, acts=acts, cross_reviewers=frozenset())
 
 
 def get_recorded_involvement(change_request: ChangeRequest) -> ChangeInvolvement:
     """Return who was involved at the last evaluation; for requests that have started deploying."""
-    people = change_request.contributors.values_list("person", flat=True)
+    people = dict(change_request.contributors.values_list("person", "may_approve"))
     return ChangeInvolvement(
         dict.fromkeys(people, "were involved in this change"),
         load_delegations(change_request.project_id),
         _get_acts(change_request, _find_requesters(change_request)),
+        frozenset(person for person, may_approve in people.items() if may_approve),
     )
+
+
+def admit_authors_if_needed(
+    involvement: ChangeInvolvement, change_request: ChangeRequest, permission: Permission
+) -> ChangeInvolvement:
+    """Let the authors of a cross-reviewed change follow it up if nobody else has the permission."""
+    if not involvement.cross_reviewers or not change_request.rules:
+        return involvement
+    others = (
+        EnvironmentUserObjectPermission.objects.with_permission(permission.codename)
+        .filter(content_object_id=change_request.environment_id, user__kind=UserKind.PERSON)
+        .exclude(user__in=involvement.get_involved(timezone.now()))
+    )
+    return involvement if others.exists() else involvement.without_cross_reviewers()
 
 
 def get_model_involvement(version: ArtifactVersion) -> ChangeInvolvement:
@@ -108,12 +161,13 @@ def get_model_involvement(version: ArtifactVersion) -> ChangeInvolvement:
 
 
 def find_model_authors(versions: Sequence[ArtifactVersion]) -> dict[int, str]:
-    """Return account id → how it contributed to one of these model versions."""
-    return (
-        {**match_authors(get_credits(versions)).known, **_find_trainers(versions)}
-        if versions
-        else {}
-    )
+    """Return account id → how it contributed to one of these model versions, under any label."""
+    if not versions:
+        return {}
+    labels = [
+        row for rows in (versions, *find_earlier_registrations(versions).values()) for row in rows
+    ]
+    return {**match_authors(get_credits(labels)).known, **_find_registrars(labels)}
 
 
 def require_independent_verifier(change_request: ChangeRequest, user: User) -> None:
@@ -126,7 +180,8 @@ def require_independent_verifier(change_request: ChangeRequest, user: User) -> N
     """
     environment = change_request.environment
     if environment.protected and change_request.kind != ChangeKind.ROLLBACK:
-        get_recorded_involvement(change_request).require_uninvolved(
+        involvement = get_recorded_involvement(change_request)
+        admit_authors_if_needed(involvement, change_request, Permission.DEPLOY).require_uninvolved(
             user, f"{environment.name} is protected, so you cannot verify your own change"
         )
 
@@ -154,26 +209,20 @@ def _get_acts(
     ]
 
 
-def _find_trainers(versions: Sequence[ArtifactVersion]) -> dict[int, str]:
-    """Return who trained, registered or ordered these models, also under an earlier label.
-
-    Prompts and hosted models count as models.
-    """
-    kinds = {ArtifactKind.MODEL, ArtifactKind.PROMPT, ArtifactKind.HOSTED_MODEL}
-    models = [version for version in versions if version.artifact.kind in kinds]
-    if not models:
-        return {}
-    originals = [row for rows in find_earlier_registrations(models).values() for row in rows]
-    trainers = dict(match_authors(get_credits(originals)).known)
-    by_id = {version.pk: version for version in (*originals, *models)}
-    orders = RetrainingRequest.objects.filter(version__artifact_version__in=by_id)
-    confirmations = [pk for version in by_id.values() for pk in version.confirmation_ids]
-    for person, version_id, confirmation_ids in orders.values_list(
-        "requested_by", "version__artifact_version", "confirmation_ids"
-    ):
-        confirmations += confirmation_ids
-        trainers[person] = f"requested the training of {by_id[version_id]}"
-    for version in by_id.values():
+def _find_registrars(
+    versions: Sequence[ArtifactVersion], confirmation_ids: Iterable[int] = ()
+) -> dict[int, str]:
+    """Return who registered these versions or ordered their training, and who issued their credentials."""
+    found = {}
+    confirmations = [*confirmation_ids, *(pk for row in versions for pk in row.confirmation_ids)]
+    if models := {row.pk: row for row in versions if row.artifact.kind == ArtifactKind.MODEL}:
+        orders = RetrainingRequest.objects.filter(version__artifact_version__in=models)
+        for person, version_id, ids in orders.values_list(
+            "requested_by", "version__artifact_version", "confirmation_ids"
+        ):
+            confirmations += ids
+            found[person] = f"requested the training of {models[version_id]}"
+    for version in reversed(versions):
         kind = version.artifact.get_kind_display().lower()
-        trainers[version.registered_by_id] = f"registered the {kind} {version}"
-    return dict.fromkeys(find_issuers(confirmations).values(), _ISSUED) | trainers
+        found[version.registered_by_id] = f"registered the {kind} {version}"
+    return dict.fromkeys(find_issuers(confirmations).values(), _ISSUED) | found

@@ -56,18 +56,16 @@ def combine_policies(policies: Sequence[Policy]) -> Policy:
 
     The result has no `standard` section: a standard change is exempt from one policy's rules only.
     """
-    strict_authors = any(
-        policy.unknown_authors is UnknownAuthorsAction.BLOCK for policy in policies
-    )
     return Policy(
         gates=tuple(gate for policy in policies for gate in policy.gates),
         approvals=combine_rules(policy.approvals for policy in policies),
         baseline_requires=tuple(
             requires for policy in policies for requires in policy.promotion_requirements
         ),
-        unknown_authors=UnknownAuthorsAction.BLOCK
-        if strict_authors
-        else UnknownAuthorsAction.ALLOW,
+        unknown_authors=UnknownAuthorsAction.strictest(
+            {policy.unknown_authors for policy in policies}
+        ),
+        cross_review=all(policy.cross_review for policy in policies),
         reauthentication=_strictest({policy.reauthentication for policy in policies}),
         approval_ttl_hours=_shortest(policy.approval_ttl_hours for policy in policies),
         request_ttl_hours=_shortest(policy.request_ttl_hours for policy in policies),

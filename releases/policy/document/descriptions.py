@@ -40,9 +40,17 @@ _ARTIFACT_KIND_LABELS: Final = {
 }
 _HOURS_PER_DAY: Final = 24
 _NO_SELF_APPROVAL: Final = (
-    "The requester, the release creator and the authors cannot approve their own change. No "
-    "policy can allow it."
+    "The requester, the release creator and the authors cannot approve their own change."
 )
+_CROSS_REVIEW: Final = (
+    "Authors may approve, but every commit needs its approvals from other people. Requesters, release "
+    "creators and registrars cannot approve; they can confirm other people's commits."
+)
+_UNKNOWN_AUTHORS: Final = {
+    UnknownAuthorsAction.BLOCK: "Approval is blocked while the author of an item is unknown.",
+    UnknownAuthorsAction.SECOND_APPROVER: "A change with an unknown author needs two different people.",
+    UnknownAuthorsAction.ALLOW: "Approval is allowed even if the author of an item is unknown.",
+}
 # The conventional order of fields; the database does not preserve any.
 _FIELD_ORDER: Final = (
     "schema", "description", "gates", "requires", "approvals", "standard", "emergency", "rollback",
@@ -57,7 +65,7 @@ _FIELD_ORDER: Final = (
     "min_ratio", "max_difference", "min_n", "attributes", "small_slices",
     "licenses", "allow", "deny", "unknown", "except", "on_fail", "on_inconclusive",
     "satisfied_by", "max_age_hours", "required", "roles", "teams", "users",
-    "verified_in", "soak_hours", "unknown_authors",
+    "verified_in", "soak_hours", "unknown_authors", "second_approver", "authors",
 )  # fmt: skip
 
 
@@ -115,10 +123,8 @@ def summarize_requirements(policy: Policy, kind: str) -> str:
 def describe_separation_of_duties(policy: Policy) -> list[str]:
     """Describe separation of duties and the time limits."""
     return [
-        _NO_SELF_APPROVAL,
-        "Approval is blocked while the author of an item is unknown."
-        if policy.unknown_authors == UnknownAuthorsAction.BLOCK
-        else "Approval is allowed even if the author of an item is unknown.",
+        _CROSS_REVIEW if policy.cross_review else _NO_SELF_APPROVAL,
+        _UNKNOWN_AUTHORS[policy.unknown_authors],
         *_describe_reauthentication(policy),
         *describe_time_limits(policy),
     ]

@@ -38,10 +38,16 @@ IMPLIED_EVIDENCE_KINDS: Final = {"fairness": "fairness", "licenses": "sbom"}
 
 
 class UnknownAuthorsAction(StrEnum):
-    """How to treat a release item whose author has no account."""
+    """How to treat a release item whose author has no account, strictest first."""
 
     BLOCK = "block"
+    SECOND_APPROVER = "second_approver"
+    """A document says `block` with `second_approver`, so that 0.4.0 can still read it."""
     ALLOW = "allow"
+
+    @classmethod
+    def strictest(cls, actions: Collection["UnknownAuthorsAction"]) -> "UnknownAuthorsAction":
+        return next(action for action in cls if action in actions)
 
 
 @dataclass(frozen=True, slots=True)
@@ -116,12 +122,14 @@ class EmergencyRules:
 
 @dataclass(frozen=True, slots=True)
 class Policy:
-    """One version of a policy. No policy can allow users to approve their own changes."""
+    """One version of a policy. No policy can let a user be the only approver of their own work."""
 
     gates: tuple[Gate, ...]
     approvals: tuple[ApprovalRule, ...]
     requires: PromotionRequirement = PromotionRequirement()
     unknown_authors: UnknownAuthorsAction = UnknownAuthorsAction.BLOCK
+    cross_review: bool = False
+    """Whether commit authors may approve each other's commits."""
     reauthentication: ReauthenticationRequirement | None = None
     """How approvers must re-authenticate; None if they need not."""
     approval_ttl_hours: int | None = None
@@ -142,6 +150,11 @@ class Policy:
     def promotion_requirements(self) -> tuple[PromotionRequirement, ...]:
         """Every `requires` section that applies."""
         return (self.requires, *self.baseline_requires)
+
+    @property
+    def accepts_confirmations(self) -> bool:
+        """Whether requesters and registrars, who cannot approve, may confirm a change."""
+        return self.cross_review or self.unknown_authors is UnknownAuthorsAction.SECOND_APPROVER
 
     @property
     def all_approval_rules(self) -> tuple[ApprovalRule, ...]:
@@ -204,7 +217,10 @@ class Policy:
             gates=tuple(_parse_gate(gate) for gate in document["gates"]),
             approvals=tuple(_parse_approval_rule(rule) for rule in document["approvals"]),
             requires=_parse_requires(document.get("requires", {})),
-            unknown_authors=UnknownAuthorsAction(separation.get("unknown_authors", "block")),
+            unknown_authors=UnknownAuthorsAction.SECOND_APPROVER
+            if separation.get("second_approver")
+            else UnknownAuthorsAction(separation.get("unknown_authors", "block")),
+            cross_review=separation.get("authors") == "cross_review",
             reauthentication=ReauthenticationRequirement(document["reauthentication"])
             if "reauthentication" in document
             else None,

@@ -46,6 +46,7 @@ def validate(
         *_check_duplicate_names("approvals", [rule.name for rule in policy.approvals]),
         *find_gate_problems(policy.gates, known_evidence_kinds),
         *_check_soak(policy),
+        *_check_second_approver(document.get("separation_of_duties", {})),
         *_rule_problems("$.approvals", policy.approvals, known_roles),
         *_problems_by_kind(policy, known_roles),
     ]
@@ -70,6 +71,14 @@ def _check_duplicate_names(section: str, names: list[str]) -> Iterator[PolicyPro
         if counts[name]:
             yield PolicyProblem(f"$.{section}[{index}].name", f"The name {name} is used twice.")
         counts[name] += 1
+
+
+def _check_second_approver(separation: Mapping[str, Any]) -> Iterator[PolicyProblem]:
+    if separation.get("second_approver") and separation.get("unknown_authors") == "allow":
+        yield PolicyProblem(
+            "$.separation_of_duties.second_approver",
+            'A second approver replaces the block on unknown authors. Set unknown_authors to "block".',
+        )
 
 
 def _check_soak(policy: Policy) -> Iterator[PolicyProblem]:

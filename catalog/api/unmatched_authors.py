@@ -1,0 +1,131 @@
+"""REST API for the authors who match no account, and for claims to be one of them."""
+
+from typing import Any
+
+from rest_framework import serializers
+from rest_framework.request import Request
+from rest_framework.response import Response
+
+from catalog.actions.identity_claims import (
+    claim_identity,
+    confirm_identity_claim,
+    reject_identity_claim,
+)
+from catalog.api.endpoint import BaseApiView, get_or_not_found
+from catalog.api.identities import NewIdentitySerializer
+from catalog.api.openapi import api_operation
+from catalog.api.users import IdentitySerializer
+from catalog.artifacts.unmatched_authors import find_unmatched_authors, get_claims
+from catalog.models import IdentityClaim, IdentityKind
+from catalog.models import TokenScope as Scope
+
+
+class IdentityClaimSerializer(serializers.Serializer[Any]):
+    """A user's unconfirmed claim to be an author."""
+
+    id = serializers.IntegerField()
+    user = serializers.CharField(source="user.username")
+
+
+class UnmatchedAuthorSerializer(serializers.Serializer[Any]):
+    """An author who matches no account."""
+
+    kind = serializers.ChoiceField(IdentityKind.choices)
+    value = serializers.CharField()
+    name = serializers.CharField()
+    artifact_version = serializers.IntegerField(
+        source="version.pk", help_text="The newest version with this author."
+    )
+    suggestions = serializers.ListField(
+        child=serializers.CharField(),
+        source="suggested_usernames",
+        help_text="Members with a similar name or address.",
+    )
+    claims = IdentityClaimSerializer(many=True)
+
+
+class UnmatchedAuthorsSerializer(serializers.Serializer[Any]):
+    """A project's unmatched authors, most recent first."""
+
+    results = UnmatchedAuthorSerializer(many=True)
+
+
+class AuthorsEndpoint(BaseApiView):
+    def get_claim(self, slug: str, pk: int) -> IdentityClaim:
+        return get_or_not_found(get_claims(self.get_project(slug)).filter(pk=pk), f"no claim {pk}")
+
+
+class UnmatchedAuthorsView(AuthorsEndpoint):
+    """``projects/{slug}/unmatched-authors/``."""
+
+    @api_operation(
+        "people",
+        "List unmatched authors",
+        name="unmatched_authors_list",
+        response=UnmatchedAuthorsSerializer,
+    )
+    def get(self, request: Request, slug: str) -> Response:
+        """Leaves out Git providers, dependency bots and coding agents, which need no account."""
+        authors = find_unmatched_authors(self.get_project(slug))
+        return Response(UnmatchedAuthorsSerializer({"results": authors}).data)
+
+
+class ClaimsView(AuthorsEndpoint):
+    """``projects/{slug}/unmatched-authors/claims/``."""
+
+    required_scope = Scope.APPROVE
+
+    @api_operation(
+        "people",
+        "Claim an author identity",
+        name="unmatched_authors_claim",
+        body=NewIdentitySerializer,
+        response=IdentityClaimSerializer,
+        status=201,
+        scope=Scope.APPROVE,
+    )
+    def post(self, request: Request, slug: str) -> Response:
+        """You count as this author at once. The author stays unknown until someone else confirms it."""
+        claim = claim_identity(
+            self.get_project(slug), **self.validate_body(NewIdentitySerializer), by=self.caller
+        )
+        return Response(IdentityClaimSerializer(claim).data, status=201)
+
+
+class ConfirmClaimView(AuthorsEndpoint):
+    """``projects/{slug}/unmatched-authors/claims/{id}/confirm/``."""
+
+    required_scope = Scope.APPROVE
+
+    @api_operation(
+        "people",
+        "Confirm a claim to an identity",
+        name="unmatched_authors_confirm",
+        response=IdentitySerializer,
+        scope=Scope.APPROVE,
+    )
+    def post(self, request: Request, slug: str, pk: int) -> Response:
+        """Requires ``manage_people``, or ``approve_change`` or ``manage_members`` in all their projects."""
+        return Response(
+            IdentitySerializer(
+                confirm_identity_claim(self.get_claim(slug, pk), by=self.caller)
+            ).data
+        )
+
+
+class RejectClaimView(AuthorsEndpoint):
+    """``projects/{slug}/unmatched-authors/claims/{id}/reject/``."""
+
+    required_scope = Scope.APPROVE
+
+    @api_operation(
+        "people",
+        "Reject a claim to an identity",
+        name="unmatched_authors_reject",
+        status=204,
+        scope=Scope.APPROVE,
+    )
+    def post(self, request: Request, slug: str, pk: int) -> Response:
+        """Requires the same permissions as confirming it. You cannot decide your own claim."""
+        reject_identity_claim(self.get_claim(slug, pk), by=self.caller)
+        return Response(status=204)

@@ -1,0 +1,90 @@
+"""The page that lists a project's unmatched authors, and its actions."""
+
+from typing import Any
+
+from django.shortcuts import get_object_or_404
+from django.urls import reverse
+from django.utils.functional import cached_property
+
+from catalog.actions.add_identity import add_identity
+from catalog.actions.identity_claims import (
+    claim_identity,
+    confirm_identity_claim,
+    reject_identity_claim,
+)
+from catalog.artifacts.unmatched_authors import find_unmatched_authors, get_claims
+from catalog.db.validation import check_text
+from catalog.errors import InvalidInput
+from catalog.models import IdentityClaim, User
+from catalog.permissions import GlobalPermission, has_global_permission, require_global_permission
+from catalog.views.page import PageAction
+from catalog.views.projects import ProjectPage
+
+
+class UnmatchedAuthorsPage(ProjectPage):
+    """``/projects/<slug>/unmatched-authors/``."""
+
+    template_name = "catalog/unmatched_authors.html"
+
+    def get_success_url(self) -> str:
+        return reverse("catalog:unmatched-authors", args=[self.project.slug])
+
+    def get_context(self) -> dict[str, Any]:
+        return {
+            "project": self.project,
+            "crumbs": self.crumbs,
+            "authors": find_unmatched_authors(self.project),
+            "may_link": has_global_permission(self.caller, GlobalPermission.MANAGE_USERS),
+        }
+
+
+class AuthorAction(PageAction, UnmatchedAuthorsPage):
+    """An action on one row. Rows have no form of their own, so errors appear as a banner."""
+
+    @property
+    def identity(self) -> dict[str, str]:
+        return {name: self.request.POST.get(name, "") for name in ("kind", "value")}
+
+    @cached_property
+    def claim(self) -> IdentityClaim:
+        return get_object_or_404(get_claims(self.project), pk=self.kwargs["pk"])
+
+
+class ClaimAuthor(AuthorAction):
+    """``…/unmatched-authors/claims/``."""
+
+    def perform_action(self, fields: dict[str, Any]) -> str:
+        claim = claim_identity(self.project, **self.identity, by=self.caller)
+        return f"You now count as {claim.value}. Ask a colleague to confirm it on this page."
+
+
+class LinkAuthor(AuthorAction):
+    """``…/unmatched-authors/link/``."""
+
+    def perform_action(self, fields: dict[str, Any]) -> str:
+        _ = self.project  # Check visibility first.
+        require_global_permission(GlobalPermission.MANAGE_USERS, self.caller)
+        username = check_text("username", self.request.POST.get("username", ""), max_length=150)
+        account = User.objects.filter(username__iexact=username.strip()).first()
+        if account is None:
+            raise InvalidInput.for_field(
+                "username", "No user or service account has this username."
+            )
+        identity = add_identity(account, **self.identity, by=self.caller)
+        return f"Linked {identity.value} to {account.display_name}."
+
+
+class ConfirmClaim(AuthorAction):
+    """``…/unmatched-authors/claims/<id>/confirm/``."""
+
+    def perform_action(self, fields: dict[str, Any]) -> str:
+        identity = confirm_identity_claim(self.claim, by=self.caller)
+        return f"Linked {identity.value} to {identity.user.display_name}."
+
+
+class RejectClaim(AuthorAction):
+    """``…/unmatched-authors/claims/<id>/reject/``."""
+
+    def perform_action(self, fields: dict[str, Any]) -> str:
+        reject_identity_claim(self.claim, by=self.caller)
+        return "Claim rejected."

@@ -1,0 +1,95 @@
+"""The list of unmatched authors, and claims to be one of them."""
+
+import pytest
+
+from catalog.actions.identity_claims import (
+    claim_identity,
+    confirm_identity_claim,
+    reject_identity_claim,
+)
+from catalog.errors import InvalidInput, NotPermitted
+from releases.errors import SelfApproval
+from tests import factories
+from tests.releases.team import Team, author
+from tests.support.api_clients import create_api_client
+
+NOREPLY = "4711+ben@users.noreply.github.com"
+DEPENDABOT = "49699333+dependabot[bot]@users.noreply.github.com"
+IDENTITY = {"kind": "email", "value": NOREPLY}
+PAGE = "/projects/orders/unmatched-authors/"
+
+
+@pytest.fixture
+def team(db):
+    return Team()
+
+
+@pytest.mark.parametrize(
+    ("commits", "is_unknown"),
+    [
+        (["ann noreply@github.com"], False),
+        ([f"{DEPENDABOT} noreply@github.com"], False),
+        (["noreply@github.com"], True),
+        (["ann", "noreply@github.com"], True),
+        (["noreply@anthropic.com noreply@github.com"], True),
+    ],
+)
+def test_providers_need_no_account_but_hide_no_author(team, commits, is_unknown):
+    assert bool(team.request(team.build(*commits)).unknown_authors) == is_unknown
+
+
+@pytest.mark.parametrize(
+    "email",
+    [NOREPLY, "7-ben@users.noreply.gitlab.com", "ben@noreply.codeberg.org", "Ben+git@home.example"],
+)
+def test_the_warning_links_to_a_list_with_suggestions(team, email):
+    request = team.request(team.build("ann noreply@github.com", DEPENDABOT, email))
+    assert PAGE in team.read(request, team.ann)
+    assert "Suggested account: ben" in team.browser(team.ann).get(PAGE).text
+    [row] = create_api_client(team.ann).get(f"/api/v1{PAGE}").json()["results"]
+    assert (row["value"], row["suggestions"]) == (email.lower(), ["ben"])
+
+
+def test_a_claim_excludes_at_once_and_a_confirmation_keeps_the_approvals(db):
+    team = Team(separation_of_duties={"second_approver": True})
+    request = team.request(team.build(NOREPLY))
+    team.browser(team.ben).post(f"{PAGE}claims/", IDENTITY)
+    with pytest.raises(SelfApproval):
+        team.approve(request, team.ben)
+    assert team.approve(request, team.ann) == "awaiting_approval"
+    team.browser(team.cai).post(f"{PAGE}claims/{team.ben.identity_claims.get().pk}/confirm/")
+    assert team.refresh(request).state == "queued"
+    assert "No unmatched authors" in team.browser(team.ann).get(PAGE).text
+
+
+@pytest.mark.parametrize("decide", [confirm_identity_claim, reject_identity_claim])
+def test_only_someone_else_with_a_say_in_every_project_decides(team, decide):
+    team.build(NOREPLY)
+    other = factories.project("lending")
+    factories.version(other, authors=[author(NOREPLY)])
+    factories.member("ben", other, "developer")
+    claim = claim_identity(team.project, **IDENTITY, by=team.ben)
+    for user in (team.ben, team.ci, team.cai, factories.member("vera", team.project, "viewer")):
+        with pytest.raises(NotPermitted):
+            decide(claim, by=user)
+    decide(claim, by=factories.member("cai", other, "developer"))
+    assert not team.ben.identity_claims.exists()
+
+
+@pytest.mark.parametrize(
+    "value", ["ann@example.com", "noreply@github.com", "nobody@example.com", "\x00"]
+)
+def test_only_an_unmatched_author_can_be_claimed(team, value):
+    team.build("ann noreply@github.com")
+    with pytest.raises(InvalidInput):
+        claim_identity(team.project, kind="email", value=value, by=team.ben)
+
+
+def test_only_a_user_manager_links_an_author_directly(team):
+    team.build(NOREPLY)
+    for user, status in [(team.ann, 403), (factories.admin(), 302)]:
+        assert (
+            team.browser(user).post(f"{PAGE}link/", {**IDENTITY, "username": "ben"}).status_code
+            == status
+        )
+        assert team.ben.identities.filter(value=NOREPLY).exists() == (status == 302)
