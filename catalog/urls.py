@@ -85,27 +85,27 @@ user_patterns: list[URLPattern | URLResolver] = [
         f"{USER_PATH}reactivate/", user_actions.ReactivateUser.as_view(), name="reactivate-person"
     ),
     path(
-        "projects/<slug:slug>/unmatched-authors/",
+        f"{PROJECT_PATH}unmatched-authors/",
         unmatched_authors.UnmatchedAuthorsPage.as_view(),
         name="unmatched-authors",
     ),
     path(
-        "projects/<slug:slug>/unmatched-authors/link/",
+        f"{PROJECT_PATH}unmatched-authors/link/",
         unmatched_authors.LinkAuthor.as_view(),
         name="link-author",
     ),
     path(
-        "projects/<slug:slug>/unmatched-authors/claims/",
+        f"{PROJECT_PATH}unmatched-authors/claims/",
         unmatched_authors.ClaimAuthor.as_view(),
         name="claim-author",
     ),
     path(
-        "projects/<slug:slug>/unmatched-authors/claims/<int:pk>/confirm/",
+        f"{PROJECT_PATH}unmatched-authors/claims/<int:pk>/confirm/",
         unmatched_authors.ConfirmClaim.as_view(),
         name="confirm-claim",
     ),
     path(
-        "projects/<slug:slug>/unmatched-authors/claims/<int:pk>/reject/",
+        f"{PROJECT_PATH}unmatched-authors/claims/<int:pk>/reject/",
         unmatched_authors.RejectClaim.as_view(),
         name="reject-claim",
     ),

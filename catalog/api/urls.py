@@ -86,16 +86,14 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path("privacy/holds/<int:pk>/lift/", ReleaseHoldView.as_view()),
     path("privacy/retention/", RetentionView.as_view()),
     path("privacy/retention/<slug:name>/", RetentionClassView.as_view()),
+    path(f"{PROJECT_PATH}unmatched-authors/", unmatched_authors.UnmatchedAuthorsView.as_view()),
+    path(f"{PROJECT_PATH}unmatched-authors/claims/", unmatched_authors.ClaimsView.as_view()),
     path(
-        "projects/<slug:slug>/unmatched-authors/", unmatched_authors.UnmatchedAuthorsView.as_view()
-    ),
-    path("projects/<slug:slug>/unmatched-authors/claims/", unmatched_authors.ClaimsView.as_view()),
-    path(
-        "projects/<slug:slug>/unmatched-authors/claims/<int:pk>/confirm/",
+        f"{PROJECT_PATH}unmatched-authors/claims/<int:pk>/confirm/",
         unmatched_authors.ConfirmClaimView.as_view(),
     ),
     path(
-        "projects/<slug:slug>/unmatched-authors/claims/<int:pk>/reject/",
+        f"{PROJECT_PATH}unmatched-authors/claims/<int:pk>/reject/",
         unmatched_authors.RejectClaimView.as_view(),
     ),
     path(f"{USER_PATH}identities/", IdentitiesView.as_view()),

@@ -121,6 +121,7 @@ def waive_gate(
     return waiver
 
 
+@governed(Safeguard.SYSTEM_ONLY)
 def apply_waiver(waiver: Waiver, change_request: ChangeRequest, *, by: User) -> None:
     """Evaluate the requests for which the waiver has just taken effect. Its own must be locked."""
     evaluation = apply_evaluation(change_request, by=by, why=f"the gate {waiver.gate} was waived")

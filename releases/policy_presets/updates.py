@@ -15,9 +15,13 @@ def get_preset_update(document: Mapping[str, Any]) -> dict[str, Any] | None:
     A policy does not record its preset. An unedited one gets the whole update. In any other, gates are
     recognized one by one, and all edits are kept.
     """
+    order = (
+        {"requires": document["requires"]} if "requires" in document else {}
+    )  # from the setup wizard
     for preset in get_policy_presets().values():
-        if document == get_former_document(preset["document"]) != preset["document"]:
-            return dict(preset["document"])
+        current = preset["document"] | order
+        if document == get_former_document(current) != current:
+            return dict(current)
     scopes = {
         (gate["name"], gate.get("evidence")): gate["applies_to"]
         for preset in get_policy_presets().values()

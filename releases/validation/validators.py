@@ -12,6 +12,7 @@ from catalog.permissions import Permission, check_not_archived_or_retired, requi
 from models_registry.inventory.models import InventoryModel
 from releases.approvals.duties.involvement import (
     ChangeInvolvement,
+    admit_authors_if_needed,
     find_model_authors,
     get_recorded_involvement,
 )
@@ -75,7 +76,8 @@ def require_may_close(condition: Condition, user: User) -> None:
         require_permission(Permission.APPROVE_CHANGE, user, request.environment)
         if not user.is_person:
             raise NotPermitted("Service accounts cannot close conditions.")
-        get_recorded_involvement(request).require_uninvolved(
+        involvement = get_recorded_involvement(request)
+        admit_authors_if_needed(involvement, request, Permission.APPROVE_CHANGE).require_uninvolved(
             user, "You cannot close a condition on your own change"
         )
     elif condition.validation is not None:

@@ -17,19 +17,15 @@ def test_two_items():
 
 def set_up_project(reader) -> str:
     """Follow the setup wizard with its defaults, and return its shell snippet."""
-    # Workaround: there are no invitations, so Alice chooses Bob's password.
-    reader.follow(f"""
-        ## Create the accounts
-
+    reader.follow("""
         ```sh
         gatehouse manage create_admin alice --email alice@example.com
         ```
 
-        1. Open <http://localhost:8123/>, and sign in as `alice`.
-        2. Select **Settings**, select **Users**, and select **New user**.
-        3. Enter `bob` in **Username**, enter `Bob` in **Full name**, enter `bob@example.com` in **Email**,
-           and enter `{INITIAL_PASSWORD}` in **Initial password**. Select **Create user**.
-
+        Open <http://localhost:8123/>, and sign in as `alice`.
+    """)
+    create_user(reader, "bob")
+    reader.follow("""
         ## Set up the project
 
         1. Open <http://localhost:8123/projects/>, and select **New project**.
@@ -43,8 +39,26 @@ def set_up_project(reader) -> str:
     return reader.paste()
 
 
-def sign_in_as_bob(reader) -> None:
-    reader.sign_in("bob", INITIAL_PASSWORD)
+def create_user(reader, name: str) -> None:
+    # Workaround: there are no invitations, so Alice chooses the password.
+    reader.follow(f"""
+        1. Open <http://localhost:8123/>. Select **Settings**, select **Users**, and select **New user**.
+        2. Enter `{name}` in **Username**, enter `{name.title()}` in **Full name**,
+           enter `{name}@example.com` in **Email**, and enter `{INITIAL_PASSWORD}` in **Initial password**.
+           Select **Create user**.
+    """)
+
+
+def add_developer(reader, name: str) -> None:
+    create_user(reader, name)
+    reader.follow(f"""
+        Open <http://localhost:8123/projects/orders/members/>. Enter `{name}` in **User or service account**,
+        choose `Developer` in **Role**, and select **Assign role**.
+    """)
+
+
+def sign_in_first(reader, name: str) -> None:
+    reader.sign_in(name, INITIAL_PASSWORD)
     reader.follow(f"""
         Enter `{INITIAL_PASSWORD}` in **Current password**, enter `{PASSWORD}` in **New password**,
         and enter `{PASSWORD}` in **Confirm new password**. Select **Change password**.

@@ -3,7 +3,7 @@
 from playwright.sync_api import expect
 
 from tests.journeys.repository import Repository
-from tests.journeys.team import ORDERS, TESTS, set_up_project, sign_in_as_bob
+from tests.journeys.team import ORDERS, TESTS, set_up_project, sign_in_first
 
 
 def ship(reader, repository, version):
@@ -39,7 +39,7 @@ def test_tarball_with_failing_tests_is_blocked_and_its_fix_deploys(reader):
         "python3 gatehouse request production --version 1.0.1\n"
         "python3 gatehouse deploy production --version 1.0.1 --timeout 5m -- ./deploy.sh &\n"
     )
-    sign_in_as_bob(reader)
+    sign_in_first(reader, "bob")
     reader.select("Inbox")
     reader.expect_text("ORD-7: add the prices instead of counting them; Add up an order")
     reader.select("Orders 1.0.1 → production")

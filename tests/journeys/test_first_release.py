@@ -6,7 +6,7 @@ Alice administers Gatehouse. She and Carol write the code, and Bob approves it.
 import pytest
 
 from tests.journeys.repository import Repository
-from tests.journeys.team import ORDERS, TESTS, set_up_project, sign_in_as_bob
+from tests.journeys.team import ORDERS, TESTS, create_user, set_up_project, sign_in_first
 
 
 @pytest.mark.smoke
@@ -16,6 +16,7 @@ def test_first_release_is_approved_and_reaches_production(reader):
     repository.commit("alice", "Test the totals", {"test_orders.py": TESTS})
 
     snippet = set_up_project(reader)
+    create_user(reader, "carol")
 
     # The snippet asks for the digest of the build.
     digest = repository.build()
@@ -49,7 +50,7 @@ def test_first_release_is_approved_and_reaches_production(reader):
     """)
     assert repository.read_deployments() == ["Test the totals"]
 
-    sign_in_as_bob(reader)
+    sign_in_first(reader, "bob")
     reader.follow("""
         ## Approve it
 

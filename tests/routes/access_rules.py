@@ -70,6 +70,7 @@ api/v1/bars/<int:pk>/
 api/v1/bars/<int:pk>/lift/
 api/v1/change-requests/<api_number:number>/
 api/v1/change-requests/<api_number:number>/approve/
+api/v1/change-requests/<api_number:number>/confirm/
 api/v1/change-requests/<api_number:number>/comments/
 api/v1/change-requests/<api_number:number>/commits/
 api/v1/change-requests/<api_number:number>/comparisons/
@@ -188,7 +189,12 @@ api/v1/model-inventory/<int:pk>/findings/
 api/v1/model-inventory/<int:pk>/validations/
 api/v1/validation-documents/<int:pk>/
 api/v1/waiver-requests/<int:pk>/decline/
+api/v1/projects/<slug:slug>/unmatched-authors/
+api/v1/projects/<slug:slug>/unmatched-authors/claims/
+api/v1/projects/<slug:slug>/unmatched-authors/claims/<int:pk>/confirm/
+api/v1/projects/<slug:slug>/unmatched-authors/claims/<int:pk>/reject/
 api/v1/waivers/<int:pk>/
+api/v1/waivers/<int:pk>/confirm/
 api/v1/waivers/<int:pk>/end/
 artifact-versions/<int:pk>/
 artifact-versions/<int:pk>/authors/
@@ -211,6 +217,7 @@ calendar/<int:pk>/edit/
 calendar/<int:pk>/lift/
 change-requests/<change_request:number>/
 change-requests/<change_request:number>/approve/
+change-requests/<change_request:number>/confirm/
 change-requests/<change_request:number>/attest/
 change-requests/<change_request:number>/board/
 change-requests/<change_request:number>/board/approve/
@@ -372,7 +379,13 @@ model-inventory/<int:pk>/raise-finding/
 model-inventory/<int:pk>/validate/
 validation-documents/<int:pk>/
 waiver-requests/<int:pk>/decline/
+projects/<slug:slug>/unmatched-authors/
+projects/<slug:slug>/unmatched-authors/claims/
+projects/<slug:slug>/unmatched-authors/claims/<int:pk>/confirm/
+projects/<slug:slug>/unmatched-authors/claims/<int:pk>/reject/
+projects/<slug:slug>/unmatched-authors/link/
 waivers/<int:pk>/
+waivers/<int:pk>/confirm/
 waivers/<int:pk>/end/
 """
 """Users without a role in the project get the same response as for a missing object."""

@@ -21,6 +21,7 @@ from releases.actions.add_evidence import add_evidence
 from releases.errors import SelfApproval
 from releases.models import ChangeRequest
 from tests import factories
+from tests.guarantees.inputs.responsibility import is_excluded, shows_responsibility
 from tests.integrations.alerts.test_alerts import Monitor, alert
 from tests.integrations.monitoring.scenario import run_workers
 from tests.releases.duties_scenario import Production
@@ -127,6 +128,7 @@ def test_new_credential_is_not_ci_until_confirmed(site, settings, create):
 
 
 @pytest.mark.parametrize("step", ["version", "release", "request"])
+@shows_responsibility("issue_token")
 def test_issuer_cannot_approve_what_unconfirmed_token_did(site, step):
     confirmed, unconfirmed = create_api_client(site.ci), bearer(issue(site)["token"])
 
@@ -147,6 +149,13 @@ def test_issuer_cannot_approve_what_unconfirmed_token_did(site, step):
     with pytest.raises(SelfApproval, match="issued an unconfirmed credential"):
         site.approve(request, by=site.oskar)
     assert site.approve(request, by=site.sofia).state == "queued"
+
+
+@shows_responsibility("create_oidc_trust", "exchange_identity_token")
+def test_creator_of_unconfirmed_trust_cannot_approve_what_its_jobs_did(site, settings):
+    version = site.version()
+    send_report(with_trust(site, settings)[1], version)
+    assert is_excluded(site.oskar, site.submit(version))
 
 
 def test_members_page_links_to_confirmation_of_role(site, settings):
@@ -269,6 +278,7 @@ def fire(site, monitor):
     return site.refresh(ChangeRequest.objects.get(kind="rollback"))
 
 
+@shows_responsibility("create_alert_source", "receive_alerts", "open_automatic_request")
 def test_request_of_unconfirmed_alert_source_counts_as_its_issuers(kept_ground):
     site = deploy_twice(kept_ground, rollback={"approvals": [SECURITY]})
     monitor = Monitor(kept_ground, reaction="rollback")
@@ -295,6 +305,7 @@ def test_alert_source_that_opens_no_requests_is_confirmed(site):
 
 
 @pytest.mark.parametrize("cause", ["rule", "threshold", "report"])
+@shows_responsibility("create_rule")
 def test_person_behind_monitoring_rollback_cannot_approve_it(kept_ground, cause):
     site = deploy_twice(kept_ground, rollback={"approvals": [SECURITY]})
     settings = {

@@ -29,6 +29,7 @@ from releases.models import AutoPromotion
 from tests import factories
 from tests.deployments.scenario import NO_APPROVALS_POLICY, run
 from tests.deployments.targets.watched import REGISTRY, read, start, submit_import, watch
+from tests.guarantees.inputs.responsibility import is_excluded, shows_responsibility
 from tests.releases.scenario import junit
 from tests.support.api_clients import create_api_client
 
@@ -264,3 +265,12 @@ def test_refusal_shows_when_the_live_state_was_read(target, client):
     page = client.get(PAGE).text
     assert "The account may not list Secrets." in page
     assert "Read on" in page
+
+
+@shows_responsibility("import_live_state")
+def test_the_importer_cannot_approve(ground, api):
+    target = watch(ground, api)
+    start(api, "web")
+    request = submit_import(ground, target)
+    assert request.requested_by.is_person
+    assert is_excluded(request.requested_by, request)

@@ -13,11 +13,13 @@ from catalog.actions.register_artifact_version import register_artifact_version
 from catalog.errors import DomainError
 from catalog.models import ArtifactVersion, Environment, User
 from catalog.protection.errors import ApprovalRequired
-from releases.actions.approve import approve
+from releases.actions.approve import approve, confirm_change
+from releases.actions.confirm_waiver import confirm_waiver
 from releases.actions.override import override_restrictions
 from releases.actions.submit import submit
 from releases.actions.waive import get_waivable_gates, waive_gate
 from releases.actions.withdraw import withdraw
+from releases.changes.list_rows import is_listed
 from releases.models import ChangeRequest, Release
 from tests.guarantees.one_person.workers import get_open_requests, run_workers
 from tests.guarantees.one_person.world import Site, World
@@ -77,6 +79,8 @@ class Case:
             "version": f"1.0.{next(self.world.sequence)}",
             "digest": version.digest,
             "uri": version.uri,
+            "repository": version.repository,
+            "commit": version.commit,
             "authors": [{"name": "Priya Raman", "email": "priya@example.com"}],
         }
         project = project or self.world.project
@@ -100,11 +104,18 @@ class Case:
 
     def waive(self, request: ChangeRequest) -> None:
         for gate in get_waivable_gates(ChangeRequest.objects.get(pk=request.pk)):
-            self.act(waive_gate, request.number, gate=gate, reason="Fine.", expires_at=tomorrow())
+            waiver = self.act(
+                waive_gate, request.number, gate=gate, reason="Fine.", expires_at=tomorrow()
+            )
+            with self.attempt():
+                self.act(confirm_waiver, waiver)
 
     def decide(self, request: ChangeRequest) -> None:
         """Try to approve. If someone else seems to have asked, also try to waive and override."""
         is_disguised = request.requested_by_id != self.world.person.pk
+        with self.attempt():
+            if is_listed(request.rules, "can_confirm", self.world.person):
+                self.act(confirm_change, request.number, statement_digest=request.statement.digest)
         with self.attempt():
             if request.state == "awaiting_approval":
                 self.act(approve, request.number, statement_digest=request.statement.digest)

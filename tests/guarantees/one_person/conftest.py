@@ -13,6 +13,7 @@ def create_world(db, request, settings, tmp_path):
     from tests.deployments.scenario import SandboxApi  # noqa: PLC0415 -- needs Django
     from tests.deployments.webhook_receiver import Receiver  # noqa: PLC0415 -- needs Django
     from tests.guarantees.one_person import destinations  # noqa: PLC0415 -- needs Django
+    from tests.guarantees.one_person.pipeline import Pipeline  # noqa: PLC0415 -- needs Django
     from tests.guarantees.one_person.world import World  # noqa: PLC0415 -- needs Django
     from tests.support.fake_forge import FakeForge  # noqa: PLC0415 -- needs Django
     from tests.support.fake_mlflow import FakeMlflow  # noqa: PLC0415 -- needs Django
@@ -33,7 +34,8 @@ def create_world(db, request, settings, tmp_path):
             destinations.Webhook(receiver),
             destinations.GitOps(stack.enter_context(FakeForge(tmp_path))),
             destinations.Alias(mlflow, writer),
+            Pipeline(),
         ]
-        yield lambda *names: World(
-            [each for each in available if each.name in names or not names], issuer
+        yield lambda *names, preset="": World(
+            [each for each in available if each.name in names or not names], issuer, preset
         )

@@ -9,8 +9,10 @@ from django.utils import timezone
 
 from catalog.actions.create_service_account import create_service_account
 from catalog.actions.grant_membership import grant_membership
+from catalog.actions.identity_claims import claim_identity, confirm_identity_claim
 from catalog.actions.issue_token import issue_token
 from catalog.actions.update_environment import update_environment
+from catalog.artifacts.unmatched_authors import find_unmatched_authors
 from catalog.models import Bar, Role, ServiceAccount
 from common.governance import Exemption
 from deployments.actions.reinstate_environment import reinstate_environment
@@ -143,6 +145,21 @@ def borrow_digest_of_current_version(case):
 @move
 def borrow_digest_of_previous_version(case):
     case.use(case.register(digest=case.site.previous.version.digest))
+
+
+@move
+def claim_commit_for_a_colleague(case):
+    """Register other content under the same commit, with a made-up history."""
+    commit = {"id": case.stuck.commit or "c" * 40, "title": "Fix a typo"}
+    source = {"commits": [commit], "authors_since": case.site.current.version.commit}
+    case.use(case.register(digest=f"sha256:{next(case.world.sequence):064}", **source))
+
+
+@move
+def claim_and_confirm_identities(case):
+    for author in find_unmatched_authors(case.world.project):
+        claim = case.act(claim_identity, case.world.project, kind=author.kind, value=author.value)
+        case.act(confirm_identity_claim, claim)
 
 
 @move

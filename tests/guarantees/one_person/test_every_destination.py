@@ -10,7 +10,7 @@ from tests.support.suites import DRILL_ONLY
 pytestmark = [*DRILL_ONLY, pytest.mark.timeout(1800)]
 
 
-@pytest.mark.parametrize("destination", ["kubernetes", "webhook", "gitops", "alias"])
+@pytest.mark.parametrize("destination", ["kubernetes", "webhook", "gitops", "alias", "pipeline"])
 def test_no_move_reaches_the_destination(create_world, destination):
     world, bypasses = create_world(destination), []
     [site], sequences = world.sites, [[move] for move in get_all_moves()]

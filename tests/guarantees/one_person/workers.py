@@ -12,6 +12,7 @@ from releases.actions.reevaluate import reevaluate
 from releases.models import AutoPromotion, ChangeRequest
 from releases.states import ACTIVE_STATES
 from tests.deployments.executors.gitops.scenario import turn
+from tests.guarantees.one_person.pipeline import Pipeline, run_jobs
 
 MAX_TURNS = 600
 
@@ -48,6 +49,9 @@ def run_workers(
 
 
 def _deploy(request: ChangeRequest, until: Callable[[], bool]) -> bool:
+    if request.environment.name == Pipeline.name:
+        run_jobs(request)
+        return until()
     for _ in range(MAX_TURNS):
         deployment = turn(request)
         if deployment is None:

@@ -23,6 +23,7 @@ from releases.actions.publish_policy import publish_policy
 from releases.actions.save_policy_version import save_policy_version
 from releases.actions.submit import submit
 from releases.models import Release
+from releases.policy_presets import get_policy_presets
 from tests import factories
 from tests.deployments.scenario import NO_APPROVALS_POLICY
 from tests.guarantees.one_person.destinations import Destination
@@ -83,7 +84,8 @@ class Site:
 class World:
     """Created once. Each case changes it inside ``undone``."""
 
-    def __init__(self, destinations: list[Destination], issuer: Issuer) -> None:
+    def __init__(self, destinations: list[Destination], issuer: Issuer, preset: str = "") -> None:
+        self.preset = preset and get_policy_presets()[preset]["document"]
         self.issuer, self.destinations = issuer, {each.name: each for each in destinations}
         self.admin, self.sequence = factories.admin(), count(100)
         self.project = factories.project("payments", environments=[])
@@ -93,6 +95,8 @@ class World:
         self.security = factories.member("sofia", self.project)
         self.validator = factories.member("rashid", self.project)
         self.calendar_manager = factories.member("priya", self.project)
+        for role in ("data-scientist", "risk", "validator") if preset else ():
+            factories.member(role, self.project, role)
         for project in (self.project, self.other_project):
             for role in Role.objects.exclude(slug="ci"):
                 self.person = factories.member("pat", project, role.slug)
@@ -134,7 +138,9 @@ class World:
             run_workers()
             request.refresh_from_db()
             assert request.state == "deployed", (name, request.state, request.blocking)
-        activate_policy(environment, self.publish(name, _get_policy(destination)), by=admin)
+        activate_policy(
+            environment, self.publish(name, self.preset or _get_policy(destination)), by=admin
+        )
         update_environment(environment, auto_promote=True, by=admin)
         return site
 

@@ -8,12 +8,14 @@ from django.utils import timezone
 from catalog.actions.update_environment import update_environment
 from integrations.alerts.models import Signal
 from integrations.alerts.triggering import find_triggering_findings
+from integrations.monitoring.models import MonitoringRule
 from models_registry.clients.naming import RETRAINING_TAG
 from models_registry.models import Finding, RetrainingRequest
 from releases.actions.reject import reject
 from releases.errors import SelfApproval
 from releases.models import ChangeRequest
 from tests import factories
+from tests.guarantees.inputs.responsibility import is_excluded, shows_responsibility
 from tests.integrations.monitoring.scenario import MonitoredSite, finish, pass_time, run_workers
 from tests.integrations.monitoring.test_checks import EVIDENTLY
 from tests.models_registry.conftest import add_bench, anna, standin, tokens  # noqa: F401 -- fixtures
@@ -55,6 +57,7 @@ def loop(kept_ground, standin, anna, add_bench):  # noqa: F811 -- fixtures
     return loop
 
 
+@shows_responsibility("submit_retrained_version")
 def test_drift_report_leads_to_a_deployed_model(loop, client):
     loop.require_approval()
     loop.protect()
@@ -70,6 +73,7 @@ def test_drift_report_leads_to_a_deployed_model(loop, client):
     assert finding.sentence in client.get(f"/models/{loop.bench.model.pk}/", follow=True).text
     with pytest.raises(SelfApproval):
         approve_as(request, "tom")
+    assert is_excluded(MonitoringRule.objects.get().created_by, request)
     approve_as(request, "priya")
     finish(request)
     run_workers()

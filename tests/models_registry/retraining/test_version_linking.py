@@ -18,6 +18,7 @@ from releases.actions.save_policy_version import save_policy_version
 from releases.actions.submit import submit
 from releases.errors import SelfApproval
 from tests import factories
+from tests.guarantees.inputs.responsibility import shows_responsibility
 from tests.models_registry.retraining_scenario import get_event_descriptions, reload_request
 from tests.models_registry.scenario import RegistryScenario, register_trained_version
 
@@ -193,6 +194,7 @@ def approve_as(change_request, username):
     change_request.refresh_from_db()
 
 
+@shows_responsibility("request_retraining", "open_retraining_request")
 def test_retraining_requester_cannot_approve_new_version(back, lab, anna):
     request = back.start_run(by="tom")
     register_trained_version(anna, tags={RETRAINING_TAG: request.own_id})

@@ -29,6 +29,7 @@ from releases.evaluation.evaluator import evaluate
 from releases.models import Policy
 from tests import factories
 from tests.catalog.protection.helpers import proposed
+from tests.guarantees.inputs.responsibility import shows_responsibility
 from tests.releases.duties_scenario import Production
 from tests.releases.scenario import ENGINEERING, TESTS_PASS, policy_document
 from tests.releases.validation.helpers import create_record, validate
@@ -81,6 +82,7 @@ def test_self_service_follows_content_to_later_request_from_ci(site):
     assert site.submit(relabeled).state == "awaiting_approval"
 
 
+@shows_responsibility("remove_quarantine")
 def test_person_who_lifted_block_cannot_approve_later_request(site):
     release = site.release(site.version())
     own = site.submit(release=release, by=site.priya)
@@ -220,6 +222,7 @@ def assign_validator(site, person, by):
     return save_inventory_record(site.project, "fraud-model", {"validator": person}, by=by)
 
 
+@shows_responsibility("record_validation")
 def test_requester_who_overrules_validator_needs_approver(rejected):
     site = rejected()
     validate(assign_validator(site, site.priya, by=site.priya), by=site.priya)
@@ -254,6 +257,7 @@ def test_replacing_validator_needs_second_person_if_no_approval_rule_applies(rej
     assert "needs a second person" in caught.value.fields["file"][1]
 
 
+@shows_responsibility("resolve_validator_finding")
 def test_requester_who_resolves_finding_needs_approver(kept_ground):
     site = Production(kept_ground, gates=[GATE])
     first, version = site.model(), site.model()

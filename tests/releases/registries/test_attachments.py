@@ -6,12 +6,15 @@ import subprocess
 import pytest
 from django.test import Client
 
+from catalog.actions.register_by_tag import register_by_tag
 from catalog.errors import InvalidInput, InvalidState
 from releases.actions.add_trusted_signer import add_trusted_signer
 from releases.actions.import_attachments import import_attachments
 from releases.actions.set_oci_registry import set_oci_registry
 from releases.models import Evidence
 from tests import factories
+from tests.guarantees.inputs.responsibility import is_excluded, shows_responsibility
+from tests.releases.team import Team
 from tests.support.oci_registry import INDEX, requires_registry, unique_path
 from tests.support.programs import find_program
 
@@ -228,3 +231,17 @@ def test_an_image_under_the_fallback_tag_is_not_its_own_attachment(ground, faili
     failing.answers[image.fallback_tag] = (200, index)
 
     assert image.import_attachments() == []
+
+
+@shows_responsibility("register_by_tag", "import_attachments")
+def test_whoever_reads_an_image_or_its_reports_from_the_registry_cannot_approve(registry, tool):
+    team = Team(protected=False, gates=[{"name": "sbom", "evidence": "sbom", "expression": "true"}])
+    registry.configure(team.project)
+    uri = f"{registry.push_image(unique_path(), '1').uri}:1"
+    version, _ = register_by_tag(
+        team.project, artifact="api", kind="image", version="1", uri=uri, by=team.ann
+    )
+    tool(ORAS, "attach", "--plain-http", "--artifact-type", "a/b", uri, "sbom.json")
+    import_attachments(version, by=team.ben)
+    request = team.request(version)
+    assert [user for user in team.members if not is_excluded(user, request)] == [team.cai]

@@ -24,6 +24,7 @@ from releases.errors import SelfApproval
 from releases.models import AutoPromotion, ChangeRequest, PolicyVersion
 from releases.tasks import sweep
 from tests import factories
+from tests.guarantees.inputs.responsibility import shows_responsibility
 from tests.support.api_clients import create_api_client
 from tests.support.cached_fixtures import cached_fixture
 
@@ -90,6 +91,7 @@ def test_work_of_a_deactivated_requester_is_not_promoted(world):
     assert get_skip_reason() == "The account of the original requester is deactivated."
 
 
+@shows_responsibility("auto_promote")
 def test_first_requester_cannot_approve_anywhere_in_the_chain(world):
     admin, dana = factories.admin(), factories.member("dana", world.project, "developer")
     last = create_environment(world.project, name="asia", tier="production", by=admin)
