@@ -21,19 +21,29 @@ def find_relocated(pairs: Iterable[VersionPair], *, pins_images: bool = True) ->
     """Return the pairs of versions with one digest that may still deploy different content.
 
     Their URIs differ and nothing compares what is there with the digest, or only the second one's files
-    are compared. Runs at most one query.
+    are compared. An image that is pinned by its URI is the content that a tag was registered as. Runs at
+    most one query.
 
     Args:
         pairs: a requested version, and one whose facts it would inherit.
         pins_images: whether images are pulled by digest, whatever tag their URI has.
     """
-    differing = [(one, other) for one, other in pairs if one != other]
+    differing = [(one, other) for one, other in pairs if one != other and not _pins(one, other)]
     enforced = _find_enforced({row for pair in differing for row in pair}, pins_images=pins_images)
     return [
         (one, other)
         for one, other in differing
         if not {one, other} <= enforced and (one.uri != other.uri or other in enforced)
     ]
+
+
+def _pins(version: ArtifactVersion, tagged: ArtifactVersion) -> bool:
+    """Return whether an image's URI has the digest that another label refers to only by a tag."""
+    return (
+        version.artifact.kind == ArtifactKind.IMAGE
+        and version.uri.partition("@")[2] == version.digest
+        and "@" not in tagged.uri
+    )
 
 
 def changes_repository(version: ArtifactVersion, deployed: ArtifactVersion) -> bool:
@@ -95,7 +105,18 @@ def find_relocated_labels(
     environment_id: int, versions: Collection[ArtifactVersion]
 ) -> list[VersionPair]:
     """Pair versions with the labels of their digest that may deploy other content to the environment."""
-    return find_relocated(_pair_labels(versions), pins_images=pins_images(environment_id, versions))
+    pairs = [pair for pair in _pair_labels(versions) if not _was_pinned_later(*pair)]
+    return find_relocated(pairs, pins_images=pins_images(environment_id, versions))
+
+
+def _was_pinned_later(version: ArtifactVersion, other: ArtifactVersion) -> bool:
+    """A tag is no more doubtful because its registrar has since registered the image by digest too."""
+    return (
+        _pins(other, version)
+        and other.pk > version.pk
+        and other.registered_by_id == version.registered_by_id
+        and not changes_repository(version, other)
+    )
 
 
 def _pair_labels(versions: Collection[ArtifactVersion]) -> list[VersionPair]:

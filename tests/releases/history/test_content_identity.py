@@ -89,6 +89,35 @@ def test_image_uri_counts_unless_it_is_pinned(ground, deploy):
     needs_approval(ground.asked(by_tag, kind="rollback"), "its URI")
 
 
+@pytest.mark.parametrize("requested", ["tagged", "pinned"])
+def test_label_that_pins_a_tag_keeps_the_standard_change(ground, deploy, requested):
+    factories.person("wanda")  # the author of every version
+    old = ground.version(version="1.0.0")
+    deploy(old)
+    ground.policy("free", **FREE_PATHS)
+    tagged = ground.version(version="1.0.1", uri=f"{old.uri}:1.0.1")
+    pinned = relabel(ground, tagged, "1.0.2", uri=f"{old.uri}@{tagged.digest}")
+    assert ground.asked(tagged if requested == "tagged" else pinned).state == "queued"
+
+
+@pytest.mark.parametrize("difference", ["order", "registrar", "repository"])
+def test_tag_gains_nothing_from_an_unrelated_pinned_label(ground, deploy, difference):
+    factories.person("wanda")  # the author of every version
+    old = ground.version(version="1.0.0")
+    deploy(old)
+    ground.policy("free", **FREE_PATHS)
+    digest = factories.digest("new")
+    repository = "mirror.example.com/api" if difference == "repository" else old.uri
+    pinned = {"version": "1.0.2", "digest": digest, "uri": f"{repository}@{digest}"}
+    if difference == "registrar":
+        pinned["by"] = factories.service_account(ground.project).user
+    if difference == "order":
+        ground.version(**pinned)
+    tagged = ground.version(version="1.0.1", digest=digest, uri=f"{old.uri}:other")
+    ground.version(**pinned)
+    needs_approval(ground.asked(tagged), "has the digest of 1.0.2, but")
+
+
 def test_model_at_another_uri_was_not_verified_in_staging(ground, deploy):
     verified = model(ground, "1.0.0")
     deploy(verified)
