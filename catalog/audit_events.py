@@ -35,6 +35,10 @@ class CatalogEvent(EventName):
         "catalog.config_change_approved",
         "{actor} approved {object}: {summary}.",
     )
+    CONFIG_CHANGE_PARTLY_APPROVED = (
+        "catalog.config_change_partly_approved",
+        "{actor} approved {object} for some of the affected projects: {summary}.",
+    )
     CONFIG_CHANGE_REJECTED = (
         "catalog.config_change_rejected",
         "{actor} rejected {object}: {summary}.",

@@ -21,7 +21,8 @@ CATEGORIES: Final = {
     "approvals": EventCategory(
         "Approvals",
         "releases.approv* releases.rejected releases.changes_asked releases.reviewed "
-        "catalog.config_change_approved catalog.config_change_rejected",
+        "catalog.config_change_approved catalog.config_change_partly_approved "
+        "catalog.config_change_rejected",
         is_preset=True,
     ),
     "exceptions": EventCategory(

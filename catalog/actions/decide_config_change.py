@@ -2,6 +2,8 @@
 
 from django.db import transaction
 
+from audit.recording.record import record
+from catalog.audit_events import CatalogEvent
 from catalog.db.locking import lock_row
 from catalog.db.validation import check_text
 from catalog.errors import Conflict, InvalidInput, InvalidState, NotFound, NotPermitted
@@ -15,7 +17,12 @@ from catalog.protection.confirmations import (
 )
 from catalog.protection.errors import ConfigChangeOutdated
 from catalog.protection.review import replay_action
-from catalog.protection.reviewers import can_reject, get_approval_denial
+from catalog.protection.reviewers import (
+    can_reject,
+    find_missing_groups,
+    find_reviewers,
+    get_approval_denial,
+)
 from common.governance import Safeguard, governed
 
 MAX_COMMENT_LENGTH = 2000
@@ -24,6 +31,8 @@ MAX_COMMENT_LENGTH = 2000
 @governed(Safeguard.SECOND_PERSON)
 def approve_config_change(change: ConfigChange, *, comment: str = "", by: User) -> ConfigChange:
     """Apply the change on behalf of its proposer, or confirm the credential that it describes.
+
+    A change that still needs the reviewer of another project stays pending.
 
     Raises:
         NotPermitted: ``by`` is not a qualified second person.
@@ -47,6 +56,8 @@ def _approve(change: ConfigChange, comment: str, by: User) -> ConfigChange:
     _validate(change, comment)
     if change.action == CONFIRM_ACTION:
         return _confirm(change, comment, by)
+    if any(not group.contains(by) for group in find_missing_groups(change)):
+        return _approve_partly(change, comment.strip(), by)
     try:
         replay_action(change)
     except NotPermitted:
@@ -87,4 +98,18 @@ def _confirm(change: ConfigChange, comment: str, by: User) -> ConfigChange:
     for confirmation in (*included, change):
         apply_confirmation(confirmation)
         close_config_change(confirmation, ConfigChangeState.APPLIED, comment, by=by)
+    return change
+
+
+def _approve_partly(change: ConfigChange, comment: str, by: User) -> ConfigChange:
+    change.approver_ids = [*change.approver_ids, by.pk]
+    change.notified_ids = [user.pk for user in find_reviewers(change)]
+    change.save(update_fields=["approver_ids", "notified_ids"])
+    record(
+        CatalogEvent.CONFIG_CHANGE_PARTLY_APPROVED,
+        subject=change,
+        by=by,
+        private={"comment": comment} if comment else None,
+        summary=change.summary,
+    )
     return change

@@ -116,7 +116,10 @@ class ApproveConfigChangeView(ConfigChangeEndpoint):
         scope=TokenScope.ADMIN,
     )
     def post(self, request: Request, pk: int) -> Response:
-        """Returns 403 to the proposer, and 409 if the configuration has changed since the proposal."""
+        """Returns 403 to the proposer, and 409 if the configuration has changed since the proposal.
+
+        The state stays `pending` while a reviewer of another affected project has yet to approve.
+        """
         change = self.get_change(pk)
         approve_config_change(
             change, **self.validate_body(ConfigDecisionSerializer), by=self.caller

@@ -1,5 +1,8 @@
 """Who can be the second person for a configuration change."""
 
+from functools import reduce
+from operator import or_
+
 from django.contrib.auth.backends import ModelBackend
 from django.db.models import Count, Q, QuerySet
 from django.utils import timezone
@@ -11,6 +14,7 @@ from catalog.access.issuers import find_issuers
 from catalog.models import (
     ApiToken,
     ConfigChange,
+    Environment,
     EnvironmentUserObjectPermission,
     ProjectUserObjectPermission,
     ServiceAccount,
@@ -45,7 +49,32 @@ def _current_authors(change: ConfigChange) -> set[int]:
 
 
 def find_qualified_users(change: ConfigChange) -> QuerySet[User]:
-    """Return the people who have the permission to review the change, including its proposer.
+    """Return the people who can review the change for any affected project, including its proposer."""
+    return reduce(or_, _find_reviewer_groups(change))
+
+
+def _find_reviewer_groups(change: ConfigChange) -> list[QuerySet[User]]:
+    """Return the groups that each give one approval. Projects that share a destination have one each."""
+    environments = list(change.environments.all())
+    if change.project_id or not environments or change.permission != Permission.MANAGE_PROJECT:
+        return [_find_qualified(change, environments)]
+    return [
+        _find_qualified(change, [row for row in environments if row.project_id == project_id])
+        for project_id in {row.project_id for row in environments}
+    ]
+
+
+def find_missing_groups(change: ConfigChange) -> list[QuerySet[User]]:
+    """Return the groups without an approval. An approval counts only while its user could give it."""
+    approvers = (
+        set(change.approver_ids) - _current_authors(change) if change.approver_ids else set()
+    )
+    groups = _find_reviewer_groups(change)
+    return [group for group in groups if not group.filter(pk__in=approvers).exists()]
+
+
+def _find_qualified(change: ConfigChange, environments: list[Environment]) -> QuerySet[User]:
+    """Return the people who have the permission to review the change for all of these environments.
 
     Besides holders of the change's own permission, anyone who can choose the policy of every affected
     environment qualifies, so that a project with one administrator has a second person. Changes that affect a
@@ -61,7 +90,7 @@ def find_qualified_users(change: ConfigChange) -> QuerySet[User]:
         if change.project_id:
             holders &= Q(pk__in=project_grants.with_permission("view_project").values("user"))
         qualified |= holders
-    environment_ids = list(change.environments.values_list("pk", flat=True))
+    environment_ids = [environment.pk for environment in environments]
     if environment_ids and change.permission != GlobalPermission.EDIT_POLICIES:
         governors = (
             EnvironmentUserObjectPermission.objects.with_permission(
@@ -74,7 +103,7 @@ def find_qualified_users(change: ConfigChange) -> QuerySet[User]:
         )
         qualified |= Q(pk__in=governors.values("user"))
     if environment_ids and not change.project_id and change.permission in PROJECT_PERMISSIONS:
-        project_ids = set(change.environments.values_list("project", flat=True))
+        project_ids = {environment.project_id for environment in environments}
         managers = (
             ProjectUserObjectPermission.objects.with_permission(codename)
             .filter(content_object__in=project_ids)
@@ -89,7 +118,8 @@ def find_qualified_users(change: ConfigChange) -> QuerySet[User]:
 def find_reviewers(change: ConfigChange) -> QuerySet[User]:
     """Return the people who can approve the change now."""
     excluded = [*_current_authors(change), *change.subject_ids]
-    return find_qualified_users(change).exclude(pk__in=excluded).order_by("username")
+    groups = find_missing_groups(change) or _find_reviewer_groups(change)
+    return reduce(or_, groups).exclude(pk__in=excluded).order_by("username")
 
 
 def get_approval_denial(change: ConfigChange, user: User) -> str:
@@ -108,11 +138,17 @@ def get_approval_denial(change: ConfigChange, user: User) -> str:
             "The proposer has issued an API token for your account. Approve this change in the "
             "browser, or with a token that has the approve scope."
         )
+    return _get_permission_denial(change, user)
+
+
+def _get_permission_denial(change: ConfigChange, user: User) -> str:
     if not find_qualified_users(change).filter(pk=user.pk).exists():
         return (
             f"Approving this change requires a person with the "
             f"{change.permission.partition('.')[2]} permission."
         )
+    if change.approver_ids and not find_reviewers(change).filter(pk=user.pk).exists():
+        return "This change is already approved for your project."
     return ""
 
 

@@ -20,7 +20,12 @@ from catalog.permissions import PERMISSION_LABELS, PROJECT_PERMISSIONS
 from catalog.protection.activity import CREDENTIAL_ACTIVITY
 from catalog.protection.confirmations import CONFIRM_ACTION
 from catalog.protection.errors import ConfigChangeOutdated
-from catalog.protection.reviewers import can_reject, find_reviewers, get_approval_denial
+from catalog.protection.reviewers import (
+    can_reject,
+    find_missing_groups,
+    find_reviewers,
+    get_approval_denial,
+)
 from catalog.views.page import Page, PageAction
 from catalog.views.pagination import paginate
 
@@ -73,7 +78,10 @@ class ConfigChangePage(Page):
             "crumbs": [("Configuration changes", reverse("catalog:config-changes"))],
         }
         if change.state == ConfigChangeState.PENDING:
+            missing = find_missing_groups(change)
             context |= {
+                "missing_approvals": len(missing),
+                "needs_other_project": any(not group.contains(self.caller) for group in missing),
                 "denial": get_approval_denial(change, self.caller),
                 "can_reject": can_reject(change, self.caller),
                 "reviewers": find_reviewers(change),
@@ -100,10 +108,12 @@ class ApproveConfigChange(PageAction, ConfigChangePage):
     def perform_action(self, fields: dict[str, Any]) -> str | HttpResponse:
         """Approve the change. If it turns out to be outdated, reload the page to show its new state."""
         try:
-            approve_config_change(self.change, **fields, by=self.caller)
+            change = approve_config_change(self.change, **fields, by=self.caller)
         except ConfigChangeOutdated as error:
             messages.error(self.request, error.message)
             return redirect(self.change)
+        if change.state == ConfigChangeState.PENDING:
+            return "Your approval was recorded. The change still needs another project's reviewer."
         return "The change was approved and applied."
 
 
