@@ -5,7 +5,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import replace
 from functools import cache, cached_property
-from typing import Any, Final, Literal
+from typing import Any, Literal
 
 from django.conf import settings
 
@@ -19,11 +19,11 @@ from deployments.executors.gitops.helm_values import HelmLayout
 from deployments.executors.gitops.images import get_images
 from deployments.executors.gitops.layout import Layout, naming_errors
 from deployments.executors.gitops.object_fields import get_text
+from deployments.executors.gitops.rollback_values import find_value_edits, undo_values
 from deployments.executors.gitops.sources import Sources
 from deployments.executors.live_comparison import refers_to
 from deployments.executors.port import PermanentError
 from deployments.executors.work import Work
-from deployments.models import DeploymentStep, StepType
 from deployments.rendering import Manifest, RenderError, Rendering, effective_values
 from deployments.rendering.chart_values import Values
 from deployments.rendering.diff import find_images
@@ -34,7 +34,6 @@ from releases.contents.values import find_previous_values
 from releases.models import ChangeKind, ChangeRequest
 
 Side = Literal["before", "after"]
-_MAX_ROLLBACK_CANDIDATES: Final = 20
 
 
 @contextmanager
@@ -79,7 +78,7 @@ class Change:
 
     def edit(self, base: str) -> dict[str, bytes]:
         """Return the files that the request changes on top of a commit."""
-        return self.open(base).edit(self._pinned_images, self._values)
+        return self.open(base).edit(self._get_pinned_images(base), self._get_values(base))
 
     def undo(self, base: str, tip: str) -> dict[str, bytes]:
         """Return the files that take the edit of ``base`` out of ``tip`` again."""
@@ -101,28 +100,30 @@ class Change:
         """Return the objects of a commit without and with the edit."""
         layout = self.open(base)
         check_format(layout)
-        rendering = layout.compare(self._pinned_images, self._values)
+        values = self._get_values(base)
+        rendering = layout.compare(self._get_pinned_images(base), values)
         inputs = {"repository": self.config.url, "commit": base, "path": self.config.path}
         return replace(
             rendering,
             inputs={**inputs, **rendering.inputs},
             with_values=rendering.with_values if self._has_own_values else None,
-            previous_values=None if self._values is None else rendering.previous_values,
-            values=self._values,
-            pin=dict if self._values is None else rendering.pin,
+            previous_values=None if values is None else rendering.previous_values,
+            values=values,
+            pin=dict if values is None else rendering.pin,
             overwritten_values=self._find_overwritten_values(rendering),
         )
 
     def _find_overwritten_values(self, rendering: Rendering) -> list[str]:
         """Return the keys of the values in Git that the request changes, unless a request set them."""
-        if self._values is None:
+        if not self._has_own_values:
             return []
 
         def complete(values: Values) -> dict[KeyPath, Any]:
             return flatten_values(rendering.pin(values))
 
         previous = find_previous_values(self.request)
-        current, new = complete(rendering.previous_values or {}), complete(self._values)
+        current = complete(rendering.previous_values or {})
+        new = complete(effective_values(self.request))
         recorded = complete(previous.content) if previous else None
         return sorted(
             ".".join(map(str, key))
@@ -131,10 +132,9 @@ class Change:
             and (recorded is None or current.get(key) != recorded.get(key))
         )
 
-    @cached_property
-    def _pinned_images(self) -> list[ArtifactVersion]:
-        """The release's images and, if a rollback restores the values file, the other deployed ones."""
-        if self._values is None or self._has_own_values:
+    def _get_pinned_images(self, base: str) -> list[ArtifactVersion]:
+        """Return the release's images and, if a rollback undoes values, the other deployed ones."""
+        if not self._undone_edits:
             return self.images
         others = Artifact.objects.filter(
             project=self.request.project_id, kind=ArtifactKind.IMAGE
@@ -144,7 +144,7 @@ class Change:
             with suppress(PermanentError):  # another target deployed it, without a usable URI
                 if deployed.is_certain and get_images([deployed.version]):
                     kept.append(deployed.version)
-        return [*self.images, *kept]
+        return [*self.images, *(image for image in kept if is_used(image, self.open(base).objects))]
 
     def is_approved(self, commit: str, side: Side = "after") -> bool:
         """Return whether a commit, as it is, renders one side of the approved diff."""
@@ -175,20 +175,26 @@ class Change:
             self.config.format == "helm" and not is_rollback and bool(self.request.helm_values_id)
         )
 
-    @cached_property
-    def _values(self) -> Values | None:
-        """The new content of the values file, or None to keep what the repository has."""
+    def _get_values(self, base: str) -> Values | None:
+        """Return the new Helm values, or None to keep what the repository has."""
         if self._has_own_values:
             return effective_values(self.request)
-        if self.config.format != "helm" or self.request.kind != ChangeKind.ROLLBACK:
+        if not self._undone_edits:
             return None
-        if commit := _find_rollback_commit(self.request):
-            try:
-                if isinstance(layout := self.open(self.clone.fetch_commit(commit)), HelmLayout):
-                    return layout.read_values()
-            except (PermanentError, RenderError):
-                pass  # the history was rewritten or the file has moved, which must not block recovery
-        return effective_values(self.request) or None
+        values = self._read_values(base)
+        for before, after in self._undone_edits:
+            values = undo_values(before, after, values)
+        return values
+
+    @cached_property
+    def _undone_edits(self) -> list[tuple[Values, Values]]:
+        if self.config.format != "helm" or self.request.kind != ChangeKind.ROLLBACK:
+            return []
+        return list(find_value_edits(self.request, self._read_values))
+
+    def _read_values(self, commit: str) -> Values:
+        layout = self._open(self.clone.fetch_commit(commit))
+        return layout.read_values() if isinstance(layout, HelmLayout) else {}
 
 
 def is_used(image: ArtifactVersion, manifests: Sequence[Manifest]) -> bool:
@@ -202,22 +208,3 @@ def _is_argo_hook(manifest: Manifest) -> bool:
     names = ("argocd.argoproj.io/hook", "helm.sh/hook")
     phases = ",".join(get_text(manifest, "metadata", "annotations", name) for name in names)
     return bool(re.search(r"\b(Pre|Post)?Sync\b|-install|-upgrade", phases))
-
-
-def _find_rollback_commit(rollback: ChangeRequest) -> str:
-    """Return the commit of the deployment or import that a rollback returns to, if it has one."""
-    values = effective_values(rollback)
-    deployed = ChangeRequest.objects.filter(
-        environment=rollback.environment_id,
-        release__content_digest=rollback.release.content_digest,
-        deployed_at__isnull=False,
-    )
-    for earlier in deployed.order_by("-deployed_at")[:_MAX_ROLLBACK_CANDIDATES]:
-        if effective_values(earlier) != values:
-            continue
-        if earlier.imported:
-            return str((earlier.imported.get("source") or {}).get("facts", {}).get("commit", ""))
-        steps = DeploymentStep.objects.filter(deployment__change_request=earlier)
-        step = steps.filter(verb=StepType.APPLY).first()
-        return str(step.record.get("landed", "")) if step else ""
-    return ""

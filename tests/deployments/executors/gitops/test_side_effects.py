@@ -1,8 +1,8 @@
 """Standard changes and approval-free rollbacks may change only what their exemption names."""
 
 import pytest
+import yaml
 
-from releases.actions.approve import approve
 from tests import factories
 from tests.deployments.executors.gitops.scenario import HELM, KUSTOMIZE, PLAIN, use_repository
 from tests.deployments.rendering.shop import ONE_APPROVAL
@@ -96,7 +96,7 @@ spec:
 
 @pytest.mark.slow
 @needs_helm
-def test_rollback_keeps_other_artifacts_and_needs_approval_to_undo_a_commit(ground, forge):
+def test_rollback_keeps_other_artifacts_and_later_commits(ground, forge):
     add_docs(forge)
     forge.repository.replace(VALUES, "'0.9'", "'1.0.0'")
     use_repository(ground, forge.url, **HELM)
@@ -104,16 +104,14 @@ def test_rollback_keeps_other_artifacts_and_needs_approval_to_undo_a_commit(grou
     good = deploy(ground, ground.version(version="1.0.1"))
     deploy(ground, ground.version(version="1.0.2"))
     docs = ground.version("docs", "1.0.1")
-    deploy(ground, docs)
+    values = yaml.safe_load(forge.repository.read(VALUES))
+    deploy(ground, docs, values=values | {"replicas": 3})
     allow(ground)
-    forge.repository.replace(VALUES, "replicas: 2", "replicas: 9")
+    forge.repository.replace(VALUES, "replicas: 3", "replicas: 9")
 
-    rollback = ground.asked(release=good.release, kind="rollback")
+    deploy(ground, release=good.release, kind="rollback")
 
-    assert_needs_approval(rollback, "It overwrites values that were set in Git: replicas.")
-    assert "another artifact" not in " ".join(rollback.notices)
-    approve(rollback.number, statement_digest=rollback.statement.digest, by=factories.person("tom"))
-    assert run(rollback).state == "succeeded"
+    assert "replicas: 9" in forge.repository.read(VALUES)
     assert docs.digest in forge.repository.read(VALUES)
 
 
