@@ -26,6 +26,7 @@ from deployments.lifecycle.queue import (
 )
 from deployments.models import Deployment, TargetTest
 from deployments.observation.polling import find_due_polls
+from deployments.protection.files import scan_project
 from deployments.protection.repositories import identify_older_targets
 from deployments.runner.auto_rollback import submit_auto_rollback
 from deployments.runner.deploy import run_deployment as carry_out_change_request
@@ -131,6 +132,7 @@ def check_all_overdue() -> None:
 def check_destinations(project_id: int) -> None:
     """Update one project's findings about shared destinations."""
     identify_older_targets(project_id)
+    scan_project(project_id)
     with use_request_origin(RequestOrigin("worker")):
         check_shared_destinations(project_id)
 

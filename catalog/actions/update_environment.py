@@ -10,7 +10,7 @@ from catalog.environments.promotion_order import check_position, move_environmen
 from catalog.errors import Conflict
 from catalog.models import Environment, Project, Tier, User
 from catalog.permissions import Permission, require_permission
-from catalog.protection.destinations import DestinationCheck
+from catalog.protection.destinations import DESTINATION_SOURCE, DestinationCheck
 from catalog.protection.required_protection import apply_required_protection
 from catalog.protection.review import reviewed_action
 from catalog.protection.rules import (
@@ -50,7 +50,7 @@ def update_environment(
         _describe_settings(environment),
         load_rule_source().find_rules(environment),
     )
-    destinations = DestinationCheck(project.pk)
+    destinations = _start_destination_check(environment, protected=protected)
     changed = apply_changes(
         environment, {"tier": tier, "position": position, "auto_promote": auto_promote}
     )
@@ -90,6 +90,15 @@ def update_environment(
     return environment
 
 
+def _start_destination_check(
+    environment: Environment, *, protected: bool | None
+) -> DestinationCheck:
+    """Only current overlaps predate the protection, or need a review when it ends."""
+    if protected not in (None, environment.protected):
+        DESTINATION_SOURCE.load().refresh(environment)
+    return DestinationCheck(environment.project_id)
+
+
 def _get_promotion_order(project: Project) -> list[str]:
     return list(project.environments.order_by("position").values_list("name", flat=True))
 
@@ -124,6 +133,7 @@ def _require_review(
     automated = "auto-promotion" in after and "auto-promotion" not in before
     if environment.protected and (lowered or escaped or automated or not after["protected"]):
         affected.append(environment)
+    ends_protection = environment.protected and not after["protected"]
     destinations.review(
         summary=f"Change the settings of {environment}",
         before=before,
@@ -131,6 +141,6 @@ def _require_review(
         permission=get_review_permission(escaped),
         project=environment.project,
         environments=affected,
-        reconsider=[environment] if environment.protected and not after["protected"] else [],
+        reconsider=lambda overlap: ends_protection and overlap.environment == environment,
         by=by,
     )

@@ -5,12 +5,13 @@ to know which destinations its write affects. The destinations come from a highe
 through ``DESTINATION_SOURCE``.
 """
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final, Protocol
 
 from catalog.models import Environment, Project, User
 from catalog.permissions import GlobalPermission, Permission
+from catalog.protection.paths import intersect_paths
 from catalog.protection.required_protection import apply_required_protection
 from catalog.protection.review import require_second_approver
 from common.hooks import Hook
@@ -24,6 +25,16 @@ class Overlap:
     other: Environment
     key: tuple[str, str] = field(repr=False)
     description: str = field(compare=False)
+    paths: frozenset[str] = frozenset()
+    """The shared files and directories, if the destination has files."""
+
+    def covers(self, overlap: "Overlap") -> bool:
+        """Return whether the given overlap is this one or a part of it."""
+        return (self.environment, self.other, self.key) == (
+            overlap.environment,
+            overlap.other,
+            overlap.key,
+        ) and overlap.paths <= intersect_paths(overlap.paths, self.paths)
 
 
 class DestinationSource(Protocol):
@@ -31,6 +42,9 @@ class DestinationSource(Protocol):
 
     def find_overlaps(self, project_ids: Collection[int]) -> set[Overlap]:
         """Return the overlaps of the projects' environments with any other environment."""
+
+    def refresh(self, environment: Environment) -> None:
+        """Read again those destinations that depend on another system, if it responds quickly."""
 
     def record_reviewed(self, overlaps: Collection[Overlap]) -> None:
         """Remember that a second person has approved the overlaps."""
@@ -59,7 +73,7 @@ class DestinationCheck:
         project: Project | None,
         environments: Iterable[Environment] = (),
         permission: Permission | GlobalPermission = Permission.MANAGE_PROJECT,
-        reconsider: Collection[Environment] = (),
+        reconsider: Callable[[Overlap], bool] = lambda _: False,
         by: User,
     ) -> None:
         """Call this instead of ``require_second_approver``, after the write is saved.
@@ -70,13 +84,13 @@ class DestinationCheck:
             environments: the protected environments that the write affects in any case.
             permission: what qualifies a reviewer. ``edit_policies`` means that the write escapes a
                 baseline, which needs a review even without a protected environment.
-            reconsider: environments whose existing overlaps with protected ones need a review too.
+            reconsider: selects existing overlaps with protected environments that need a review too.
         """
         overlaps = [
             overlap
             for overlap in self._source.find_overlaps(self._project_ids)
-            if overlap not in self._before
-            or (overlap.environment in reconsider and overlap.other.protected)
+            if not any(known.covers(overlap) for known in self._before)
+            or (overlap.other.protected and reconsider(overlap))
         ]
         involved = {end for overlap in overlaps for end in (overlap.environment, overlap.other)}
         affected = {*environments, *(end for end in involved if end.protected)}

@@ -33,7 +33,7 @@ def reinstate_environment(environment: Environment, *, by: User) -> Environment:
         before={"state": "retired"},
         after={"state": "in use"},
         project=project,
-        reconsider=[environment],
+        reconsider=lambda overlap: overlap.environment == environment,
         by=by,
     )
     environment.retired_at = None

@@ -21,6 +21,7 @@ from deployments.executors.secrets import bind_target_secrets
 from deployments.lifecycle.queue import enqueue_environment_reevaluation
 from deployments.models import Target
 from deployments.observation.location import get_watched_location
+from deployments.protection.files import scan_before_saving
 from deployments.protection.repositories import identify_before_saving
 from deployments.protection.targets import describe_target, review_target_change
 from deployments.status.observation import TARGET_CHANGED_MESSAGE, end_observation
@@ -74,6 +75,7 @@ def set_target(environment: Environment, spec: TargetSpec, *, by: User) -> Targe
     check_target_change(target)
     bind_target_secrets(target, by=by)
     identify_before_saving(target)
+    scan_before_saving(target)
     destinations = DestinationCheck(environment.project_id)
     target.revision += 1
     target.polled_at = None

@@ -32,7 +32,7 @@ def unarchive_project(project: Project, *, by: User) -> Project:
         before={"state": "archived"},
         after={"state": "in use"},
         project=project,
-        reconsider=list(retired),
+        reconsider=lambda overlap: overlap.environment in retired,
         by=by,
     )
     retired.update(retired_at=None)

@@ -8,6 +8,7 @@ from typing import Final
 
 from django.conf import settings
 
+from catalog.protection.paths import intersect_paths
 from catalog.secrets.reference import SecretRef
 from common.http.addresses import normalize_url
 from deployments.clients.kubeconfig import read_server
@@ -30,6 +31,8 @@ class Destination:
         labels: narrow the destination. Two are separate if they disagree about a label.
         names: glob patterns that narrow it. Two are separate if no name can match both.
         part: what is written within it. Changing this in a shared destination is reviewed again.
+        paths: the files and directories that narrow it, if it has files.
+        is_read_only: two destinations that are only read are separate.
     """
 
     identity: str
@@ -38,12 +41,16 @@ class Destination:
     labels: frozenset[tuple[str, str]] = field(default=frozenset(), kw_only=True)
     names: frozenset[str] = field(default=frozenset("*"), kw_only=True)
     part: str = field(default="", kw_only=True)
+    paths: frozenset[str] = field(default=frozenset(), kw_only=True)
+    is_read_only: bool = field(default=False, kw_only=True)
 
     def overlaps(self, other: "Destination") -> bool:
         """Return whether the two can be the same thing."""
         compared = {key for key, _ in self.labels} & {key for key, _ in other.labels}
         return (
             self.identity == other.identity
+            and not (self.is_read_only and other.is_read_only)
+            and bool(not self.paths or not other.paths or intersect_paths(self.paths, other.paths))
             and compared == {key for key, _ in self.labels & other.labels}
             and any(_may_match_both(ours, theirs) for ours in self.names for theirs in other.names)
         )

@@ -87,7 +87,7 @@ class Target(models.Model):
     polled_at = models.DateTimeField(null=True, blank=True)
     """When the last recorded reading of a polled target began."""
     repository_history = models.JSONField(null=True, blank=True)
-    """What identifies a GitOps target's repository. See ``deployments.executors.gitops.identity``."""
+    """A GitOps target's repository and files. See ``gitops.identity`` and ``gitops.file_usage``."""
 
     class Meta:
         constraints = [

@@ -8,11 +8,13 @@ from django.db.models import Q
 
 from catalog.models import Environment
 from catalog.protection.destinations import Overlap
+from catalog.protection.paths import intersect_paths
 from catalog.secrets.fingerprints import get_secret_fingerprints
 from common.http.addresses import normalize_url
 from deployments.executors.destinations import Destination
 from deployments.executors.registry import get_executor
 from deployments.models import Deployment, ReviewedOverlap
+from deployments.protection.files import accept_shared_files, scan_environment
 from models_registry.clients.naming import split_patterns
 from models_registry.models import RegisteredModel, Registry
 from models_registry.sync.aliases import CHAMPION_ALIAS, has_lost_champion, resolve_alias
@@ -33,7 +35,7 @@ def find_overlaps(project_ids: Collection[int]) -> set[Overlap]:
     for use in (*_find_target_uses(environments), *_find_alias_uses(environments)):
         by_identity[use[1].identity].append(use)
     return {
-        Overlap(environment, other, (ours.identity, ours.part), ours.description)
+        _build_overlap(environment, other, ours, theirs)
         for uses in by_identity.values()
         for environment, ours in uses
         if environment.project_id in project_ids
@@ -42,6 +44,19 @@ def find_overlaps(project_ids: Collection[int]) -> set[Overlap]:
         and (environment.protected or other.protected)
         and ours.overlaps(theirs)
     }
+
+
+def _build_overlap(
+    environment: Environment, other: Environment, ours: Destination, theirs: Destination
+) -> Overlap:
+    """Shared files are the same overlap under each of the repository's identities."""
+    paths = intersect_paths(ours.paths, theirs.paths)
+    key = ("files" if paths else ours.identity, ours.part)
+    return Overlap(environment, other, key, ours.description, paths)
+
+
+def refresh(environment: Environment) -> None:
+    scan_environment(environment)
 
 
 def record_reviewed(overlaps: Collection[Overlap]) -> None:
@@ -53,6 +68,9 @@ def record_reviewed(overlaps: Collection[Overlap]) -> None:
         for environment, other in (pair, pair[::-1])
     ]
     ReviewedOverlap.objects.bulk_create(rows, ignore_conflicts=True)
+    for environment, other in {(row.environment, row.other) for row in overlaps if row.paths}:
+        accept_shared_files(environment, other)
+        accept_shared_files(other, environment)
 
 
 def has_deployments(environment: Environment) -> bool:

@@ -50,7 +50,7 @@ def require_reviewed_repository(target: Target) -> None:
     if is_shared:
         raise PermanentError(
             f"Branch {Config.of(target).branch} has the same history as the branch of a protected "
-            "environment. Save the deployment target again to ask that environment's reviewer."
+            "environment. Save the deployment target again to check whether they share files."
         )
 
 

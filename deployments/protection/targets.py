@@ -1,12 +1,12 @@
 """Require a second user's approval for changes to a protected environment's deployment target."""
 
 from collections.abc import Mapping
-from typing import Any
+from typing import Any, Final
 
 from django.db.models import Model
 
 from catalog.models import User
-from catalog.protection.destinations import DestinationCheck
+from catalog.protection.destinations import DestinationCheck, Overlap
 from catalog.protection.rules import (
     authorize_rule_scope_change,
     describe_rules_no_longer_applied,
@@ -15,7 +15,13 @@ from catalog.protection.rules import (
 from deployments.executors.kubernetes.workloads import WORKLOADS
 from deployments.executors.registry import get_executor
 from deployments.models import Target, WorkloadBinding
+from deployments.protection.files import blocks_deployments
 from releases.protection.rules import find_rules
+
+_NEUTRAL_FIELDS: Final = {
+    "timeout_seconds", "checks", "committer_email", "git_secret", "gitlab_url", "pull_requests",
+}  # fmt: skip
+"""Settings that do not change what a target can write in a destination that it already shares."""
 
 
 def describe_target(target: Target | None) -> dict[str, Any]:
@@ -62,7 +68,16 @@ def review_target_change(
         NotPermitted: the change bypasses a rule of another environment that ``by`` cannot change.
     """
     environment, is_changed = target.environment, before != after
-    extends_reach = extends_reach and is_changed
+    extends_reach = extends_reach and any(
+        before.get(name) != after.get(name) for name in {*before, *after} - _NEUTRAL_FIELDS
+    )
+
+    def needs_review(overlap: Overlap) -> bool:
+        """Files are compared exactly. In other destinations, any other setting may extend the overlap."""
+        if overlap.environment != environment:
+            return False
+        return blocks_deployments(overlap) if overlap.paths else extends_reach
+
     escaped = [
         rule
         for neighbor in (_sharing_namespace(target) if extends_reach else [])
@@ -78,7 +93,7 @@ def review_target_change(
         permission=get_review_permission(escaped),
         project=environment.project,
         environments=[environment] if environment.protected and is_changed else [],
-        reconsider=[environment] if extends_reach else [],
+        reconsider=needs_review,
         by=by,
     )
 

@@ -55,6 +55,12 @@ def render_kustomization(
     return parse_manifests(run_renderer("kustomize", arguments, inputs.used, limits))
 
 
+def list_references(files: Mapping[str, bytes], name: str) -> list[str]:
+    """Return the files and directories that a kustomization file names, or raise ``RenderError``."""
+    inputs = _Inputs(files)
+    return [*inputs.read_references(name), *inputs.used]
+
+
 class _Inputs:
     """Collects the files that a kustomization refers to, and rejects any other kind of reference."""
 
@@ -76,10 +82,16 @@ class _Inputs:
                     "kustomization.yaml. Symbolic links and submodules are not followed."
                 )
             for name in names:
-                for document in self._load(name):
-                    paths = [_resolve(name, item) for item in self._iter_references(name, document)]
-                    self.used |= {path: self.files[path] for path in paths if path in self.files}
-                    pending += [path for path in paths if path not in self.files]
+                paths = self.read_references(name)
+                self.used |= {path: self.files[path] for path in paths if path in self.files}
+                pending += [path for path in paths if path not in self.files]
+
+    def read_references(self, name: str) -> list[str]:
+        return [
+            _resolve(name, item)
+            for document in self._load(name)
+            for item in self._iter_references(name, document)
+        ]
 
     def _load(self, name: str) -> list[Any]:
         self.used[name] = self.files[name]

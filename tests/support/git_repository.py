@@ -45,6 +45,12 @@ FILES = {
 }
 
 
+class Link(str):
+    """The target of a symbolic link, in place of a file's content."""
+
+    __slots__ = ()
+
+
 class GitRepository:
     """A bare repository with the files on branch main."""
 
@@ -77,7 +83,8 @@ class GitRepository:
         if parent is not None:
             lines.append(f"from {parent or self.tip(branch)}")
         for name, text in files.items():
-            lines += [f"M 100644 inline {name}", f"data {len(text.encode())}", text]
+            mode = 120000 if isinstance(text, Link) else 100644
+            lines += [f"M {mode} inline {name}", f"data {len(text.encode())}", text]
         self.git("fast-import", "--force", "--date-format=now", stdin="\n".join([*lines, ""]))
         return self.tip(branch)
 

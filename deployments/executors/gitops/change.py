@@ -20,6 +20,7 @@ from deployments.executors.gitops.images import get_images
 from deployments.executors.gitops.layout import Layout, naming_errors
 from deployments.executors.gitops.object_fields import get_text
 from deployments.executors.gitops.rollback_values import find_value_edits, undo_values
+from deployments.executors.gitops.shared_files import require_reviewed_files
 from deployments.executors.gitops.sources import Sources
 from deployments.executors.live_comparison import refers_to
 from deployments.executors.port import PermanentError
@@ -145,6 +146,11 @@ class Change:
                 if deployed.is_certain and get_images([deployed.version]):
                     kept.append(deployed.version)
         return [*self.images, *(image for image in kept if is_used(image, self.open(base).objects))]
+
+    def check_shared_files(self, tip: str, *, is_revert: bool = False) -> None:
+        """Raise ``PermanentError`` if a protected environment reads the edited files without a review."""
+        is_urgent = self.request.kind in {ChangeKind.ROLLBACK, ChangeKind.EMERGENCY}
+        require_reviewed_files(self.config, self.clone, tip, is_recovery=is_revert or is_urgent)
 
     def is_approved(self, commit: str, side: Side = "after") -> bool:
         """Return whether a commit, as it is, renders one side of the approved diff."""

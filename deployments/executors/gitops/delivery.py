@@ -86,11 +86,15 @@ class Delivery(ABC):
     def _attempts(self) -> dict[str, str]:
         return dict(self.step.record.get("attempts", {}))
 
+    def _check_shared_files(self, tip: str) -> None:
+        self.change.check_shared_files(tip, is_revert=self.step.verb == StepType.ROLL_BACK)
+
     def _commit(self, base: str) -> str:
         """Create and remember the commit. Return an empty string if there is nothing to change."""
         self.check_base(base)
         if not (files := self.edit(base)):
             return ""
+        self._check_shared_files(base)
         trailer = f"Gatehouse-Change-Request: {self.change.url}"
         message = f"{self.title}\n\n{trailer}\n"
         commit = self.clone.commit(base, files, message, self.change.config.committer_email)
@@ -207,6 +211,7 @@ class Delivery(ABC):
         # The branch has the change shortly before the provider reports the merge.
         if self.edit(tip):
             self.check_base(tip)
+            self._check_shared_files(tip)
         self.work.remember(self.step, checked=[pull.head, tip])
 
     @property

@@ -14,9 +14,10 @@ from deployments.executors.gitops.change import open_change
 from deployments.executors.gitops.config import FIELDS, Config
 from deployments.executors.gitops.formats import check_format, open_layout
 from deployments.executors.gitops.git import open_clone
-from deployments.executors.gitops.identity import get_branch_destinations
+from deployments.executors.gitops.identity import find_branch_neighbors, get_branch_destinations
 from deployments.executors.gitops.images import get_images
 from deployments.executors.gitops.namespaces import check_new_namespaces
+from deployments.executors.gitops.shared_files import BranchScan, record_usage
 from deployments.executors.gitops.sources import Sources, describe_reconciler
 from deployments.executors.gitops.sync import check_reconciler, describe_problem, read_sync_state
 from deployments.executors.gitops.validation import KIND, check_config
@@ -58,7 +59,7 @@ class GitOpsExecutor(Executor):
         watching.check_watch(target)
 
     def destinations(self, target: Target) -> list[Destination]:
-        """Return the branch and the watched namespace."""
+        """Return the files on the branch and the watched namespace."""
         return [*get_branch_destinations(target), *get_namespace_destinations(target)]
 
     def in_words(self, target: Target) -> str:
@@ -96,6 +97,9 @@ class GitOpsExecutor(Executor):
         config = Config.of(target)
         with open_clone(config.get_remote()) as clone:
             commit = clone.fetch(config.branch)
+            scan = BranchScan(clone.heartbeat)
+            scan.add_commit(config, clone, commit)
+            record_usage(target, scan.read(target), find_branch_neighbors(target))
             try:
                 layout = open_layout(clone.read_tree(commit), Sources(config))
                 manifests = layout.objects
@@ -111,7 +115,9 @@ class GitOpsExecutor(Executor):
     def render(self, change_request: ChangeRequest, target: Target) -> Rendering:
         """Render the branch's latest commit without and with the request's edits."""
         with open_change(change_request, Config.of(target)) as change:
-            rendering = change.render(change.clone.fetch(change.config.branch))
+            tip = change.clone.fetch(change.config.branch)
+            change.check_shared_files(tip)
+            rendering = change.render(tip)
         check_new_namespaces(rendering, target)
         return rendering
 

@@ -82,7 +82,7 @@ class FluxRelease(Declaration):
                 and (namespaces == {""} or get_text(item, "metadata", "namespace") in namespaces)
             ]
 
-        found = select(objects) or select(_search(layout, kind))
+        found = select(objects) or select(item for _, item in search_objects(layout, kind))
         if len({str([spec.get(key) for key in _identity(kind)]) for spec in found}) != 1:
             amount = "conflicting definitions" if found else "no definition"
             raise self.unreachable(f"the repository has {amount} of its source {kind} {name}"[:200])
@@ -148,8 +148,11 @@ def _identity(kind: str) -> tuple[str, ...]:
     return ("url",) if kind == "GitRepository" else ("url", "ref", "chart", "version")
 
 
-def _search(layout: Layout, kind: str) -> Iterator[Any]:
+def search_objects(layout: Layout, kind: str) -> Iterator[tuple[str, Any]]:
+    """Yield the objects of the files that mention the kind, each with its path."""
     for path, content in layout.tree.files.items():
         if path.endswith((".yaml", ".yml")) and f"\nkind: {kind}".encode() in b"\n" + content:
             with suppress(PermanentError):  # such as a template
-                yield from layout.load(path)
+                yield from (
+                    (path, item) for item in layout.load(path) if get_text(item, "apiVersion")
+                )

@@ -7,6 +7,7 @@ from fnmatch import fnmatchcase
 from typing import Any, Final
 
 from catalog.models import ArtifactVersion
+from catalog.protection.paths import is_within
 from deployments.executors.gitops.git import Tree
 from deployments.executors.gitops.helm_object import HelmObject, find_declarations
 from deployments.executors.gitops.helm_values import ValuesFile
@@ -15,7 +16,6 @@ from deployments.executors.gitops.layout import (
     KUSTOMIZATION_FILES,
     Files,
     Layout,
-    is_within,
     join_path,
     naming_errors,
 )

@@ -12,7 +12,7 @@ import tempfile
 import time
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import cache
 from pathlib import Path
 from typing import Final
@@ -69,6 +69,8 @@ class Tree:
 
     files: Mapping[str, bytes]
     skipped: frozenset[str] = frozenset()
+    links: Mapping[str, str] = field(default_factory=dict)
+    """The target of each symbolic link."""
 
 
 @contextmanager
@@ -97,7 +99,7 @@ class Clone:
     def __init__(self, remote: Remote, directory: Path, heartbeat: Callable[[], None]) -> None:
         self._remote = remote
         self._directory = directory
-        self._heartbeat = heartbeat
+        self.heartbeat = heartbeat
         self._depth = 1
 
     def get_tip(self, branch: str) -> str:
@@ -160,9 +162,9 @@ class Clone:
         """Return the files of a downloaded commit."""
         blobs, skipped = {}, set()
         for path, (mode, blob, size) in self._list_tree(commit).items():
-            if mode.startswith("100") and int(size) <= MAX_FILE_BYTES:
+            if mode.startswith(("100", "120")) and int(size) <= MAX_FILE_BYTES:
                 blobs[path] = (blob, int(size))
-            else:
+            if path not in blobs or mode.startswith("120"):
                 skipped.add(path)
         if sum(size for _, size in blobs.values()) > MAX_TREE_BYTES:
             raise PermanentError(
@@ -176,7 +178,8 @@ class Clone:
             start = output.index(b"\n", end + 1) + 1
             end = start + length
             files[path] = output[start:end]
-        return Tree(files, frozenset(skipped))
+        links = {path: os.fsdecode(files.pop(path)) for path in skipped & files.keys()}
+        return Tree(files, frozenset(skipped), links)
 
     def commit(self, parent: str, files: Mapping[str, bytes], message: str, email: str = "") -> str:
         """Create a local commit that replaces existing files, and return its ID."""
@@ -244,7 +247,7 @@ class Clone:
         }
         for number, (key, value) in enumerate(options.items()):
             environment |= {f"GIT_CONFIG_KEY_{number}": key, f"GIT_CONFIG_VALUE_{number}": value}
-        return _run_git(arguments, environment, stdin, self._heartbeat)
+        return _run_git(arguments, environment, stdin, self.heartbeat)
 
 
 @dataclass(frozen=True)

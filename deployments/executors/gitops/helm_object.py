@@ -12,12 +12,13 @@ from functools import cached_property
 from typing import Any, Final
 
 from catalog.models import ArtifactVersion
+from catalog.protection.paths import is_within
 from deployments.executors.gitops import yaml_editor
 from deployments.executors.gitops.argo_application import ArgoApplication
 from deployments.executors.gitops.declaration import ChartSource, Declaration, Installation
 from deployments.executors.gitops.flux_release import FluxRelease
 from deployments.executors.gitops.helm_values import HelmLayout, pack_chart
-from deployments.executors.gitops.layout import Files, is_within, join_path, naming_errors
+from deployments.executors.gitops.layout import Files, join_path, naming_errors
 from deployments.executors.gitops.object_fields import get_list, get_text
 from deployments.executors.gitops.yaml_text import format_block
 from deployments.executors.port import PermanentError
@@ -67,7 +68,7 @@ class HelmObject(HelmLayout):
     # Finding the object
 
     @cached_property
-    def _directory(self) -> str:
+    def directory(self) -> str:
         """The kustomization to build, if the path is one or is listed in one."""
         path = self.config.path
         if self.find_kustomization(path):
@@ -95,8 +96,8 @@ class HelmObject(HelmLayout):
         ]
 
     def _build(self, files: Files) -> list[Manifest]:
-        if self._directory:
-            return self.build_kustomization(files, self._directory)
+        if self.directory:
+            return self.build_kustomization(files, self.directory)
         with naming_errors(self.config.path):
             return parse_manifests(files[self.config.path])
 
@@ -108,7 +109,7 @@ class HelmObject(HelmLayout):
     def declaration(self) -> Declaration:
         """The object as the cluster gets it."""
         path, found = self.config.path, find_declarations(self._built)
-        if path != self._directory:
+        if path != self.directory:
             names = {get_text(document, "metadata", "name") for document in self.load(path)}
             found = [item for item in found if item.name in names] or found
         if len(found) > 1:
@@ -128,7 +129,7 @@ class HelmObject(HelmLayout):
         declaration, path = self.declaration, self.config.path
         if places := list(self._find_places()):
             return places[-1]
-        if path != self._directory:
+        if path != self.directory:
             raise PermanentError(
                 f"{path} does not apply to {declaration} alone. Enter the kustomization's directory "
                 "as the target's path."
@@ -140,7 +141,7 @@ class HelmObject(HelmLayout):
         return _Place(kustomization, patch, patch=count)
 
     def _find_places(self) -> Iterator[_Place]:
-        declaration, directory = self.declaration, self._directory
+        declaration, directory = self.declaration, self.directory
         is_only = sum(map(declaration.describes, self._built)) == 1
         entries = self._list_entries(directory) if directory else [(self.config.path, None)]
         for entry, target in entries:

@@ -2,10 +2,14 @@
 
 import time
 from collections.abc import Callable
+from dataclasses import replace
 from typing import Final
 
+from catalog.secrets.fingerprints import get_secret_fingerprints
+from catalog.secrets.reference import SecretRef
 from deployments.executors.destinations import Destination
 from deployments.executors.gitops.config import Config
+from deployments.executors.gitops.file_usage import WHOLE_BRANCH, get_usage, get_writes
 from deployments.executors.gitops.git import open_clone
 from deployments.executors.gitops.remote import get_repository_identity
 from deployments.executors.port import TransientError
@@ -35,7 +39,7 @@ def is_unconfirmed(target: Target) -> bool:
 def set_roots(target: Target, roots: list[str], *, unconfirmed: bool = False) -> None:
     """Set the first commits on the target. The caller saves it."""
     history = {"source": get_source(target), "roots": roots, "unconfirmed": unconfirmed}
-    target.repository_history = history
+    target.repository_history = (target.repository_history or {}) | history
 
 
 def read_roots(target: Target, heartbeat: Callable[[], None]) -> list[str]:
@@ -64,23 +68,58 @@ def limit_time(seconds: float) -> Callable[[], None]:
 
 
 def get_branch_destinations(target: Target) -> list[Destination]:
-    """Return the whole branch, because a render can read any file on it, such as a base or a chart."""
+    """Return the files that the target writes and reads, and the branches of its pull requests."""
+    config, reads = Config.of(target), get_usage(target).possible_reads
+    branch = f"the Git branch {config.branch}"
+    written = Destination(
+        "",
+        f"{branch} (editing {config.path})",
+        paths=frozenset(get_writes(config)),
+        part=config.format,
+    )
+    read = Destination(
+        "", f"{branch} (files that {config.path} reads)", paths=frozenset(reads), is_read_only=True
+    )
+    if WHOLE_BRANCH in reads:
+        description = f"{branch} (Gatehouse could not narrow down which files {config.path} reads)"
+        read = replace(read, description=description)
+    destinations = []
+    for name, secret in _get_repository_names(target):
+        identity = f"git {name} {config.branch}"
+        destinations += [replace(row, identity=identity, secret=secret) for row in (written, read)]
+        is_base = not config.branch.startswith(PULL_REQUEST_PREFIX)
+        if config.forge or not is_base:
+            labels = frozenset([("opened by", str(target.environment_id))] if is_base else [])
+            pulls = "the branches of pull requests"
+            destinations.append(Destination(f"pulls {name}", pulls, secret=secret, labels=labels))
+    return destinations
+
+
+def find_branch_neighbors(target: Target) -> list[Target]:
+    """Return the other targets on the branch, in any project and under any address."""
+    rows = Target.objects.filter(executor=target.executor).exclude(
+        environment=target.environment_id
+    )
+    branch = Config.of(target).branch
+    others = [
+        other
+        for other in rows.select_related("environment", "cluster").order_by("pk")
+        if Config.of(other).branch == branch
+    ]
+    names = [_get_repository_names(row) for row in (target, *others)]
+    fingerprints = get_secret_fingerprints({ref for row in names for _, ref in row if ref})
+    ours, *theirs = (
+        {(name, value) for name, ref in row for value in (fingerprints[ref] if ref else [""])}
+        for row in names
+    )
+    return [other for other, identities in zip(others, theirs, strict=True) if identities & ours]
+
+
+def _get_repository_names(target: Target) -> list[tuple[str, SecretRef | None]]:
     config = Config.of(target)
     address = get_repository_identity(config.url)
     roots = [] if is_unconfirmed(target) else get_roots(target)
     token = config.get_secret_refs()[0]
-    repositories = [(name, None) for name in (address, *roots)]
     # One token for one path means one repository, whatever the host is called.
     with_token = [(address.partition("/")[2], token)] if token.name else []
-    description = f"the Git branch {config.branch} (editing {config.path})"
-    part = f"{config.format} {config.path}"
-    destinations = []
-    for name, secret in (*repositories, *with_token):
-        identity = f"git {name} {config.branch}"
-        destinations.append(Destination(identity, description, secret=secret, part=part))
-        if config.forge or config.branch.startswith(PULL_REQUEST_PREFIX):
-            is_base = not config.branch.startswith(PULL_REQUEST_PREFIX)
-            labels = frozenset([("base", config.branch)] if is_base else [])
-            pulls = "the branches of pull requests"
-            destinations.append(Destination(f"pulls {name}", pulls, secret=secret, labels=labels))
-    return destinations
+    return [*((name, None) for name in (address, *roots)), *with_token]

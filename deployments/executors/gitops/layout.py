@@ -8,6 +8,7 @@ from functools import cached_property
 from typing import Any, Final
 
 from catalog.models import ArtifactVersion
+from catalog.protection.paths import is_within
 from common import kubernetes_yaml
 from deployments.executors.gitops import yaml_editor
 from deployments.executors.gitops.git import Tree
@@ -22,10 +23,6 @@ Files = Mapping[str, bytes]
 
 def join_path(directory: str, name: str) -> str:
     return posixpath.normpath(posixpath.join(directory, name))
-
-
-def is_within(path: str, directory: str) -> bool:
-    return directory in {".", path} or path.startswith(f"{directory}/")
 
 
 @contextmanager

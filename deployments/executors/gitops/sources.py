@@ -17,6 +17,10 @@ from deployments.executors.port import PermanentError
 from deployments.executors.work import Work
 
 
+class ReconcilerMissing(PermanentError):
+    """The cluster has no such object."""
+
+
 def describe_reconciler(config: Config) -> str:
     return f"{RECONCILERS[config.reconciler].title} {config.reconciler_name}"
 
@@ -33,7 +37,7 @@ def read_reconciler(config: Config, work: Work | None = None) -> dict[str, Any]:
         client = ObjectClient.from_cluster(get_cluster_client(config.target))
         live = client.get(reconciler.get_path(config.reconciler_name), about=name)
     if live is None:
-        raise PermanentError(
+        raise ReconcilerMissing(
             f"{name} does not exist in cluster {config.target.cluster}. Check the target's reconciler."
         )
     return live

@@ -2,11 +2,12 @@
 
 from django.db import connection
 
+from catalog.protection.paths import intersect_paths
 from catalog.secrets.stored import describe_own_secrets, is_own_secret
 from common.http.guard import OutboundRequestBlocked
 from deployments.errors import InvalidTarget
 from deployments.executors.gitops.config import Config
-from deployments.executors.gitops.layout import KUSTOMIZATION_FILES, is_within, join_path
+from deployments.executors.gitops.file_usage import get_writes
 from deployments.executors.gitops.remote import check_repository_url, get_repository_identity
 from deployments.models import Target
 
@@ -37,11 +38,9 @@ def check_config(config: Config) -> None:
         )
     if config.reconciler and config.target.cluster is None:
         raise InvalidTarget.for_field("cluster", "Select the cluster that has the reconciler.")
-    with connection.cursor() as cursor:  # two targets must not claim one path at the same time
-        key = f"gitops:{get_repository_identity(config.url)}"
-        cursor.execute("SELECT pg_advisory_xact_lock(hashtextextended(%s, 0))", [key])
+    lock_repository(config)  # two targets must not claim one path at the same time
     for other in map(Config.of, _find_targets_sharing_branch(config.target)):
-        if _overlaps(config, other) or _overlaps(other, config):
+        if intersect_paths(get_writes(config), get_writes(other)):
             raise InvalidTarget.for_field(
                 "manifest_path",
                 f"Another environment already deploys from {config.path} on this branch. Give each "
@@ -49,12 +48,11 @@ def check_config(config: Config) -> None:
             )
 
 
-def _overlaps(writer: Config, other: Config) -> bool:
-    """Return whether ``writer`` can edit the file that ``other`` edits. Kustomize edits only one."""
-    if writer.format == "kustomize":
-        files = [join_path(writer.path, name) for name in KUSTOMIZATION_FILES]
-        return other.path in (writer.path, *files)
-    return is_within(other.path, writer.path)
+def lock_repository(config: Config) -> None:
+    """Let one transaction at a time change the targets of a repository."""
+    with connection.cursor() as cursor:
+        key = f"gitops:{get_repository_identity(config.url)}"
+        cursor.execute("SELECT pg_advisory_xact_lock(hashtextextended(%s, 0))", [key])
 
 
 def _find_targets_sharing_branch(target: Target) -> list[Target]:

@@ -215,6 +215,15 @@ def test_older_overlap_opens_a_finding_until_it_ends(world):
     assert world.findings() == []
 
 
+def test_timeout_does_not_extend_an_overlap(world):
+    world.webhook(world.production)
+    fields = {"webhook_url": URL, "webhook_secret": world.secret(world.foreign, KEY)}
+    world.target(world.foreign, "webhook", **fields)
+    world.protect()
+    world.target(world.foreign, "webhook", **fields, timeout_seconds=77)
+    assert len(world.findings()) == 1
+
+
 def test_reinstating_an_overlapping_environment_needs_a_review(world):
     world.webhook(world.production)
     world.webhook(world.staging)
@@ -326,7 +335,7 @@ class TestGit:
             mirror.repository = forge.repository
             yield forge, mirror
 
-    def test_another_project_on_the_branch_needs_a_review(self, world, forges):
+    def test_another_project_in_the_chart_needs_a_review(self, world, forges):
         url = forges[0].url
         world.gitops(world.production, url, pull_requests="github")
         world.protect()

@@ -90,7 +90,7 @@ def test_each_path_has_one_environment(ground, forge):
     ground.set_executor("gitops", **other, **KUSTOMIZE, branch="production")
 
 
-def test_sharing_a_branch_with_a_protected_environment_needs_a_second_approver(ground, forge):
+def test_editing_the_base_of_a_protected_environment_needs_a_second_approver(ground, forge):
     """A shared base would let staging change what production runs."""
     ground.set_executor("gitops", ground.production, repository_url=forge.url, **KUSTOMIZE)
     update_environment(ground.production, protected=True, by=factories.admin())
