@@ -26,6 +26,7 @@ from catalog.actions.create_environment import create_environment
 from catalog.actions.create_project import create_project
 from catalog.actions.create_team import create_team
 from catalog.actions.grant_membership import grant_membership
+from catalog.actions.identity_claims import claim_identity
 from catalog.actions.register_artifact_version import register_artifact_version
 from catalog.actions.update_environment import update_environment
 from catalog.models import (
@@ -283,6 +284,8 @@ def plant_settings(world):
     service_account = factories.service_account(project, SERVICE_ACCOUNT)
     factories.token(service_account.user)
     factories.token(admin)
+    factories.version(project, MODEL, "0", kind="model", authors=[{"name": TEXT, "login": MARKER}])
+    claim_identity(project, kind="scm_login", value=MARKER, by=admin)
     add_identity(service_account.user, kind="email", value=f"{MARKER}@example.com", by=admin)
     claims = {
         "sub": f"system:serviceaccount:{MARKER}:ci",

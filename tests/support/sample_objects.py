@@ -18,6 +18,7 @@ from catalog.actions.add_identity import add_identity
 from catalog.actions.create_absence import create_absence
 from catalog.actions.create_role import create_role
 from catalog.actions.create_team import create_team
+from catalog.actions.identity_claims import claim_identity
 from catalog.actions.update_environment import update_environment
 from catalog.models import ApiToken, Identity, Membership, get_system_user
 from deployments.actions.create_cluster import create_cluster
@@ -119,6 +120,9 @@ def create_sample_objects(world: ApiScenario) -> dict[str, object]:
         "gate": connect_ci_system(world.project, system="pipeline", by=admin).pk,
         "repository": add_repository(
             world.project, address="https://github.com/acme/payments", by=admin
+        ).pk,
+        "claim": claim_identity(
+            world.project, kind="email", value="wanda@example.com", by=admin
         ).pk,
         "of_machine": _identity_of(world.machine.user).pk,
         "waiver": (waiver := _waiver(world)).pk,

@@ -133,7 +133,7 @@ def test_unmodified_preset_is_not_an_exception(world, preset):
     [
         ({"approvals": []}, 1),
         ({"description": "The wording of an earlier release."}, 0),
-        (get_former_document(get_policy_presets()["soc-2"]["document"]), 0),
+        (None, 0),
         ({"requires": {"verified_in": ["staging"]}}, 0),
     ],
 )
@@ -141,7 +141,8 @@ def test_modified_preset_is_an_exception_unless_it_only_adds_promotion_order(
     world, change, exceptions
 ):
     admin, since = factories.admin(), ControlScope(projects=("payments",), since=timezone.now())
-    document = get_policy_presets()["soc-2"]["document"] | change
+    document = get_policy_presets()["soc-2"]["document"]
+    document = document | change if change else get_former_document(document)
     draft = save_policy_version(create_policy(name="soc-2", by=admin), document=document, by=admin)
     activate_policy(world.production, publish_policy(draft, by=admin), by=admin)
     assert check("policies-activated-by-others", since).exceptions == exceptions

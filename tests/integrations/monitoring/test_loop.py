@@ -8,7 +8,6 @@ from django.utils import timezone
 from catalog.actions.update_environment import update_environment
 from integrations.alerts.models import Signal
 from integrations.alerts.triggering import find_triggering_findings
-from integrations.monitoring.models import MonitoringRule
 from models_registry.clients.naming import RETRAINING_TAG
 from models_registry.models import Finding, RetrainingRequest
 from releases.actions.reject import reject
@@ -73,7 +72,7 @@ def test_drift_report_leads_to_a_deployed_model(loop, client):
     assert finding.sentence in client.get(f"/models/{loop.bench.model.pk}/", follow=True).text
     with pytest.raises(SelfApproval):
         approve_as(request, "tom")
-    assert is_excluded(MonitoringRule.objects.get().created_by, request)
+    assert is_excluded(loop.ground.oskar, request)
     approve_as(request, "priya")
     finish(request)
     run_workers()

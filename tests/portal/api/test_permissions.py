@@ -296,6 +296,16 @@ PROJECT_WRITES = {
         {"comment": "Fixed."},
     ),
     "conditions_close": ("POST", "conditions/{condition}/close/", {"comment": "Done."}),
+    "change_requests_confirm": ("POST", "change-requests/{number}/confirm/", DECISION),
+    **{
+        f"unmatched_authors_{action}": (
+            "POST",
+            f"projects/payments/unmatched-authors/claims/{{claim}}/{action}/",
+            None,
+        )
+        for action in ("confirm", "reject")
+    },
+    "waivers_confirm": ("POST", "waivers/{waiver}/confirm/", None),
     "waivers_end": ("POST", "waivers/{waiver}/end/", {"reason": "mended"}),
     "change_windows_change": ("PATCH", "change-windows/{window}/", {"name": "Night"}),
     "change_windows_lift": ("POST", "change-windows/{window}/lift/", {"reason": "over"}),
@@ -538,6 +548,7 @@ OWNER_ONLY = {
 }
 """Objects visible only to their owner and to project administrators."""
 WITHOUT_ROLE = {
+    "unmatched_authors_claim": "any member can say that an address is theirs",
     "release_trains_create": "tests/deployments/trains/test_api.py checks each member",
     "change_requests_comment": "any user who can view the request can comment",
     "change_requests_check": "a dry run stores nothing",

@@ -26,11 +26,17 @@ def test_older_preset_offers_an_update_that_keeps_other_edits(kept_world, client
     assert client.get("/policies/").text.count("Update available") == 1
     assert '+          "package",' in client.get("/policies/ours/").context["preset_diff"]
     form = client.get("/policies/ours/edit/?update=preset").context["form"]
-    assert json.loads(form["document"].value()) == SOC_2 | edits
-    assert tightens(SOC_2 | edits, old)
+    assert json.loads(form["document"].value()) == old | {"gates": SOC_2["gates"]}
+    assert tightens(old | {"gates": SOC_2["gates"]}, old)
     assert PolicyVersion.objects.get(policy__name="ours").document == old
     client.post("/policies/ours/edit/?update=preset", {"document": form["document"].value()})
     assert "Preset update" not in client.get("/policies/ours/").text
+
+
+@pytest.mark.parametrize("order", [{}, {"requires": {"verified_in": ["staging"]}}])
+def test_unedited_preset_gets_the_whole_update(order):
+    current = get_policy_presets()["small-team"]["document"] | order
+    assert get_preset_update(get_former_document(current)) == current
 
 
 def test_current_presets_need_no_update():

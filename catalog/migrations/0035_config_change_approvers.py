@@ -3,7 +3,7 @@ from django.db import migrations, models
 
 
 class Migration(migrations.Migration):
-    dependencies = [("catalog", "0033_account_lookup_indexes")]
+    dependencies = [("catalog", "0034_identity_claims")]
 
     operations = [
         migrations.AddField(
