@@ -178,7 +178,7 @@ def _erase_in_unknown_authors(person: User) -> int:
     requests = ChangeRequest.objects.filter(unknown_authors__contains=[{}])
     for number, authors in requests.values_list("number", "unknown_authors").iterator():
         erased = [
-            {"login": person.pseudonym} if names & {*row.values()} else row for row in authors
+            {"login": person.pseudonym} if names & {*row.values()} else row for row in authors or ()
         ]
         if erased != authors:
             count += ChangeRequest.objects.filter(pk=number).update(unknown_authors=erased)

@@ -47,9 +47,14 @@ def describe_commit_mismatch(gate_request: GateRequest, request: ChangeRequest) 
 def _describe_unseen_claim(request: ChangeRequest, matches: Sequence[ArtifactVersion]) -> str:
     """A commit that a person typed counts in a protected environment only if approvers saw it there."""
     is_approved = request.state in {*APPROVED_STATES, *STARTED_STATES} or request.deployed_at
-    if request.rules or not is_approved or not request.environment.protected:
+    if not is_approved or not request.environment.protected:
         return ""
-    claims = find_unseen_claims(request.environment_id, matches)
+    approvers = {row["username"] for rule in request.rules for row in rule["signed_by"]}
+    claims = [
+        claim
+        for claim in find_unseen_claims(request.environment_id, matches)
+        if approvers <= {claim.person.username}
+    ]
     if {claim.version for claim in claims} != set(matches):
         return ""
     policy = get_evaluated_policy(request)
@@ -57,7 +62,7 @@ def _describe_unseen_claim(request: ChangeRequest, matches: Sequence[ArtifactVer
         return ""
     return (
         f"Only {claims[0].version} names commit {claims[0].version.commit[:12]}, but it was registered "
-        f"{claims[0].method} and no approver has seen that. Register a version of this commit from CI."
+        f"{claims[0].method} and nobody else has approved that. Register a version of this commit from CI."
     )
 
 

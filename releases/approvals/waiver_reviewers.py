@@ -61,6 +61,6 @@ def get_waiver_reviewer_ids(request: WaiverRequest) -> set[int]:
     users = (
         get_users_who_may_waive(change_request.environment_id)
         .exclude(pk__in=request.excluded_ids)
-        .exclude(pk__in=() if request.waiver_id else involved)
+        .exclude(pk__in=involved.none() if request.waiver_id else involved)
     )
     return set(users.values_list("pk", flat=True))

@@ -3,7 +3,7 @@
 from collections.abc import Collection, Iterable
 from typing import NamedTuple
 
-from django.db.models import QuerySet
+from django.db.models import F, Q, QuerySet
 
 from catalog.access.issuers import find_issuers
 from catalog.models import ArtifactVersion, User, UserKind
@@ -59,8 +59,14 @@ def find_approved_versions(environment_id: int, versions: Iterable[ArtifactVersi
 
 
 def get_approved_items(environment_id: int) -> QuerySet[ReleaseItem]:
-    """Return the items that were deployed to the environment with a person's approval."""
+    """Return the items that were deployed there with the approval of someone but their registrar."""
+    approver, registrar = (
+        "release__change_requests__approvals__person",
+        F("artifact_version__registered_by"),
+    )
     return ReleaseItem.objects.filter(
+        # A negated lookup would not apply to the same approval.
+        Q(**{f"{approver}__lt": registrar}) | Q(**{f"{approver}__gt": registrar}),
         release__change_requests__environment=environment_id,
         release__change_requests__deployed_at__isnull=False,
         release__change_requests__approvals__decision=ApprovalDecision.APPROVED,

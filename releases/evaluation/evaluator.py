@@ -279,7 +279,9 @@ def evaluate(
             policy = require_independent_review(policy)
     is_plain_rollback = restored is not None and not approval_reasons
     excluded = (
-        limit_to_requesters(involvement, change_request) if is_plain_rollback else involvement
+        limit_to_requesters(involvement, change_request, versions)
+        if is_plain_rollback
+        else involvement
     )
     document = build_approval_statement(
         change_request,

@@ -54,7 +54,7 @@ def find_refused_commits(
         source = (version.artifact_id, version.commit)
         # An unchanged item is part of every approved release, which says nothing about its commit.
         is_added = version.commit in added
-        if not (is_added and any(row[:2] == source and row[2] > at for row in approvals)):
+        if not (is_added and any(row[:2] == source and (row[2] or at) > at for row in approvals)):
             listed = vars(version)["listed"] or ()
             commit = next(pk for pk in (version.commit, *listed) if pk in commits)
             yield f"It includes commit {commit[:8]} of {version}, which was {description}."

@@ -30,7 +30,7 @@ from releases.changes.auto_promotion import get_auto_promotion
 from releases.contents.authorship import ReleaseAuthors, match_authors
 from releases.contents.change_history import get_credits
 from releases.errors import SelfApproval
-from releases.models import ChangeKind, ChangeRequest
+from releases.models import ChangeKind, ChangeRequest, ReleaseItem
 
 # Reasons complete the phrase "you …".
 _UPLOADED: Final = "manually uploaded evidence that a gate reads"
@@ -121,12 +121,22 @@ def find_involvement(
 
 
 def limit_to_requesters(
-    involvement: ChangeInvolvement, change_request: ChangeRequest
+    involvement: ChangeInvolvement,
+    change_request: ChangeRequest,
+    versions: Sequence[ArtifactVersion],
 ) -> ChangeInvolvement:
-    """Return who may not approve a rollback to content that was already approved in the environment."""
+    """Return who may not approve a rollback: its requesters, and whoever gave its content a new label."""
     requesters = _find_requesters(change_request)
+    deployed = change_request.environment.change_requests.exclude(deployed_at=None)
+    items = ReleaseItem.objects.filter(
+        release__in=deployed.values("release"), artifact_version__in=versions
+    )
+    ran = set(items.values_list("artifact_version", flat=True))
+    registrars = _find_registrars([version for version in versions if version.pk not in ran])
     acts = [(person, at) for person, at in involvement.acts if person in requesters]
-    return replace(involvement, direct=requesters, acts=acts, cross_reviewers=frozenset())
+    return replace(
+        involvement, direct=registrars | requesters, acts=acts, cross_reviewers=frozenset()
+    )
 
 
 def get_recorded_involvement(change_request: ChangeRequest) -> ChangeInvolvement:

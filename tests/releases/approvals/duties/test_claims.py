@@ -102,3 +102,15 @@ def test_a_ci_gate_matches_a_claimed_commit_only_if_approvers_saw_it(db, was_see
     assert team.request(team.build("ann"), claim).state == "queued"
     result = check_gate(team.production, run="1", commit=claim.commit, by=team.ci)
     assert result.decision == ("approved" if was_seen else "rejected")
+
+
+def test_the_registrar_of_a_new_label_cannot_approve_a_rollback_to_it(db):
+    team = Team()
+    first = team.build("ann")
+    for version in (first, team.build("ann")):
+        team.ship(team.request(version))
+    label = team.build("cai", digest=first.digest, by=team.ben)
+    rollback = team.request(label, kind="rollback", reason="Errors.")
+    with pytest.raises(SelfApproval, match="registered"):
+        team.approve(rollback, team.ben)
+    assert team.approve(rollback, team.ann) == "queued"
