@@ -73,6 +73,10 @@ class CatalogEvent(EventName):
         "catalog.identity_claim_rejected",
         "{actor} rejected the claim of {person} to the identity {identity}.",
     )
+    SOURCE_REPORTED = (
+        "catalog.source_reported",
+        "{actor} reported the source of the manually registered {object}.",
+    )
     AUTHORS_ADDED = (
         "catalog.authors_added",
         "{actor} added authors to {object}: {authors}.",

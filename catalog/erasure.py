@@ -12,6 +12,7 @@ from audit.privacy.erasers import ErasureResult
 from catalog.access.affected_projects import get_user_project_ids
 from catalog.accounts.in_progress import WorkInitiator, stop_pending_work
 from catalog.artifacts.authors import MLFLOW, normalize_author, parse_noreply_login
+from catalog.artifacts.commits import PEOPLE_FIELDS
 from catalog.audit_events import CatalogEvent
 from catalog.db.locking import lock_projects
 from catalog.grants import sync_grants
@@ -76,8 +77,9 @@ def _erase_authorship(person: User, author_names: set[str]) -> ErasureResult:
         # A version's authors include those of its commits.
         if (authors := pseudonymize(version.authors)) != version.authors:
             for row in CommitList.objects.filter(version=version):
-                for commit in (each for each in row.commits if "authors" in each):
-                    commit["authors"] = pseudonymize(commit["authors"])
+                for commit in row.commits:
+                    for field in commit.keys() & PEOPLE_FIELDS:
+                        commit[field] = pseudonymize(commit[field])
                 row.save(update_fields=["commits"])
             version.authors = authors
             version.save(update_fields=["authors"])

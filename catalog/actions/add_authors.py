@@ -32,7 +32,8 @@ def add_authors(
     They also count as the people behind the version's commits by coding agents.
 
     Args:
-        authors_since: the commit after which the author list is now complete.
+        authors_since: the commit after which the author list is now complete. It covers skipped versions
+            that list no authors, and removes nothing that CI reported.
 
     Raises:
         NotPermitted: without ``register_artifact`` in the project.
@@ -40,6 +41,8 @@ def add_authors(
     """
     version = lock_row(version)
     require_permission(Permission.REGISTER_ARTIFACT, by, version.artifact.project)
+    if authors_since and version.registered_since is None:
+        version.registered_since = version.authors_since
     version.authors_since = authors_since or version.authors_since
     submitted, errors = validate_authors(authors)
     raise_if_errors(errors | collect_field_errors(version, "authors_since"))
@@ -88,7 +91,7 @@ def _attribute_agent_commits(
 def _save(version: ArtifactVersion, authors: Sequence[Mapping[str, str]], by: User) -> None:
     new_authors = [author for author in authors if author not in version.authors]
     version.authors = merge_authors(version.authors, new_authors)
-    version.save(update_fields=["authors", "authors_since", "authors_named_by"])
+    version.save(update_fields=["authors", "authors_since", "registered_since", "authors_named_by"])
     record(
         CatalogEvent.AUTHORS_ADDED,
         subject=version,

@@ -7,12 +7,14 @@ from django.db import transaction
 
 from audit.recording.record import record
 from catalog.artifacts.authors import (
+    BEFORE_STARTING_COMMIT_KEY,
     format_authors,
     merge_authors,
     normalize_author,
     validate_authors,
 )
-from catalog.artifacts.commits import validate_commits
+from catalog.artifacts.claims import has_claimed_source, is_confirmed_ci, replace_claimed_source
+from catalog.artifacts.commits import get_commit_people, validate_commits
 from catalog.artifacts.creation import announce_artifact
 from catalog.artifacts.definitions import clean_definition
 from catalog.artifacts.identity import READ_BY_DIGEST
@@ -32,6 +34,7 @@ from catalog.models import (
     User,
 )
 from catalog.permissions import Permission, require_permission
+from catalog.workers.enqueue import REEVALUATE_PROJECT_TASK, enqueue_task
 from common.db.prepared_statements import run_prepared_statement
 from common.governance import Safeguard, governed
 
@@ -55,6 +58,7 @@ def register_artifact_version(  # noqa: PLR0913 -- one argument per API field
     digest: str = "",
     definition: Mapping[str, Any] | None = None,
     uri: str = "",
+    file_name: str = "",
     platform_digests: Mapping[str, str] | None = None,
     repository: str = "",
     commit: str = "",
@@ -63,6 +67,7 @@ def register_artifact_version(  # noqa: PLR0913 -- one argument per API field
     starting_commit: str = "",
     earlier_authors: Sequence[Author] = (),
     commits: Sequence[Mapping[str, Any]] = (),
+    other_commits: Sequence[str] | None = None,
     paths: Sequence[str] = (),
     truncated: bool = False,
     build_url: str = "",
@@ -73,6 +78,7 @@ def register_artifact_version(  # noqa: PLR0913 -- one argument per API field
     A registration is a repeat if the label, digest, and any given repository, commit and authors
     match. The URI and build URL may differ between pipeline runs; the first values are kept. If
     a person chose the URI that content is loaded from, other accounts cannot repeat it with another URI.
+    When CI repeats a claim, its history replaces the claimed one; see ``catalog.artifacts.claims``.
 
     Args:
         definition: the content of a prompt or hosted model, from which the digest is computed.
@@ -83,6 +89,7 @@ def register_artifact_version(  # noqa: PLR0913 -- one argument per API field
             ``catalog.artifacts.starting_commit``.
         earlier_authors: the authors up to and including the starting commit.
         commits: the ID, title and optional authors of each commit since the last release, newest first.
+        other_commits: the IDs of the remaining commits in that range. If given, the range is exact.
         paths: the repository paths that the authors and commits are limited to, if any.
         truncated: whether the available history does not reach ``authors_since``.
 
@@ -102,10 +109,12 @@ def register_artifact_version(  # noqa: PLR0913 -- one argument per API field
         version=version,
         digest=digest,
         uri=uri,
+        file_name=file_name if kind in {ArtifactKind.PACKAGE, ArtifactKind.FILE} else "",
         platform_digests=dict(platform_digests or {}),
         repository=repository,
         commit=commit,
         authors_since=authors_since,
+        registered_since=authors_since,
         starting_commit=starting_commit,
         source_paths=check_counted_paths(project, artifact, paths) if paths else [],
         build_url=build_url,
@@ -114,9 +123,10 @@ def register_artifact_version(  # noqa: PLR0913 -- one argument per API field
     )
     commit_list = _validate(new_artifact, new_version, authors, commits, truncated=truncated)
     add_earlier_authors(new_version, earlier_authors)
+    _add_commit_authors(new_version, commit_list, is_earlier=True)
     if new_version.starting_commit:
         lock_row(project)
-        require_recorded_starting_commit(new_version)
+        require_recorded_starting_commit(new_version, is_claim=not is_confirmed_ci(by))
     new_version.artifact = stored_artifact = _lock_artifact(new_artifact, by)
     if stored_artifact.kind != new_artifact.kind:
         raise Conflict(
@@ -124,21 +134,15 @@ def register_artifact_version(  # noqa: PLR0913 -- one argument per API field
             f"cannot change to {new_artifact.kind}."
         )
     existing = _find_existing_version(new_version)
+    history = CommitList(
+        commits=commit_list, other_commits=None if other_commits is None else list(other_commits)
+    )
     if existing:
-        _check_matches_existing(existing, new_version)
+        _repeat_registration(existing, new_version, history, by)
         return existing, False
     new_version.save()
     if document:
         Definition.objects.create(version=new_version, document=document)
-    if commit_list:
-        CommitList.objects.create(version=new_version, commits=commit_list)
-    optional_facts: dict[str, Any] = {
-        name: value
-        for name in ("authors_since", "starting_commit", "source_paths", "platform_digests")
-        if (value := getattr(new_version, name))
-    }
-    if commit_list:
-        optional_facts["number_of_commits"] = len(commit_list)
     record(
         CatalogEvent.ARTIFACT_VERSION_REGISTERED,
         subject=new_version,
@@ -147,13 +151,41 @@ def register_artifact_version(  # noqa: PLR0913 -- one argument per API field
         kind=stored_artifact.kind,
         digest=new_version.digest,
         uri=new_version.uri,
-        repository=new_version.repository,
-        commit=new_version.commit,
-        build_url=new_version.build_url,
-        number_of_authors=len(new_version.authors),
-        **optional_facts,
+        **_save_history(new_version, history),
     )
     return new_version, True
+
+
+def _repeat_registration(
+    existing: ArtifactVersion, new_version: ArtifactVersion, history: CommitList, by: User
+) -> None:
+    _check_same_content(existing, new_version)
+    has_history = new_version.commit and (new_version.authors or history.other_commits)
+    if not (has_history and is_confirmed_ci(by) and has_claimed_source(existing)):
+        _check_same_source(existing, new_version)
+        return
+    existing.authors = lock_row(existing).authors
+    replace_claimed_source(existing, new_version)
+    record(
+        CatalogEvent.SOURCE_REPORTED, subject=existing, by=by, **_save_history(existing, history)
+    )
+    enqueue_task(REEVALUATE_PROJECT_TASK, existing.artifact.project_id)
+
+
+def _save_history(version: ArtifactVersion, history: CommitList) -> dict[str, Any]:
+    """Store the commits, if there are any, and return the source's fields for the audit event."""
+    if history.commits or history.other_commits:
+        history.version = version
+        history.save(force_insert=True)
+    optional = ("authors_since", "starting_commit", "source_paths", "platform_digests", "file_name")
+    return {
+        "repository": version.repository,
+        "commit": version.commit,
+        "build_url": version.build_url,
+        "number_of_authors": len(version.authors),
+        **{name: value for name in optional if (value := getattr(version, name))},
+        **({"number_of_commits": len(history.commits)} if history.commits else {}),
+    }
 
 
 # Raw SQL: registration is frequent, and building and planning these queries costs more than running
@@ -208,18 +240,36 @@ def _validate(
     errors |= collect_field_errors(
         new_version, "version", "digest", "uri", "repository", "commit", "build_url"
     )
-    errors |= collect_field_errors(new_version, "authors_since", "starting_commit")
+    errors |= collect_field_errors(new_version, "authors_since", "starting_commit", "file_name")
     new_version.authors, author_errors = validate_authors(authors)
     if truncated:
         author_errors["truncated"] = [_TRUNCATED_HISTORY_MESSAGE]
     commit_list, commit_errors = validate_commits(commits)
+    if not new_version.starting_commit and any(
+        BEFORE_STARTING_COMMIT_KEY in row for row in commit_list
+    ):
+        errors["starting_commit"] = ["Commits with before_start need a starting commit."]
     raise_if_errors(errors | author_errors | commit_errors)
-    if of_commits := [author for commit in commit_list for author in commit.get("authors", ())]:
-        new_version.authors = merge_authors(new_version.authors, of_commits)
+    _add_commit_authors(new_version, commit_list, is_earlier=False)
     return commit_list
 
 
-def _check_matches_existing(existing: ArtifactVersion, new_version: ArtifactVersion) -> None:
+def _add_commit_authors(
+    version: ArtifactVersion, commits: Sequence[Mapping[str, Any]], *, is_earlier: bool
+) -> None:
+    """Add the people of the commits after the starting commit, or of those up to it."""
+    mark = {BEFORE_STARTING_COMMIT_KEY: "true"} if is_earlier else {}
+    people = [
+        person | mark
+        for commit in commits
+        if (BEFORE_STARTING_COMMIT_KEY in commit) == is_earlier
+        for person in get_commit_people(commit)
+        if person not in version.authors
+    ]
+    version.authors = merge_authors(version.authors, people)
+
+
+def _check_same_content(existing: ArtifactVersion, new_version: ArtifactVersion) -> None:
     if existing.digest != new_version.digest:
         message = (
             f"{existing.artifact.name} {existing.version} is already registered with the digest "
@@ -231,6 +281,15 @@ def _check_matches_existing(existing: ArtifactVersion, new_version: ArtifactVers
             fields={"digest": [message]},
             extra={"registered_digest": existing.digest, "given_digest": new_version.digest},
         )
+    if _would_keep_manual_uri(existing, new_version):
+        message = (
+            f"{existing} was registered manually or with an unconfirmed credential, with a different "
+            "URI that would be deployed. Use another version."
+        )
+        raise Conflict(message, fields={"uri": [message]})
+
+
+def _check_same_source(existing: ArtifactVersion, new_version: ArtifactVersion) -> None:
     for name in ("repository", "commit"):
         value = getattr(new_version, name)
         if value and value != getattr(existing, name):
@@ -239,12 +298,6 @@ def _check_matches_existing(existing: ArtifactVersion, new_version: ArtifactVers
                 "immutable. Use another version."
             )
             raise Conflict(message, fields={name: [message]})
-    if _would_keep_manual_uri(existing, new_version):
-        message = (
-            f"{existing} was registered manually or with an unconfirmed credential, with a different "
-            "URI that would be deployed. Use another version."
-        )
-        raise Conflict(message, fields={"uri": [message]})
     existing_authors = [normalize_author(author) for author in existing.authors]
     if any(author not in existing_authors for author in new_version.authors):
         message = (

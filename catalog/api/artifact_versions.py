@@ -16,17 +16,18 @@ from catalog.api.json_list import UTC_TIMESTAMP_SQL, JsonListQuery, clean_filter
 from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictChoiceField, StrictSerializer
 from catalog.artifacts.authors import MAX_AUTHORS
-from catalog.artifacts.commits import MAX_COMMITS
+from catalog.artifacts.claims import is_confirmed_ci
+from catalog.artifacts.commits import MAX_COMMITS, MAX_OTHER_COMMITS
 from catalog.artifacts.definitions import DEFINED_KINDS
 from catalog.artifacts.source_paths import MAX_PATH_LENGTH, MAX_PATHS
 from catalog.errors import DomainError, NotFound
-from catalog.models import ArtifactKind, ArtifactVersion, User
+from catalog.models import ArtifactKind, ArtifactVersion, User, UserKind
 from catalog.models import TokenScope as Scope
 from catalog.models.quarantine import build_quarantines_sql
 
 _SOURCE_FIELDS = (
     "repository", "commit", "authors", "authors_since", "commits", "truncated", "build_url",
-    "starting_commit", "earlier_authors", "paths",
+    "starting_commit", "earlier_authors", "paths", "other_commits",
 )  # fmt: skip
 
 
@@ -50,6 +51,15 @@ class CommitSerializer(StrictSerializer):
         required=False,
         max_length=MAX_AUTHORS,
         help_text="Its author and co-authors. If they are all coding agents, its author is unknown.",
+    )
+    committers = serializers.ListField(
+        child=AuthorSerializer(),
+        required=False,
+        max_length=MAX_AUTHORS,
+        help_text="Its committer and the identities from `.mailmap`. They cannot approve either.",
+    )
+    before_start = serializers.BooleanField(
+        required=False, help_text="Whether it is the starting commit or an ancestor of it."
     )
 
 
@@ -79,13 +89,22 @@ class SourceSerializer(StrictSerializer):
         child=AuthorSerializer(),
         required=False,
         max_length=MAX_AUTHORS,
-        help_text="Authors up to the starting commit. They need no account, but cannot approve either.",
+        help_text="Authors up to the starting commit. They need no account, but cannot approve either. "
+        "If `authors_since` names the commit that runs today: the people who may have chosen it.",
     )
     commits = serializers.ListField(
         child=CommitSerializer(),
         required=False,
         max_length=MAX_COMMITS,
         help_text="The commits after `authors_since`, newest first. Shown to approvers.",
+    )
+    other_commits = serializers.ListField(
+        child=StrictCharField(max_length=64),
+        required=False,
+        max_length=MAX_OTHER_COMMITS,
+        help_text="The IDs of the commits after `authors_since` that `commits` omits, such as those "
+        "outside `paths`. Sending it, even empty, states that the range comes from Git: the version "
+        "is then not assumed to include the previous registration.",
     )
     paths = serializers.ListField(
         child=StrictCharField(max_length=MAX_PATH_LENGTH),
@@ -118,6 +137,11 @@ class NewArtifactVersionSerializer(StrictSerializer):
         "a hosted model (`provider`, `model_id`, `settings`, `end_of_life`).",
     )
     uri = StrictCharField(max_length=500, required=False, allow_blank=True)
+    file_name = StrictCharField(
+        max_length=255,
+        required=False,
+        help_text="The full name of a package or file, if `artifact` omits its version. Gates match both.",
+    )
     source = SourceSerializer(required=False)  # type: ignore[assignment]  # shadows Field.source
 
 
@@ -151,6 +175,7 @@ class ArtifactVersionSerializer(serializers.Serializer[Any]):
         allow_null=True, help_text="The content of a prompt or hosted model. Null for other kinds."
     )
     uri = serializers.CharField()
+    file_name = serializers.CharField()
     source = SourceResponseSerializer()  # type: ignore[assignment]  # shadows Field.source
     registered_by = serializers.CharField()
     registered_at = serializers.DateTimeField()
@@ -180,6 +205,10 @@ class ArtifactVersionFilter(filters.FilterSet):
     kind = filters.ChoiceFilter(field_name="artifact__kind", choices=ArtifactKind.choices)
     version = filters.CharFilter("version")
     digest = filters.CharFilter("digest")
+    trusted = filters.BooleanFilter(
+        help_text="If true, confirmed CI gets only the versions whose source CI reported. It has no "
+        "effect for other callers."
+    )
 
 
 class ArtifactVersionsView(BaseApiView):
@@ -198,6 +227,8 @@ class ArtifactVersionsView(BaseApiView):
     def get(self, request: Request, slug: str) -> HttpResponse:
         """Newest first."""
         filter_values = clean_filters(ArtifactVersionFilter, request.query_params)
+        if filter_values.pop("trusted", False) and is_confirmed_ci(self.caller):
+            filter_values["not_by"] = UserKind.PERSON.value
         return self.raw_list_response(
             VERSION_LIST_QUERY.build_fetcher([], {**filter_values, "of": self.get_project(slug).pk})
         )
@@ -290,6 +321,7 @@ VERSION_LIST_QUERY: Final = JsonListQuery(
             SELECT document::json FROM catalog_definition WHERE version_id = v.id
         ) END,
         'uri', v.uri,
+        'file_name', v.file_name,
         'source', json_build_object(
             'repository', v.repository, 'commit', v.commit, 'authors', v.authors,
             'authors_since', v.authors_since, 'starting_commit', v.starting_commit,
@@ -311,6 +343,8 @@ VERSION_LIST_QUERY: Final = JsonListQuery(
         "kind": "v.artifact_id IN (SELECT id FROM catalog_artifact WHERE kind = %(kind)s)",
         "version": "v.version = %(version)s",
         "digest": "v.digest = %(digest)s",
+        "not_by": """(v.is_source_from_ci OR cardinality(v.confirmation_ids) = 0
+            AND (SELECT kind FROM catalog_user WHERE id = v.registered_by_id) <> %(not_by)s)""",
     },
 )
 

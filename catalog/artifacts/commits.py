@@ -3,12 +3,20 @@
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from catalog.artifacts.authors import validate_authors
+from catalog.artifacts.authors import BEFORE_STARTING_COMMIT_KEY, validate_authors
 from catalog.db.validation import FieldErrors, check_text, raise_if_errors
 from catalog.errors import InvalidInput
 
 MAX_COMMITS: Final = 500
+MAX_OTHER_COMMITS: Final = 5000
+PEOPLE_FIELDS: Final = ("authors", "committers")
+_OPTIONAL_FIELDS: Final = {*PEOPLE_FIELDS, BEFORE_STARTING_COMMIT_KEY}
 _MAX_TITLE_LENGTH: Final = 300
+
+
+def get_commit_people(commit: Mapping[str, Any]) -> list[dict[str, str]]:
+    """Return the authors and committers of a stored commit."""
+    return [person for field in PEOPLE_FIELDS for person in commit.get(field, ())]
 
 
 def validate_commits(value: Any) -> tuple[list[dict[str, Any]], FieldErrors]:
@@ -29,14 +37,19 @@ def validate_commits(value: Any) -> tuple[list[dict[str, Any]], FieldErrors]:
 
 
 def _parse_commit(value: Any) -> dict[str, Any]:
-    if not isinstance(value, Mapping) or value.keys() - {"authors"} != {"id", "title"}:
+    if not isinstance(value, Mapping) or value.keys() - _OPTIONAL_FIELDS != {"id", "title"}:
         raise InvalidInput.for_field(
             "commit", "Each commit must be an object with an id and a title."
         )
-    authors, errors = validate_authors(value.get("authors", []))
-    raise_if_errors(errors)
-    return {
+    commit: dict[str, Any] = {
         "id": check_text("id", value["id"], max_length=64),
         "title": check_text("title", value["title"], max_length=_MAX_TITLE_LENGTH),
-        **({"authors": authors} if authors else {}),
     }
+    for field in PEOPLE_FIELDS:
+        people, errors = validate_authors(value.get(field, []))
+        raise_if_errors(errors)
+        if people:
+            commit[field] = people
+    if value.get(BEFORE_STARTING_COMMIT_KEY):
+        commit[BEFORE_STARTING_COMMIT_KEY] = True
+    return commit

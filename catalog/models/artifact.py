@@ -26,6 +26,11 @@ ARTIFACT_NAME_VALIDATOR = RegexValidator(
     "Use letters, digits, dots, hyphens, underscores and slashes. Start and end with a letter or digit.",
 )
 
+REPORTED_BY_CI = models.Q(is_source_from_ci=True) | (
+    models.Q(confirmation_ids=[]) & ~models.Q(registered_by__kind="person")
+)
+"""Selects the versions whose source is not a claim by a person or an unconfirmed credential."""
+
 
 class ArtifactKind(models.TextChoices):
     """The type of an artifact."""
@@ -78,6 +83,8 @@ class ArtifactVersion(Confirmable):
     version = models.CharField(max_length=128)
     digest = models.CharField(max_length=71, validators=[DIGEST])
     uri = models.CharField(max_length=500, blank=True)
+    file_name = models.CharField(max_length=255, blank=True, default="", db_default="")
+    """The full name of a file whose artifact is named without the version. Gates match both."""
     platform_digests = models.JSONField(default=dict, db_default={}, blank=True)
     """For a multi-platform image, ``{digest: platform}`` of the images that its index lists.
 
@@ -95,6 +102,10 @@ class ArtifactVersion(Confirmable):
 
     ``NULL_COMMIT`` means the whole history; empty means unknown.
     """
+    registered_since = models.CharField(max_length=64, null=True, blank=True)  # noqa: DJ001 -- see below
+    """``authors_since`` as registered, which users cannot edit. Null for Gatehouse 0.4.0 and earlier."""
+    is_source_from_ci = models.BooleanField(default=False, db_default=False)
+    """Whether CI repeated a person's registration, and so replaced the claimed history."""
     starting_commit = models.CharField(max_length=64, blank=True, default="", db_default="")
     """The last commit before the repository was governed here; see ``catalog.artifacts.starting_commit``."""
     source_paths = models.JSONField(default=list, db_default=[], blank=True)

@@ -12,7 +12,9 @@ class CommitList(models.Model):
         ArtifactVersion, models.CASCADE, primary_key=True, related_name="commit_list"
     )
     commits = models.JSONField()
-    """``[{"id": …, "title": …, "authors"?: […]}]``, newest first."""
+    """Newest first; see ``catalog.artifacts.commits`` for the fields."""
+    other_commits = models.JSONField(null=True, blank=True)
+    """The IDs of the commits in the range that are not listed. Null if the client did not say."""
 
     def __str__(self) -> str:
         return f"commits of {self.version}"
