@@ -13,6 +13,7 @@ from releases.contents.deployed_versions import (
     DeployedVersionsProvider,
     RolloutFinder,
 )
+from releases.contents.own_commits import RECORDED_COMMITS, RecordedCommitFinder
 from releases.hooks import (
     STATEMENT_TARGET,
     TARGET_OBSTACLES,
@@ -57,6 +58,13 @@ def _load_was_verified() -> Callable[[], Exists]:
     from deployments.live_state.version_history import was_verified
 
     return was_verified
+
+
+@RECORDED_COMMITS.register
+def _load_recorded_commits() -> RecordedCommitFinder:
+    from deployments.live_state.recorded_commits import find_recorded_commits
+
+    return find_recorded_commits
 
 
 @ROLLOUTS.register

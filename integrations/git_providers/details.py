@@ -68,7 +68,7 @@ def _apply_comparison(
 ) -> None:
     if comparison.missing:
         _append_unique(commits.notes, comparison.missing)
-    if comparison.commits or comparison.taken_back:
+    if (comparison.commits or comparison.taken_back) and artifact not in commits.claimed_ranges:
         address = repository.address
         commits.new = _replace_artifact_commits(commits.new, comparison.commits, artifact, address)
         commits.taken_back = _replace_artifact_commits(

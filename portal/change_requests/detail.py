@@ -72,7 +72,7 @@ class ChangeRequestDetail:
     def commits(self) -> ReleaseCommits:
         """The commits between the deployed versions and the release.
 
-        Runs one query, and two more if a Git provider is connected.
+        Runs up to four queries, and two more if a Git provider is connected.
         """
         deployed_ids = {
             name: deployed.version_id for name, deployed in self.deployed_state.by_artifact.items()
@@ -82,7 +82,7 @@ class ChangeRequestDetail:
             for item in self.items
             if item.artifact_version.artifact.kind not in NON_CUMULATIVE_KINDS
         ]
-        commits = get_commits_between(version_pairs)
+        commits = get_commits_between(version_pairs, self.change_request.environment_id)
         return (
             add_provider_details(commits, version_pairs, self.data.repositories)
             if self.data.repositories

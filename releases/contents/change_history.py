@@ -1,40 +1,30 @@
-"""Find the authors of every commit that a release adds to an environment.
+"""Find the versions, commits and authors that a release adds to an environment.
 
-A version lists its authors since the previous version. If earlier versions were never deployed to
-the environment, their commits are deployed now too. The previous version is the one with the base
-commit that CI reported or, without one, the version registered before.
+The commits are those reachable from the new version and not from the deployed one; see
+``releases.contents.included_versions``.
 """
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import Final, TypeAlias
+from typing import TypeAlias
 
-import orjson
+from django.db.models import prefetch_related_objects
 
-from catalog.artifacts.authors import (
-    MLFLOW,
+from catalog.artifacts.authors import BEFORE_STARTING_COMMIT_KEY, MLFLOW
+from catalog.artifacts.commits import get_commit_people
+from catalog.artifacts.identity import SameContent, find_same_content, shares_digest
+from catalog.models import ArtifactKind, ArtifactVersion, Environment
+from catalog.models.artifact import NULL_COMMIT
+from releases.contents.included_versions import (
+    NON_CUMULATIVE_KINDS,
+    IncludedVersion,
+    compare_versions,
 )
-from catalog.artifacts.identity import find_earlier_registrations
-from catalog.models import ArtifactKind, ArtifactVersion, User, UserKind
-from common.db.raw_sql import fetch_rows
-from releases.contents.included_versions import INCLUDED_VERSIONS_SQL, NON_CUMULATIVE_KINDS
+from releases.contents.own_commits import find_own_commits, has_own_name
 from releases.contents.version_changes import VersionChange
-
-_SKIPPED_AUTHORS_SQL: Final = f"""
-WITH RECURSIVE {INCLUDED_VERSIONS_SQL}, told AS (
-    SELECT n.item, v.id, v.version, author
-    FROM brought n JOIN catalog_artifactversion v USING (id)
-    LEFT JOIN LATERAL jsonb_array_elements(v.authors) author ON true
-    WHERE n.id <> n.item
-    UNION ALL
-    SELECT n.item, v.id, v.version, to_jsonb(teller)
-    FROM brought n JOIN catalog_artifactversion v USING (id), unnest(v.authors_named_by) teller
-    WHERE n.id <> n.item
-)
-SELECT DISTINCT ON (item, author) item, version, author::text, array_agg(id) OVER (PARTITION BY item, author)
-FROM told ORDER BY item, author, id DESC
-"""  # noqa: S608 -- composed of constants
-
+from releases.contents.version_graph import VersionGraph, VersionNode, walk
+from releases.models import ApprovalDecision, ChangeKind, ChangeRequest
 
 Author: TypeAlias = Mapping[str, str] | int | None
 
@@ -51,6 +41,10 @@ class AuthorCredit:
     """Every version that lists this author."""
     commits: tuple[str, ...] = ()
     """The author's commits in the change. Empty if they are unknown: then all of the version's count."""
+    latest_commit: str = ""
+    """A commit to name in messages. It is also set for a truncated or claimed list."""
+    named_commit: str = ""
+    """Set instead if this person may have named that commit as the one that runs today."""
 
 
 @dataclass(frozen=True)
@@ -60,94 +54,234 @@ class ChangeHistory:
     Attributes:
         versions: the versions that it adds or includes.
         commits: ID → title of the commits that it adds.
+        notes: messages that approvers must see.
     """
 
     credits: Sequence[AuthorCredit]
     versions: Sequence[ArtifactVersion]
     commits: Mapping[str, str]
+    notes: Sequence[str] = ()
 
 
-def find_change_history(environment_id: int, steps: Sequence[VersionChange]) -> ChangeHistory:  # noqa: ARG001
-    """Return the versions, commits and authors that the release adds to the environment."""
-    versions = [step.to for step in steps if step.changes_content]
+def find_change_history(environment_id: int, steps: Sequence[VersionChange]) -> ChangeHistory:
+    """Return the versions, commits and authors that the release adds to the environment.
+
+    The number of queries does not depend on the number of items, versions or commits.
+    """
+    changed = [step for step in steps if step.changes_content]
+    if not changed:
+        return ChangeHistory((), (), {})
+    same = find_same_content([step.to for step in changed])
+    graph = changed[0].graph
+    # Another registration can be older than the versions that the shared graph has read.
+    if graph is None or any(same.values()):
+        graph = VersionGraph((step.to, None) for step in changed)
+    registrations = _find_registrations(changed, same, graph)
+    walks = [(step, row) for step, row in registrations if _is_compared(step, row, graph)]
+    pairs = [(row.pk, step.deployed_id) for step, row in walks]
+    differences = [
+        difference
+        for (step, row), difference in zip(
+            walks, compare_versions(graph, pairs, environment_id), strict=True
+        )
+        if not _is_superseded(row, graph.nodes[step.to.pk], graph)
+    ]
+    included = {row.node.pk: row for difference in differences for row in difference.included}
+    whole = [(step, row) for step, row in registrations if not _is_compared(step, row, graph)]
+
+    commits = {row.commit: "" for _, row in whole if row.commit}
+    commits |= {key: "" for difference in differences for key in sorted(difference.built_commits)}
+    for row in sorted(included.values(), key=lambda row: not row.node.is_claim):
+        commits |= {commit["id"]: commit["title"] for commit in row.commits}
+
+    approved = _find_approved_artifacts(environment_id, changed)
+    unapproved = [row for row in included.values() if row.node.artifact_id not in approved]
+    credited = [
+        *get_credits(row for step, row in whole if step.to.artifact_id not in approved),
+        *_credit_included_versions(unapproved, environment_id),
+    ]
+    # CI's report for a digest makes up for an earlier one without authors. A claim does not.
+    covered = _find_covered_versions(unapproved) | {
+        row.pk
+        for step, row in registrations
+        if row != step.to and not graph.nodes[step.to.pk].is_claim
+    }
+    credited = [
+        row for row in credited if row.author is not None or row.version_ids[0] not in covered
+    ]
+    versions = {pk: row.version for pk, row in included.items()} | {
+        row.pk: row for _, row in registrations
+    }
     return ChangeHistory(
-        [*get_credits(step.to for step in steps), *_find_skipped_version_authors(steps)],
-        versions,
-        {version.commit: "" for version in versions if version.commit},
+        _merge_credits(credited, {step.to.pk for step in changed}, versions),
+        list(versions.values()),
+        commits,
+        _describe_running_commits([row for row in unapproved if row.names_running_commit]),
     )
+
+
+def _find_registrations(
+    steps: Sequence[VersionChange], same: SameContent, graph: VersionGraph
+) -> list[tuple[VersionChange, ArtifactVersion]]:
+    """Return each requested version with the earlier registrations of its digest, and CI's of a claim's."""
+    return [
+        (step, row)
+        for step in steps
+        for row in (step.to, *same[step.to.pk])
+        if shares_digest(step.to, row)
+        and (row.pk <= step.to.pk or row.pk == graph.get_original(step.to.pk).pk)
+    ]
+
+
+def _is_compared(step: VersionChange, version: ArtifactVersion, graph: VersionGraph) -> bool:
+    """Return whether a registration of the requested digest has a history to compare."""
+    if version.artifact_id != step.to.artifact_id or version.artifact.kind in NON_CUMULATIVE_KINDS:
+        return False
+    return graph.get_original(version.pk).pk == version.pk
+
+
+def _is_superseded(version: ArtifactVersion, requested: VersionNode, graph: VersionGraph) -> bool:
+    """Return whether CI registered the digest again, with an exact history that has this one's commit."""
+    node = graph.nodes[version.pk]
+    if node is requested or node.is_claim or requested.is_claim or _has_claimed_authors(version):
+        return False
+    return requested.is_exact and node.has_list and node.commit in graph.get_commit_ids(requested)
+
+
+def _find_approved_artifacts(environment_id: int, steps: Sequence[VersionChange]) -> set[int]:
+    """Return the artifacts whose requested content was approved and deployed there before; one query.
+
+    Approvals of a rollback or of an unchanged item do not count, because authors can give those.
+    """
+    item = "release__artifact_versions"
+    rows = ChangeRequest.objects.filter(
+        environment=environment_id,
+        deployed_at__isnull=False,
+        kind__in=(ChangeKind.PROMOTION, ChangeKind.EMERGENCY),
+        approvals__decision=ApprovalDecision.APPROVED,
+        approvals__voided_at=None,
+        **{f"{item}__digest__in": [step.to.digest for step in steps]},
+    ).values_list(f"{item}__artifact", f"{item}__digest", f"{item}__uri", "running")
+    requested = {(step.to.artifact_id, step.to.digest, step.to.uri) for step in steps}
+    return {
+        artifact_id
+        for artifact_id, digest, uri, running in rows
+        if (artifact_id, digest, uri) in requested
+        and not any(entry["digest"] == digest and entry["is_certain"] for entry in running or ())
+    }
+
+
+def _credit_included_versions(
+    rows: Sequence[IncludedVersion], environment_id: int
+) -> list[AuthorCredit]:
+    own_commits = find_own_commits(commit for row in rows for commit in row.commits)
+    credited = [credit for row in rows for credit in _credit_commits(row, own_commits)]
+    if any(credit.named_commit for credit in credited) and not (
+        Environment.objects.filter(pk=environment_id, protected=True).exists()
+    ):
+        return [credit for credit in credited if not credit.named_commit]
+    return credited
+
+
+def _credit_commits(row: IncludedVersion, own_commits: Collection[str]) -> Iterator[AuthorCredit]:
+    """Yield the version's authors, except those known to have written none of the added commits."""
+    node = row.node
+    listed = {_get_key(person) for commit in row.listed for person in get_commit_people(commit)}
+    added = _group_commits_by_person(row, own_commits)
+    is_reported = node.has_list and not node.is_claim
+    is_complete = is_reported and not row.is_truncated and all(map(get_commit_people, row.commits))
+    if is_reported and row.is_deployed and not _has_claimed_authors(row.version):
+        return
+    for credit in _get_credits(row.version):
+        key = _get_key(credit.author)
+        if ids := tuple(dict.fromkeys(added.get(key, ()))):
+            yield replace(credit, commits=ids if is_complete else (), latest_commit=ids[0])
+        elif _is_earlier_author(credit.author) and not node.is_claim:
+            if not row.is_base_deployed and not (is_complete and key in listed):
+                yield replace(credit, named_commit="" if node.start else node.base)
+        elif not (is_complete and (key in listed or (credit.author is None and node.is_exact))):
+            yield credit
+
+
+def _group_commits_by_person(
+    row: IncludedVersion, own_commits: Collection[str]
+) -> dict[object, list[str]]:
+    added = defaultdict(list)
+    for commit in row.commits:
+        for person in get_commit_people(commit):
+            if not (commit["id"] in own_commits and has_own_name(person)):
+                added[_get_key(person)].append(commit["id"])
+    return added
+
+
+def _has_claimed_authors(version: ArtifactVersion) -> bool:
+    return bool(version.authors_named_by) or version.is_source_from_ci
+
+
+def _is_earlier_author(author: Author) -> bool:
+    return isinstance(author, Mapping) and BEFORE_STARTING_COMMIT_KEY in author
+
+
+def _get_key(author: Author) -> object:
+    if not isinstance(author, Mapping):
+        return author
+    return frozenset(item for item in author.items() if item[0] != BEFORE_STARTING_COMMIT_KEY)
+
+
+def _find_covered_versions(rows: Sequence[IncludedVersion]) -> set[int]:
+    """Return the skipped versions whose authors a user has declared on a later version."""
+    covered: set[int] = set()
+    for node in (row.node for row in rows if row.node.declared_base != row.node.registered_base):
+        earlier = walk(node.parents, lambda other: other.parents)
+        bases = [other.pk for other in earlier if other.commit == node.declared_base]
+        if bases or node.declared_base == NULL_COMMIT:
+            covered.update(other.pk for other in earlier if other.pk > max(bases, default=0))
+    return covered
+
+
+def _merge_credits(
+    credited: Sequence[AuthorCredit],
+    requested: Collection[int],
+    versions: Mapping[int, ArtifactVersion],
+) -> list[AuthorCredit]:
+    """Return the credits of the requested versions, then one per author of an artifact's skipped ones."""
+    own, skipped = [], defaultdict(list)
+    for credit in credited:
+        [pk] = credit.version_ids
+        if pk in requested:
+            own.append(credit)
+        else:
+            role = (bool(credit.commits), _is_earlier_author(credit.author), credit.named_commit)
+            skipped[versions[pk].artifact_id, _get_key(credit.author), role].append(credit)
+    return own + [
+        replace(
+            group[0],
+            is_from_skipped_version=True,
+            version_ids=tuple(credit.version_ids[0] for credit in group),
+            commits=tuple(dict.fromkeys(key for credit in group for key in credit.commits)),
+        )
+        for group in skipped.values()
+    ]
+
+
+def _describe_running_commits(rows: Sequence[IncludedVersion]) -> list[str]:
+    prefetch_related_objects([row.version for row in rows], "registered_by")
+    return [_describe_running_commit(row) for row in rows]
+
+
+def _describe_running_commit(row: IncludedVersion) -> str:
+    version, commit = row.version, row.node.base[:8]
+    if row.node.rests_on_claim:
+        claim = f"{version} counts its commits from {commit}, the commit of a manually registered version"
+    else:
+        registrar = version.registered_by.username
+        claim = f"{registrar} registered {version} with the claim that commit {commit} already runs"
+    return f"{claim}. Gatehouse has not verified this, and earlier commits and their authors may be missing."
 
 
 def get_credits(versions: Iterable[ArtifactVersion]) -> list[AuthorCredit]:
     """Return the authors that these versions list."""
     return [credit for version in versions for credit in _get_credits(version)]
-
-
-def _find_skipped_version_authors(steps: Iterable[VersionChange]) -> list[AuthorCredit]:
-    """Return the authors of the earlier versions that the release includes.
-
-    Those are skipped versions, and earlier registrations of the same digest under any name.
-    """
-    by_id = {step.to.pk: step for step in steps}
-    changed = [step.to for step in by_id.values() if step.changes_content]
-    deployed = {pk: _get_deployed_version(step) for pk, step in by_id.items()}
-    replaced = [row for pk, row in deployed.items() if row and row.pk != pk]
-    originals, firsts = find_earlier_registrations(changed), find_earlier_registrations(replaced)
-    # A person's new label for a digest says nothing about where it stands in the history, or who wrote it.
-    manual = _find_manually_registered(
-        [row for row in (*changed, *replaced) if originals.get(row.pk) or firsts.get(row.pk)]
-    )
-    repeated = [
-        replace(credit, is_from_skipped_version=True)
-        for pk, versions in originals.items()
-        for version in versions
-        for credit in _get_credits(version)
-        if credit.author is not None or pk in manual
-    ]
-
-    def get_start(row: ArtifactVersion | None) -> int | None:
-        if row is None:
-            return None
-        labels = firsts.get(row.pk, ()) if row.pk in manual else ()
-        return next((other.pk for other in labels if other.artifact_id == row.artifact_id), row.pk)
-
-    walks = [
-        (version, get_start(deployed[pk]))
-        for pk, step in by_id.items()
-        for version in (step.to, *originals.get(pk, ()))
-        if version.artifact_id == step.to.artifact_id
-        and version.artifact.kind not in NON_CUMULATIVE_KINDS
-    ]
-    if not walks:
-        return repeated
-    names = {version.pk: version.artifact.name for version, _ in walks}
-    params = {"ours": list(names), "theirs": [theirs for _, theirs in walks], "furthest": None}
-    return repeated + [
-        AuthorCredit(
-            orjson.loads(author) if author else None,
-            f"{names[to]} {label}",
-            is_from_skipped_version=True,
-            version_ids=tuple(ids),
-        )
-        for to, label, author, ids in fetch_rows(_SKIPPED_AUTHORS_SQL, params)
-    ]
-
-
-def _find_manually_registered(versions: Sequence[ArtifactVersion]) -> set[int]:
-    """Return the IDs of the versions that a person registered, also with an unconfirmed credential."""
-    if not versions:
-        return set()
-    people = User.objects.filter(
-        pk__in=[version.registered_by_id for version in versions], kind=UserKind.PERSON
-    )
-    ids = set(people.values_list("pk", flat=True))
-    return {row.pk for row in versions if row.registered_by_id in ids or not row.is_confirmed}
-
-
-def _get_deployed_version(step: VersionChange) -> ArtifactVersion | None:
-    certain = next((deployed.version for deployed in step.present if deployed.is_certain), None)
-    if certain is not None and certain.digest == step.to.digest:
-        return step.to
-    return certain
 
 
 def _get_credits(version: ArtifactVersion) -> list[AuthorCredit]:

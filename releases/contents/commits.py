@@ -6,25 +6,10 @@ from dataclasses import dataclass, field
 from typing import Any, Final
 from urllib.parse import quote, urlsplit
 
-import orjson
-
 from catalog.models import ArtifactVersion
-from common.db.raw_sql import fetch_rows
-from releases.contents.included_versions import INCLUDED_VERSIONS_SQL
+from releases.contents.included_versions import IncludedVersion, compare_versions
+from releases.contents.version_graph import VersionGraph, walk
 
-MAX_VERSIONS: Final = 100
-"""Only this many of the newest skipped versions are read."""
-
-_COMMITS_SQL: Final = f"""
-WITH RECURSIVE {INCLUDED_VERSIONS_SQL}
-SELECT n.item, v.repository, v.source_paths::text, l.commits::text, (
-    SELECT base.commit FROM catalog_artifactversion base
-    WHERE base.id = (%(theirs)s::bigint[])[array_position(%(ours)s::bigint[], n.item)]
-)
-FROM brought n JOIN catalog_artifactversion v USING (id)
-LEFT JOIN catalog_commitlist l ON l.version_id = v.id
-ORDER BY n.id DESC LIMIT {MAX_VERSIONS}
-"""  # noqa: S608 -- composed of constants
 _SSH_REMOTE: Final = re.compile(r"(?:ssh://)?(?:[^@/]+@)([^:/]+)(?::\d+)?[:/](.+)")
 _MERGE_TITLE: Final = re.compile(
     r"Merge (?:branch |remote-tracking |tag |pull request #|[0-9a-f]{40} )"
@@ -87,8 +72,9 @@ class ReleaseCommits:
         tickets: the tickets that those pull requests reference.
         unlisted: artifacts whose commits CI did not report.
         paths: artifact name → the paths that some of its commits are limited to.
-        notes: messages about data that the Git provider could not supply.
+        notes: messages about commits and pull requests that are missing.
         compare_links: the URL of each range at the Git provider → its label.
+        claimed_ranges: artifacts with commits from CI whose range starts or ends at a claimed commit.
     """
 
     new: list[Commit] = field(default_factory=list)
@@ -99,6 +85,7 @@ class ReleaseCommits:
     paths: dict[str, list[str]] = field(default_factory=dict)
     notes: list[str] = field(default_factory=list)
     compare_links: dict[str, str] = field(default_factory=dict)
+    claimed_ranges: set[str] = field(default_factory=set)
 
     def add_compare_link(self, repository: str, base: str, head: str) -> None:
         url = _build_url(repository, f"compare/{quote(base, safe='')}...{quote(head, safe='')}")
@@ -123,41 +110,84 @@ class ReleaseCommits:
         return sorted(self.paths.items())
 
 
-def get_commits_between(steps: Iterable[tuple[ArtifactVersion, int | None]]) -> ReleaseCommits:
-    """Return the commits for pairs of (new version, ID of the deployed version); one query."""
+def get_commits_between(
+    steps: Iterable[tuple[ArtifactVersion, int | None]], environment_id: int | None = None
+) -> ReleaseCommits:
+    """Return the commits for pairs of (new version, ID of the deployed version); at most four queries."""
     pairs = [(version, deployed_id) for version, deployed_id in steps if version.pk != deployed_id]
-    if not pairs:
-        return ReleaseCommits()
-    ours = [version.pk for version, _ in pairs] + [
-        deployed_id for _, deployed_id in pairs if deployed_id
-    ]
-    theirs = [deployed_id for _, deployed_id in pairs] + [
-        version.pk for version, deployed_id in pairs if deployed_id
-    ]
-    names = {version.pk: version.artifact.name for version, _ in pairs}
-    deployed_names = {
-        deployed_id: version.artifact.name for version, deployed_id in pairs if deployed_id
-    }
+    graph = VersionGraph(pairs)
     commits = ReleaseCommits()
-    new: dict[str, Commit] = {}
-    taken_back: dict[str, Commit] = {}
-    params = {"ours": ours, "theirs": theirs, "furthest": MAX_VERSIONS}
-    rows = fetch_rows(_COMMITS_SQL, params)
-    bases = {item: base for item, *_, base in rows}
-    for version, _ in pairs:
-        commits.add_compare_link(version.repository, bases.get(version.pk) or "", version.commit)
-    for item, repository, paths, commit_list, _ in rows:
-        name = names.get(item) or deployed_names[item]
-        if item in names and (counted := orjson.loads(paths)):
-            commits.paths[name] = sorted({*commits.paths.get(name, ()), *counted})
-        if commit_list is None:
-            commits.unlisted += [name] if item in names and name not in commits.unlisted else []
-        else:
-            _add_commits(
-                new if item in names else taken_back, orjson.loads(commit_list), repository, name
-            )
+    forward = []
+    for version, deployed_id in pairs:
+        node = graph.get_original(version.pk)
+        base = graph.get_original(deployed_id) if deployed_id else None
+        if base is None or base.digest != node.digest:
+            commits.add_compare_link(version.repository, base.commit if base else "", node.commit)
+            forward.append((node.pk, base.pk if base else None))
+    added, removed = _compare_both_ways(graph, forward, environment_id)
+    claimed = {
+        node.artifact_id
+        for version, pk in pairs
+        for node in (graph.nodes[version.pk], graph.nodes[pk or version.pk])
+        if node.is_claim
+    }
+    commits.claimed_ranges = {
+        row.version.artifact.name
+        for row in added
+        if row.node.artifact_id in claimed and row.commits and not row.node.is_claim
+    }
+    for row in added:
+        _describe_limits(commits, row)
+    new = _collect_commits(added)
     commits.new = list(new.values())
-    commits.taken_back = [commit for key, commit in taken_back.items() if key not in new]
+    commits.taken_back = [row for key, row in _collect_commits(removed).items() if key not in new]
+    return commits
+
+
+def _compare_both_ways(
+    graph: VersionGraph, forward: list[tuple[int, int | None]], environment_id: int | None
+) -> tuple[list[IncludedVersion], list[IncludedVersion]]:
+    """Return the versions that are added, and those that are removed."""
+    backward = [(theirs, ours) for ours, theirs in forward if theirs]
+    added: list[IncludedVersion] = []
+    removed: list[IncludedVersion] = []
+    ranges = [*forward, *backward]
+    for pair, difference in zip(
+        ranges, compare_versions(graph, ranges, environment_id), strict=True
+    ):
+        theirs_id = pair[1]
+        # A downgrade adds nothing, and an upgrade removes nothing, also if the order is only assumed.
+        if pair in forward and not difference.is_assumed_deployed:
+            added += difference.included
+        elif pair in backward and theirs_id:
+            retained = walk([graph.nodes[theirs_id]], lambda node: node.parents)
+            removed += [row for row in difference.included if row.node not in retained]
+    return added, removed
+
+
+def _describe_limits(commits: ReleaseCommits, row: IncludedVersion) -> None:
+    """Record why the version's commits may not be all that it adds."""
+    version, name = row.version, row.version.artifact.name
+    if version.source_paths:
+        commits.paths[name] = sorted({*commits.paths.get(name, ()), *version.source_paths})
+    if row.is_deployed:
+        return
+    if not row.node.has_list:
+        commits.unlisted += [] if name in commits.unlisted else [name]
+    elif row.is_truncated:
+        commits.notes.append(f"Only {len(row.listed)} commits of {version} are listed.")
+    elif row.names_running_commit or (
+        row.node.start and not (row.node.is_exact or row.is_base_deployed)
+    ):
+        base = row.node.base or row.node.start
+        commits.notes.append(f"The commits of {name} up to {base[:8]} are not listed.")
+
+
+def _collect_commits(rows: Iterable[IncludedVersion]) -> dict[str, Commit]:
+    """Return the commits by ID. CI's record of a commit takes precedence over a claim."""
+    commits: dict[str, Commit] = {}
+    for row in sorted(rows, key=lambda row: (row.node.is_claim, -row.node.pk)):
+        _add_commits(commits, row.commits, row.version.repository, row.version.artifact.name)
     return commits
 
 

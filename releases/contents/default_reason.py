@@ -31,9 +31,12 @@ def build_default_reason(
     entries = list_entries(release.notes, release.version)
     if not entries:
         commits = get_commits_between(
-            (version, deployed.get(version.artifact_id))
-            for version in changed
-            if version.artifact.kind not in NON_CUMULATIVE_KINDS
+            [
+                (version, deployed.get(version.artifact_id))
+                for version in changed
+                if version.artifact.kind not in NON_CUMULATIVE_KINDS
+            ],
+            environment.pk,
         )
         entries = [commit.title for commit in commits.descriptive]
     return _summarize(entries) if entries else f"Deploy {_summarize([*map(str, changed)])}"

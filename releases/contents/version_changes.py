@@ -2,19 +2,21 @@
 
 Approvers approve a change from one version to another. Their approval stays valid while that change
 only gets smaller, that is, while any version deployed in the meantime lies between the two.
-Otherwise the deployment would revert something, or change more than they saw. A version must lie
-between by label and by age: a hotfix 1.1.1 built after 1.2 may contain a fix that 1.2 lacks.
+Otherwise the deployment would revert something, or change more than they saw. Unless ancestry
+decides, a version must lie between by label and by age: a hotfix 1.1.1 built after 1.2 may contain a
+fix that 1.2 lacks.
 """
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from catalog.models import ArtifactVersion
 from releases.contents.deployed_versions import DeployedVersion
 from releases.contents.locations import find_relocated
-from releases.contents.version_order import is_newer, was_registered_later
+from releases.contents.version_graph import VersionGraph
+from releases.contents.version_order import VersionOrder, find_version_order
 
 
 @dataclass(frozen=True)
@@ -26,11 +28,19 @@ class VersionChange:
         present: the deployed version, and any that may be live after a deployment with an unknown
             result.
         is_relocated: whether a deployed version has its digest, but may be other content.
+        graph: the history that ``order`` was read from, shared by the changes of a release.
     """
 
     to: ArtifactVersion
     present: tuple[DeployedVersion, ...] = ()
     is_relocated: bool = False
+    order: VersionOrder = field(default_factory=VersionOrder)
+    graph: VersionGraph | None = field(default=None, compare=False)
+
+    @property
+    def deployed_id(self) -> int | None:
+        """The ID of the version that is known to be deployed."""
+        return next((row.version.pk for row in self.present if row.is_certain), None)
 
     @property
     def replaced(self) -> list[DeployedVersion]:
@@ -49,12 +59,12 @@ class VersionChange:
         return [
             deployed
             for deployed in self.replaced
-            if is_newer(deployed.version, self.to)
-            or was_registered_later(deployed.version, self.to)
+            if self.order.is_newer(deployed.version, self.to)
+            or self.order.is_later(deployed.version, self.to)
         ]
 
     def is_downgrade_from(self, present: DeployedVersion) -> bool:
-        return present in self.replaced and is_newer(present.version, self.to)
+        return present in self.replaced and self.order.is_newer(present.version, self.to)
 
 
 StatementVersions = list[dict[str, Any]]
@@ -76,10 +86,20 @@ def build_version_changes(
         if deployed.version.digest == version.digest
     ]
     relocated = {version for version, _ in find_relocated(pairs)}
-    return [
+    steps = [
         VersionChange(version, tuple(by_artifact[version.artifact_id]), version in relocated)
         for version in ordered
     ]
+    graph = VersionGraph(
+        (step.to, pk)
+        for step in steps
+        if step.changes_content
+        for pk in {step.deployed_id, *(row.version.pk for row in step.present)}
+    )
+    order = find_version_order(
+        graph, [(step.to, row.version) for step in steps for row in step.replaced]
+    )
+    return [replace(step, order=order, graph=graph) for step in steps]
 
 
 def serialize_for_statement(steps: Iterable[VersionChange]) -> StatementVersions:
@@ -113,7 +133,7 @@ def serialize_for_display(steps: Iterable[VersionChange]) -> list[dict[str, Any]
 
 
 def is_within_approved_change(stated: StatementVersions, steps: Iterable[VersionChange]) -> bool:
-    """Return whether the change is the one that approvers saw, or a smaller one; at most one query."""
+    """Return whether the change is the one that approvers saw, or a smaller one."""
     digests = {(deployed["artifact"], deployed["digest"]) for deployed in stated}
     deployed_since = [
         (step.to, deployed.version)
@@ -124,8 +144,17 @@ def is_within_approved_change(stated: StatementVersions, steps: Iterable[Version
     if not deployed_since:
         return True
     stated_versions = _load_stated_versions(stated, [to.artifact_id for to, _ in deployed_since])
+    order = find_version_order(
+        VersionGraph((to, None) for to, _ in deployed_since),
+        [
+            (other, end)
+            for to, other in deployed_since
+            for end in (to, *stated_versions[to.artifact_id])
+        ],
+    )
     return all(
-        _lies_between(other, to, stated_versions[to.artifact_id]) for to, other in deployed_since
+        _lies_between(other, to, stated_versions[to.artifact_id], order)
+        for to, other in deployed_since
     )
 
 
@@ -144,12 +173,15 @@ def _load_stated_versions(
 
 
 def _lies_between(
-    other: ArtifactVersion, to: ArtifactVersion, stated: Sequence[ArtifactVersion]
+    other: ArtifactVersion,
+    to: ArtifactVersion,
+    stated: Sequence[ArtifactVersion],
+    order: VersionOrder,
 ) -> bool:
     """If nothing was deployed before, every older version lies between."""
     ends = [to, *stated]
     return not any(
         all(newer(other, end) for end in ends)
         or (stated and all(newer(end, other) for end in ends))
-        for newer in (is_newer, was_registered_later)
+        for newer in (order.is_newer, order.is_later)
     )

@@ -1,16 +1,22 @@
 """Version labels, and which of two versions of an artifact is the newer one.
 
+Where Git ancestry is known, it decides. Otherwise the labels do.
+
 Semantic versions are ordered as https://semver.org/#spec-item-11 specifies. Other labels that start with
 numbers, such as 2026.01.5, are ordered by those numbers. For the rest, including commit hashes, the later
 registration is the newer one.
 """
 
 import re
+from collections.abc import Iterable
+from dataclasses import dataclass
 from typing import Final
 
 from semver import Version
 
 from catalog.models import ArtifactVersion
+from releases.contents.included_versions import NON_CUMULATIVE_KINDS
+from releases.contents.version_graph import VersionGraph, VersionNode, walk
 
 _NUMBERS: Final = re.compile(r"v?(\d{1,18}(?:\.\d{1,18})*)(?=$|[-+_.])")
 # Git abbreviates hashes to seven or more characters, and about one in 27 of those has only digits.
@@ -21,19 +27,66 @@ _OTHER_PRERELEASE: Final = re.compile(
 )
 
 
+@dataclass(frozen=True)
+class VersionOrder:
+    """Compares versions, given the pairs of IDs whose first descends from the second."""
+
+    descents: frozenset[tuple[int, int]] = frozenset()
+
+    def is_newer(self, version: ArtifactVersion, other: ArtifactVersion) -> bool:
+        return self._decide(version, other, default=is_newer(version, other))
+
+    def is_later(self, version: ArtifactVersion, other: ArtifactVersion) -> bool:
+        """Return whether the first may have fixes that the second lacks, regardless of their labels."""
+        return self._decide(version, other, default=version.pk > other.pk)
+
+    def _decide(self, version: ArtifactVersion, other: ArtifactVersion, *, default: bool) -> bool:
+        descends = (version.pk, other.pk) in self.descents
+        return default if descends == ((other.pk, version.pk) in self.descents) else descends
+
+
+def find_version_order(
+    graph: VersionGraph, pairs: Iterable[tuple[ArtifactVersion, ArtifactVersion]]
+) -> VersionOrder:
+    """Look up the ancestry of the pairs; at most three queries.
+
+    Two versions from Gatehouse 0.4.0 or earlier keep their order, which pending approvals rely on.
+    """
+    searches = []
+    for first, second in pairs:
+        is_legacy = first.registered_since is None and second.registered_since is None
+        if is_legacy or first.artifact.kind in NON_CUMULATIVE_KINDS:
+            continue
+        one, other = graph.get_original(first.pk), graph.get_original(second.pk)
+        if one.is_claim == other.is_claim and one.commit and other.commit not in {"", one.commit}:
+            ours, theirs = (walk([node], VersionNode.get_known_parents) for node in (one, other))
+            searches.append(((first.pk, second.pk), other, ours - theirs))
+            searches.append(((second.pk, first.pk), one, theirs - ours))
+    graph.load_versions(node for _, ancestor, nodes in searches for node in (ancestor, *nodes))
+    return VersionOrder(
+        frozenset(
+            ids
+            for ids, ancestor, nodes in searches
+            if any(_contains(graph, node, ancestor.commit) for node in nodes)
+        )
+    )
+
+
+def _contains(graph: VersionGraph, node: VersionNode, commit: str) -> bool:
+    """Other clients can send the last release as the base, even if it is on another branch."""
+    return commit in {node.start, *graph.get_commit_ids(node)} or (
+        node.is_exact and commit == node.base
+    )
+
+
 def is_newer(version: ArtifactVersion, other: ArtifactVersion) -> bool:
-    """Return whether the first is newer than the second."""
+    """Return whether the first is newer than the second, if their ancestry is unknown."""
     first, second = parse_semver(version.version), parse_semver(other.version)
     if first is not None and second is not None and first != second:
         return first > second
     numbers, others = _leading_numbers(version.version), _leading_numbers(other.version)
     if numbers is not None and others is not None and numbers != others:
         return numbers > others
-    return was_registered_later(version, other)
-
-
-def was_registered_later(version: ArtifactVersion, other: ArtifactVersion) -> bool:
-    """Return whether the first version was registered after the second, regardless of their labels."""
     return version.pk > other.pk
 
 

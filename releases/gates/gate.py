@@ -50,6 +50,8 @@ class GateItem:
     """From the model inventory, and empty for anything but a model. None if it was not loaded."""
     validation: GateValidation | None = None
     """Set only for gates that read it."""
+    file_name: str = ""
+    """The full name of a file, which selectors match like the artifact's name."""
 
     def __str__(self) -> str:
         return f"{self.artifact} {self.version}"
@@ -111,11 +113,13 @@ class GateArtifactSelector:
 
     def includes(self, item: GateItem) -> bool:
         in_tier = not self.model_risk_tiers or item.risk_tier in {None, *self.model_risk_tiers}
-        return in_tier and self.covers(item.artifact, item.kind)
+        return in_tier and self.covers(item.artifact, item.kind, item.file_name)
 
-    def covers(self, artifact: str, kind: str) -> bool:
+    def covers(self, artifact: str, kind: str, file_name: str = "") -> bool:
+        names = {artifact, file_name or artifact}
         return (not self.kinds or kind in self.kinds) and (
-            not self.artifacts or any(fnmatchcase(artifact, glob) for glob in self.artifacts)
+            not self.artifacts
+            or any(fnmatchcase(name, glob) for name in names for glob in self.artifacts)
         )
 
 

@@ -16,7 +16,7 @@ from tests.support.broker import capture_tasks
 
 EXPECTED = {
     # name: (evaluations, most queries, tasks)
-    "submit": (1, 59, []),
+    "submit": (1, 62, []),
     "comment": (0, 10, []),
     "first approval": (1, 40, []),
     "last approval": (1, 45, ["deployments.carry_out"]),

@@ -1,0 +1,28 @@
+"""Gatehouse's own commits in the application's repository have no unknown author."""
+
+import pytest
+
+from tests import factories
+from tests.deployments.executors.gitops.scenario import turn, use_repository
+
+
+@pytest.mark.parametrize("delivery", ["push", "squash"])
+def test_commit_is_recognized_by_its_hash_and_not_its_address(ground, forge, delivery):
+    use_repository(
+        ground, forge.url, **({"pull_requests": "github"} if delivery == "squash" else {})
+    )
+    ci = factories.service_account(ground.project).user
+    deployed = ground.version(by=ci)
+    request = ground.request(deployed)
+    if delivery == "squash":
+        turn(request)
+        forge.merge()
+    assert turn(request).state == "succeeded"
+    ground.policy("strict", separation_of_duties={"unknown_authors": "block"})
+    authors = [{"name": "Gatehouse", "email": "gatehouse@localhost"}]
+    for commit, is_blocked in ((forge.repository.tip(), False), ("f" * 40, True)):
+        commits = [{"id": commit, "title": "Deploy", "authors": authors}]
+        version = ground.version(
+            authors=authors, authors_since=deployed.commit, commits=commits, by=ci
+        )
+        assert ("gatehouse@localhost" in str(ground.asked(version).blocking)) == is_blocked

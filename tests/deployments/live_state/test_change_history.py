@@ -1,0 +1,135 @@
+"""The authors of a change, given what was approved, deployed and claimed before."""
+
+import pytest
+
+from catalog.actions.add_authors import add_authors
+from catalog.models import ArtifactVersion
+from catalog.models.artifact import NULL_COMMIT
+from deployments.actions.submit_manual_result import submit_manual_result
+from releases.actions.reevaluate import reevaluate
+from releases.contents.change_history import find_change_history
+from releases.history.promotions import find_promotion_conflict, load_version_changes
+from tests import factories
+from tests.deployments.live_state.test_authors import (
+    ENGINEERING,
+    approve_as,
+    authors_named,
+    deploy,
+    scenario,
+)
+from tests.deployments.scenario import run
+
+__all__ = ["scenario"]
+
+
+@pytest.fixture
+def build(scenario):
+    """Register a version from CI. Each commit's ID and title are its author's name, newest first."""
+    ci = factories.service_account(scenario.project).user
+
+    def register(*names, since="", **fields):
+        commits = [{"id": name, "title": name, "authors": authors_named(name)} for name in names]
+        defaults = {
+            "commit": names[0],
+            "commits": commits,
+            "other_commits": [],
+            "authors": [],
+            "by": ci,
+        }
+        return scenario.version(authors_since=since, **(defaults | fields))
+
+    return register
+
+
+def get_history(scenario, *versions):
+    changes = load_version_changes(scenario.sealed(*versions), scenario.staging)
+    return find_change_history(scenario.staging.pk, changes)
+
+
+def get_authors(scenario, *versions):
+    authors = (credit.author for credit in get_history(scenario, *versions).credits)
+    return {author["name"].lower() for author in authors if isinstance(author, dict)}
+
+
+def finish(request):
+    submit_manual_result(
+        run(request).pk, result="succeeded", comment="done", by=factories.person("omar")
+    )
+
+
+def test_author_of_unchanged_item_can_approve(scenario, build):
+    worker = deploy(scenario, build("dana", artifact="worker"))
+    assert approve_as(scenario.asked(build("tom"), worker), "dana").state == "queued"
+
+
+@pytest.mark.parametrize("was_approved", [True, False])
+def test_only_approved_content_returns_without_its_authors(scenario, build, was_approved):
+    old, new = deploy(scenario, build("ann")), build("dana", since="ann")
+    if not was_approved:
+        scenario.policy("free")
+        finish(scenario.asked(new))
+        scenario.policy("again", approvals=[ENGINEERING])
+    finish(approve_as(scenario.asked(new, build("tom", artifact="worker")), "sofia"))
+    deploy(scenario, old)
+    assert get_authors(scenario, new) == (set() if was_approved else {"dana"})
+    assert get_history(scenario, new).commits == {"dana": "dana"}
+
+
+@pytest.mark.parametrize("kind", ["person", "unconfirmed"])
+def test_deployed_claim_marks_no_commit_as_deployed(scenario, build, kind):
+    deploy(scenario, build("ann"))
+    build("dana", since="ann")
+    if kind == "person":
+        claim = build("dana", since="ann", by=factories.admin())
+    else:
+        claim = build("dana", since="ann")
+        ArtifactVersion.objects.filter(pk=claim.pk).update(confirmation_ids=[0])
+    deploy(scenario, claim)
+    assert get_authors(scenario, build("tom", since="dana")) == {"dana", "tom"}
+
+
+@pytest.mark.parametrize("since", ["ann", "unknown", NULL_COMMIT])
+def test_claim_neither_skips_nor_replaces_a_commit(scenario, build, since):
+    deploy(scenario, build("ann"))
+    build("dana", since="ann")
+    commits = [{"id": "dana", "title": "Made up", "authors": authors_named("tom")}]
+    history = get_history(
+        scenario, build("tom", since=since, commits=commits, by=factories.admin())
+    )
+    assert history.commits["dana"] == "dana"
+    assert {row.author["name"]: row.commits for row in history.credits} == {
+        "Dana": ("dana",),
+        "Tom": (),
+    }
+
+
+@pytest.mark.parametrize("since", ["ann", NULL_COMMIT])
+def test_declared_base_hides_no_skipped_author(scenario, build, since):
+    deploy(scenario, build("ann"))
+    build("dana", since="ann")
+    version = build("tom", since="dana")
+    add_authors(version, authors=authors_named("cy"), authors_since=since, by=factories.admin())
+    assert get_authors(scenario, version) == {"dana", "tom", "cy"}
+
+
+def test_ancestor_is_not_promoted_over_its_descendant(scenario, build):
+    deploy(scenario, build("ben", "ann"))
+    request = scenario.asked(build("ann"))
+    assert request.goes_back
+    changes = load_version_changes(request.release, scenario.staging)
+    assert "The newer" in find_promotion_conflict(changes, scenario.staging).message
+
+
+@pytest.mark.parametrize("predates_upgrade", [True, False])
+def test_approval_keeps_the_order_of_versions_from_before_the_upgrade(
+    scenario, build, predates_upgrade
+):
+    scenario.policy("two", approvals=[{**ENGINEERING, "required": 2}])
+    descendant, ancestor = build("omar", "dana"), build("dana")
+    if predates_upgrade:
+        ArtifactVersion.objects.update(registered_since=None)
+    first = scenario.asked(descendant)
+    pending = approve_as(scenario.asked(ancestor), "tom")
+    finish(approve_as(approve_as(first, "tom"), "sofia"))
+    pending = reevaluate(pending.number, by=pending.requested_by)
+    assert pending.approvals.filter(voided_at=None).exists() == predates_upgrade
