@@ -17,7 +17,6 @@ from catalog.artifacts.authors import (
     BEFORE_STARTING_COMMIT_KEY,
     MLFLOW,
 )
-from catalog.artifacts.coding_agents import is_coding_agent
 from releases.contents.agent_commits import AgentCommit, find_agent_commits
 from releases.contents.change_history import Author, AuthorCredit, is_mlflow_user
 
@@ -75,10 +74,7 @@ def match_authors(credited: Sequence[AuthorCredit]) -> ReleaseAuthors:
     matches = [*matches, *_match_claimants(unmatched)][::-1]  # the first credit describes a user
     own = [credit for credit in credited if not credit.is_from_skipped_version]
     exact = [credit for credit in own if _is_exact_match(credit, accounts)]
-    agents = [credit for credit in credited if is_coding_agent(credit.author)]
-    agent_commits = tuple(
-        find_agent_commits({pk for row in agents for pk in row.version_ids}, is_bot)
-    )
+    agent_commits = tuple(find_agent_commits(credited, is_bot))
     unknown = [
         credit
         for credit in unmatched

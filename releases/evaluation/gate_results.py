@@ -192,7 +192,13 @@ def build_gate_items(
 def build_gate_item(item: ReleaseItem) -> GateItem:
     """Convert a release item to the ``item`` of gate expressions."""
     version = item.artifact_version
-    return GateItem(version.artifact.name, version.artifact.kind, version.version, version.digest)
+    return GateItem(
+        version.artifact.name,
+        version.artifact.kind,
+        version.version,
+        version.digest,
+        file_name=version.file_name,
+    )
 
 
 def _load_model_cards(

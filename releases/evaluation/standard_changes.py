@@ -96,7 +96,7 @@ def _check_conditions(
 
 def _check_version_change(standard: StandardChangeRules, step: VersionChange) -> Iterator[str]:
     name, artifact = str(step.to), step.to.artifact
-    if not standard.touches.covers(artifact.name, artifact.kind):
+    if not standard.touches.covers(artifact.name, artifact.kind, step.to.file_name):
         yield f"It changes {artifact.name}, which standard changes do not cover."
     if not step.present:
         yield f"{artifact.name} is not deployed in this environment yet."
