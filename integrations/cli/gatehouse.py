@@ -33,6 +33,7 @@ import os
 import re
 import sys
 import time
+from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -796,7 +797,7 @@ def add_artifact_options(parser: argparse.ArgumentParser) -> None:
         name="artifact name (default: the image or file name)",
         kind="image, model, prompt, hosted_model, dataset, package, chart or file",
         bake_target="target to use from a docker buildx bake metadata file (default: all)",
-        since="tag or commit of the previous release; authors are collected from there",
+        since="for a first version: the tag or commit that runs today",
     )
 
 
@@ -953,9 +954,7 @@ def add_ship_arguments(parser: argparse.ArgumentParser) -> None:
         "Helm target, a release without a new chart includes the deployed chart and other images, "
         "and a chart alone gets the deployed images",
     )
-    add_string_options(
-        parser, since="tag or commit of the previous release; authors are collected from there"
-    )
+    add_string_options(parser, since="for a first version: the tag or commit that runs today")
     parser.set_defaults(name="", kind="", bake_target="")
     add_report_options(parser)
     add_request_arguments(parser)
@@ -1103,6 +1102,13 @@ _BUILDX_KEY = re.compile(r"containerimage\.|buildx\.build\.")
 _WHEEL = re.compile(
     r"(?P<name>[\w.]+)-(?P<version>\d[\w.!+]*)(-\d[\w.]*)?-(?P<tags>[\w.]+-[\w.]+-[\w.]+)\.whl"
 )
+_FILE_VERSION = re.compile(
+    r"(?:[-_]|(?<!\d)\.)(v?\d+(?:\.\d+)+"
+    r"(?:[-.~]?(?:(?:alpha|beta|pre|rc|dev|post|snapshot|final|release)(?:\.?\d+)?|[abm]\d+))*"
+    r"(?:-\d+(?!\.\d))?(?:[-+]g?[0-9a-f]{7,40}|\+[a-z0-9]+(?:\.\d+)*)?"  # a revision or build
+    r"|(?=[a-f]*\d)[0-9a-f]{7,40})(?=$|[-_.])",  # or only a commit
+    re.IGNORECASE,
+)
 
 
 def describe_artifacts(
@@ -1118,7 +1124,7 @@ def describe_artifacts(
     if targets is not None:
         descriptions = describe_buildx_images(reference, targets, args.bake_target, console)
     elif os.path.isfile(reference):
-        descriptions = [describe_file(reference)]
+        descriptions = [describe_file(reference, args.kind)]
     elif match := _IMAGE.fullmatch(reference):
         descriptions = [describe_image(match["uri"], match["digest"])]
     elif match := _TAGGED_IMAGE.fullmatch(reference):
@@ -1229,8 +1235,24 @@ def parse_wheel_name(path: str) -> tuple[str, str]:
     return name if is_universal else f"{name}-{match['tags']}", match["version"]
 
 
-def describe_file(path: str) -> dict[str, Any]:
-    """Describe a file by its SHA-256 digest. A wheel also has ``file_name``."""
+def parse_file_name(path: str) -> tuple[str, str]:
+    """Return a file's artifact name and version, or empty strings if its name has no version.
+
+    The extension and platform stay in the name, because one build can have several.
+    """
+    name = os.path.basename(path)
+    matches = list(_FILE_VERSION.finditer(name, 1))
+    if name.endswith(".whl") or not matches:
+        return parse_wheel_name(name)
+    match = max(matches, key=lambda match: match[1].count("."))
+    return name[: match.start()] + name[match.end() :], match[1]
+
+
+def describe_file(path: str, chosen_kind: str = "") -> dict[str, Any]:
+    """Describe a file by its SHA-256 digest. If its name has a version, it also has ``file_name``.
+
+    Other kinds than packages and files keep the name, which bindings and the model inventory refer to.
+    """
     from hashlib import sha256
 
     hasher = sha256()
@@ -1238,17 +1260,18 @@ def describe_file(path: str) -> dict[str, Any]:
         while block := file.read(1 << 20):
             hasher.update(block)
     kind = "package" if path.endswith((".whl", ".tar.gz", ".deb", ".rpm", ".jar")) else "file"
-    file_name, wheel = os.path.basename(path), parse_wheel_name(path)[0]
+    parse = parse_file_name if (chosen_kind or kind) in ("package", "file") else parse_wheel_name
+    file_name, name = os.path.basename(path), parse(path)[0]
     description = {"artifact": file_name, "kind": kind, "digest": f"sha256:{hasher.hexdigest()}"}
-    return {**description, "artifact": wheel, "file_name": file_name} if wheel else description
+    return {**description, "artifact": name, "file_name": file_name} if name else description
 
 
 # ── git.py ────────────────────────────────────────────────────────────────────────────────────────
 # Commits and authors from the Git checkout.
 
 NO_BASE_COMMIT = "0" * 40
-MAX_COMMITS = 200
-"""The commit list is for reviewers, who would not read a longer one."""
+MAX_COMMITS = 500
+"""The server's limit. It treats a list of this length as truncated."""
 _EXACT_HISTORY = ("--no-replace-objects", "--literal-pathspecs")
 
 
@@ -1270,6 +1293,13 @@ def get_pull_request_title(subject: str, body: str) -> str:
     if subject.startswith("Merge branch ") and rest:
         match = re.fullmatch(r"See merge request [^!]*(!\d+)", rest[-1])
     return f"{title.strip()} ({match[1]})" if match and title else ""
+
+
+def parse_server_time(timestamp: str) -> int:
+    """Return an API timestamp in seconds since the epoch."""
+    from calendar import timegm
+
+    return timegm(time.strptime(timestamp[:19], "%Y-%m-%dT%H:%M:%S"))
 
 
 class Checkout:
@@ -1302,28 +1332,30 @@ class Checkout:
         )
         return re.sub(r"^(\w+://)[^/@]*@", r"\1", url)[:500]
 
-    def find_base_commit(self, ref: str, registered: Iterable[str]) -> str:
-        """Return the previous release's commit: the given ref, or the last registered ancestor."""
-        if ref:
-            commit = self.git("rev-parse", "--verify", "--quiet", f"{ref}^{{commit}}")
-            if commit is None:
-                raise CommandError(
-                    EXIT_USAGE,
-                    f"Commit {ref!r} is not in this clone. Fetch the tags and the full history.",
-                )
-            return commit
-        for commit in registered:
-            if commit == self.commit or not re.fullmatch(r"[0-9a-f]{7,64}", commit):
-                continue
-            if self.git("merge-base", "--is-ancestor", commit, self.commit) is not None:
-                return commit
-        return NO_BASE_COMMIT
+    def find_fork_point(self, ref: str) -> str:
+        """Return the given tag or commit, or where its branch left this history."""
+        commit = self.git("rev-parse", "--verify", "--quiet", f"{ref}^{{commit}}")
+        if commit is None:
+            raise CommandError(
+                EXIT_USAGE,
+                f"Commit {ref!r} is not in this clone. Fetch the tags and the full history.",
+            )
+        return self.git(*_EXACT_HISTORY, "merge-base", commit, self.commit) or NO_BASE_COMMIT
+
+    def is_ancestor(self, commit: str, descendant: str) -> bool:
+        """Return whether the descendant contains the commit, or is that commit."""
+        arguments = ("merge-base", "--is-ancestor", commit, descendant)
+        is_hash = re.fullmatch(r"[0-9a-f]{7,64}", commit) is not None
+        return is_hash and self.git(*_EXACT_HISTORY, *arguments) is not None
+
+    def list_commit_times(self, since: str) -> dict[str, int]:
+        """Return the time of every commit after ``since``. Descendants come before their ancestors."""
+        lines = self._log(since, (), "--date-order", "--format=%H %ct").splitlines()
+        return {commit: int(at or 0) for commit, _, at in (line.partition(" ") for line in lines)}
 
     def find_starting_commit(self, project_created_at: str) -> str:
         """Return the last commit from before the project existed, never HEAD; empty if there is none."""
-        from calendar import timegm
-
-        created = timegm(time.strptime(project_created_at[:19], "%Y-%m-%dT%H:%M:%S"))
+        created = parse_server_time(project_created_at)
         log_format = "--format=%H %at %ct"
         log = self.git(
             "log", "--no-show-signature", "--first-parent", log_format, self.commit, "--"
@@ -1336,29 +1368,68 @@ class Checkout:
             start = commit
         return start
 
-    def list_authors(self, since: str, paths: Sequence[str]) -> list[dict[str, str]]:
-        """Return the authors of the commits after ``since`` that changed the paths, if any are given."""
+    def list_commits(self, since: str, paths: Sequence[str], *options: str) -> list[dict[str, Any]]:
+        """Return the commits after ``since`` that changed the paths, if any are given, newest first."""
         # Lower-case placeholders ignore .mailmap, which may add an identity but must not hide one.
-        log_format = (
-            "%x00%H%n%an <%ae>%n%cn <%ce>%n%aN <%aE>%n%cN <%cE>%n"
-            "%(trailers:key=Co-authored-by,valueonly)"
+        fields = (
+            "%H %P",
+            "%s",
+            "%an <%ae>%n%(trailers:key=Co-authored-by,valueonly)",
+            "%cn <%ce>%n%aN <%aE>%n%cN <%cE>",
+            "%b",
         )
-        entries = self._log(since, paths, f"--format={log_format}").split("\0")[1:]
-        return parse_git_identities(line for entry in entries for line in entry.splitlines()[1:])
-
-    def list_commits(self, since: str, paths: Sequence[str]) -> list[dict[str, Any]]:
-        """Return the newest of the same commits, each with its subject line, author and co-authors."""
-        log_format = "%x00%H %s%n%an <%ae>%n%(trailers:key=Co-authored-by,valueonly)%x00%b"
-        log = self._log(since, paths, f"--max-count={MAX_COMMITS}", f"--format={log_format}")
-        commits = []
-        parts = log.split("\0")
-        for entry, body in zip(parts[1::2], parts[2::2]):
-            subject, *lines = entry.split("\n")
-            commit, _, title = subject.partition(" ")
-            title = get_pull_request_title(title, body) or title
-            authors = parse_git_identities(lines)
-            commits.append({"id": commit, "title": title[:300], "authors": authors})
+        log = self._log(since, paths, *options, f"--format=%x00{'%x00'.join(fields)}")
+        parts = iter(log.split("\0")[1:])
+        commits: list[dict[str, Any]] = []
+        for ids, subject, written, committed, body in zip(*[parts] * len(fields)):
+            commit, *parents = ids.split()
+            is_checked = paths and len(parents) > 1 and len(commits) < MAX_COMMITS
+            if is_checked and not self._merge_changes_paths(commit, parents, paths):
+                continue
+            authors = parse_git_identities(written.split("\n"))
+            others = parse_git_identities(committed.split("\n"))
+            commits.append(
+                {
+                    "id": commit,
+                    "title": (get_pull_request_title(subject, body) or subject)[:300],
+                    "authors": authors,
+                    "committers": [person for person in others if person not in authors],
+                }
+            )
         return commits
+
+    def _merge_changes_paths(
+        self, merge: str, parents: Sequence[str], paths: Sequence[str]
+    ) -> bool:
+        """Return whether a merge does more under the paths than bring in its branches' changes.
+
+        Discarding one side's change counts, although the result equals a parent.
+        """
+
+        def diff(*arguments: str) -> str | None:
+            options = ("--raw", "--no-abbrev", "--no-renames", "--ignore-submodules=none")
+            return self.git("-C", self.root, *_EXACT_HISTORY, *arguments, *options, "--", *paths)
+
+        merged = diff("diff", parents[0], merge)
+        branches = [diff("diff", f"{parents[0]}...{parent}") for parent in parents[1:]]
+        expected = {line for branch in branches for line in (branch or "").splitlines()}
+        if merged is not None and None not in branches and set(merged.splitlines()) == expected:
+            return False
+        # Both sides changed a file. Git 2.36 and later can repeat a merge of two parents.
+        repeated = (
+            "show",
+            "--remerge-diff",
+            "--full-history",
+            "--no-show-signature",
+            "--format=",
+            merge,
+        )
+        return bool(parents[2:]) or diff(*repeated) != ""
+
+    @cached_property
+    def root(self) -> str:
+        """The top directory of the working tree."""
+        return self.git("rev-parse", "--show-toplevel") or "."
 
     def is_truncated(self, since: str) -> bool:
         """Return whether a shallow clone lacks some of the commits after ``since``."""
@@ -1375,7 +1446,7 @@ class Checkout:
 
     def _log(self, since: str, paths: Sequence[str], *options: str) -> str:
         revision_range = self.commit if since == NO_BASE_COMMIT else f"{since}..{self.commit}"
-        root = ("-C", self.git("rev-parse", "--show-toplevel") or ".") if paths else ()
+        root = ("-C", self.root) if paths else ()
         # By default, Git skips a merged branch whose changes to the paths also came from elsewhere.
         limits = ("--full-history", "--no-follow") if paths else ()
         arguments = ("--no-show-signature", *limits, *options, revision_range, "--", *paths)
@@ -1399,11 +1470,227 @@ def get_checked_out_commit() -> dict[str, str]:
     return source if all(source.values()) else {}
 
 
-# ── artifacts.py ──────────────────────────────────────────────────────────────────────────────────
-# Registering artifact versions.
+# ── history.py ────────────────────────────────────────────────────────────────────────────────────
+# The source of a build: its base commit, and the commits and authors since then.
 
 MAX_AUTHORS = 450
 """The server accepts 500. The remainder is reserved for authors who are added later."""
+MAX_OTHER_COMMITS = 5000
+_JOB_STARTERS = {
+    "GITHUB_ACTOR": "login",
+    "GITHUB_TRIGGERING_ACTOR": "login",
+    "GITLAB_USER_EMAIL": "email",
+    "GITLAB_USER_LOGIN": "login",
+    "BUILD_REQUESTEDFOREMAIL": "email",
+    "BUILD_USER_EMAIL": "email",
+}
+
+
+def get_source_paths(project: Mapping[str, Any], artifact: str) -> list[str]:
+    """Return the paths that the project has set for an artifact; empty for the whole repository."""
+    setting = project.get("source_paths", {})
+    return list(setting.get(artifact, setting.get("*", ())))
+
+
+def list_trusted_versions(client: ApiClient, artifact: str, **filters: str) -> Iterable[Any]:
+    """Return the artifact's versions, latest first. CI does not get those that people registered."""
+    path = f"{client.project_path}artifact-versions/"
+    return client.paginate(path, artifact=artifact, trusted="true", **filters)
+
+
+def find_nearest_version(
+    checkout: Checkout, versions: Iterable[Any], *, skip: str = ""
+) -> dict[str, Any] | None:
+    """Return the latest build of the nearest commit in this history, other than ``skip``."""
+    times = checkout.list_commit_times(NO_BASE_COMMIT)
+    distances = {commit: index for index, commit in enumerate(times) if commit != skip}
+    nearest, nearest_commit = None, ""
+    for item in versions:
+        if nearest and parse_server_time(item["registered_at"]) < times[nearest_commit]:
+            break  # a descendant was not built before its ancestor existed
+        commit = item["source"]["commit"]
+        if re.fullmatch(r"[0-9a-f]{7,39}", commit):
+            commit = next((full for full in times if full.startswith(commit)), "")
+        if commit in distances and (not nearest or distances[commit] < distances[nearest_commit]):
+            nearest, nearest_commit = item, commit
+    return nearest
+
+
+def choose_base_commit(
+    client: ApiClient, checkout: Checkout, artifact: str, ref: str
+) -> tuple[str, list[dict[str, str]]]:
+    """Return the commit to count from and, if it is only said to run, who may have chosen it.
+
+    ``--since`` cannot skip commits after a registered version, and can stay in the pipeline.
+    """
+    nearest = find_nearest_version(
+        checkout, list_trusted_versions(client, artifact), skip=checkout.commit
+    )
+    base = nearest["source"]["commit"] if nearest else NO_BASE_COMMIT
+    if not ref:
+        return base, []
+    named = checkout.find_fork_point(ref)
+    if named in (base, NO_BASE_COMMIT):
+        return base, []
+    if nearest and not checkout.is_ancestor(named, base):
+        client.console.warn(
+            f"Ignoring --since, which would skip commits after version {nearest['version']}."
+        )
+        return base, []
+    link, later = base, checkout.list_commit_times(named)
+    for source in (item["source"] for item in list_trusted_versions(client, artifact)):
+        if link and source["commit"] == link:
+            link = source.get("authors_since")
+        if nearest and link and link != NO_BASE_COMMIT and link not in later:
+            return base, []  # the registered versions already reach back to it
+    return named, find_option_setters(checkout, ref)
+
+
+def find_option_setters(checkout: Checkout, ref: str) -> list[dict[str, str]]:
+    """Return who may have set ``--since``: who started the job, made its commit or edited the option."""
+    search = ("grep", "-lIiz", "--all-match", "-e", "gatehouse", "-e", "since")
+    files = (checkout.git("-C", checkout.root, *search) or "").split("\0")[:-1]
+    commits = checkout.list_commits(NO_BASE_COMMIT, (), "--max-count=1")
+    if files:
+        value = re.sub(r"\W", ".", ref)
+        commits += checkout.list_commits(NO_BASE_COMMIT, files, f"-G--since|SINCE|since:|{value}")
+    starters = [
+        {field: os.environ[name][:254]}
+        for name, field in _JOB_STARTERS.items()
+        if os.environ.get(name) and (field == "login" or "@" in os.environ[name])
+    ]
+    return [*starters, *list_people(commits)]
+
+
+def list_people(commits: Iterable[Mapping[str, Any]]) -> list[dict[str, str]]:
+    """Return the distinct authors and committers."""
+    people = (person for row in commits for person in (*row["authors"], *row["committers"]))
+    return list({str(person): person for person in people}.values())
+
+
+def limit_commits(commits: Sequence[dict[str, Any]]) -> list[dict[str, Any]]:
+    """Return as many as the server accepts: each person's latest commit, then the newest."""
+    latest = {str(person): row["id"] for row in reversed(commits) for person in list_people([row])}
+    preferred = set(latest.values())
+    ranked = sorted((row["id"] for row in commits), key=lambda commit: commit not in preferred)
+    selected = set(ranked[:MAX_COMMITS])
+    return [row for row in commits if row["id"] in selected]
+
+
+def describe_commit_range(
+    checkout: Checkout,
+    since: str,
+    start: str,
+    paths: Sequence[str],
+    setters: Sequence[dict[str, str]],
+) -> dict[str, Any]:
+    """Return the authors and commits after ``since``. Those up to ``start`` are marked as earlier."""
+    commits, ids = checkout.list_commits(since, paths), checkout.list_commit_times(since)
+    recent = checkout.list_commit_times(start) if start else ids
+    authors = list_people(row for row in commits if row["id"] in recent)
+    earlier = [person for person in (*setters, *list_people(commits)) if person not in authors]
+    del earlier[max(0, MAX_AUTHORS - len(authors)) :]
+    commits = limit_commits(commits)
+    for row in commits:
+        if row["id"] not in recent:
+            row["before_start"] = True
+            for field in ("authors", "committers"):
+                row[field] = [person for person in row[field] if person in authors + earlier]
+    listed = {row["id"] for row in commits}
+    return {
+        "authors": authors,
+        "earlier_authors": earlier if ids else [],  # without any commit, the authors stay unknown
+        "commits": commits,
+        "other_commits": [commit for commit in ids if commit not in listed][:MAX_OTHER_COMMITS],
+    }
+
+
+def collect_source_details(
+    client: ApiClient, artifact: str, args: argparse.Namespace, start: str | None = None
+) -> dict[str, Any]:
+    """Return the build's source details and its commits since the nearest registered ancestor.
+
+    `start` is the starting commit that the server has recorded, if it rejected the computed one.
+    """
+    checkout, ci = Checkout(), detect_ci()
+    source: dict[str, Any] = {
+        "build_url": expand_variables(ci.build_url),
+        "commit": checkout.commit or expand_variables(ci.commit),
+    }
+    if checkout.error:
+        client.console.warn(
+            f"Cannot determine the commit authors, which policies may require: {checkout.error}."
+        )
+        return {name: value for name, value in source.items() if value}
+    since, setters = choose_base_commit(client, checkout, artifact, args.since)
+    if checkout.is_truncated(since):
+        raise CommandError(
+            EXIT_USAGE,
+            "Cannot determine the authors since the last release because this is a shallow "
+            "clone. Gatehouse needs them to prevent self-approval. Fetch the full history "
+            "(GitHub: fetch-depth: 0, GitLab: GIT_DEPTH: 0, Jenkins: disable shallow clone, "
+            "elsewhere: git fetch --unshallow).",
+        )
+    project = client.get(client.project_path)
+    if since != NO_BASE_COMMIT:
+        source["authors_since"] = since
+    else:
+        if start is None:
+            start = checkout.find_starting_commit(project["created_at"])
+            suggest_running_commit(client, checkout, artifact)
+        if start != checkout.commit and checkout.is_ancestor(start, checkout.commit):
+            source["starting_commit"] = start
+    paths = get_source_paths(project, artifact)
+    if missing := checkout.find_missing_paths(paths):
+        client.console.warn(
+            f"Counting the authors of the whole repository, because {', '.join(missing)} does not "
+            "exist in this commit. Correct the source paths in the project settings."
+        )
+        paths = []
+    source |= describe_commit_range(
+        checkout, since, source.get("starting_commit", ""), paths, setters
+    )
+    if paths and not source["commits"]:
+        client.console.warn(
+            f"This version adds no authors, because no commit changed {', '.join(paths)}. To keep "
+            "the previous version instead, use release --reuse."
+        )
+    source |= {"paths": paths, "repository": checkout.get_repository_url()}
+    return {name: value for name, value in source.items() if value or name == "other_commits"}
+
+
+def suggest_running_commit(client: ApiClient, checkout: Checkout, artifact: str) -> None:
+    """Explain ``--since`` when a first version has earlier commits."""
+    if previous := checkout.git("rev-parse", "--verify", "--quiet", "HEAD^"):
+        tag = checkout.git("describe", "--tags", "--abbrev=0", previous) or "TAG"
+        client.console.info(
+            f"{artifact} has no earlier version, so everyone who ever committed is an author. If it "
+            f"already runs, name the tag or commit that runs today, such as --since {tag}."
+        )
+
+
+def downgrade_source(source: dict[str, Any], field_errors: Iterable[str]) -> None:
+    """Remove the fields that Gatehouse 0.4.0 rejects and, for 0.3.0, the authors of each commit."""
+    source.pop("other_commits", None)
+    if not source.get("authors") and "earlier_authors" in source:
+        source["authors"] = source["earlier_authors"]
+    if "starting_commit" not in source:
+        source.pop("earlier_authors", None)
+    is_oldest = any(re.fullmatch(r"source\.commits.+\.authors", name) for name in field_errors)
+    fields = ("id", "title") if is_oldest else ("id", "title", "authors")
+    commits = [row for row in source.get("commits", ()) if "before_start" not in row]
+    source["commits"] = [{name: row[name] for name in fields} for row in commits]
+
+
+# ── artifacts.py ──────────────────────────────────────────────────────────────────────────────────
+# Registering artifact versions.
+
+_CORRECTABLE_FIELDS = {
+    "file_name",
+    "source.other_commits",
+    "source.build_url",
+    "source.starting_commit",
+}
 
 
 def get_build_version() -> str:
@@ -1424,39 +1711,21 @@ def resolve_version(args: argparse.Namespace, default: str = "") -> str:
     return str(version)
 
 
-def get_source_paths(project: Mapping[str, Any], artifact: str) -> list[str]:
-    """Return the paths that the project has set for an artifact; empty for the whole repository."""
-    setting = project.get("source_paths", {})
-    return list(setting.get(artifact, setting.get("*", ())))
-
-
-def choose_counted_paths(
-    console: Console, checkout: Checkout, paths: list[str], since: str
-) -> list[str]:
-    """Return the paths, or none if they cannot explain the build. Then every commit counts."""
-    if missing := checkout.find_missing_paths(paths):
-        console.warn(
-            f"Counting the authors of the whole repository, because {', '.join(missing)} does not "
-            "exist in this commit. Correct the source paths in the project settings."
-        )
-        return []
-    if paths and not checkout.list_commits(since, paths):
-        console.warn(
-            f"Counting the authors of the whole repository, because no commit changed "
-            f"{', '.join(paths)}. To keep the previous version instead, use release --reuse."
-        )
-        return []
-    return paths
-
-
-def choose_wheel_name(client: ApiClient, description: Mapping[str, Any], file_name: str) -> str:
-    """Keep the file name if an artifact has it, or if another kind of artifact has the parsed name."""
-    path = f"{client.project_path}artifact-versions/"
-    if client.get(path, artifact=file_name)["results"]:
+def choose_file_artifact(client: ApiClient, description: Mapping[str, Any], version: str) -> str:
+    """Return the name without the version, unless an artifact has the file name or that name is taken."""
+    path, file_name = f"{client.project_path}artifact-versions/", str(description["file_name"])
+    name, own_version = parse_file_name(file_name)
+    if any(list_trusted_versions(client, file_name)):
         return file_name
-    namesakes = client.get(path, artifact=description["artifact"])["results"]
-    is_taken = namesakes and namesakes[0]["kind"] != description["kind"]
-    return file_name if is_taken else str(description["artifact"])
+    namesakes = client.get(path, artifact=name)["results"]
+    if namesakes and namesakes[0]["kind"] != description["kind"]:
+        return file_name
+    if own_version.lstrip("v") != version.lstrip("v") and not file_name.endswith(".whl"):
+        # One build can have both runtime-3.11.zip and runtime-3.12.zip.
+        siblings = client.get(path, artifact=name, version=version)["results"]
+        if siblings and siblings[0].get("file_name") != file_name:
+            return file_name
+    return name
 
 
 def choose_chart_name(client: ApiClient, name: str) -> str:
@@ -1470,95 +1739,44 @@ def choose_chart_name(client: ApiClient, name: str) -> str:
     return name
 
 
-def collect_source_details(
-    client: ApiClient, artifact: str, args: argparse.Namespace, start: str | None = None
-) -> dict[str, Any]:
-    """Return the build's source details and its authors since the last registered version.
-
-    `start` is the starting commit that the server has recorded, if it rejected the computed one.
-    """
-    checkout, ci = Checkout(), detect_ci()
-    source: dict[str, Any] = {
-        "build_url": expand_variables(ci.build_url),
-        "commit": checkout.commit or expand_variables(ci.commit),
-    }
-    if checkout.error:
-        client.console.warn(
-            f"Cannot determine the commit authors, which policies may require: {checkout.error}."
-        )
-        return {name: value for name, value in source.items() if value}
-    earlier = client.get(f"{client.project_path}artifact-versions/", artifact=artifact)["results"]
-    since = checkout.find_base_commit(
-        args.since, (previous["source"]["commit"] for previous in earlier)
-    )
-    if checkout.is_truncated(since):
-        raise CommandError(
-            EXIT_USAGE,
-            "Cannot determine the authors since the last release because this is a shallow "
-            "clone. Gatehouse needs them to prevent self-approval. Fetch the full history "
-            "(GitHub: fetch-depth: 0, GitLab: GIT_DEPTH: 0, Jenkins: disable shallow clone, "
-            "elsewhere: git fetch --unshallow).",
-        )
-    project = client.get(client.project_path)
-    if since != NO_BASE_COMMIT:
-        source["authors_since"] = since
-    else:
-        if start is None:
-            start = checkout.find_starting_commit(project["created_at"])
-        since = checkout.find_base_commit("", [start])
-        if since != NO_BASE_COMMIT:
-            source["starting_commit"] = since
-    paths = choose_counted_paths(
-        client.console, checkout, get_source_paths(project, artifact), since
-    )
-    authors = checkout.list_authors(since, paths)
-    if "starting_commit" in source:
-        former = [
-            author
-            for author in checkout.list_authors(NO_BASE_COMMIT, paths)
-            if author not in authors
-        ]
-        source["earlier_authors"] = former[: max(0, MAX_AUTHORS - len(authors))]
-    source |= {"authors": authors, "paths": paths, "commits": checkout.list_commits(since, paths)}
-    source["repository"] = checkout.get_repository_url()
-    return {name: value for name, value in source.items() if value}
+def remove_rejected_fields(body: dict[str, Any], rejected: set[str]) -> None:
+    """Remove the optional parts of a registration that the server did not accept."""
+    if "file_name" in rejected:  # Gatehouse 0.4.0 matches gates only by the artifact's name
+        file_name = body.pop("file_name")
+        body["artifact"] = body["artifact"] if file_name.endswith(".whl") else file_name
+    if "source.other_commits" in rejected:
+        downgrade_source(body["source"], rejected)
+    if "source.build_url" in rejected:
+        body["source"].pop("build_url", None)
 
 
 def post_artifact_version(
     client: ApiClient, description: Mapping[str, Any], version: str, args: argparse.Namespace
 ) -> Any:
     """Create the version, correcting source details that the server rejects."""
-    body = {
-        **description,
-        "version": version,
-        "source": collect_source_details(client, description["artifact"], args),
-    }
-    try:
-        return client.post(f"{client.project_path}artifact-versions/", body)
-    except CommandError as error:
-        field_errors = error.problem.get("errors", {})
-        if "artifact" in field_errors:
-            message = (
-                f"Invalid artifact name {description['artifact']!r}. {error.message} Use "
-                "register --name to choose another."
-            )
-            raise CommandError(error.status, message, error.problem) from error
-        # Gatehouse 0.3.0 does not accept the authors of each commit.
-        is_old_server = any(name.startswith("source.commits") for name in field_errors)
-        if (
-            not is_old_server
-            and not {"source.build_url", "source.starting_commit"} & field_errors.keys()
-        ):
-            raise
-        if "source.starting_commit" in field_errors:
-            recorded = error.problem.get("starting_commit", "")
-            body["source"] = collect_source_details(client, description["artifact"], args, recorded)
-        for commit in body["source"].get("commits", ()) if is_old_server else ():
-            del commit["authors"]
-        if "source.build_url" in field_errors:
-            client.console.warn(f"Omitting the build URL: {error.message}")
-            del body["source"]["build_url"]
-        return client.post(f"{client.project_path}artifact-versions/", body)
+    source = collect_source_details(client, description["artifact"], args)
+    rejected: set[str] = set()
+    while True:
+        body = {**description, "version": version, "source": source}
+        remove_rejected_fields(body, rejected)
+        try:
+            return client.post(f"{client.project_path}artifact-versions/", body)
+        except CommandError as error:
+            fields = error.problem.get("errors", {}).keys() - rejected
+            if "artifact" in fields:
+                message = (
+                    f"Invalid artifact name {body['artifact']!r}. {error.message} Use "
+                    "register --name to choose another."
+                )
+                raise CommandError(error.status, message, error.problem) from error
+            if not fields & _CORRECTABLE_FIELDS:
+                raise
+            rejected |= fields
+            if "source.starting_commit" in fields:
+                recorded = error.problem.get("starting_commit", "")
+                source = collect_source_details(client, description["artifact"], args, recorded)
+            if "source.build_url" in fields:
+                client.console.warn(f"Omitting the build URL: {error.message}")
 
 
 def register_artifact(
@@ -1585,30 +1803,35 @@ def import_attachments(client: ApiClient, item: Mapping[str, Any]) -> Any:
     return results
 
 
+def choose_name_and_version(
+    client: ApiClient, description: dict[str, Any], args: argparse.Namespace
+) -> str:
+    """Set the artifact's name in the description, and return the version to register."""
+    file_name = description.get("file_name", "")
+    wheel_version = parse_wheel_name(file_name)[1]
+    version = resolve_version(args, wheel_version)
+    if file_name:
+        description["artifact"] = choose_file_artifact(client, description, version)
+        if wheel_version and re.match(r"v?\d+\.", version) and version.lstrip("v") != wheel_version:
+            client.console.warn(f"{file_name} has version {wheel_version}, not {version}.")
+    if description["kind"] == "chart" and not args.name:
+        description["artifact"] = choose_chart_name(client, description["artifact"])
+    return version
+
+
 def find_or_create_version(
     client: ApiClient, description: dict[str, Any], args: argparse.Namespace
 ) -> dict[str, Any]:
     """Return the registered version. For a tag, the server checks that it has not moved."""
-    file_name = description.pop("file_name", "")
-    wheel_version = parse_wheel_name(file_name)[1]
-    version = resolve_version(args, wheel_version)
-    if file_name:
-        description["artifact"] = choose_wheel_name(client, description, file_name)
-        if re.match(r"v?\d+\.", version) and version.lstrip("v") != wheel_version:
-            client.console.warn(f"{file_name} has version {wheel_version}, not {version}.")
-    if description["kind"] == "chart" and not args.name:
-        description["artifact"] = choose_chart_name(client, description["artifact"])
-    existing = client.get(
-        f"{client.project_path}artifact-versions/",
-        artifact=description["artifact"],
-        version=version,
-    )
-    for candidate in existing["results"]:
+    version = choose_name_and_version(client, description, args)
+    for candidate in list_trusted_versions(client, description["artifact"], version=version):
         if "digest" not in description:
             body = {**description, "version": version}
             description = client.post(f"{client.project_path}artifact-versions/", body)
         if candidate["digest"] == description["digest"]:  # its authors were recorded then
             client.console.info(f"{candidate['artifact']} {version} is already registered.")
+            if args.since and not candidate["source"].get("authors_since"):
+                client.console.warn("--since has no effect on a registered version. Use a new one.")
             return dict(candidate)
     created = post_artifact_version(client, description, version, args)
     count = len(created["source"]["authors"])
@@ -1861,11 +2084,20 @@ def list_registered_artifacts(client: ApiClient, version: str) -> dict[str, dict
     return {item["artifact"]: item for item in client.paginate(path, version=version)}
 
 
+def resolve_artifact_name(name: str, by_name: Mapping[str, Mapping[str, Any]]) -> str:
+    """Return the artifact that was registered from a file of this name, or else the name."""
+    short = parse_file_name(name)[0]
+    if name in by_name or short not in by_name:
+        return name
+    file_name = by_name[short].get("file_name")
+    return short if not file_name or file_name == os.path.basename(name) else name
+
+
 def select_artifacts(
     by_name: Mapping[str, dict[str, Any]], version: str, names: Sequence[str]
 ) -> list[dict[str, Any]]:
-    """Return the named artifact versions, or all. A wheel can also be named by its file."""
-    names = [name if name in by_name else parse_wheel_name(name)[0] or name for name in names]
+    """Return the named artifact versions, or all. A full file name also selects its artifact."""
+    names = list(dict.fromkeys(resolve_artifact_name(name, by_name) for name in names))
     missing = [name for name in names if name not in by_name]
     if missing or not by_name:
         missing_names = ", ".join(missing) or "any artifact"
@@ -1883,13 +2115,14 @@ def select_release_items(
     by_name = list_registered_artifacts(client, version)
     reused = dict(entry.partition("=")[::2] for entry in args.reuse)
     for name, label in reused.items():
-        if name not in by_name:
-            by_name[name] = (
+        if resolve_artifact_name(name, by_name) not in by_name:
+            item = (
                 get_registered_artifacts(client, label, [name])[0]
                 if label
                 else find_unchanged_version(client, name)
             )
-            client.console.info(f"Reusing {name} {by_name[name]['version']}.")
+            if by_name.setdefault(item["artifact"], item) is item:
+                client.console.info(f"Reusing {name} {item['version']}.")
     names = list(dict.fromkeys([*args.artifact, *reused])) if args.artifact else []
     items = select_artifacts(by_name, version, names)
     select_artifacts({item["artifact"]: item for item in items}, version, args.expect)
@@ -1901,6 +2134,8 @@ def find_unchanged_version(client: ApiClient, name: str) -> dict[str, Any]:
 
     Anything else could replace a build that failed with an outdated one.
     """
+    if (short := parse_file_name(name)[0]) and not any(list_trusted_versions(client, name)):
+        name = short
     checkout, paths = Checkout(), get_source_paths(client.get(client.project_path), name)
     missing = checkout.find_missing_paths(paths) if not checkout.error else []
     reason = checkout.error or (f"{', '.join(missing)} does not exist" if missing else "")
@@ -1908,10 +2143,8 @@ def find_unchanged_version(client: ApiClient, name: str) -> dict[str, Any]:
         reason = "the project has no source paths for it"
     if not reason:
         reason = "no version of it is in this clone's history"
-        for item in client.paginate(f"{client.project_path}artifact-versions/", artifact=name):
+        if item := find_nearest_version(checkout, list_trusted_versions(client, name)):
             commit = item["source"]["commit"]
-            if commit != checkout.commit and checkout.find_base_commit("", [commit]) != commit:
-                continue
             changed = [
                 path
                 for path in paths
@@ -1921,7 +2154,6 @@ def find_unchanged_version(client: ApiClient, name: str) -> dict[str, Any]:
             if not changed:
                 return dict(item)
             reason = f"{', '.join(changed)} changed after version {item['version']}"
-            break
     raise CommandError(
         EXIT_USAGE,
         f"Cannot reuse {name}, because {reason}. Build and register it, or name a version with "
@@ -1943,8 +2175,10 @@ def complete_release_items(
         return built
     available = list_reusable_versions(client, path, args.release_version)
     wanted = dict.fromkeys(available if is_partial else (), "")
-    wanted.update(entry.partition("=")[::2] for entry in args.reuse)
     items = {item["artifact"]: item for item in built}
+    known: dict[str, Any] = {name: {} for name in (*available, *items)}
+    for name, _, label in (entry.partition("=") for entry in args.reuse):
+        wanted[resolve_artifact_name(name, known)] = label
     repositories = {item["uri"] for item in built if item["kind"] == "image"}
     for name, label in wanted.items():
         if name in items:

@@ -89,7 +89,7 @@ def add_artifact_options(parser: argparse.ArgumentParser) -> None:
         name="artifact name (default: the image or file name)",
         kind="image, model, prompt, hosted_model, dataset, package, chart or file",
         bake_target="target to use from a docker buildx bake metadata file (default: all)",
-        since="tag or commit of the previous release; authors are collected from there",
+        since="for a first version: the tag or commit that runs today",
     )
 
 
@@ -246,9 +246,7 @@ def add_ship_arguments(parser: argparse.ArgumentParser) -> None:
         "Helm target, a release without a new chart includes the deployed chart and other images, "
         "and a chart alone gets the deployed images",
     )
-    add_string_options(
-        parser, since="tag or commit of the previous release; authors are collected from there"
-    )
+    add_string_options(parser, since="for a first version: the tag or commit that runs today")
     parser.set_defaults(name="", kind="", bake_target="")
     add_report_options(parser)
     add_request_arguments(parser)

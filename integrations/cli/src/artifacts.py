@@ -8,17 +8,25 @@ from typing import TYPE_CHECKING, Any
 
 from integrations.cli.src.api_client import ApiClient
 from integrations.cli.src.ci import detect_ci, expand_variables
-from integrations.cli.src.descriptions import parse_wheel_name
+from integrations.cli.src.descriptions import parse_file_name, parse_wheel_name
 from integrations.cli.src.errors import EXIT_FORBIDDEN, EXIT_USAGE, CommandError
-from integrations.cli.src.git import NO_BASE_COMMIT, Checkout
-from integrations.cli.src.output import Console
+from integrations.cli.src.git import Checkout
+from integrations.cli.src.history import (
+    collect_source_details,
+    downgrade_source,
+    list_trusted_versions,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
 
-MAX_AUTHORS = 450
-"""The server accepts 500. The remainder is reserved for authors who are added later."""
+_CORRECTABLE_FIELDS = {
+    "file_name",
+    "source.other_commits",
+    "source.build_url",
+    "source.starting_commit",
+}
 
 
 def get_build_version() -> str:
@@ -39,39 +47,21 @@ def resolve_version(args: argparse.Namespace, default: str = "") -> str:
     return str(version)
 
 
-def get_source_paths(project: Mapping[str, Any], artifact: str) -> list[str]:
-    """Return the paths that the project has set for an artifact; empty for the whole repository."""
-    setting = project.get("source_paths", {})
-    return list(setting.get(artifact, setting.get("*", ())))
-
-
-def choose_counted_paths(
-    console: Console, checkout: Checkout, paths: list[str], since: str
-) -> list[str]:
-    """Return the paths, or none if they cannot explain the build. Then every commit counts."""
-    if missing := checkout.find_missing_paths(paths):
-        console.warn(
-            f"Counting the authors of the whole repository, because {', '.join(missing)} does not "
-            "exist in this commit. Correct the source paths in the project settings."
-        )
-        return []
-    if paths and not checkout.list_commits(since, paths):
-        console.warn(
-            f"Counting the authors of the whole repository, because no commit changed "
-            f"{', '.join(paths)}. To keep the previous version instead, use release --reuse."
-        )
-        return []
-    return paths
-
-
-def choose_wheel_name(client: ApiClient, description: Mapping[str, Any], file_name: str) -> str:
-    """Keep the file name if an artifact has it, or if another kind of artifact has the parsed name."""
-    path = f"{client.project_path}artifact-versions/"
-    if client.get(path, artifact=file_name)["results"]:
+def choose_file_artifact(client: ApiClient, description: Mapping[str, Any], version: str) -> str:
+    """Return the name without the version, unless an artifact has the file name or that name is taken."""
+    path, file_name = f"{client.project_path}artifact-versions/", str(description["file_name"])
+    name, own_version = parse_file_name(file_name)
+    if any(list_trusted_versions(client, file_name)):
         return file_name
-    namesakes = client.get(path, artifact=description["artifact"])["results"]
-    is_taken = namesakes and namesakes[0]["kind"] != description["kind"]
-    return file_name if is_taken else str(description["artifact"])
+    namesakes = client.get(path, artifact=name)["results"]
+    if namesakes and namesakes[0]["kind"] != description["kind"]:
+        return file_name
+    if own_version.lstrip("v") != version.lstrip("v") and not file_name.endswith(".whl"):
+        # One build can have both runtime-3.11.zip and runtime-3.12.zip.
+        siblings = client.get(path, artifact=name, version=version)["results"]
+        if siblings and siblings[0].get("file_name") != file_name:
+            return file_name
+    return name
 
 
 def choose_chart_name(client: ApiClient, name: str) -> str:
@@ -85,95 +75,44 @@ def choose_chart_name(client: ApiClient, name: str) -> str:
     return name
 
 
-def collect_source_details(
-    client: ApiClient, artifact: str, args: argparse.Namespace, start: str | None = None
-) -> dict[str, Any]:
-    """Return the build's source details and its authors since the last registered version.
-
-    `start` is the starting commit that the server has recorded, if it rejected the computed one.
-    """
-    checkout, ci = Checkout(), detect_ci()
-    source: dict[str, Any] = {
-        "build_url": expand_variables(ci.build_url),
-        "commit": checkout.commit or expand_variables(ci.commit),
-    }
-    if checkout.error:
-        client.console.warn(
-            f"Cannot determine the commit authors, which policies may require: {checkout.error}."
-        )
-        return {name: value for name, value in source.items() if value}
-    earlier = client.get(f"{client.project_path}artifact-versions/", artifact=artifact)["results"]
-    since = checkout.find_base_commit(
-        args.since, (previous["source"]["commit"] for previous in earlier)
-    )
-    if checkout.is_truncated(since):
-        raise CommandError(
-            EXIT_USAGE,
-            "Cannot determine the authors since the last release because this is a shallow "
-            "clone. Gatehouse needs them to prevent self-approval. Fetch the full history "
-            "(GitHub: fetch-depth: 0, GitLab: GIT_DEPTH: 0, Jenkins: disable shallow clone, "
-            "elsewhere: git fetch --unshallow).",
-        )
-    project = client.get(client.project_path)
-    if since != NO_BASE_COMMIT:
-        source["authors_since"] = since
-    else:
-        if start is None:
-            start = checkout.find_starting_commit(project["created_at"])
-        since = checkout.find_base_commit("", [start])
-        if since != NO_BASE_COMMIT:
-            source["starting_commit"] = since
-    paths = choose_counted_paths(
-        client.console, checkout, get_source_paths(project, artifact), since
-    )
-    authors = checkout.list_authors(since, paths)
-    if "starting_commit" in source:
-        former = [
-            author
-            for author in checkout.list_authors(NO_BASE_COMMIT, paths)
-            if author not in authors
-        ]
-        source["earlier_authors"] = former[: max(0, MAX_AUTHORS - len(authors))]
-    source |= {"authors": authors, "paths": paths, "commits": checkout.list_commits(since, paths)}
-    source["repository"] = checkout.get_repository_url()
-    return {name: value for name, value in source.items() if value}
+def remove_rejected_fields(body: dict[str, Any], rejected: set[str]) -> None:
+    """Remove the optional parts of a registration that the server did not accept."""
+    if "file_name" in rejected:  # Gatehouse 0.4.0 matches gates only by the artifact's name
+        file_name = body.pop("file_name")
+        body["artifact"] = body["artifact"] if file_name.endswith(".whl") else file_name
+    if "source.other_commits" in rejected:
+        downgrade_source(body["source"], rejected)
+    if "source.build_url" in rejected:
+        body["source"].pop("build_url", None)
 
 
 def post_artifact_version(
     client: ApiClient, description: Mapping[str, Any], version: str, args: argparse.Namespace
 ) -> Any:
     """Create the version, correcting source details that the server rejects."""
-    body = {
-        **description,
-        "version": version,
-        "source": collect_source_details(client, description["artifact"], args),
-    }
-    try:
-        return client.post(f"{client.project_path}artifact-versions/", body)
-    except CommandError as error:
-        field_errors = error.problem.get("errors", {})
-        if "artifact" in field_errors:
-            message = (
-                f"Invalid artifact name {description['artifact']!r}. {error.message} Use "
-                "register --name to choose another."
-            )
-            raise CommandError(error.status, message, error.problem) from error
-        # Gatehouse 0.3.0 does not accept the authors of each commit.
-        is_old_server = any(name.startswith("source.commits") for name in field_errors)
-        if (
-            not is_old_server
-            and not {"source.build_url", "source.starting_commit"} & field_errors.keys()
-        ):
-            raise
-        if "source.starting_commit" in field_errors:
-            recorded = error.problem.get("starting_commit", "")
-            body["source"] = collect_source_details(client, description["artifact"], args, recorded)
-        for commit in body["source"].get("commits", ()) if is_old_server else ():
-            del commit["authors"]
-        if "source.build_url" in field_errors:
-            client.console.warn(f"Omitting the build URL: {error.message}")
-            del body["source"]["build_url"]
-        return client.post(f"{client.project_path}artifact-versions/", body)
+    source = collect_source_details(client, description["artifact"], args)
+    rejected: set[str] = set()
+    while True:
+        body = {**description, "version": version, "source": source}
+        remove_rejected_fields(body, rejected)
+        try:
+            return client.post(f"{client.project_path}artifact-versions/", body)
+        except CommandError as error:
+            fields = error.problem.get("errors", {}).keys() - rejected
+            if "artifact" in fields:
+                message = (
+                    f"Invalid artifact name {body['artifact']!r}. {error.message} Use "
+                    "register --name to choose another."
+                )
+                raise CommandError(error.status, message, error.problem) from error
+            if not fields & _CORRECTABLE_FIELDS:
+                raise
+            rejected |= fields
+            if "source.starting_commit" in fields:
+                recorded = error.problem.get("starting_commit", "")
+                source = collect_source_details(client, description["artifact"], args, recorded)
+            if "source.build_url" in fields:
+                client.console.warn(f"Omitting the build URL: {error.message}")
 
 
 def register_artifact(
@@ -200,30 +139,35 @@ def import_attachments(client: ApiClient, item: Mapping[str, Any]) -> Any:
     return results
 
 
+def choose_name_and_version(
+    client: ApiClient, description: dict[str, Any], args: argparse.Namespace
+) -> str:
+    """Set the artifact's name in the description, and return the version to register."""
+    file_name = description.get("file_name", "")
+    wheel_version = parse_wheel_name(file_name)[1]
+    version = resolve_version(args, wheel_version)
+    if file_name:
+        description["artifact"] = choose_file_artifact(client, description, version)
+        if wheel_version and re.match(r"v?\d+\.", version) and version.lstrip("v") != wheel_version:
+            client.console.warn(f"{file_name} has version {wheel_version}, not {version}.")
+    if description["kind"] == "chart" and not args.name:
+        description["artifact"] = choose_chart_name(client, description["artifact"])
+    return version
+
+
 def find_or_create_version(
     client: ApiClient, description: dict[str, Any], args: argparse.Namespace
 ) -> dict[str, Any]:
     """Return the registered version. For a tag, the server checks that it has not moved."""
-    file_name = description.pop("file_name", "")
-    wheel_version = parse_wheel_name(file_name)[1]
-    version = resolve_version(args, wheel_version)
-    if file_name:
-        description["artifact"] = choose_wheel_name(client, description, file_name)
-        if re.match(r"v?\d+\.", version) and version.lstrip("v") != wheel_version:
-            client.console.warn(f"{file_name} has version {wheel_version}, not {version}.")
-    if description["kind"] == "chart" and not args.name:
-        description["artifact"] = choose_chart_name(client, description["artifact"])
-    existing = client.get(
-        f"{client.project_path}artifact-versions/",
-        artifact=description["artifact"],
-        version=version,
-    )
-    for candidate in existing["results"]:
+    version = choose_name_and_version(client, description, args)
+    for candidate in list_trusted_versions(client, description["artifact"], version=version):
         if "digest" not in description:
             body = {**description, "version": version}
             description = client.post(f"{client.project_path}artifact-versions/", body)
         if candidate["digest"] == description["digest"]:  # its authors were recorded then
             client.console.info(f"{candidate['artifact']} {version} is already registered.")
+            if args.since and not candidate["source"].get("authors_since"):
+                client.console.warn("--since has no effect on a registered version. Use a new one.")
             return dict(candidate)
     created = post_artifact_version(client, description, version, args)
     count = len(created["source"]["authors"])

@@ -23,6 +23,13 @@ _BUILDX_KEY = re.compile(r"containerimage\.|buildx\.build\.")
 _WHEEL = re.compile(
     r"(?P<name>[\w.]+)-(?P<version>\d[\w.!+]*)(-\d[\w.]*)?-(?P<tags>[\w.]+-[\w.]+-[\w.]+)\.whl"
 )
+_FILE_VERSION = re.compile(
+    r"(?:[-_]|(?<!\d)\.)(v?\d+(?:\.\d+)+"
+    r"(?:[-.~]?(?:(?:alpha|beta|pre|rc|dev|post|snapshot|final|release)(?:\.?\d+)?|[abm]\d+))*"
+    r"(?:-\d+(?!\.\d))?(?:[-+]g?[0-9a-f]{7,40}|\+[a-z0-9]+(?:\.\d+)*)?"  # a revision or build
+    r"|(?=[a-f]*\d)[0-9a-f]{7,40})(?=$|[-_.])",  # or only a commit
+    re.IGNORECASE,
+)
 
 
 def describe_artifacts(
@@ -38,7 +45,7 @@ def describe_artifacts(
     if targets is not None:
         descriptions = describe_buildx_images(reference, targets, args.bake_target, console)
     elif os.path.isfile(reference):
-        descriptions = [describe_file(reference)]
+        descriptions = [describe_file(reference, args.kind)]
     elif match := _IMAGE.fullmatch(reference):
         descriptions = [describe_image(match["uri"], match["digest"])]
     elif match := _TAGGED_IMAGE.fullmatch(reference):
@@ -149,8 +156,24 @@ def parse_wheel_name(path: str) -> tuple[str, str]:
     return name if is_universal else f"{name}-{match['tags']}", match["version"]
 
 
-def describe_file(path: str) -> dict[str, Any]:
-    """Describe a file by its SHA-256 digest. A wheel also has ``file_name``."""
+def parse_file_name(path: str) -> tuple[str, str]:
+    """Return a file's artifact name and version, or empty strings if its name has no version.
+
+    The extension and platform stay in the name, because one build can have several.
+    """
+    name = os.path.basename(path)
+    matches = list(_FILE_VERSION.finditer(name, 1))
+    if name.endswith(".whl") or not matches:
+        return parse_wheel_name(name)
+    match = max(matches, key=lambda match: match[1].count("."))
+    return name[: match.start()] + name[match.end() :], match[1]
+
+
+def describe_file(path: str, chosen_kind: str = "") -> dict[str, Any]:
+    """Describe a file by its SHA-256 digest. If its name has a version, it also has ``file_name``.
+
+    Other kinds than packages and files keep the name, which bindings and the model inventory refer to.
+    """
     from hashlib import sha256
 
     hasher = sha256()
@@ -158,6 +181,7 @@ def describe_file(path: str) -> dict[str, Any]:
         while block := file.read(1 << 20):
             hasher.update(block)
     kind = "package" if path.endswith((".whl", ".tar.gz", ".deb", ".rpm", ".jar")) else "file"
-    file_name, wheel = os.path.basename(path), parse_wheel_name(path)[0]
+    parse = parse_file_name if (chosen_kind or kind) in ("package", "file") else parse_wheel_name
+    file_name, name = os.path.basename(path), parse(path)[0]
     description = {"artifact": file_name, "kind": kind, "digest": f"sha256:{hasher.hexdigest()}"}
-    return {**description, "artifact": wheel, "file_name": file_name} if wheel else description
+    return {**description, "artifact": name, "file_name": file_name} if name else description

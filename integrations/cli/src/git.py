@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import re
 import time
+from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
 from integrations.cli.src.ci import detect_ci, expand_variables
@@ -17,8 +18,8 @@ if TYPE_CHECKING:
 
 
 NO_BASE_COMMIT = "0" * 40
-MAX_COMMITS = 200
-"""The commit list is for reviewers, who would not read a longer one."""
+MAX_COMMITS = 500
+"""The server's limit. It treats a list of this length as truncated."""
 _EXACT_HISTORY = ("--no-replace-objects", "--literal-pathspecs")
 
 
@@ -40,6 +41,13 @@ def get_pull_request_title(subject: str, body: str) -> str:
     if subject.startswith("Merge branch ") and rest:
         match = re.fullmatch(r"See merge request [^!]*(!\d+)", rest[-1])
     return f"{title.strip()} ({match[1]})" if match and title else ""
+
+
+def parse_server_time(timestamp: str) -> int:
+    """Return an API timestamp in seconds since the epoch."""
+    from calendar import timegm
+
+    return timegm(time.strptime(timestamp[:19], "%Y-%m-%dT%H:%M:%S"))
 
 
 class Checkout:
@@ -72,28 +80,30 @@ class Checkout:
         )
         return re.sub(r"^(\w+://)[^/@]*@", r"\1", url)[:500]
 
-    def find_base_commit(self, ref: str, registered: Iterable[str]) -> str:
-        """Return the previous release's commit: the given ref, or the last registered ancestor."""
-        if ref:
-            commit = self.git("rev-parse", "--verify", "--quiet", f"{ref}^{{commit}}")
-            if commit is None:
-                raise CommandError(
-                    EXIT_USAGE,
-                    f"Commit {ref!r} is not in this clone. Fetch the tags and the full history.",
-                )
-            return commit
-        for commit in registered:
-            if commit == self.commit or not re.fullmatch(r"[0-9a-f]{7,64}", commit):
-                continue
-            if self.git("merge-base", "--is-ancestor", commit, self.commit) is not None:
-                return commit
-        return NO_BASE_COMMIT
+    def find_fork_point(self, ref: str) -> str:
+        """Return the given tag or commit, or where its branch left this history."""
+        commit = self.git("rev-parse", "--verify", "--quiet", f"{ref}^{{commit}}")
+        if commit is None:
+            raise CommandError(
+                EXIT_USAGE,
+                f"Commit {ref!r} is not in this clone. Fetch the tags and the full history.",
+            )
+        return self.git(*_EXACT_HISTORY, "merge-base", commit, self.commit) or NO_BASE_COMMIT
+
+    def is_ancestor(self, commit: str, descendant: str) -> bool:
+        """Return whether the descendant contains the commit, or is that commit."""
+        arguments = ("merge-base", "--is-ancestor", commit, descendant)
+        is_hash = re.fullmatch(r"[0-9a-f]{7,64}", commit) is not None
+        return is_hash and self.git(*_EXACT_HISTORY, *arguments) is not None
+
+    def list_commit_times(self, since: str) -> dict[str, int]:
+        """Return the time of every commit after ``since``. Descendants come before their ancestors."""
+        lines = self._log(since, (), "--date-order", "--format=%H %ct").splitlines()
+        return {commit: int(at or 0) for commit, _, at in (line.partition(" ") for line in lines)}
 
     def find_starting_commit(self, project_created_at: str) -> str:
         """Return the last commit from before the project existed, never HEAD; empty if there is none."""
-        from calendar import timegm
-
-        created = timegm(time.strptime(project_created_at[:19], "%Y-%m-%dT%H:%M:%S"))
+        created = parse_server_time(project_created_at)
         log_format = "--format=%H %at %ct"
         log = self.git(
             "log", "--no-show-signature", "--first-parent", log_format, self.commit, "--"
@@ -106,29 +116,68 @@ class Checkout:
             start = commit
         return start
 
-    def list_authors(self, since: str, paths: Sequence[str]) -> list[dict[str, str]]:
-        """Return the authors of the commits after ``since`` that changed the paths, if any are given."""
+    def list_commits(self, since: str, paths: Sequence[str], *options: str) -> list[dict[str, Any]]:
+        """Return the commits after ``since`` that changed the paths, if any are given, newest first."""
         # Lower-case placeholders ignore .mailmap, which may add an identity but must not hide one.
-        log_format = (
-            "%x00%H%n%an <%ae>%n%cn <%ce>%n%aN <%aE>%n%cN <%cE>%n"
-            "%(trailers:key=Co-authored-by,valueonly)"
+        fields = (
+            "%H %P",
+            "%s",
+            "%an <%ae>%n%(trailers:key=Co-authored-by,valueonly)",
+            "%cn <%ce>%n%aN <%aE>%n%cN <%cE>",
+            "%b",
         )
-        entries = self._log(since, paths, f"--format={log_format}").split("\0")[1:]
-        return parse_git_identities(line for entry in entries for line in entry.splitlines()[1:])
-
-    def list_commits(self, since: str, paths: Sequence[str]) -> list[dict[str, Any]]:
-        """Return the newest of the same commits, each with its subject line, author and co-authors."""
-        log_format = "%x00%H %s%n%an <%ae>%n%(trailers:key=Co-authored-by,valueonly)%x00%b"
-        log = self._log(since, paths, f"--max-count={MAX_COMMITS}", f"--format={log_format}")
-        commits = []
-        parts = log.split("\0")
-        for entry, body in zip(parts[1::2], parts[2::2]):
-            subject, *lines = entry.split("\n")
-            commit, _, title = subject.partition(" ")
-            title = get_pull_request_title(title, body) or title
-            authors = parse_git_identities(lines)
-            commits.append({"id": commit, "title": title[:300], "authors": authors})
+        log = self._log(since, paths, *options, f"--format=%x00{'%x00'.join(fields)}")
+        parts = iter(log.split("\0")[1:])
+        commits: list[dict[str, Any]] = []
+        for ids, subject, written, committed, body in zip(*[parts] * len(fields)):
+            commit, *parents = ids.split()
+            is_checked = paths and len(parents) > 1 and len(commits) < MAX_COMMITS
+            if is_checked and not self._merge_changes_paths(commit, parents, paths):
+                continue
+            authors = parse_git_identities(written.split("\n"))
+            others = parse_git_identities(committed.split("\n"))
+            commits.append(
+                {
+                    "id": commit,
+                    "title": (get_pull_request_title(subject, body) or subject)[:300],
+                    "authors": authors,
+                    "committers": [person for person in others if person not in authors],
+                }
+            )
         return commits
+
+    def _merge_changes_paths(
+        self, merge: str, parents: Sequence[str], paths: Sequence[str]
+    ) -> bool:
+        """Return whether a merge does more under the paths than bring in its branches' changes.
+
+        Discarding one side's change counts, although the result equals a parent.
+        """
+
+        def diff(*arguments: str) -> str | None:
+            options = ("--raw", "--no-abbrev", "--no-renames", "--ignore-submodules=none")
+            return self.git("-C", self.root, *_EXACT_HISTORY, *arguments, *options, "--", *paths)
+
+        merged = diff("diff", parents[0], merge)
+        branches = [diff("diff", f"{parents[0]}...{parent}") for parent in parents[1:]]
+        expected = {line for branch in branches for line in (branch or "").splitlines()}
+        if merged is not None and None not in branches and set(merged.splitlines()) == expected:
+            return False
+        # Both sides changed a file. Git 2.36 and later can repeat a merge of two parents.
+        repeated = (
+            "show",
+            "--remerge-diff",
+            "--full-history",
+            "--no-show-signature",
+            "--format=",
+            merge,
+        )
+        return bool(parents[2:]) or diff(*repeated) != ""
+
+    @cached_property
+    def root(self) -> str:
+        """The top directory of the working tree."""
+        return self.git("rev-parse", "--show-toplevel") or "."
 
     def is_truncated(self, since: str) -> bool:
         """Return whether a shallow clone lacks some of the commits after ``since``."""
@@ -145,7 +194,7 @@ class Checkout:
 
     def _log(self, since: str, paths: Sequence[str], *options: str) -> str:
         revision_range = self.commit if since == NO_BASE_COMMIT else f"{since}..{self.commit}"
-        root = ("-C", self.git("rev-parse", "--show-toplevel") or ".") if paths else ()
+        root = ("-C", self.root) if paths else ()
         # By default, Git skips a merged branch whose changes to the paths also came from elsewhere.
         limits = ("--full-history", "--no-follow") if paths else ()
         arguments = ("--no-show-signature", *limits, *options, revision_range, "--", *paths)

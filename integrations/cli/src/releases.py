@@ -3,13 +3,18 @@
 from __future__ import annotations
 
 import argparse
+import os
 from typing import TYPE_CHECKING, Any
 
 from integrations.cli.src.api_client import ApiClient
-from integrations.cli.src.artifacts import get_source_paths
-from integrations.cli.src.descriptions import parse_wheel_name
+from integrations.cli.src.descriptions import parse_file_name
 from integrations.cli.src.errors import EXIT_FAILURE, EXIT_FORBIDDEN, EXIT_USAGE, CommandError
 from integrations.cli.src.git import Checkout
+from integrations.cli.src.history import (
+    find_nearest_version,
+    get_source_paths,
+    list_trusted_versions,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -28,11 +33,20 @@ def list_registered_artifacts(client: ApiClient, version: str) -> dict[str, dict
     return {item["artifact"]: item for item in client.paginate(path, version=version)}
 
 
+def resolve_artifact_name(name: str, by_name: Mapping[str, Mapping[str, Any]]) -> str:
+    """Return the artifact that was registered from a file of this name, or else the name."""
+    short = parse_file_name(name)[0]
+    if name in by_name or short not in by_name:
+        return name
+    file_name = by_name[short].get("file_name")
+    return short if not file_name or file_name == os.path.basename(name) else name
+
+
 def select_artifacts(
     by_name: Mapping[str, dict[str, Any]], version: str, names: Sequence[str]
 ) -> list[dict[str, Any]]:
-    """Return the named artifact versions, or all. A wheel can also be named by its file."""
-    names = [name if name in by_name else parse_wheel_name(name)[0] or name for name in names]
+    """Return the named artifact versions, or all. A full file name also selects its artifact."""
+    names = list(dict.fromkeys(resolve_artifact_name(name, by_name) for name in names))
     missing = [name for name in names if name not in by_name]
     if missing or not by_name:
         missing_names = ", ".join(missing) or "any artifact"
@@ -50,13 +64,14 @@ def select_release_items(
     by_name = list_registered_artifacts(client, version)
     reused = dict(entry.partition("=")[::2] for entry in args.reuse)
     for name, label in reused.items():
-        if name not in by_name:
-            by_name[name] = (
+        if resolve_artifact_name(name, by_name) not in by_name:
+            item = (
                 get_registered_artifacts(client, label, [name])[0]
                 if label
                 else find_unchanged_version(client, name)
             )
-            client.console.info(f"Reusing {name} {by_name[name]['version']}.")
+            if by_name.setdefault(item["artifact"], item) is item:
+                client.console.info(f"Reusing {name} {item['version']}.")
     names = list(dict.fromkeys([*args.artifact, *reused])) if args.artifact else []
     items = select_artifacts(by_name, version, names)
     select_artifacts({item["artifact"]: item for item in items}, version, args.expect)
@@ -68,6 +83,8 @@ def find_unchanged_version(client: ApiClient, name: str) -> dict[str, Any]:
 
     Anything else could replace a build that failed with an outdated one.
     """
+    if (short := parse_file_name(name)[0]) and not any(list_trusted_versions(client, name)):
+        name = short
     checkout, paths = Checkout(), get_source_paths(client.get(client.project_path), name)
     missing = checkout.find_missing_paths(paths) if not checkout.error else []
     reason = checkout.error or (f"{', '.join(missing)} does not exist" if missing else "")
@@ -75,10 +92,8 @@ def find_unchanged_version(client: ApiClient, name: str) -> dict[str, Any]:
         reason = "the project has no source paths for it"
     if not reason:
         reason = "no version of it is in this clone's history"
-        for item in client.paginate(f"{client.project_path}artifact-versions/", artifact=name):
+        if item := find_nearest_version(checkout, list_trusted_versions(client, name)):
             commit = item["source"]["commit"]
-            if commit != checkout.commit and checkout.find_base_commit("", [commit]) != commit:
-                continue
             changed = [
                 path
                 for path in paths
@@ -88,7 +103,6 @@ def find_unchanged_version(client: ApiClient, name: str) -> dict[str, Any]:
             if not changed:
                 return dict(item)
             reason = f"{', '.join(changed)} changed after version {item['version']}"
-            break
     raise CommandError(
         EXIT_USAGE,
         f"Cannot reuse {name}, because {reason}. Build and register it, or name a version with "
@@ -110,8 +124,10 @@ def complete_release_items(
         return built
     available = list_reusable_versions(client, path, args.release_version)
     wanted = dict.fromkeys(available if is_partial else (), "")
-    wanted.update(entry.partition("=")[::2] for entry in args.reuse)
     items = {item["artifact"]: item for item in built}
+    known: dict[str, Any] = {name: {} for name in (*available, *items)}
+    for name, _, label in (entry.partition("=") for entry in args.reuse):
+        wanted[resolve_artifact_name(name, known)] = label
     repositories = {item["uri"] for item in built if item["kind"] == "image"}
     for name, label in wanted.items():
         if name in items:

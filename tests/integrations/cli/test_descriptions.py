@@ -5,7 +5,7 @@ from argparse import Namespace
 
 import pytest
 
-from integrations.cli.src.descriptions import describe_artifacts, parse_wheel_name
+from integrations.cli.src.descriptions import describe_artifacts, parse_file_name, parse_wheel_name
 from integrations.cli.src.errors import CommandError
 from integrations.cli.src.output import Console
 
@@ -74,3 +74,26 @@ def test_other_json_is_a_file(tmp_path, content):
 )
 def test_wheel_name_is_parsed(path, expected):
     assert parse_wheel_name(path) == expected
+
+
+@pytest.mark.parametrize(
+    ("file_name", "artifact"),
+    [
+        ("reports-1.2.0.tar.gz", "reports.tar.gz"),
+        ("reports-1.2.0rc1.tar.gz", "reports.tar.gz"),
+        ("reports-v1.2.0-rc.1-linux-amd64.zip", "reports-linux-amd64.zip"),
+        ("reports-1.2.0-4-g3f2a9c1.7z", "reports.7z"),
+        ("reports-1.2.0+build.5.zip", "reports.zip"),
+        ("reports-3f2a9c1.zip", "reports.zip"),
+        ("reports_1.2.0-1_amd64.deb", "reports_amd64.deb"),
+        ("reports-1.2.0-1.el9.x86_64.rpm", "reports.el9.x86_64.rpm"),
+        ("log4j-1.2-SNAPSHOT-sources.jar", "log4j-sources.jar"),
+        ("core_2.13-3.5.1.jar", "core_2.13.jar"),
+        ("Acme.Reports.1.2.0.nupkg", "Acme.Reports.nupkg"),
+        ("shard-1.bin", ""),
+        ("python3.11.zip", ""),
+        ("1.2.0.zip", ""),
+    ],
+)
+def test_version_is_removed_from_a_file_name(file_name, artifact):
+    assert parse_file_name(file_name)[0] == artifact

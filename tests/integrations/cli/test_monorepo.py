@@ -52,7 +52,7 @@ def test_authors_are_counted_under_the_source_paths(run, checkout):
 
     commit(checkout, "tom", "Dockerfile")
     authors, paths, warning = register(run, "api", 3)
-    assert (authors, paths) == ({"tom"}, []) and "no commit changed api, libs" in warning
+    assert (authors, paths) == (set(), ["api", "libs"]) and "no commit changed api, libs" in warning
 
     authors, paths, warning = register(run, "worker", 3)
     assert "tom" in authors and not paths and "typo does not exist" in warning
