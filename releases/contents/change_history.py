@@ -22,9 +22,9 @@ from releases.contents.included_versions import (
     compare_versions,
 )
 from releases.contents.own_commits import find_own_commits, has_own_name
+from releases.contents.past_decisions import find_approved_artifacts, find_disputed_artifacts
 from releases.contents.version_changes import VersionChange
 from releases.contents.version_graph import VersionGraph, VersionNode, walk
-from releases.models import ApprovalDecision, ChangeKind, ChangeRequest
 
 Author: TypeAlias = Mapping[str, str] | int | None
 
@@ -94,8 +94,20 @@ def find_change_history(environment_id: int, steps: Sequence[VersionChange]) -> 
     for row in sorted(included.values(), key=lambda row: not row.node.is_claim):
         commits |= {commit["id"]: commit["title"] for commit in row.commits}
 
-    approved = _find_approved_artifacts(environment_id, changed)
-    unapproved = [row for row in included.values() if row.node.artifact_id not in approved]
+    approved = find_approved_artifacts(environment_id, changed)
+    returning = approved | {row.node.artifact_id for row in included.values() if row.is_deployed}
+    disputed = find_disputed_artifacts(
+        environment_id, [step for step in changed if step.to.artifact_id in returning]
+    )
+    approved -= disputed
+    # Authors do not decide on the return of their quarantined or rejected version, even as a rollback.
+    unapproved = [
+        replace(row, commits=row.listed, is_deployed=False)
+        if row.is_deployed and row.node.artifact_id in disputed
+        else row
+        for row in included.values()
+        if row.node.artifact_id not in approved
+    ]
     credited = [
         *get_credits(row for step, row in whole if step.to.artifact_id not in approved),
         *_credit_included_versions(unapproved, environment_id),
@@ -146,29 +158,6 @@ def _is_superseded(version: ArtifactVersion, requested: VersionNode, graph: Vers
     if node is requested or node.is_claim or requested.is_claim or _has_claimed_authors(version):
         return False
     return requested.is_exact and node.has_list and node.commit in graph.get_commit_ids(requested)
-
-
-def _find_approved_artifacts(environment_id: int, steps: Sequence[VersionChange]) -> set[int]:
-    """Return the artifacts whose requested content was approved and deployed there before; one query.
-
-    Approvals of a rollback or of an unchanged item do not count, because authors can give those.
-    """
-    item = "release__artifact_versions"
-    rows = ChangeRequest.objects.filter(
-        environment=environment_id,
-        deployed_at__isnull=False,
-        kind__in=(ChangeKind.PROMOTION, ChangeKind.EMERGENCY),
-        approvals__decision=ApprovalDecision.APPROVED,
-        approvals__voided_at=None,
-        **{f"{item}__digest__in": [step.to.digest for step in steps]},
-    ).values_list(f"{item}__artifact", f"{item}__digest", f"{item}__uri", "running")
-    requested = {(step.to.artifact_id, step.to.digest, step.to.uri) for step in steps}
-    return {
-        artifact_id
-        for artifact_id, digest, uri, running in rows
-        if (artifact_id, digest, uri) in requested
-        and not any(entry["digest"] == digest and entry["is_certain"] for entry in running or ())
-    }
 
 
 def _credit_included_versions(

@@ -54,6 +54,7 @@ MAX_REPLAYED_REQUESTS: Final = 5000
 """A replay covers at most this many of the newest requests."""
 BATCH_SIZE: Final = 500
 _ITEM_FIELDS: Final = (
+    "artifact_version__file_name",
     "release_id", "artifact_version__version", "artifact_version__digest",
     "artifact_version__artifact__name", "artifact_version__artifact__kind",
     "artifact_version__artifact__project_id", "artifact_version__platform_digests",

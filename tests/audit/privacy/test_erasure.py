@@ -149,7 +149,7 @@ class TestErasedData:
         User.objects.filter(pk=tom.pk).update(email="tom@example.com")
         authors = [{"name": "Tom", "email": "Tom@Example.com"}]
         commits = [
-            {"id": "a" * 40, "title": "Fix", "authors": authors},
+            {"id": "a" * 40, "title": "Fix", "authors": authors, "committers": authors},
             {"id": "b" * 40, "title": "Add"},
         ]
         version = world.version("model", authors=authors, commits=commits)
@@ -157,7 +157,7 @@ class TestErasedData:
         version = ArtifactVersion.objects.get(pk=version.pk)
         assert version.authors == [{"login": tom.pseudonym}]
         assert version.commit_list.commits == [
-            {**commits[0], "authors": version.authors},
+            {**commits[0], "authors": version.authors, "committers": version.authors},
             commits[1],
         ]
         assert Identity.objects.get(user=tom).value == tom.pseudonym

@@ -18,6 +18,7 @@ from tests.deployments.live_state.test_authors import (
     scenario,
 )
 from tests.deployments.scenario import run
+from tests.releases.history.test_content_identity import refuse
 
 __all__ = ["scenario"]
 
@@ -110,6 +111,14 @@ def test_declared_base_hides_no_skipped_author(scenario, build, since):
     version = build("tom", since="dana")
     add_authors(version, authors=authors_named("cy"), authors_since=since, by=factories.admin())
     assert get_authors(scenario, version) == {"dana", "tom", "cy"}
+
+
+def test_rejected_version_keeps_its_authors_although_its_commits_are_deployed(scenario, build):
+    old = deploy(scenario, build("dana"))
+    deploy(scenario, build("ann", since="dana"))
+    assert not get_authors(scenario, old)
+    refuse(scenario.asked(old))
+    assert get_authors(scenario, old) == {"dana"}
 
 
 def test_ancestor_is_not_promoted_over_its_descendant(scenario, build):
