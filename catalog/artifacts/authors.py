@@ -48,6 +48,11 @@ def parse_noreply_login(email: str) -> str:
     return (match["github"] or match["other"]) if match else ""
 
 
+def has_own_name(author: Mapping[str, str]) -> bool:
+    """Return whether the author has the name in Gatehouse's commits. Anyone can use it."""
+    return author.get("name") == "Gatehouse"
+
+
 def validate_authors(value: Any) -> tuple[list[dict[str, str]], FieldErrors]:
     """Return the normalized, deduplicated authors and any validation errors."""
     if not isinstance(value, Sequence) or isinstance(value, str | bytes):

@@ -15,7 +15,7 @@ from catalog.artifacts.author_accounts import (
     get_identity_keys,
     needs_account,
 )
-from catalog.artifacts.authors import BEFORE_STARTING_COMMIT_KEY, normalize_author
+from catalog.artifacts.authors import BEFORE_STARTING_COMMIT_KEY, has_own_name, normalize_author
 from catalog.models import ArtifactVersion, IdentityClaim, Project, User, UserKind
 
 MAX_AUTHOR_LISTS: Final = 5000
@@ -52,7 +52,8 @@ def find_unmatched_authors(project: Project) -> list[UnmatchedAuthor]:
     seen: dict[tuple[IdentityKey, ...], tuple[Mapping[str, str], int]] = {}
     for authors, newest in lists.order_by("-newest")[:MAX_AUTHOR_LISTS]:
         for author in authors:
-            if BEFORE_STARTING_COMMIT_KEY not in author:
+            # Linking the address of GitOps commits would also clear anyone who imitates it.
+            if BEFORE_STARTING_COMMIT_KEY not in author and not has_own_name(author):
                 seen.setdefault(tuple(get_identity_keys(author)), (author, newest))
     accounts = find_accounts({key for keys in seen for key in keys})
     unmatched = {

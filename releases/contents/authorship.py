@@ -162,9 +162,11 @@ def _describe_contribution(credit: AuthorCredit) -> str:
         return f"declared the authors of {credit.version}{suffix}"
     if credit.was_trained:
         return f"trained or registered {credit.version}{suffix}"
+    if credit.named_commit:
+        return f"may have named {credit.named_commit[:8]} as the running commit for {credit.version}{suffix}"
     more = f" and {len(credit.commits) - 1} more" if credit.commits[1:] else ""
-    commits = f" ({credit.commits[0][:8]}{more})" if credit.commits else ""
-    return f"authored a commit in {credit.version}{commits}{suffix}"
+    commits = f" ({credit.latest_commit[:8]}{more})" if credit.latest_commit else ""
+    return f"authored a commit in {credit.version}{suffix}{commits}"
 
 
 def _describe_unknown_author(credit: AuthorCredit) -> str:

@@ -11,7 +11,7 @@ from typing import TypeAlias
 
 from django.db.models import prefetch_related_objects
 
-from catalog.artifacts.authors import BEFORE_STARTING_COMMIT_KEY, MLFLOW
+from catalog.artifacts.authors import BEFORE_STARTING_COMMIT_KEY, MLFLOW, has_own_name
 from catalog.artifacts.commits import get_commit_people
 from catalog.artifacts.identity import SameContent, find_same_content, shares_digest
 from catalog.models import ArtifactKind, ArtifactVersion, Environment
@@ -21,7 +21,7 @@ from releases.contents.included_versions import (
     IncludedVersion,
     compare_versions,
 )
-from releases.contents.own_commits import find_own_commits, has_own_name
+from releases.contents.own_commits import find_own_commits
 from releases.contents.past_decisions import find_approved_artifacts, find_disputed_artifacts
 from releases.contents.version_changes import VersionChange
 from releases.contents.version_graph import VersionGraph, VersionNode, walk
@@ -100,7 +100,12 @@ def find_change_history(environment_id: int, steps: Sequence[VersionChange]) -> 
         environment_id, [step for step in changed if step.to.artifact_id in returning]
     )
     approved -= disputed
-    # Authors do not decide on the return of their quarantined or rejected version, even as a rollback.
+    # An ancestor adds no commit, but can bring back one that approvers saw only together with its revert.
+    if (
+        older := {step.to.artifact_id for step in changed if step.undone} - approved
+    ) and _is_protected(environment_id):
+        disputed |= older
+    # Authors do not decide alone on the return of such a version, or of a quarantined or rejected one.
     unapproved = [
         replace(row, commits=row.listed, is_deployed=False)
         if row.is_deployed and row.node.artifact_id in disputed
@@ -165,11 +170,13 @@ def _credit_included_versions(
 ) -> list[AuthorCredit]:
     own_commits = find_own_commits(commit for row in rows for commit in row.commits)
     credited = [credit for row in rows for credit in _credit_commits(row, own_commits)]
-    if any(credit.named_commit for credit in credited) and not (
-        Environment.objects.filter(pk=environment_id, protected=True).exists()
-    ):
+    if any(credit.named_commit for credit in credited) and not _is_protected(environment_id):
         return [credit for credit in credited if not credit.named_commit]
     return credited
+
+
+def _is_protected(environment_id: int) -> bool:
+    return Environment.objects.filter(pk=environment_id, protected=True).exists()
 
 
 def _credit_commits(row: IncludedVersion, own_commits: Collection[str]) -> Iterator[AuthorCredit]:

@@ -3,16 +3,12 @@
 from collections.abc import Callable, Collection, Iterable, Mapping
 from typing import Any, Final
 
+from catalog.artifacts.authors import has_own_name
 from catalog.artifacts.commits import get_commit_people
 from common.hooks import Hook
 
 RecordedCommitFinder = Callable[[Collection[str]], set[str]]
 RECORDED_COMMITS: Final = Hook[RecordedCommitFinder]("recorded commits")
-
-
-def has_own_name(author: Mapping[str, str]) -> bool:
-    """Return whether the author has the name in Gatehouse's commits. Anyone can use it."""
-    return author.get("name") == "Gatehouse"
 
 
 def find_own_commits(commits: Iterable[Mapping[str, Any]]) -> set[str]:

@@ -86,6 +86,10 @@ from releases.quarantine.lookup import (
 ASSIGN_ROLE_HINT: Final = (
     "Assign the required role to another user; users cannot approve their own changes."
 )
+_FIRST_RELEASE_HINT: Final = (
+    "A first release includes the whole history. If the service already runs, register a new version with "
+    "--since and the tag or commit that runs today."
+)
 MAX_EVALUATION_INTERVAL = timedelta(minutes=5)
 """An open request is evaluated at least this often, even if nothing marks it for evaluation."""
 
@@ -326,7 +330,7 @@ def evaluate(
         invalid_approvals=tuple(approval for approval in given if approval not in approvals),
         obstacles=(
             *_find_policy_blockers(
-                change_request, policy if effective.version else None, review, confirmations
+                change_request, policy if effective.version else None, review, confirmations, steps
             ),
             *effective.find_unmet_requirements(change_request.environment),
             *identity.get_model_blockers(versions),
@@ -379,6 +383,7 @@ def _find_policy_blockers(
     policy: Policy | None,
     review: ReviewProgress,
     confirmations: Sequence[int],
+    steps: Sequence[VersionChange],
 ) -> list[str]:
     if policy is None:
         name = change_request.environment.name
@@ -387,7 +392,9 @@ def _find_policy_blockers(
     if possible:
         return []
     unconfirmed = [describe_unconfirmed_credentials(confirmations)] if confirmations else []
-    return [f"{possible.message} {ASSIGN_ROLE_HINT}", *unconfirmed]
+    has_whole_history = any(not step.present and step.to.starting_commit for step in steps)
+    since = f" {_FIRST_RELEASE_HINT}" if has_whole_history else ""
+    return [f"{possible.message} {ASSIGN_ROLE_HINT}{since}", *unconfirmed]
 
 
 def _find_missing_confirmations(

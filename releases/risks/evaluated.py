@@ -39,6 +39,7 @@ def find_evaluated_risks(
         *(Risk("regrouped_release", text, severity=Severity.SERIOUS) for text in regrouped),
         *_find_side_effects(change_request, evaluation),
         *_find_claims(change_request, evaluation),
+        *(Risk("claimed_history", note) for note in evaluation.history.notes),
         *_find_unchecked_items(evaluation),
         *find_warning_risks(evaluation),
         *(Risk("unproven_location", text) for text in evaluation.location_problems),

@@ -114,3 +114,11 @@ def test_the_registrar_of_a_new_label_cannot_approve_a_rollback_to_it(db):
     with pytest.raises(SelfApproval, match="registered"):
         team.approve(rollback, team.ben)
     assert team.approve(rollback, team.ann) == "queued"
+
+
+def test_an_author_cannot_bring_back_their_reverted_commit_alone(db):
+    team = Team(separation_of_duties={})
+    reverted = team.build("ben")
+    team.ship(team.request(team.build("ben")))
+    with pytest.raises(SelfApproval, match=reverted.commit[:8]):
+        team.approve(team.request(reverted), team.ben)

@@ -3,7 +3,7 @@ from django.db import migrations, models
 
 class Migration(migrations.Migration):
     dependencies = [
-        ("catalog", "0033_account_lookup_indexes"),
+        ("catalog", "0035_config_change_approvers"),
     ]
 
     operations = [
