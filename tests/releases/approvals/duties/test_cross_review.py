@@ -134,7 +134,8 @@ def test_a_stored_policy_accepts_neither_authors_nor_confirmations(db):
         team.confirm(request, team.ben)
 
 
-def test_an_author_and_their_delegate_count_once(team):
+def test_an_author_and_their_delegate_count_once(db):
+    team = Team(protected=False, roles=[("ben", "security")])
     delegate(team, team.ben, "security", team.cai)
     request = team.request(team.build("ann", "ben"))
     assert team.approve(request, team.cai) == WAITING
