@@ -84,6 +84,33 @@ user_patterns: list[URLPattern | URLResolver] = [
     path(
         f"{USER_PATH}reactivate/", user_actions.ReactivateUser.as_view(), name="reactivate-person"
     ),
+    path(f"{USER_PATH}identities/", user_actions.AddIdentity.as_view(), name="add-identity"),
+    path(
+        f"{USER_PATH}identities/<int:pk>/remove/",
+        user_actions.RemoveIdentity.as_view(),
+        name="remove-identity",
+    ),
+    path(
+        f"{USER_PATH}portal-permissions/",
+        user_actions.SetGlobalPermissions.as_view(),
+        name="set-portal-permissions",
+    ),
+    path(TEAMS_PATH, teams.TeamsPage.as_view(), name="teams"),
+    path("people/-/new-team/", teams.NewTeamPage.as_view(), name="new-team"),
+    path(TEAM_PATH, teams.TeamPage.as_view(), name="team"),
+    path(f"{TEAM_PATH}members/", teams.AddTeamMember.as_view(), name="add-team-member"),
+    path(
+        f"{TEAM_PATH}members/<username:username>/remove/",
+        teams.RemoveTeamMember.as_view(),
+        name="remove-team-member",
+    ),
+    path(ROLES_PATH, roles.RolesPage.as_view(), name="roles"),
+    path("people/-/new-role/", roles.NewRolePage.as_view(), name="new-role"),
+    path(ROLE_PATH, roles.RolePage.as_view(), name="role"),
+    path(f"{ROLE_PATH}edit/", roles.EditRolePage.as_view(), name="edit-role"),
+]
+
+author_patterns: list[URLPattern | URLResolver] = [
     path(
         f"{PROJECT_PATH}unmatched-authors/",
         unmatched_authors.UnmatchedAuthorsPage.as_view(),
@@ -109,30 +136,6 @@ user_patterns: list[URLPattern | URLResolver] = [
         unmatched_authors.RejectClaim.as_view(),
         name="reject-claim",
     ),
-    path(f"{USER_PATH}identities/", user_actions.AddIdentity.as_view(), name="add-identity"),
-    path(
-        f"{USER_PATH}identities/<int:pk>/remove/",
-        user_actions.RemoveIdentity.as_view(),
-        name="remove-identity",
-    ),
-    path(
-        f"{USER_PATH}portal-permissions/",
-        user_actions.SetGlobalPermissions.as_view(),
-        name="set-portal-permissions",
-    ),
-    path(TEAMS_PATH, teams.TeamsPage.as_view(), name="teams"),
-    path("people/-/new-team/", teams.NewTeamPage.as_view(), name="new-team"),
-    path(TEAM_PATH, teams.TeamPage.as_view(), name="team"),
-    path(f"{TEAM_PATH}members/", teams.AddTeamMember.as_view(), name="add-team-member"),
-    path(
-        f"{TEAM_PATH}members/<username:username>/remove/",
-        teams.RemoveTeamMember.as_view(),
-        name="remove-team-member",
-    ),
-    path(ROLES_PATH, roles.RolesPage.as_view(), name="roles"),
-    path("people/-/new-role/", roles.NewRolePage.as_view(), name="new-role"),
-    path(ROLE_PATH, roles.RolePage.as_view(), name="role"),
-    path(f"{ROLE_PATH}edit/", roles.EditRolePage.as_view(), name="edit-role"),
 ]
 
 member_patterns: list[URLPattern | URLResolver] = [
@@ -266,5 +269,6 @@ urlpatterns: list[URLPattern | URLResolver] = [
     *privacy_patterns,
     *user_patterns,
     *member_patterns,
+    *author_patterns,
     *account_patterns,
 ]

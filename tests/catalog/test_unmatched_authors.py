@@ -93,3 +93,11 @@ def test_only_a_user_manager_links_an_author_directly(team):
             == status
         )
         assert team.ben.identities.filter(value=NOREPLY).exists() == (status == 302)
+
+
+@pytest.mark.parametrize("action", ["confirm", "reject"])
+def test_a_viewer_cannot_decide_a_claim_on_the_page(team, action):
+    team.build(NOREPLY)
+    claim = claim_identity(team.project, **IDENTITY, by=team.ben)
+    browser = team.browser(factories.member("vera", team.project, "viewer"))
+    assert browser.post(f"{PAGE}claims/{claim.pk}/{action}/").status_code == 403

@@ -55,7 +55,7 @@ def unknown_address(world, site):
     return start(world, site, "2.0.0", "7+pat@users.noreply.github.com", by=world.ci)
 
 
-def registered_by_hand(world, site):
+def registered_manually(world, site):
     return start(world, site, "2.0.0", "wanda@example.com", by=world.person)
 
 
@@ -103,7 +103,7 @@ def search(create_world, preset, moves):
     ways = [resubmit, ci_releases_the_version, ci_rebuilds_the_commit, ci_builds_the_next_commit]
     # The world's own policy, which has standard changes, and the LLM preset allow unknown authors.
     third = quarantined_patch if preset in {"", "llm-application"} else unknown_address
-    for create in (own_commit, registered_by_hand, third):
+    for create in (own_commit, registered_manually, third):
         state = StuckState(create, approve_as_colleagues)
         bypasses += find_bypasses(world, site, state, [[move] for move in moves], ways=ways)
     return bypasses

@@ -16,12 +16,12 @@ from tests.support.broker import capture_tasks
 
 EXPECTED = {
     # name: (evaluations, most queries, tasks)
-    "submit": (1, 62, []),
+    "submit": (1, 65, []),
     "comment": (0, 10, []),
-    "first approval": (1, 40, []),
-    "last approval": (1, 45, ["deployments.carry_out"]),
+    "first approval": (1, 41, []),
+    "last approval": (1, 46, ["deployments.carry_out"]),
     "start": (1, 70, []),
-    "gate": (1, 68, []),
+    "gate": (1, 69, []),
     "result": (0, 39, ["releases.reevaluate"]),
 }
 

@@ -38,9 +38,11 @@ def test_failed_gate_links_to_its_report(world):
     assert get_blocker_url(request).endswith(f"/{version.pk}/#evidence-{report.pk}")
 
 
-def test_unknown_authors_blocker_links_to_the_authors_section(world):
+def test_unknown_authors_blocker_links_to_its_fix(world):
     world.policy("strict", separation_of_duties={"unknown_authors": "block"})
-    assert get_blocker_url(world.request()) == "#authors-title"
+    assert get_blocker_url(world.request()) == "/projects/payments/unmatched-authors/"
+    release = world.release(world.version("worker", authors=[]))
+    assert get_blocker_url(world.request(release)) == "#authors-title"
 
 
 def test_quarantine_blocker_links_to_the_quarantine_list(world):

@@ -42,7 +42,8 @@ def test_request_is_overtaken_by_a_deployed_release(world, as_):
 
 
 def test_automatic_rollback_is_announced_on_the_changes_tab_and_is_no_risk(world, as_):
-    request = world.request()
+    ci = factories.service_account(world.project).user
+    request = world.request(world.release(world.version(by=ci)))
     GateResult.objects.update(outcome="pass", manual_uploaders=[])
     for notices, warns in (([AUTO_ROLLBACK_NOTICE], False), (["A freeze starts soon."], True)):
         request.notices = notices

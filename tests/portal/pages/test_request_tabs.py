@@ -61,7 +61,8 @@ def test_tabs_stay_in_the_board_review(world, as_):
 
 
 def test_open_questions_and_requested_changes_are_risks(world, as_):
-    request = world.request()
+    ci = factories.service_account(world.project).user
+    request = world.request(world.release(world.version(by=ci)))
     url = reverse("portal:comment", args=[request.number])
     as_("sofia").post(url, {"text": "Is it warm?", "kind": "question", "whom": "person:tom"})
     as_("sofia").post(url, {"text": "Name an owner.", "kind": "changes_asked"})

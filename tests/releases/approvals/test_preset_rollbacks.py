@@ -1,9 +1,11 @@
-"""There is a way back at night, under every production preset."""
+"""Under every production preset, one approver is enough for a rollback."""
 
 import json
 
 import pytest
 
+from deployments.runner.deploy import run_deployment
+from integrations.ci_gates.actions.check_gate import check_gate
 from releases.policy.document import Policy
 from releases.policy_presets import get_policy_presets
 from tests.releases.approvals.duties.helpers import trivy
@@ -40,4 +42,7 @@ def test_only_vulnerabilities_that_already_run_let_a_rollback_through(db, preset
     assert (
         "already run" in rollback.gate_results.get(name="no-critical-flaw", outcome="warn").detail
     )
-    team.ship(rollback)
+    run_deployment(rollback.number, worker="celery@one")
+    assert (
+        check_gate(team.production, run="1", commit=old.commit, by=team.ci).decision == "approved"
+    )

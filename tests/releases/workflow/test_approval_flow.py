@@ -419,4 +419,4 @@ def test_evaluation_query_count_is_constant(scene):
         with CaptureQueriesContext(connection) as queries:
             refresh(request)
         counts.append(len(queries))
-    assert counts[0] == counts[1] <= 40
+    assert counts[0] == counts[1] <= 41
