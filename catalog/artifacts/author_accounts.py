@@ -24,7 +24,9 @@ MERGE_COMMITTERS: Final = frozenset({
     "noreply@codeberg.org",
 })  # fmt: skip
 """Git providers commit under these names what someone merges or edits in a browser."""
-DEPENDENCY_BOTS: Final = frozenset({"dependabot[bot]", "renovate[bot]", "bot@renovateapp.com"})
+DEPENDENCY_BOTS: Final = frozenset(
+    {"dependabot[bot]", "pre-commit-ci[bot]", "renovate[bot]", "bot@renovateapp.com"}
+)
 
 
 def get_identity_keys(author: object) -> list[IdentityKey]:

@@ -167,8 +167,8 @@ def get_other_reviews(detail: ChangeRequestDetail) -> list[ApprovalRow]:
 
 
 def summarize_approvals(detail: ChangeRequestDetail) -> str:
-    given = sum(rule["given"] for rule in detail.rules)
-    required = sum(rule["required"] for rule in detail.rules)
+    given = sum(_count_given(rule) for rule in detail.rules)
+    required = given + sum(rule["missing"] for rule in detail.rules)
     return f"{given} of {required}"
 
 
@@ -260,6 +260,11 @@ def get_report_url(report: int, artifact_version: int | None, release: Release) 
     return f"{page}#evidence-{report}"
 
 
+def _count_given(rule: Mapping[str, Any]) -> int:
+    """Count everyone who reviewed, since authors and unknown authors can need more than the rule's number."""
+    return max(int(rule["given"]), len(_get_reviewers(rule)))
+
+
 def _get_reviewers(rule: Mapping[str, Any]) -> list[dict[str, str]]:
     return [*rule["signed_by"], *rule.get("confirmed_by", ())]
 
@@ -269,8 +274,8 @@ def _build_rule_row(rule: Mapping[str, Any], valid_approvals: Mapping[str, Appro
     approvals = [valid_approvals[name] for name in names if name in valid_approvals]
     return RuleRow(
         name=rule["title"],
-        required=rule["required"],
-        given=rule["given"],
+        required=_count_given(rule) + rule["missing"],
+        given=_count_given(rule),
         missing=rule["missing"],
         note=describe_second_person(rule),
         eligible=[

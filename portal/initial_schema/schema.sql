@@ -344,7 +344,7 @@ CREATE CONSTRAINT TRIGGER models_registry_finding_needs_an_event
         DEFERRABLE INITIALLY DEFERRED
         FOR EACH ROW EXECUTE FUNCTION audit_require_event('model', 'model_id');
 INSERT INTO "django_migrations" ("app", "name", "applied") VALUES ('models_registry', '0002_no_state_change_without_its_event', now()) RETURNING "django_migrations"."id";
-ALTER TABLE "models_registry_modelversion" ADD COLUMN "intake_due_at" timestamp with time zone DEFAULT '2026-12-30 03:22:30.819588+00:00'::timestamptz NOT NULL;
+ALTER TABLE "models_registry_modelversion" ADD COLUMN "intake_due_at" timestamp with time zone DEFAULT '2026-12-30 04:10:38.499780+00:00'::timestamptz NOT NULL;
 ALTER TABLE "models_registry_modelversion" ALTER COLUMN "intake_due_at" DROP DEFAULT;
 ALTER TABLE "models_registry_modelversion" ADD COLUMN "intake_tries" smallint DEFAULT 0 NOT NULL CHECK ("intake_tries" >= 0);
 ALTER TABLE "models_registry_modelversion" ALTER COLUMN "intake_tries" DROP DEFAULT;
@@ -1631,7 +1631,7 @@ ALTER TABLE "mfa_authenticator" ADD CONSTRAINT "mfa_authenticator_user_id_type_7
 ALTER TABLE "mfa_authenticator" ADD CONSTRAINT "mfa_authenticator_user_id_0c3a50c0_fk_catalog_user_id" FOREIGN KEY ("user_id") REFERENCES "catalog_user" ("id") DEFERRABLE INITIALLY DEFERRED;
 CREATE INDEX "mfa_authenticator_user_id_0c3a50c0" ON "mfa_authenticator" ("user_id");
 INSERT INTO "django_migrations" ("app", "name", "applied") VALUES ('mfa', '0001_initial', now()) RETURNING "django_migrations"."id";
-ALTER TABLE "mfa_authenticator" ADD COLUMN "created_at" timestamp with time zone DEFAULT '2026-12-30 03:22:51.097054+00:00'::timestamptz NOT NULL;
+ALTER TABLE "mfa_authenticator" ADD COLUMN "created_at" timestamp with time zone DEFAULT '2026-12-30 04:11:18.143930+00:00'::timestamptz NOT NULL;
 ALTER TABLE "mfa_authenticator" ALTER COLUMN "created_at" DROP DEFAULT;
 ALTER TABLE "mfa_authenticator" ADD COLUMN "last_used_at" timestamp with time zone NULL;
 INSERT INTO "django_migrations" ("app", "name", "applied") VALUES ('mfa', '0002_authenticator_timestamps', now()) RETURNING "django_migrations"."id";
@@ -2016,6 +2016,7 @@ WHERE outcome = 'pass' AND item_id IS NULL AND (
 INSERT INTO "django_migrations" ("app", "name", "applied") VALUES ('releases', '0047_mark_inapplicable_gates', now()) RETURNING "django_migrations"."id";
 ALTER TABLE "releases_reportrun" ADD COLUMN "platform" text[] NULL;
 INSERT INTO "django_migrations" ("app", "name", "applied") VALUES ('releases', '0048_report_platform', now()) RETURNING "django_migrations"."id";
+ALTER TABLE "releases_changerequest" ADD COLUMN "rejected_commits" varchar(64)[] NULL;
 ALTER TABLE "releases_changerequest" ADD COLUMN "unknown_authors" jsonb NULL;
 ALTER TABLE "releases_contributor" ADD COLUMN "may_approve" boolean DEFAULT false NOT NULL;
 ALTER TABLE "releases_waiver" ADD COLUMN "confirmed_by_id" bigint NULL CONSTRAINT "releases_waiver_confirmed_by_id_d0573c19_fk_catalog_user_id" REFERENCES "catalog_user"("id") DEFERRABLE INITIALLY DEFERRED; SET CONSTRAINTS "releases_waiver_confirmed_by_id_d0573c19_fk_catalog_user_id" IMMEDIATE;

@@ -66,6 +66,7 @@ def _reject(number: int, *, statement_digest: str, comment: str, by: User) -> Ch
         decision=ApprovalDecision.REJECTED,
         comment=comment,
     )
+    change_request.rejected_commits = list(evaluation.history.commits)
     apply_transition(
         change_request,
         ChangeRequestTransition.REJECT,

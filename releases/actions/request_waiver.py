@@ -60,10 +60,11 @@ def request_waiver(number: int, *, gate: str, reason: str, by: User) -> WaiverRe
         user.pk for user in users if user == by or not can_grant_waiver(user, gate, involvement)
     ]
     if len(excluded) == len(users):
+        authors = ", or only as a commit author" if involvement.cross_reviewers else ""
         raise InvalidState(
             f"No other user can waive the gate {gate} in {environment.name}. Ask a project "
-            "administrator to give a role that may waive gates to a user who is not involved in "
-            "this change."
+            "administrator to give a role that may waive gates, such as Security, to a user who is not "
+            f"involved in this change{authors}."
         )
     request = WaiverRequest.objects.create(
         change_request=change_request,

@@ -41,9 +41,13 @@ def require_may_confirm_waiver(waiver: Waiver, user: User) -> None:
 
 def get_users_who_may_waive(environment_id: int) -> QuerySet[User]:
     """Return the people with ``waive_gate`` in the environment."""
-    grants = EnvironmentUserObjectPermission.objects.with_permission(
-        Permission.WAIVE_GATE.codename
-    ).filter(content_object_id=environment_id)
+    return _get_people(Permission.WAIVE_GATE, environment_id)
+
+
+def _get_people(permission: Permission, environment_id: int) -> QuerySet[User]:
+    grants = EnvironmentUserObjectPermission.objects.with_permission(permission.codename).filter(
+        content_object_id=environment_id
+    )
     return User.objects.filter(pk__in=grants.values("user"), kind=UserKind.PERSON)
 
 
@@ -57,10 +61,11 @@ def can_grant_waiver(user: User, gate: str, involvement: ChangeInvolvement) -> b
 def get_waiver_reviewer_ids(request: WaiverRequest) -> set[int]:
     """Return the users to notify. The inbox selects the same users in SQL."""
     change_request = request.change_request
-    involved = change_request.contributors.filter(may_approve=False).values("person")
-    users = (
-        get_users_who_may_waive(change_request.environment_id)
-        .exclude(pk__in=request.excluded_ids)
-        .exclude(pk__in=involved.none() if request.waiver_id else involved)
-    )
-    return set(users.values_list("pk", flat=True))
+    users = get_users_who_may_waive(change_request.environment_id)
+    if request.waiver_id:  # an author's waiver, which any second person can confirm
+        users |= _get_people(Permission.APPROVE_CHANGE, change_request.environment_id)
+    else:
+        users = users.exclude(
+            pk__in=change_request.contributors.filter(may_approve=False).values("person")
+        )
+    return set(users.exclude(pk__in=request.excluded_ids).values_list("pk", flat=True))

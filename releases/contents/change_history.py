@@ -184,6 +184,7 @@ def _credit_commits(row: IncludedVersion, own_commits: Collection[str]) -> Itera
     node = row.node
     listed = {_get_key(person) for commit in row.listed for person in get_commit_people(commit)}
     added = _group_commits_by_person(row, own_commits)
+    own = _group_commits_by_person(row, ()).keys() - added.keys() if own_commits else set()
     is_reported = node.has_list and not node.is_claim
     is_complete = is_reported and not row.is_truncated and all(map(get_commit_people, row.commits))
     if is_reported and row.is_deployed and not _has_claimed_authors(row.version):
@@ -192,6 +193,8 @@ def _credit_commits(row: IncludedVersion, own_commits: Collection[str]) -> Itera
         key = _get_key(credit.author)
         if ids := tuple(dict.fromkeys(added.get(key, ()))):
             yield replace(credit, commits=ids if is_complete else (), latest_commit=ids[0])
+        elif node.is_claim and key in own:
+            continue
         elif _is_earlier_author(credit.author) and not node.is_claim:
             if not row.is_base_deployed and not (is_complete and key in listed):
                 yield replace(credit, named_commit="" if node.start else node.base)

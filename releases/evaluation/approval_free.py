@@ -8,7 +8,7 @@ from dataclasses import replace
 
 from releases.approvals.duties.manual_evidence import find_manual_uploaders
 from releases.contents.change_history import ChangeHistory
-from releases.contents.claims import find_approved_versions, find_unseen_claims, get_new_versions
+from releases.contents.claims import find_unseen_claims, get_new_versions
 from releases.contents.locations import find_relocated_labels
 from releases.contents.version_changes import VersionChange
 from releases.evaluation.failed_reports import FailedReport, Replacement, find_failed_reports
@@ -50,10 +50,9 @@ def find_content_reasons(
     yield from find_regrouped_releases(change_request, steps, kinds, restored)
     if change_request.kind != ChangeKind.PROMOTION:  # standard changes have stricter rules
         yield from find_standing_rejections(change_request, steps)
-    changed = [step.to for step in steps if step.changes_content]
-    approved = find_approved_versions(change_request.environment_id, changed if restored else ())
-    changed = [version for version in changed if version.pk not in approved]
-    yield from dict.fromkeys(find_refused_commits(change_request, changed, history.commits))
+    yield from find_refused_commits(
+        change_request, steps, history.commits, is_rollback=restored is not None
+    )
     if dry_run and change_request.kind != ChangeKind.EMERGENCY:
         yield from dry_run.side_effects
 

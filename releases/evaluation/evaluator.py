@@ -86,6 +86,9 @@ from releases.quarantine.lookup import (
 ASSIGN_ROLE_HINT: Final = (
     "Assign the required role to another user; users cannot approve their own changes."
 )
+_SAME_PERSON_HINT: Final = (
+    "Or withdraw it, and let one person or CI register, release and request it."
+)
 _FIRST_RELEASE_HINT: Final = (
     "A first release includes the whole history. If the service already runs, register a new version with "
     "--since and the tag or commit that runs today."
@@ -393,8 +396,12 @@ def _find_policy_blockers(
         return []
     unconfirmed = [describe_unconfirmed_credentials(confirmations)] if confirmations else []
     has_whole_history = any(not step.present and step.to.starting_commit for step in steps)
-    since = f" {_FIRST_RELEASE_HINT}" if has_whole_history else ""
-    return [f"{possible.message} {ASSIGN_ROLE_HINT}{since}", *unconfirmed]
+    hints = [
+        ASSIGN_ROLE_HINT,
+        _SAME_PERSON_HINT if len(review.confirmers) > 1 else "",
+        _FIRST_RELEASE_HINT if has_whole_history else "",
+    ]
+    return [" ".join(filter(None, [possible.message, *hints])), *unconfirmed]
 
 
 def _find_missing_confirmations(

@@ -69,7 +69,8 @@ def _get_outcome(policy: Policy, authors: ReleaseAuthors) -> GateOutcome:
 
 
 def _list_unknown(authors: ReleaseAuthors) -> str:
-    return "; ".join(authors.unknown[:5])
+    more = len(authors.unknown[5:])
+    return "; ".join(authors.unknown[:5]) + (f"; and {more} more" if more else "")
 
 
 def _has_warning(statement: Statement) -> bool:

@@ -4,10 +4,11 @@ from collections.abc import Collection, Iterator, Sequence
 from datetime import datetime
 from typing import NamedTuple
 
-from django.db.models import F, Func, JSONField, Q, QuerySet, Value
+from django.db.models import F, Q, QuerySet
 
 from catalog.models import ArtifactVersion, Bar
-from releases.contents.claims import get_approved_items
+from releases.contents.claims import find_approved_versions, get_approved_items
+from releases.contents.version_changes import VersionChange
 from releases.history.outcomes import is_running
 from releases.models import ChangeRequest, ReleaseItem
 from releases.states import ChangeRequestState
@@ -15,86 +16,87 @@ from releases.states import ChangeRequestState
 
 class _Refusal(NamedTuple):
     version: ArtifactVersion
+    commits: Sequence[str]
     at: datetime
     description: str
 
 
 def find_refused_commits(
-    change_request: ChangeRequest, changed: Sequence[ArtifactVersion], added: Collection[str]
-) -> Iterator[str]:
-    """Yield a message for each such commit that has not been approved in the environment since.
+    change_request: ChangeRequest,
+    steps: Sequence[VersionChange],
+    added: Collection[str],
+    *,
+    is_rollback: bool,
+) -> list[str]:
+    """Return a message for each refusal whose commit has not been approved in the environment since.
+
+    Refusals of the requested digests have their own rules. A rollback may return to approved versions.
 
     Args:
-        changed: the versions that would be deployed. Their own digests have their own rules.
-        added: the commits that they add.
+        added: the commits that the change adds.
     """
-    commits = {*added, *(version.commit for version in changed)} - {""}
-    if not changed or not commits:
-        return
-    builds = _select_builds(change_request.project_id, commits, added).exclude(
-        digest__in=[version.digest for version in changed]
+    changed = [step.to for step in steps if step.changes_content]
+    approved = find_approved_versions(change_request.environment_id, changed if is_rollback else ())
+    built = {version.commit for version in changed if version.pk not in approved}
+    commits = {*added, *built} - {""}
+    if not built or not commits:
+        return []
+    builds = (
+        ArtifactVersion.objects.filter(artifact__project=change_request.project_id)
+        .exclude(digest__in=[version.digest for version in changed])
+        .select_related("artifact")
     )
     refusals = [
-        *_find_rejections(change_request, builds),
-        *_find_quarantines(change_request, builds),
+        *_find_rejections(change_request, builds, commits),
+        *_find_quarantines(change_request, builds, commits, added),
     ]
-    if not refusals:
-        return
-    heads = {refusal.version.commit for refusal in refusals} - {""}
     approvals = (
         get_approved_items(change_request.environment_id)
-        .filter(artifact_version__commit__in=heads)
+        .filter(artifact_version__commit__in={row.version.commit for row in refusals})
         .values_list(
             "artifact_version__artifact",
             "artifact_version__commit",
             "release__change_requests__deployed_at",
         )
     )
-    for version, at, description in refusals:
-        source = (version.artifact_id, version.commit)
+    messages: dict[tuple[str, str], str] = {}
+    for version, refused, at, description in refusals:
         # An unchanged item is part of every approved release, which says nothing about its commit.
-        is_added = version.commit in added
-        if not (is_added and any(row[:2] == source and (row[2] or at) > at for row in approvals)):
-            listed = vars(version)["listed"] or ()
-            commit = next(pk for pk in (version.commit, *listed) if pk in commits)
-            yield f"It includes commit {commit[:8]} of {version}, which was {description}."
-
-
-def _select_builds(
-    project_id: int, commits: Collection[str], added: Collection[str]
-) -> QuerySet[ArtifactVersion]:
-    ids = Func(
-        "commit_list__commits",
-        Value("$[*].id"),
-        function="jsonb_path_query_array",
-        output_field=JSONField(),
-    )
-    return (
-        ArtifactVersion.objects.filter(artifact__project=project_id)
-        .annotate(listed=ids)
-        .filter(Q(commit__in=commits) | Q(listed__has_any_keys=list(added)))
-        .select_related("artifact")
-    )
+        if version.commit not in added or not any(
+            row[:2] == (version.artifact_id, version.commit) and (row[2] or at) > at
+            for row in approvals
+        ):
+            commit = next(pk for pk in (version.commit, *refused) if pk in commits)
+            messages[commit, description] = (
+                f"It includes commit {commit[:8]}, which was {description}."
+            )
+    return list(messages.values())
 
 
 def _find_rejections(
-    change_request: ChangeRequest, builds: QuerySet[ArtifactVersion]
+    change_request: ChangeRequest, builds: QuerySet[ArtifactVersion], commits: Collection[str]
 ) -> Iterator[_Refusal]:
     rows = builds.filter(
+        Q(commit__in=commits)
+        | Q(releases__change_requests__rejected_commits__overlap=list(commits)),
         releases__change_requests__environment=change_request.environment_id,
         releases__change_requests__state=ChangeRequestState.REJECTED,
     ).annotate(
         number=F("releases__change_requests"),
+        refused=F("releases__change_requests__rejected_commits"),
         at=F("releases__change_requests__state_since"),
         running=F("releases__change_requests__running"),
     )
     for row in rows:
         if not is_running(row, row.running):
-            yield _Refusal(row, row.at, f"rejected in CR-{row.number}")
+            yield _Refusal(row, row.refused or (), row.at, f"rejected in CR-{row.number}")
 
 
 def _find_quarantines(
-    change_request: ChangeRequest, builds: QuerySet[ArtifactVersion]
+    change_request: ChangeRequest,
+    builds: QuerySet[ArtifactVersion],
+    commits: Collection[str],
+    added: Collection[str],
 ) -> Iterator[_Refusal]:
     """Removed ones count too: only the removal's effect on that digest is reviewed."""
     quarantines = Bar.objects.applying_to(change_request.project_id).order_by("barred_at")
@@ -104,5 +106,7 @@ def _find_quarantines(
     items = ReleaseItem.objects.filter(release__content_digest__in=times)
     for digest, release in items.values_list("artifact_version__digest", "release__content_digest"):
         times[digest] = max(times[release], times.get(digest, times[release]))
-    for row in builds.filter(digest__in=times):
-        yield _Refusal(row, times[row.digest], "quarantined")
+    for row in builds.filter(digest__in=times).annotate(listed=F("commit_list__commits")):
+        refused = [commit["id"] for commit in row.listed or () if commit["id"] in added]
+        if refused or row.commit in commits:
+            yield _Refusal(row, refused, times[row.digest], f"quarantined with {row}")

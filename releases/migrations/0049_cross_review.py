@@ -1,5 +1,6 @@
 import django.db.models.deletion
 from django.conf import settings
+from django.contrib.postgres.fields import ArrayField
 from django.db import migrations, models
 
 
@@ -10,6 +11,13 @@ class Migration(migrations.Migration):
     ]
 
     operations = [
+        migrations.AddField(
+            model_name="changerequest",
+            name="rejected_commits",
+            field=ArrayField(
+                models.CharField(max_length=64), blank=True, editable=False, null=True
+            ),
+        ),
         migrations.AddField(
             model_name="changerequest",
             name="unknown_authors",

@@ -170,6 +170,10 @@ class ChangeRequest(Confirmable):
     """Non-blocking warnings for approvers. A deployed request has one only if it was partly rolled back."""
     risks = models.JSONField(default=list, db_default=models.Value([], models.JSONField()))
     """The risks at the last evaluation, worst first; see ``releases.risks``."""
+    rejected_commits = ArrayField(
+        models.CharField(max_length=64), null=True, blank=True, editable=False
+    )
+    """If it was rejected, the commits that it would have added. Null before 0.5.0."""
     unknown_authors = models.JSONField(null=True, blank=True, editable=False)
     """The authors without an account at the last evaluation, with ``{}`` for one who has no name.
 

@@ -1,6 +1,7 @@
 """The risks that are found when a request is evaluated. ``collect_risks`` adds the others."""
 
-from collections.abc import Iterator
+import re
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
@@ -15,6 +16,7 @@ from releases.evaluation.evaluator import ChangeRequestEvaluation
 from releases.evaluation.failed_reports import Replacement, find_failed_reports
 from releases.evaluation.manifest_gates import reads_manifest_diff
 from releases.evaluation.regrouping import find_regrouped_releases
+from releases.history.refused_commits import find_refused_commits
 from releases.models import ChangeRequest, Evidence
 from releases.risks.earlier_requests import find_in_earlier_requests
 from releases.risks.risk import Risk, Severity
@@ -33,8 +35,10 @@ def find_evaluated_risks(
     """Return the risks in the content's history and reports, and in what the executor would do."""
     steps = evaluation.steps
     regrouped = find_regrouped_releases(change_request, steps, None, evaluation.restored)
+    earlier = list(find_in_earlier_requests(change_request, steps))
     risks = [
-        *find_in_earlier_requests(change_request, steps),
+        *earlier,
+        *_find_refused_commits(change_request, evaluation, earlier),
         *_find_failed_reports(evaluation),
         *(Risk("regrouped_release", text, severity=Severity.SERIOUS) for text in regrouped),
         *_find_side_effects(change_request, evaluation),
@@ -45,6 +49,21 @@ def find_evaluated_risks(
         *(Risk("unproven_location", text) for text in evaluation.location_problems),
     ]
     return [replace(risk, is_evaluated=True) for risk in risks]
+
+
+def _find_refused_commits(
+    change_request: ChangeRequest, evaluation: ChangeRequestEvaluation, earlier: Sequence[Risk]
+) -> Iterator[Risk]:
+    """Leave out the rejections that an earlier risk already quotes."""
+    quoted = tuple(f" {label}." for risk in earlier for label in re.findall(r"CR-\d+", risk.url))
+    for message in find_refused_commits(
+        change_request,
+        evaluation.steps,
+        evaluation.history.commits,
+        is_rollback=evaluation.restored is not None,
+    ):
+        if not message.endswith(quoted):
+            yield Risk("refused_commit", message, severity=Severity.SERIOUS)
 
 
 def _find_failed_reports(evaluation: ChangeRequestEvaluation) -> Iterator[Risk]:

@@ -19,7 +19,8 @@ class WaiverRequestsSection(InboxSection):
             WHERE g.change_request_id = blocked.number AND g.name = wr.gate
               AND g.outcome IN ('fail', 'error', 'inconclusive'))
           AND EXISTS (SELECT FROM catalog_environmentuserobjectpermission held
-            JOIN auth_permission perm ON perm.id = held.permission_id AND perm.codename = 'waive_gate'
+            JOIN auth_permission perm ON perm.id = held.permission_id AND (perm.codename = 'waive_gate'
+              OR (perm.codename = 'approve_change' AND wr.waiver_id IS NOT NULL))
             WHERE held.content_object_id = blocked.environment_id AND held.user_id = %(caller)s
               AND (held.expires_at IS NULL OR held.expires_at > statement_timestamp()))
           AND NOT EXISTS (SELECT FROM releases_contributor own

@@ -16,7 +16,7 @@ from tests.support.broker import capture_tasks
 
 EXPECTED = {
     # name: (evaluations, most queries, tasks)
-    "submit": (1, 65, []),
+    "submit": (1, 67, []),
     "comment": (0, 10, []),
     "first approval": (1, 41, []),
     "last approval": (1, 46, ["deployments.carry_out"]),

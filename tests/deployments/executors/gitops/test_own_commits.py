@@ -20,9 +20,14 @@ def test_commit_is_recognized_by_its_hash_and_not_its_address(ground, forge, del
     assert turn(request).state == "succeeded"
     ground.policy("strict", separation_of_duties={"unknown_authors": "block"})
     authors = [{"name": "Gatehouse", "email": "gatehouse@localhost"}]
-    for commit, is_blocked in ((forge.repository.tip(), False), ("f" * 40, True)):
+    tip = forge.repository.tip()
+    for commit, by, is_blocked in (
+        (tip, factories.admin(), False),
+        (tip, ci, False),
+        ("f" * 40, ci, True),
+    ):
         commits = [{"id": commit, "title": "Deploy", "authors": authors}]
         version = ground.version(
-            authors=authors, authors_since=deployed.commit, commits=commits, by=ci
+            authors=authors, authors_since=deployed.commit, commits=commits, by=by
         )
         assert ("gatehouse@localhost" in str(ground.asked(version).blocking)) == is_blocked

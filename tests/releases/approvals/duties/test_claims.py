@@ -80,7 +80,8 @@ def test_a_refused_commit_needs_an_approval_once(team, refusal, build):
         add_quarantine(refused, reason="It corrupts data.", by=team.ann)
     same = {"commit": refused.commit, "authors": refused.authors}
     request = team.request(team.build(**same) if build == "rebuild" else team.build("ben"))
-    assert needs_approval(request, f"commit {refused.commit[:8]} of {refused}, which was {refusal}")
+    assert needs_approval(request, f"commit {refused.commit[:8]}, which was {refusal}")
+    assert len([risk for risk in request.risks if refusal in risk["message"]]) == 1
     team.ship(request)
     assert team.request(team.build("ben")).state == "queued"
 
@@ -122,3 +123,11 @@ def test_an_author_cannot_bring_back_their_reverted_commit_alone(db):
     team.ship(team.request(team.build("ben")))
     with pytest.raises(SelfApproval, match=reverted.commit[:8]):
         team.approve(team.request(reverted), team.ben)
+
+
+def test_every_commit_of_a_rejected_change_counts(team):
+    skipped = team.build("ben")
+    request = team.request(team.build("ben"), team.build("ben", artifact="worker"))
+    reject(request.number, statement_digest=request.statement.digest, comment="No.", by=team.ann)
+    amended = team.build("ben", authors_since=skipped.commit)
+    assert needs_approval(team.request(amended), f"{skipped.commit[:8]}, which was rejected")

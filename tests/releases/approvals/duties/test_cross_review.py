@@ -43,6 +43,7 @@ def test_each_author_needs_another_person(team):
     assert team.approve(request, team.ann) == WAITING
     page = team.read(request, team.ben)
     assert f"Commits by {team.ann.display_name} need someone else" in page
+    assert "1 of 2" in page
     assert "Yours is the last required review" in page
     assert team.approve(request, team.ben) == "queued"
 
@@ -154,6 +155,7 @@ def test_the_waiver_of_an_author_needs_a_second_person(team):
     with pytest.raises(NotPermitted):
         confirm_waiver(waiver, by=factories.member("vera", team.project, "viewer"))
     browser = team.browser(team.ann)
+    assert "requested a waiver of the gate tests" in browser.get("/").text
     assert "Confirm waiver" in browser.get(f"/waivers/{waiver.pk}/").text
     browser.post(f"/waivers/{waiver.pk}/confirm/")
     team.ship(team.refresh(request))
@@ -189,3 +191,9 @@ def test_the_stricter_setting_tightens_and_wins_in_a_baseline(strict, lenient):
     baseline = Policy.from_document(strict)
     combined = EffectivePolicy(Policy.from_document(lenient), {"company": baseline}).policy
     assert (combined.unknown_authors, combined.cross_review) == (baseline.unknown_authors, False)
+
+
+def test_two_people_who_split_the_steps_are_told_how_to_go_on(db):
+    team = Team(2)
+    [blocker] = team.request(team.build("ann", by=team.ann), by=team.ben).blocking
+    assert "let one person or CI register, release and request it" in blocker
