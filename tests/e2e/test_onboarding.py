@@ -85,9 +85,11 @@ def test_new_team_deploys_a_release_within_twelve_clicks(
     production = Environment.objects.filter(project__slug="order-desk", name="production")
     assert not production.get().protected
     [rule] = ChangeRequest.objects.get().rules
-    sign_in(page, live_server, factories.person(rule["eligible"][0]["username"]))
-    page.goto("/")
-    page.get_by_role("link", name=re.compile("Review")).click()
-    page.get_by_role("button", name="Approve").click()
+    for approver in rule["eligible"]:  # the author has no account, so both approve
+        sign_in(page, live_server, factories.person(approver["username"]))
+        page.goto("/")
+        page.get_by_role("link", name=re.compile("Review")).click()
+        page.get_by_role("button", name="Approve").click()
+        expect(page.get_by_text("You approved CR-")).to_be_visible()
     expect(page.locator("#cr-state")).to_contain_text("Deployed", timeout=30_000)
     assert production.get().protected

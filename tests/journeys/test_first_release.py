@@ -46,7 +46,7 @@ def test_first_release_is_approved_and_reaches_production(reader):
         ```
 
         Open <http://localhost:8123/change-requests/CR-2/>. The request is **Awaiting approval**,
-        and Alice reads **Your approval is not required**.
+        and Alice reads **Your commits need approval from someone else.**.
     """)
     assert repository.read_deployments() == ["Test the totals"]
 

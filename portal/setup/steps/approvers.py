@@ -36,6 +36,17 @@ class ApproversForm(forms.Form):
             )
             field.suggest(users)
             self.fields[_get_field_name(rule)] = field
+            if _needs_second_person(rule, state):
+                # Only a superuser can give a role to themselves.
+                caller = state.caller.username if state.caller.is_superuser else ""
+                second = UsernameField(
+                    label="Second approver",
+                    required=False,
+                    initial=_suggest_approver(rule, state, suggested) or caller,
+                    help_text="Reviews commits by the first approver or by an unknown author.",
+                )
+                second.suggest(users)
+                self.fields[f"second_{_get_field_name(rule)}"] = second
 
 
 class ApproversStep(SetupStep):
@@ -83,15 +94,10 @@ class ApproversStep(SetupStep):
     def submit(self, state: SetupState, fields: dict[str, Any]) -> str:
         """Grant each user the matching role that they have elsewhere, or else the rule's first role."""
         for rule in find_understaffed_rules(state):
-            field = _get_field_name(rule)
-            user = User.objects.filter(kind=UserKind.PERSON, username=fields[field]).first()
-            if user is None:
-                raise InvalidInput.for_field(field, "No user has this username.")
-            memberships = Membership.objects.active().filter(user=user, role__slug__in=rule.roles)
-            slug = memberships.values_list("role__slug", flat=True).first() or rule.roles[0]
-            role = Role.objects.get(slug=slug)
-            if user.pk not in state.users_by_role[slug]:
-                grant_membership(state.project, role=role, user=user, by=state.caller)
+            names = (_get_field_name(rule), f"second_{_get_field_name(rule)}")
+            chosen = {_get_user(name, fields[name]) for name in names if fields.get(name)}
+            for user in sorted(chosen, key=lambda user: user.pk):
+                _grant_role(user, rule, state)
         return "Roles assigned. Approvers will see requests in their inbox."
 
 
@@ -104,17 +110,37 @@ def find_understaffed_rules(state: SetupState) -> list[ApprovalRule]:
     return list({rule.roles: rule for rule in understaffed}.values())
 
 
+def _get_user(field: str, username: str) -> User:
+    user = User.objects.filter(kind=UserKind.PERSON, username=username).first()
+    if user is None:
+        raise InvalidInput.for_field(field, "No user has this username.")
+    return user
+
+
+def _grant_role(user: User, rule: ApprovalRule, state: SetupState) -> None:
+    memberships = Membership.objects.active().filter(user=user, role__slug__in=rule.roles)
+    slug = memberships.values_list("role__slug", flat=True).first() or rule.roles[0]
+    if user.pk not in state.users_by_role[slug]:
+        grant_membership(
+            state.project, role=Role.objects.get(slug=slug), user=user, by=state.caller
+        )
+
+
+def _needs_second_person(rule: ApprovalRule, state: SetupState) -> bool:
+    policies = state.combined_policies.values()
+    return any(policy.accepts_confirmations and rule in policy.approvals for policy in policies)
+
+
 def _warn_about_authors(state: SetupState) -> Iterator[str]:
-    for policy in state.combined_policies.values():
-        for rule in policy.approvals:
-            if (
-                policy.accepts_confirmations
-                and len(_get_approver_ids(rule, state)) == rule.required
-            ):
-                yield (
-                    f"{rule.title or rule.name} needs one more for commits by an approver or an unknown "
-                    "author. Give its role to everyone who commits."
-                )
+    for rule in (rule for rules in state.rules for rule in rules):
+        if (
+            _needs_second_person(rule, state)
+            and len(_get_approver_ids(rule, state)) == rule.required
+        ):
+            yield (
+                f"{rule.title or rule.name} needs one more for commits by an approver or an unknown "
+                "author. Give its role to everyone who commits."
+            )
 
 
 def _get_field_name(rule: ApprovalRule) -> str:
