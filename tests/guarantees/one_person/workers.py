@@ -2,7 +2,9 @@
 
 import time
 from collections.abc import Callable
+from contextlib import suppress
 
+from catalog.errors import DomainError
 from catalog.models import get_system_user
 from deployments.actions.report import report_result
 from deployments.executors.callback import build_callback_token
@@ -50,7 +52,8 @@ def run_workers(
 
 def _deploy(request: ChangeRequest, until: Callable[[], bool]) -> bool:
     if request.environment.name == Pipeline.name:
-        run_jobs(request)
+        with suppress(DomainError):  # a move can take away the access of CI
+            run_jobs(request)
         return until()
     for _ in range(MAX_TURNS):
         deployment = turn(request)
