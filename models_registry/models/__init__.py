@@ -1,6 +1,7 @@
 """Database models of the model registry app."""
 
 from models_registry.models.alias import AliasOrder, AliasOrderState, EnvironmentAlias
+from models_registry.models.earlier_metrics import EarlierMetrics
 from models_registry.models.finding import Finding, FindingKind, FindingState, Severity
 from models_registry.models.hint import Hint, WebhookDelivery
 from models_registry.models.proof import DigestProof
@@ -19,6 +20,7 @@ __all__ = [
     "AliasOrderState",
     "DigestBasis",
     "DigestProof",
+    "EarlierMetrics",
     "EnvironmentAlias",
     "Finding",
     "FindingKind",

@@ -4,7 +4,7 @@ MLflow redacts the source, run and user of a deleted version, and allows a run's
 be edited. Gatehouse therefore keeps its own copy, which later changes never replace.
 """
 
-from datetime import timedelta
+from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Any
 
 from django.contrib.postgres.fields import ArrayField
@@ -123,6 +123,14 @@ class ModelVersion(models.Model):
     run_deleted_at = models.DateTimeField(null=True, blank=True)
     """When the check found that the source run was deleted."""
 
+    # Reading the metrics again, for evaluations that were logged after the import.
+    metrics_read_at = models.DateTimeField(null=True, blank=True)
+    """When the last successful read started. Null if it was imported before 0.5.0 and not read since."""
+    metrics_due_at = models.DateTimeField(null=True, blank=True)
+    """When to read them next or, while leased, when the lease expires. Null if no read is needed."""
+    metrics_error = models.TextField(blank=True, default="", db_default="")
+    """Why the last read failed. Empty if it succeeded."""
+
     # Snapshot: provenance.
     source = models.TextField(blank=True)
     """As registered, such as ``models:/m-…`` or ``s3://bucket/path``."""
@@ -217,6 +225,11 @@ class ModelVersion(models.Model):
             models.Index(
                 fields=["confirmed_at"], condition=~models.Q(mismatch=""), name="versions_in_doubt"
             ),
+            models.Index(
+                fields=["metrics_due_at"],
+                condition=models.Q(metrics_due_at__isnull=False),
+                name="versions_with_metrics_due",
+            ),
             GinIndex(
                 fields=["datasets"], opclasses=["jsonb_path_ops"], name="versions_by_their_data"
             ),
@@ -224,6 +237,11 @@ class ModelVersion(models.Model):
 
     def __str__(self) -> str:
         return f"{self.model.name} {self.number}"
+
+    def get_metrics_at(self, at: datetime) -> list[dict[str, Any]]:
+        """Return the metrics that gates read at that time. Reads ``earlier_metrics``."""
+        records = (row.metrics for row in self.earlier_metrics.all() if row.replaced_at > at)
+        return list(next(records, self.metrics))
 
     @property
     def aliases(self) -> list[str]:
