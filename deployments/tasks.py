@@ -33,10 +33,11 @@ from deployments.runner.deploy import run_deployment as carry_out_change_request
 from deployments.runner.dry_run import dry_run as dry_run_of_change_request
 from deployments.runner.endpoints import get_deployment_endpoint, get_target_endpoint, may_run_hooks
 from deployments.runner.model_checks import CHECK_MODELS_TASK, enqueue_model_checks, run_check_batch
+from deployments.runner.model_metrics import enqueue_metric_refreshes, refresh_due_metrics
 from deployments.runner.polling import poll_target
 from deployments.targets.connection_test import CONNECTION_TEST_TASK, run_pending_test
 from models_registry.models import Finding
-from models_registry.sync.queue import POLL_TARGET_TASK
+from models_registry.sync.queue import POLL_TARGET_TASK, REFRESH_METRICS_TASK
 from releases.changes.queue import (
     CHECK_OVERDUE_TASK,
     DEPLOY_TASK,
@@ -100,6 +101,18 @@ def check_deployed_models(registry_id: int) -> None:
 def sweep_model_checks() -> None:
     """Enqueue the checks of deployed model versions that are due."""
     enqueue_model_checks()
+
+
+@shared_task(name=REFRESH_METRICS_TASK)
+def refresh_model_metrics(registry_id: int) -> None:
+    """Read the metrics of a registry's marked model versions again."""
+    run_external_call("model metrics", refresh_due_metrics, registry_id)
+
+
+@shared_task(name="deployments.sweep_model_metrics", soft_time_limit=60)
+def sweep_model_metrics() -> None:
+    """Enqueue the model versions whose metrics are due to be read again."""
+    enqueue_metric_refreshes()
 
 
 @shared_task(name=RECHECK_PROJECT_TASK, soft_time_limit=300)

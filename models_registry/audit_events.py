@@ -40,6 +40,18 @@ class ModelEvent(EventName):
         "Import of {object} completed with digest {digest}. {basis}",
     )
     VERSION_CHANGED = "models_registry.version_changed", "{object} changed in the registry: {what}."
+    METRIC_REFRESH_REQUESTED = (
+        "models_registry.metric_refresh_requested",
+        "{actor} requested the latest metrics of {object}.",
+    )
+    METRICS_UPDATED = (
+        "models_registry.metrics_updated",
+        "A later evaluation of {object} was imported: {what}.",
+    )
+    METRICS_CORRECTED = (
+        "models_registry.metrics_corrected",
+        "The metrics of {object} were imported again after an upgrade: {what}.",
+    )
     VERSION_MISSED = "models_registry.version_missed", "Deployment of {object} is blocked: {why}"
     VERSION_THERE_AGAIN = (
         "models_registry.version_there_again",

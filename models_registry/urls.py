@@ -15,6 +15,9 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path("models/<int:pk>/", models.ModelPage.as_view(), name="model"),
     path("model-versions/<int:pk>/", models.ModelVersionPage.as_view(), name="version"),
     path(
+        "model-versions/<int:pk>/refresh/", models.RefreshMetrics.as_view(), name="refresh-metrics"
+    ),
+    path(
         "model-findings/<int:pk>/settle/",
         models.ResolveFindingPage.as_view(),
         name="settle-finding",

@@ -66,6 +66,10 @@ app.conf.update(
             "task": "deployments.check_all_destinations",
             "schedule": crontab(minute="25"),
         },
+        "read later model evaluations": {
+            "task": "deployments.sweep_model_metrics",
+            "schedule": 10.0,
+        },
         "check the files of deployed models": {
             "task": "deployments.sweep_model_checks",
             "schedule": 60.0,

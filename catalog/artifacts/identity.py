@@ -26,6 +26,9 @@ SameContent: TypeAlias = Mapping[int, Sequence[ArtifactVersion]]
 READ_BY_DIGEST: Final = {ArtifactKind.CHART, ArtifactKind.PROMPT, ArtifactKind.HOSTED_MODEL}
 """The kinds whose content Gatehouse itself compares with the digest, wherever it comes from."""
 
+LOGGED_MODEL_PATH: Final = re.compile(r"/models/(m-[0-9a-f]{32})/artifacts/?\Z")
+"""Where MLflow 3 stores a logged model. Every version and copy of the model has that URI."""
+
 _PREFETCHED: Final = "_same_content"
 _SCHEME: Final = re.compile(r"\A([a-z][a-z0-9+.-]*):(?://|(?=/))", re.IGNORECASE)
 _SCHEME_ALIASES: Final = {"http": "https", "s3a": "s3", "s3n": "s3"}
@@ -44,12 +47,13 @@ def find_same_content(versions: Collection[ArtifactVersion]) -> SameContent:
     """Return the other versions of each version's project that have its content, with their artifacts.
 
     They share a digest, which for a multi-platform image includes those of its platforms, or are the
-    same provider's hosted model with any settings. Runs one query, and two more for hosted models.
+    same provider's hosted model with any settings, or the same MLflow logged model. Runs one query, two more
+    for hosted models and one more for logged models.
     """
     if all(hasattr(version, _PREFETCHED) for version in versions):
         return {version.pk: getattr(version, _PREFETCHED) for version in versions}
     projects = {version.artifact.project_id for version in versions}
-    models = _load_hosted_models(versions, projects)
+    models = _load_hosted_models(versions, projects) | _load_logged_models(versions, projects)
     digests = sorted({digest for version in versions for digest in version.digests})
     rows = _load_versions(digests, list(models), list(projects))
 
@@ -156,7 +160,12 @@ def find_fact_sources(versions: Collection[ArtifactVersion]) -> SameContent:
     which a rollback returns to.
     """
     return _select(
-        versions, lambda version, other: shares_digest(version, other) or other.pk < version.pk
+        versions,
+        lambda version, other: (
+            shares_digest(version, other)
+            or other.pk < version.pk
+            or version.artifact.kind != ArtifactKind.HOSTED_MODEL
+        ),
     )
 
 
@@ -196,6 +205,17 @@ def _load_hosted_models(
         version__artifact__kind=ArtifactKind.HOSTED_MODEL,
     )
     return {row.pk: key for row in rows if (key := _get_model_key(row)) in wanted}
+
+
+def _load_logged_models(
+    versions: Iterable[ArtifactVersion], projects: Collection[int]
+) -> dict[int, tuple[str, ...]]:
+    """Return the URI of every version of these logged models. An unhashed copy has its own digest."""
+    uris = {version.uri for version in versions if LOGGED_MODEL_PATH.search(version.uri)}
+    if not uris:
+        return {}
+    rows = ArtifactVersion.objects.filter(uri__in=uris, artifact__project__in=projects).order_by()
+    return {pk: (uri,) for pk, uri in rows.values_list("pk", "uri")}
 
 
 def _get_model_key(definition: Definition) -> tuple[str, ...]:

@@ -40,6 +40,7 @@ from deployments.models import Deployment, Target
 from deployments.protection.repositories import require_reviewed_repository
 from deployments.rendering import RenderError
 from deployments.runner.image_check import check_images_before_start
+from deployments.runner.model_metrics import refresh_before_deployment
 from deployments.runner.rendering import recheck_rendering
 from deployments.targets.importing.executor import get_request_executor
 from models_registry.workers.pre_deployment_check import verify_model_versions
@@ -57,8 +58,10 @@ def run_deployment(number: int, *, worker: str) -> datetime | None:
     Returns:
         The time at which the deployment resumes, if this call suspended it.
     """
-    if not verify_model_versions(get_models_to_deploy(number)) or not recheck_rendering(number):
+    models = get_models_to_deploy(number)
+    if not verify_model_versions(models) or not recheck_rendering(number):
         return None  # another worker is checking the models, or the request needs approval again
+    refresh_before_deployment(number, models)
     is_resumed = bool(_load_unfinished(number))
     check_images_before_start(number)
     work = claim_deployment(number, worker=worker)

@@ -25,7 +25,7 @@ def enqueue_model_checks() -> None:
     registries = Registry.objects.filter(is_active=True)
     environments = Environment.objects.in_use().filter(project__in=registries.values("project"))
     due = ModelVersion.objects.due_while_deployed().filter(
-        artifact_version__in=_find_deployed_versions(list(environments))
+        artifact_version__in=find_deployed_versions(list(environments))
     )
     for registry_id in set(due.values_list("model__registry_id", flat=True)):
         enqueue_task(CHECK_MODELS_TASK, registry_id, expires=_MESSAGE_TTL_SECONDS)
@@ -45,7 +45,7 @@ def check_deployed_models(registry_id: int, *, ends_at: float = math.inf) -> int
     """Check the registry's deployed versions that are due, and return how many were checked."""
     project = Registry.objects.filter(pk=registry_id).values("project")
     environments = Environment.objects.in_use().filter(project__in=project)
-    deployed = _find_deployed_versions(list(environments.select_related("project")))
+    deployed = find_deployed_versions(list(environments.select_related("project")))
     due = ModelVersion.objects.due_while_deployed().filter(
         model__registry=registry_id, artifact_version__in=deployed
     )
@@ -57,7 +57,7 @@ def check_deployed_models(registry_id: int, *, ends_at: float = math.inf) -> int
     return checked
 
 
-def _find_deployed_versions(environments: list[Environment]) -> dict[int, list[Environment]]:
+def find_deployed_versions(environments: list[Environment]) -> dict[int, list[Environment]]:
     """Return the environments that run each artifact version, by its ID."""
     deployed: dict[int, list[Environment]] = defaultdict(list)
     for environment, state in get_deployed_states(environments):

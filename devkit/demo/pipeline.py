@@ -6,18 +6,31 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from django.db.models import Q
+from django.utils import timezone
+
 from catalog.actions.register_artifact_version import register_artifact_version
-from catalog.models import ArtifactKind, ArtifactVersion, Environment, Project, User
+from catalog.models import (
+    ArtifactKind,
+    ArtifactVersion,
+    Environment,
+    Project,
+    User,
+    get_system_user,
+)
+from deployments.actions.record_model_metrics import record_model_metrics
 from deployments.runner.deploy import run_deployment
 from deployments.runner.dry_run import dry_run
 from devkit.demo.commits import build_commits
 from devkit.demo.users import EMAIL_DOMAIN
 from devkit.foreground import deploy_and_wait
 from models_registry.actions.confirm_version import finish_version_check
+from models_registry.clients.base import RemoteMeasurements
 from models_registry.models import ModelVersion
 from releases.actions.add_evidence import add_evidence
 from releases.actions.approve import approve
 from releases.actions.create_release import create_release
+from releases.actions.reevaluate import reevaluate
 from releases.actions.reject import reject
 from releases.actions.submit import submit
 from releases.models import ChangeRequest, Release
@@ -93,9 +106,23 @@ class DemoCiPipeline:
     ) -> ChangeRequest:
         """Submit a request as the CLI does, and perform its dry run, as a worker would."""
         request = submit(release, environment, by=self.account, **options)
+        if _confirm_metrics(request):
+            reevaluate(request.number, by=get_system_user())
         dry_run(request.number)
         request.refresh_from_db()
         return request
+
+
+def _confirm_metrics(request: ChangeRequest) -> bool:
+    """Record that the fictional MLflow has no later evaluations. Return whether the request has models."""
+    versions = ModelVersion.objects.filter(
+        Q(artifact_version__releases=request.release_id) | Q(metrics_due_at__isnull=False),
+        model__registry__project=request.project_id,
+    ).distinct()
+    for version in versions:
+        unchanged = RemoteMeasurements(version.metrics, version.parameters)
+        record_model_metrics(version, unchanged, started_at=timezone.now())
+    return bool(versions)
 
 
 def approve_as(request: ChangeRequest, user: User, comment: str = "") -> None:
@@ -117,6 +144,7 @@ def deploy(
     request: ChangeRequest, expected: ChangeRequestState = ChangeRequestState.DEPLOYED
 ) -> None:
     """Deploy the request in this process and check that it ends in the expected state."""
+    _confirm_metrics(request)
     deploy_and_wait(request.number, worker="worker")
     request.refresh_from_db()
     if request.state != expected:

@@ -1,6 +1,5 @@
 """Finish importing a model version: store its digest and register it as an artifact version."""
 
-from collections.abc import Sequence
 from datetime import timedelta
 
 from django.conf import settings
@@ -13,8 +12,10 @@ from common.governance import Safeguard, governed
 from common.leases import Lease
 from common.retries import backoff
 from models_registry.audit_events import ModelEvent
-from models_registry.clients.base import RemoteRun
+from models_registry.clients.base import RemoteMeasurements, RemoteRun
 from models_registry.models import DigestBasis, Intake, ModelVersion
+from models_registry.models.registry_kind import DEFAULT_KIND
+from models_registry.models.version import MODELS_SCHEME
 from models_registry.retraining.version_linking import get_retraining_tag, link_retraining_request
 from models_registry.sync.digests import (
     FileScan,
@@ -23,11 +24,10 @@ from models_registry.sync.digests import (
     parse_flavors,
     parse_model_signature,
 )
+from models_registry.sync.metric_updates import SOURCE_GONE
 from models_registry.sync.registration import register_imported_version
-from models_registry.sync.snapshot import Metric, merge_logged_metrics, snapshot_run
+from models_registry.sync.snapshot import apply_measurements, compute_snapshot_digest, snapshot_run
 
-LoggedMetrics = tuple[Sequence[Metric], str]
-NO_LOGGED_METRICS: LoggedMetrics = ((), "")
 MAX_BACKOFF_SECONDS = 3600
 
 
@@ -76,14 +76,14 @@ def complete_version_import(
     read: FileScan,
     run: RemoteRun | None = None,
     *,
-    logged: LoggedMetrics = NO_LOGGED_METRICS,
+    measurements: RemoteMeasurements | None = None,
     by: User,
 ) -> ModelVersion:
     """Store the file digests and register the artifact version. Idempotent.
 
     Args:
         run: The current run data, if the run was unfinished when the version was discovered.
-        logged: The logged model's metrics, and a warning if they could not be fetched.
+        measurements: The model's own metrics and parameters, which replace those of the run.
     """
     row = (
         ModelVersion.objects.select_for_update(of=("self",), no_key=True)
@@ -95,7 +95,13 @@ def complete_version_import(
     previous_tag = get_retraining_tag(row)
     if run is not None:
         snapshot_run(row, run)
-    merge_logged_metrics(row, *logged)
+    row.mlflow_model_id = version.mlflow_model_id
+    if measurements is not None:
+        apply_measurements(row, measurements)
+    elif row.mlflow_model_id and row.model.registry.kind == DEFAULT_KIND:
+        row.metric_remarks = [SOURCE_GONE]
+    row.metrics_read_at = row.metrics_checked_at = timezone.now()
+    row.snapshot_digest = compute_snapshot_digest(row)
     digest = _apply_file_scan(row, read)
     row.artifact_version = register_imported_version(row, digest, by=by)
     row.save()
@@ -133,7 +139,23 @@ def _apply_file_scan(row: ModelVersion, scan: FileScan) -> str:
         f"{scan.sentence} The digest covers the version's registry metadata only, so it does not "
         "detect changes to the files."
     )
-    return compute_metadata_digest(row)
+    return _find_digest_of_copy(row) or compute_metadata_digest(row)
+
+
+def _find_digest_of_copy(row: ModelVersion) -> str | None:
+    """A copy and its original share a metadata digest, so that adverse facts apply to both."""
+    if not row.download_uri or not (row.run_id or row.mlflow_model_id):
+        return None
+    same = ModelVersion.objects.filter(
+        model__registry__project=row.model.registry.project_id,
+        model__registry__tracking_url=row.model.registry.tracking_url,
+        digest_basis=DigestBasis.RECORD,
+        download_uri=row.download_uri,
+        run_id=row.run_id,
+    )
+    if not row.source.startswith(MODELS_SCHEME):
+        same = same.filter(source=f"{MODELS_SCHEME}{row.model.name}/{row.number}")
+    return same.order_by("-pk").values_list("artifact_version__digest", flat=True).first()
 
 
 def _lease(version: ModelVersion) -> Lease[ModelVersion]:

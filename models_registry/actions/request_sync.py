@@ -10,6 +10,7 @@ from common.governance import Safeguard, governed
 from models_registry.audit_events import ModelEvent
 from models_registry.errors import RegistryPaused
 from models_registry.models import ModelVersion, Registry, Sync
+from models_registry.sync.metric_updates import NEWEST_VERSIONS, schedule_metric_refresh
 from models_registry.sync.queue import enqueue_registry_sync
 
 
@@ -35,6 +36,10 @@ def request_sync(registry: Registry, *, by: User) -> None:
     idle = checked.select_for_update(of=("self",), no_key=True, skip_locked=True)
     ModelVersion.objects.filter(pk__in=list(idle.values_list("pk", flat=True))).update(
         check_due_at=sync.due_at
+    )
+    newest = ModelVersion.objects.filter(model__registry=registry).order_by("-registered_at")
+    schedule_metric_refresh(
+        ModelVersion.objects.filter(pk__in=newest.values("pk")[:NEWEST_VERSIONS])
     )
     record(ModelEvent.SYNC_REQUESTED, subject=registry, by=by)
     enqueue_registry_sync(registry.pk)

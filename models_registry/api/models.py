@@ -10,6 +10,8 @@ from rest_framework.response import Response
 
 from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.openapi import api_operation
+from catalog.models import TokenScope
+from models_registry.actions.request_metric_refresh import request_metric_refresh
 from models_registry.models import (
     DigestBasis,
     FindingState,
@@ -96,6 +98,22 @@ class MetricSerializer(serializers.Serializer[Any]):
         required=False,
         help_text="The run that logged the metric, if it is not the version's own run.",
     )
+    earlier = serializers.ListField(
+        child=serializers.FloatField(),
+        required=False,
+        help_text="The lowest and the highest result that this value replaced.",
+    )
+
+
+class EarlierMetricsSerializer(serializers.Serializer[Any]):
+    """A version's metrics and parameters until they were read from the registry again."""
+
+    metrics = MetricSerializer(many=True)
+    parameters = serializers.DictField(child=serializers.CharField())
+    replaced_at = serializers.DateTimeField()
+    is_corrected = serializers.BooleanField(
+        help_text="Imported before 0.5.0, so possibly another model's."
+    )
 
 
 class DatasetSerializer(serializers.Serializer[Any]):
@@ -140,6 +158,12 @@ class ModelVersionSerializer(ModelVersionSummarySerializer):
     experiment_id = serializers.CharField()
     parameters = serializers.DictField(child=serializers.CharField())
     metrics = MetricSerializer(many=True)
+    earlier_metrics = EarlierMetricsSerializer(many=True)
+    metrics_read_at = serializers.DateTimeField(allow_null=True)
+    metrics_error = serializers.CharField(
+        help_text="Why the last read failed. Empty if it succeeded."
+    )
+    metric_remarks = serializers.ListField(child=serializers.CharField())
     datasets = DatasetSerializer(many=True)
     git_branch = serializers.CharField()
     git_repository = serializers.CharField()
@@ -229,11 +253,33 @@ class ModelVersionView(BaseApiView):
     )
     def get(self, request: Request, pk: int) -> Response:
         """Includes the import snapshot: run, parameters, metrics, datasets, source and files."""
+        return Response(ModelVersionSerializer(self.get_version(pk)).data)
+
+    def get_version(self, pk: int) -> ModelVersion:
         rows = ModelVersion.objects.visible_to(self.caller).filter(pk=pk)
         related = rows.select_related("model__registry__project", "artifact_version")
-        return Response(
-            ModelVersionSerializer(get_or_not_found(related, f"no model version {pk}")).data
-        )
+        return get_or_not_found(related, f"no model version {pk}")
+
+
+class RefreshMetricsView(ModelVersionView):
+    """``model-versions/{id}/refresh/``."""
+
+    http_method_names = ["post", "options"]
+    required_scope = TokenScope.ARTIFACTS
+
+    @api_operation(
+        "models",
+        "Read a model version's metrics again",
+        name="model_versions_refresh",
+        response=ModelVersionSerializer,
+        status=202,
+        scope=TokenScope.ARTIFACTS,
+    )
+    def post(self, request: Request, pk: int) -> Response:
+        """Requires ``add_evidence``. Poll the version until ``metrics_read_at`` changes."""
+        version = self.get_version(pk)
+        request_metric_refresh(version, by=self.caller)
+        return Response(ModelVersionSerializer(version).data, status=202)
 
 
 def _annotate_models(rows: "QuerySet[RegisteredModel]") -> "QuerySet[RegisteredModel]":

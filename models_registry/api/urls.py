@@ -8,6 +8,7 @@ from models_registry.api.models import (
     ModelVersionsView,
     ModelVersionView,
     ModelView,
+    RefreshMetricsView,
 )
 from models_registry.api.registries import RegistriesView, RegistryView, SyncNowView
 from models_registry.api.retraining import (
@@ -31,6 +32,7 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path("models/<int:pk>/", ModelView.as_view()),
     path("models/<int:pk>/versions/", ModelVersionsView.as_view()),
     path("model-versions/<int:pk>/", ModelVersionView.as_view()),
+    path("model-versions/<int:pk>/refresh/", RefreshMetricsView.as_view()),
     path(f"{PROJECT_PATH}model-findings/", FindingsView.as_view()),
     path("model-findings/<int:pk>/settle/", ResolveFindingView.as_view()),
     path(f"{PROJECT_PATH}environments/<slug:name>/model-alias/", ModelAliasView.as_view()),

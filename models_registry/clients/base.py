@@ -100,6 +100,17 @@ class RemoteRun:
     datasets: list[dict[str, Any]] = field(default_factory=list)
     """Same format as ``ModelVersion.datasets``."""
     is_deleted: bool = False
+    model_ids: list[str] = field(default_factory=list)
+    """The logged models that the run produced or evaluated."""
+
+
+@dataclass(frozen=True)
+class RemoteMeasurements:
+    """The metrics and parameters of one model, and warnings about values that were left out."""
+
+    metrics: list[dict[str, Any]]
+    parameters: dict[str, str]
+    remarks: list[str] = field(default_factory=list)
 
 
 @dataclass(frozen=True)
@@ -163,13 +174,6 @@ class ModelRegistry(Protocol):
     def runs(self, ids: Sequence[str]) -> dict[str, RemoteRun]:
         """Return the visible runs by ID."""
 
-    def logged_metrics(self, model_id: str) -> list[dict[str, Any]]:
-        """Return every metric value that any run logged for a logged model.
-
-        The format is that of ``ModelVersion.metrics``, with ``run``. Empty if the model does not
-        exist.
-        """
-
     def download_uri(self, name: str, number: int) -> str:
         """Return the URI of a version's files."""
 
@@ -192,6 +196,14 @@ class ApprovalRecorder(Protocol):
 
     def record_approval(self, name: str, number: int, note: str) -> None:
         """Mark the version as approved. Idempotent."""
+
+
+@runtime_checkable
+class MeasurementSource(Protocol):
+    """A client whose registry keeps metrics by model, and accepts more after a version is registered."""
+
+    def measurements(self, run_id: str, model_id: str) -> RemoteMeasurements | None:
+        """Return the model's latest value per metric and dataset, or None if its sources are gone."""
 
 
 @runtime_checkable

@@ -3,7 +3,7 @@
 from abc import ABC, abstractmethod
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
-from typing import Any, Final, TypeVar
+from typing import Final, TypeVar
 
 from models_registry.clients.base import RemoteModel, RemoteRun, RemoteVersion
 from models_registry.clients.naming import matches_patterns
@@ -65,10 +65,6 @@ class PerModelRegistry(ABC):
     def runs(self, ids: Sequence[str]) -> dict[str, RemoteRun]:
         """Return nothing, unless the product tracks runs."""
         return {}
-
-    def logged_metrics(self, model_id: str) -> list[dict[str, Any]]:
-        """Return nothing, because only MLflow has logged models."""
-        return []
 
     def keeps(self, uri: str) -> bool:
         """Return True, so that an outage never replaces a file digest with a metadata digest."""

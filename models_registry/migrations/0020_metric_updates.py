@@ -1,3 +1,4 @@
+import django.contrib.postgres.fields
 import django.db.models.deletion
 import django.utils.timezone
 from django.db import migrations, models
@@ -27,6 +28,16 @@ class Migration(migrations.Migration):
         ),
         migrations.AddField(
             model_name='modelversion',
+            name='metric_remarks',
+            field=django.contrib.postgres.fields.ArrayField(base_field=models.TextField(), blank=True, db_default=[], default=list, size=None),
+        ),
+        migrations.AddField(
+            model_name='modelversion',
+            name='metrics_checked_at',
+            field=models.DateTimeField(blank=True, null=True),
+        ),
+        migrations.AddField(
+            model_name='modelversion',
             name='metrics_due_at',
             field=models.DateTimeField(blank=True, null=True),
         ),
@@ -39,6 +50,11 @@ class Migration(migrations.Migration):
             model_name='modelversion',
             name='metrics_read_at',
             field=models.DateTimeField(blank=True, null=True),
+        ),
+        migrations.AlterField(
+            model_name='finding',
+            name='kind',
+            field=models.CharField(choices=[('alias_set', 'Alias set outside Gatehouse'), ('alias_moved', 'Alias moved outside Gatehouse'), ('alias_removed', 'Alias removed outside Gatehouse'), ('stage_changed', 'Stage changed outside Gatehouse'), ('still_approved', 'Quarantined version is approved in the registry'), ('version_changed', 'Version changed after import'), ('files_changed', 'Model files changed or missing'), ('fails_gates', 'Deployed model would not have passed'), ('run_deleted', 'Source run deleted'), ('version_deleted', 'Version deleted in the registry'), ('model_deleted', 'Model deleted in the registry'), ('model_renamed', 'Model renamed in the registry'), ('number_reused', 'Model name reused'), ('false_claim', 'Invalid retraining request tag')], max_length=40),
         ),
         migrations.AddIndex(
             model_name='modelversion',

@@ -28,6 +28,7 @@ class FindingKind(models.TextChoices):
     STILL_APPROVED = "still_approved", "Quarantined version is approved in the registry"
     VERSION_CHANGED = "version_changed", "Version changed after import"
     FILES_CHANGED = "files_changed", "Model files changed or missing"
+    FAILS_GATES = "fails_gates", "Deployed model would not have passed"
     RUN_DELETED = "run_deleted", "Source run deleted"
     VERSION_DELETED = "version_deleted", "Version deleted in the registry"
     MODEL_DELETED = "model_deleted", "Model deleted in the registry"

@@ -1,7 +1,8 @@
 """Model versions, with a snapshot of their MLflow data at import.
 
 MLflow redacts the source, run and user of a deleted version, and allows a run's tags and metrics to
-be edited. Gatehouse therefore keeps its own copy, which later changes never replace.
+be edited. Gatehouse therefore keeps its own copy. Only metrics and parameters are read again, and
+``EarlierMetrics`` keeps what they replace.
 """
 
 from datetime import datetime, timedelta
@@ -15,10 +16,13 @@ from django.utils import timezone
 from catalog.models import ArtifactVersion, Project
 from models_registry.models.proof import DigestProof
 from models_registry.models.registered_model import RegisteredModel
+from models_registry.models.registry_kind import DEFAULT_KIND
 
 if TYPE_CHECKING:
     from catalog.models import User
 
+MODELS_SCHEME = "models:/"
+"""Starts the source of a version of a logged model, or of a copy of another version."""
 UNREADABLE_FILES = "Cannot verify the files of"
 """Starts a ``mismatch`` that may be a temporary outage of the artifact store, so it is retried sooner."""
 
@@ -56,6 +60,15 @@ class ModelVersionQuerySet(models.QuerySet["ModelVersion"]):
         """Return the versions whose files are due to be read, oldest first."""
         due = self.filter(intake=Intake.WAITING, gone_at=None, intake_due_at__lte=timezone.now())
         return due.order_by("pk")
+
+    def refreshable(self) -> "ModelVersionQuerySet":
+        """Return the versions whose metrics can be read again. Matches ``is_refreshable``."""
+        return self.filter(
+            ~models.Q(run_id="", mlflow_model_id="") | models.Q(source__startswith=MODELS_SCHEME),
+            intake=Intake.COMPLETE,
+            model__registry__kind=DEFAULT_KIND,
+            model__registry__is_active=True,
+        )
 
     def due_for_recheck(self) -> "ModelVersionQuerySet":
         """Return the mismatched versions that are due for another check."""
@@ -127,7 +140,11 @@ class ModelVersion(models.Model):
     metrics_read_at = models.DateTimeField(null=True, blank=True)
     """When the last successful read started. Null if it was imported before 0.5.0 and not read since."""
     metrics_due_at = models.DateTimeField(null=True, blank=True)
-    """When to read them next or, while leased, when the lease expires. Null if no read is needed."""
+    """When a read was requested. Null if none is waiting."""
+    metrics_checked_at = models.DateTimeField(null=True, blank=True)
+    """When the last read started, whether or not it succeeded."""
+    metric_remarks = ArrayField(models.TextField(), default=list, db_default=[], blank=True)
+    """Warnings from the last read, such as values that belong to another model."""
     metrics_error = models.TextField(blank=True, default="", db_default="")
     """Why the last read failed. Empty if it succeeded."""
 
@@ -148,10 +165,11 @@ class ModelVersion(models.Model):
     parameters = models.JSONField(default=dict)
     """``{name: value}``, with string values as in MLflow."""
     metrics = models.JSONField(default=list)
-    """The latest value of each metric.
+    """The model's latest value per metric and dataset.
 
-    The format is ``[{"key", "value", "step", "at", "said"?, "dataset"?, "dataset_digest"?,
-    "run"?}]``. Metrics of the version's own run come first, then those of other runs, with ``run``.
+    The format is ``[{"key", "value", "step", "at", "said"?, "dataset"?, "dataset_digest"?, "run"?,
+    "earlier"?}]``. ``run`` is set unless the version's own run logged the value. ``earlier`` has the
+    lowest and the highest result that the value replaced.
     ``value`` is a number, or null with ``said`` set to ``NaN``, ``Infinity`` or ``-Infinity``.
     ``at`` is Unix time in milliseconds.
     """
@@ -170,7 +188,7 @@ class ModelVersion(models.Model):
     trained_by = models.CharField(max_length=254, blank=True)
     """The MLflow user who ran the training. Personal data, so never a plain audit fact."""
     registered_by = models.CharField(max_length=254, blank=True)
-    """The MLflow user who registered the version. Empty if the server has no authentication."""
+    """The user who registered the version. MLflow leaves it empty, even with authentication."""
     license = models.TextField(blank=True, default="", db_default="")
     """As the model's publisher declares it, such as ``apache-2.0``."""
     card = models.TextField(blank=True, default="", db_default="")
@@ -242,6 +260,16 @@ class ModelVersion(models.Model):
         """Return the metrics that gates read at that time. Reads ``earlier_metrics``."""
         records = (row.metrics for row in self.earlier_metrics.all() if row.replaced_at > at)
         return list(next(records, self.metrics))
+
+    @property
+    def is_refreshable(self) -> bool:
+        """Whether its metrics can be read again. Reads the registry."""
+        registry = self.model.registry
+        has_source = bool(
+            self.run_id or self.mlflow_model_id or self.source.startswith(MODELS_SCHEME)
+        )
+        is_readable = registry.kind == DEFAULT_KIND and registry.is_active
+        return has_source and is_readable and self.intake == Intake.COMPLETE
 
     @property
     def aliases(self) -> list[str]:

@@ -5,6 +5,7 @@ when Gatehouse last read it and found it unchanged.
 """
 
 import hashlib
+import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Final
@@ -19,6 +20,7 @@ from models_registry.models import ModelVersion
 from models_registry.sync.digests import is_pinned
 
 _MAX_NAMED_FILES: Final = 5
+_BYTECODE: Final = re.compile(r"(?:\A|/)__pycache__/[^/]+\.pyc\Z")
 
 
 @dataclass(frozen=True)
@@ -128,4 +130,10 @@ def _describe_differences(**groups: set[str]) -> str:
             names += f" and {more} more"
         if paths:
             sentences.append(f"{label.capitalize()}: {names}.")
+    if any(_BYTECODE.search(path) for paths in groups.values() for path in paths):
+        sentences.append(
+            "Python writes __pycache__ when it loads a model's code from a shared directory, and runs it "
+            "instead of the source. Delete the added bytecode, and load models with "
+            "PYTHONDONTWRITEBYTECODE=1 or from a read-only mount."
+        )
     return " ".join(sentences)

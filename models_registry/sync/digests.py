@@ -109,6 +109,11 @@ def build_unreadable_scan(client: ModelRegistry, version: VersionLocation, reaso
     return _scan_mlmodel_only(client, version, f"The files could not be read: {reason}")
 
 
+def read_mlmodel(client: ModelRegistry, version: VersionLocation) -> Mapping[str, Any]:
+    """Return the parsed MLmodel file, or nothing if it cannot be read."""
+    return _scan_mlmodel_only(client, version, "").description
+
+
 def is_pinned(file: RemoteFile) -> bool:
     """Return whether the store's listing identifies the content, so the file need not be read."""
     return bool(file.sha256) and file.size is not None and file.path != MLMODEL_FILE_NAME

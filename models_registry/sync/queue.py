@@ -2,6 +2,7 @@
 
 from catalog.workers import enqueue
 
+REFRESH_METRICS_TASK = "deployments.refresh_model_metrics"
 CHECK_VERSION_TASK = "models_registry.confirm"
 SYNC_REGISTRY_TASK = "models_registry.sync"
 SYNC_HINTED_MODELS_TASK = "models_registry.look_at_hints"
@@ -24,6 +25,10 @@ def enqueue_hint_sync(registry_id: int) -> None:
 
 def enqueue_version_check(version_id: int) -> None:
     enqueue.enqueue_task(CHECK_VERSION_TASK, version_id, expires=MESSAGE_TTL_SECONDS)
+
+
+def enqueue_metric_refresh(registry_id: int) -> None:
+    enqueue.enqueue_task(REFRESH_METRICS_TASK, registry_id, expires=MESSAGE_TTL_SECONDS)
 
 
 def enqueue_file_scan(registry_id: int) -> None:

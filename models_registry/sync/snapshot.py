@@ -1,19 +1,30 @@
 """Build the snapshot of a model version and its run that is stored at import."""
 
 import hashlib
+import re
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 import orjson
 
-from models_registry.clients.base import RemoteRun, RemoteVersion
+from catalog.artifacts.identity import LOGGED_MODEL_PATH
+from models_registry.clients.base import (
+    MeasurementSource,
+    ModelRegistry,
+    RemoteMeasurements,
+    RemoteRun,
+    RemoteVersion,
+)
+from models_registry.clients.metrics import get_series
 from models_registry.models import ModelVersion, RegisteredModel
 from models_registry.models.registry_kind import DEFAULT_KIND
 
-Metric = dict[str, Any]
-"""One of ``ModelVersion.metrics``."""
-
-_DATASET_FIELDS: Final = frozenset({"dataset", "dataset_digest"})
+_MODEL_ID: Final = r"m-[A-Za-z0-9_-]{1,98}"
+_LOGGED_MODEL_SOURCE: Final = re.compile(rf"models:/({_MODEL_ID})")
+_NO_RUN: Final = (
+    "This version was registered without a run, so parameters, metrics and datasets "
+    "are unavailable."
+)
 MAX_ENTRIES: Final = 2000
 """Limit on a version's parameters, tags or metrics. The rest are dropped with a warning."""
 MAX_VALUE_LENGTH: Final = 5000
@@ -38,7 +49,7 @@ def build_model_version(
     update_live_fields(row, remote)
     row.registered_at = remote.created_at
     row.source, row.run_id, row.run_link = remote.source, remote.run_id[:100], remote.run_link
-    row.mlflow_model_id = (remote.model_id or _parse_logged_model_id(remote.source))[:100]
+    row.mlflow_model_id = (remote.model_id or find_logged_model_id(remote.source))[:100]
     row.registered_by, row.trained_by = remote.registered_by[:254], remote.trained_by[:254]
     row.license, row.card = remote.license[:MAX_VALUE_LENGTH], remote.card
     snapshot_run(row, run)
@@ -63,47 +74,42 @@ def snapshot_run(row: ModelVersion, run: RemoteRun | None) -> None:
         _copy_run_fields(row, run, remarks)
     if not row.registered_by and registry.kind == DEFAULT_KIND:
         remarks.append(
-            "MLflow does not record who registered this version because it has no "
-            "authentication. The user who trained it is treated as its only author."
+            "MLflow does not record who registered a version. The run's user, as the client reported "
+            "it, is treated as its only author."
         )
     row.remarks = remarks
     row.snapshot_digest = compute_snapshot_digest(row)
 
 
-def merge_logged_metrics(row: ModelVersion, logged: Sequence[Metric], remark: str = "") -> None:
-    """Merge an MLflow 3 logged model's metrics into the version's metrics.
+def find_logged_model_id(uri: str, mlmodel: Mapping[str, Any] | None = None) -> str:
+    """Return the ID of the MLflow 3 logged model at a source or download URI, or else in its MLmodel file.
 
-    The run's own metrics keep their values and gain their dataset. For other runs, such as
-    evaluations, the latest value per metric and dataset is added with the run ID.
-
-    Args:
-        logged: The result of ``ModelRegistry.logged_metrics``.
-        remark: A warning, if the metrics could not be fetched.
+    The server returns no ID for a version. A copy has the download URI of its original.
     """
-    own = {_get_metric_key(entry): entry for entry in logged if entry["run"] == row.run_id}
-    for metric in row.metrics:
-        metric |= {
-            name: own[_get_metric_key(metric)][name]
-            for name in _DATASET_FIELDS & own.get(_get_metric_key(metric), {}).keys()
-        }
-    last: dict[tuple[str, ...], Metric] = {}
-    for entry in sorted(logged, key=lambda entry: (entry["step"], entry["at"])):
-        if entry["run"] != row.run_id:
-            series_key = (
-                entry["key"],
-                entry["run"],
-                *(str(entry.get(name, "")) for name in sorted(_DATASET_FIELDS)),
-            )
-            last[series_key] = entry
-    others = sorted(last.values(), key=lambda entry: (entry["key"], -entry["at"], entry["run"]))
-    remarks = list(row.remarks)
-    row.metrics = _truncate_list([*row.metrics, *others], "metrics", remarks)
-    row.remarks = [*remarks, remark] if remark else remarks
-    row.snapshot_digest = compute_snapshot_digest(row)
+    match = _LOGGED_MODEL_SOURCE.fullmatch(uri) or LOGGED_MODEL_PATH.search(uri)
+    model_id = match[1] if match else (mlmodel or {}).get("model_id")
+    return model_id if isinstance(model_id, str) and re.fullmatch(_MODEL_ID, model_id) else ""
 
 
-def _get_metric_key(metric: Metric) -> tuple[str, int, int]:
-    return metric["key"], metric["step"], metric["at"]
+def fetch_measurements(client: ModelRegistry, row: ModelVersion) -> RemoteMeasurements | None:
+    """Return the version's own metrics and parameters, or None if the registry has only the run's."""
+    if not isinstance(client, MeasurementSource):
+        return None
+    return client.measurements(row.run_id, row.mlflow_model_id)
+
+
+def apply_measurements(row: ModelVersion, found: RemoteMeasurements) -> None:
+    """Replace the version's metrics, and add the parameters."""
+    row.metric_remarks = list(found.remarks)
+    metrics = sorted(found.metrics, key=get_series)
+    row.metrics = _truncate_list(metrics, "metrics", row.metric_remarks)
+    if len(metrics) > MAX_ENTRIES:  # a metric must not pass on only some of its datasets
+        row.metrics = [
+            entry for entry in row.metrics if entry["key"] != metrics[MAX_ENTRIES]["key"]
+        ]
+    row.parameters = _truncate_mapping(row.parameters | found.parameters, "parameters", [])
+    if row.mlflow_model_id:
+        row.remarks = [remark for remark in row.remarks if remark != _NO_RUN]
 
 
 def compute_snapshot_digest(row: ModelVersion) -> str:
@@ -123,9 +129,8 @@ def _copy_run_fields(row: ModelVersion, run: RemoteRun, remarks: list[str]) -> N
         remarks,
     )
     row.parameters = _truncate_mapping(run.parameters, "parameters", remarks)
-    row.metrics = _truncate_list(
-        sorted(run.metrics, key=lambda entry: str(entry["key"])), "metrics", remarks
-    )
+    if not run.model_ids:  # otherwise `apply_measurements` supplies those of the right model
+        row.metrics = _truncate_list(sorted(run.metrics, key=get_series), "metrics", remarks)
     row.datasets = _truncate_list(run.datasets, "datasets", remarks)
     row.git_commit = tags.get(f"{_GIT_TAG_PREFIX}commit", run.git_commit)[:64]
     row.git_branch = tags.get(f"{_GIT_TAG_PREFIX}branch", "")[:255]
@@ -160,14 +165,9 @@ def _describe_missing_run(run_id: str, product: str) -> str:
             f"Run {run_id} was deleted in {product}, or the registry's account cannot read its "
             "experiment. Parameters, metrics and datasets are unavailable."
         )
-    return "This version was registered without a run, so parameters, metrics and datasets are unavailable."
+    return _NO_RUN
 
 
 def _parse_bool(value: str) -> bool | None:
     word = value.strip().lower()
     return True if word in _TRUE else False if word in _FALSE else None
-
-
-def _parse_logged_model_id(source: str) -> str:
-    model_id = source.removeprefix("models:/")
-    return model_id if model_id != source and model_id.startswith("m-") else ""

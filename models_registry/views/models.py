@@ -15,7 +15,9 @@ from catalog.permissions import Permission
 from catalog.views.page import Page, PageAction
 from catalog.views.pagination import paginate
 from catalog.views.projects import ProjectPage
+from models_registry.actions.request_metric_refresh import request_metric_refresh
 from models_registry.actions.resolve_finding import resolve_model_finding
+from models_registry.display.metrics import build_metrics_context
 from models_registry.display.sections import get_version_sections
 from models_registry.forms import ModelFilter, ResolveFindingForm, RetrainingRequestForm
 from models_registry.inventory.hooks import MODEL_OVERVIEW
@@ -157,9 +159,21 @@ class ModelVersionPage(Page):
                 (finding, None)
                 for finding in get_display_findings(Finding.objects.filter(version=version))
             ],
+            "metrics": build_metrics_context(version, self.caller),
             "sections": get_version_sections(version, self.caller),
             "crumbs": get_model_breadcrumbs(model),
         }
+
+
+class RefreshMetrics(PageAction, ModelVersionPage):
+    """``/model-versions/<id>/refresh/``."""
+
+    def perform_action(self, fields: dict[str, Any]) -> str:
+        request_metric_refresh(self.version, by=self.caller)
+        return "Reading the latest metrics from MLflow."
+
+    def get_success_url(self) -> str:
+        return reverse("models_registry:version", args=[self.version.pk])
 
 
 def build_registry_context(

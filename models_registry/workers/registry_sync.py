@@ -15,8 +15,6 @@ from common.leases import LeaseLost, generate_holder_name
 from models_registry.actions import apply_alias_update, lease
 from models_registry.actions.check_approvals import check_approvals
 from models_registry.actions.complete_version_import import (
-    NO_LOGGED_METRICS,
-    LoggedMetrics,
     claim_version_import,
     complete_version_import,
     postpone_version_import,
@@ -43,6 +41,7 @@ from models_registry.models import AliasOrder, Hint, ModelVersion, Registry, Syn
 from models_registry.sync.digests import FileScan, build_unreadable_scan, read_files
 from models_registry.sync.identity import describe_version_mismatch, get_current_model_name
 from models_registry.sync.queue import enqueue_file_scan, enqueue_hint_sync
+from models_registry.sync.snapshot import fetch_measurements, find_logged_model_id
 from models_registry.workers.reconcile import ProgressCallback, RegistryReconciler, ignore_progress
 
 LEASE_RENEWAL_SECONDS = 30
@@ -207,9 +206,13 @@ def _finish_import(client: ModelRegistry, version: ModelVersion) -> int:
     scan = _scan_files(client, version)
     if scan is None:
         return 0
-    complete_version_import(
-        version, scan, run, logged=_fetch_logged_metrics(client, version), by=get_system_user()
+    version.mlflow_model_id = version.mlflow_model_id or find_logged_model_id(
+        scan.uri, scan.description
     )
+    measurements = fetch_measurements(
+        client, version
+    )  # last, because evaluation often follows registration
+    complete_version_import(version, scan, run, measurements=measurements, by=get_system_user())
     return 1
 
 
@@ -220,13 +223,9 @@ def _scan_files(client: ModelRegistry, version: ModelVersion) -> FileScan | None
     outage. External stores get a limited number of attempts. Files that MLflow hosts are retried
     indefinitely.
     """
-    location = VersionLocation(
-        version.model.name,
-        version.number,
-        client.download_uri(version.model.name, version.number),
-        version.run_id,
-        version.mlflow_model_id,
-    )
+    uri = client.download_uri(version.model.name, version.number)
+    model_id = version.mlflow_model_id or find_logged_model_id(uri)
+    location = VersionLocation(version.model.name, version.number, uri, version.run_id, model_id)
     try:
         return read_files(client, location, on_progress=_build_lease_renewer(version))
     except RegistryServerError as error:
@@ -237,16 +236,6 @@ def _scan_files(client: ModelRegistry, version: ModelVersion) -> FileScan | None
             return build_unreadable_scan(client, location, error.sentence)
         postpone_version_import(version, f"{prefix} {error.sentence}")
         return None
-
-
-def _fetch_logged_metrics(client: ModelRegistry, version: ModelVersion) -> LoggedMetrics:
-    """Fetch the logged model's metrics. Done last, because evaluation often follows registration."""
-    if not version.mlflow_model_id:
-        return NO_LOGGED_METRICS
-    try:
-        return client.logged_metrics(version.mlflow_model_id), ""
-    except RegistryRejected as error:
-        return [], f"Could not fetch metrics from other runs: {error.sentence}"
 
 
 def _refetch_run(client: ModelRegistry, version: ModelVersion) -> RemoteRun | None:

@@ -25,6 +25,7 @@ POLL_INTERVAL_SECONDS: Final = 5.0
 QUIET_AFTER_SECONDS: Final = 30.0
 QUIET_INTERVALS: Final = {
     "deployments.sweep": 10.0,
+    "deployments.sweep_model_metrics": 30.0,
     "models_registry.sweep": 30.0,
     "models_registry.sweep_retraining": 30.0,
     "admission.sweep": 15.0,

@@ -1,6 +1,6 @@
 """Submit a change request to deploy a release to an environment."""
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
 from django.db import transaction
@@ -10,15 +10,18 @@ from django.utils import timezone
 from audit.recording.record import record
 from catalog.db.validation import check_fields
 from catalog.errors import AlreadyExists, InvalidInput
-from catalog.models import Environment, User
+from catalog.models import ArtifactKind, Environment, User
 from catalog.permissions import Permission, require_permission
 from common.db.compiled_query import compiled_query
 from common.governance import Safeguard, governed
+from models_registry.models import ModelVersion
+from models_registry.sync.metric_updates import schedule_metric_refresh
 from releases.audit_events import ReleaseEvent
 from releases.calendar.start_times import get_request_expiry, resolve_start_time
 from releases.changes.lock_waiters import mark_as_urgent
 from releases.contents.default_reason import build_default_reason
 from releases.contents.values import changes_values, store_values
+from releases.contents.version_changes import VersionChange
 from releases.history import check_rollback, find_rollback_values, has_failed_since_last_success
 from releases.models import AutoPromotion, ChangeKind, ChangeRequest, HelmValues, Release
 from releases.policy.baselines.effective import get_effective_policy
@@ -109,6 +112,8 @@ def open_change_request(  # noqa: PLR0913 -- the origins of a request
     change_request.confirmation_ids = sorted(set(by.confirmation_ids))
     change_request.state_since = timezone.now()
     change_request.expires_at = get_request_expiry(change_request.not_before, policy)
+    # Recovery must not depend on the model registry.
+    change_request.needs_current_metrics = change_request.kind == ChangeKind.PROMOTION
     change_request.save(force_insert=True)
     if promotion is not None:
         promotion.change_request = change_request
@@ -127,8 +132,21 @@ def open_change_request(  # noqa: PLR0913 -- the origins of a request
         content_digest=release.content_digest,
         environment=locked.name,
     )
-    apply_evaluation(change_request, by=by, why="it was submitted")
+    evaluation = apply_evaluation(change_request, by=by, why="it was submitted")
+    _refresh_model_metrics(evaluation.steps)
     return change_request
+
+
+def _refresh_model_metrics(steps: Sequence[VersionChange]) -> None:
+    """Queue a read of the requested models and their champions."""
+    versions = [
+        version.pk
+        for step in steps
+        if step.to.artifact.kind == ArtifactKind.MODEL
+        for version in (step.to, *(deployed.version for deployed in step.present))
+    ]
+    if versions:
+        schedule_metric_refresh(ModelVersion.objects.filter(artifact_version__in=versions))
 
 
 @compiled_query("project")

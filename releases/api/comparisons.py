@@ -55,6 +55,9 @@ class MeasurementSerializer(serializers.Serializer[Any]):
     source = serializers.CharField()  # type: ignore[assignment]  # shadows a base class attribute
     n = serializers.IntegerField(allow_null=True)
     dataset = serializers.CharField()
+    dataset_name = serializers.CharField(
+        help_text="Set if `dataset` is the digest of a named dataset."
+    )
 
 
 @extend_schema_serializer(component_name="MetricLine")
@@ -224,6 +227,7 @@ def _serialize_measure(measure: MetricMeasurement | None) -> dict[str, Any] | No
         "source": measure.source,
         "n": measure.n,
         "dataset": measure.dataset,
+        "dataset_name": measure.dataset_name,
     }
 
 

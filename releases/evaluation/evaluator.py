@@ -167,9 +167,10 @@ class ChangeRequestEvaluation:
         )
 
     @property
-    def is_dry_run_pending(self) -> bool:
-        """Whether the target's dry run must finish before approvals are requested."""
-        return self.dry_run is not None and self.dry_run.result == DryRunResult.WAITING
+    def is_pending(self) -> bool:
+        """Whether a model's metrics or the target's dry run must arrive before the request moves on."""
+        awaits_dry_run = self.dry_run is not None and self.dry_run.result == DryRunResult.WAITING
+        return any(gate.is_pending for gate in self.gates) or (awaits_dry_run and not self.blocking)
 
     @property
     def quorum(self) -> Quorum[int]:

@@ -6,6 +6,7 @@ from typing import Any, Final, NamedTuple
 
 from releases.evidence.current_reports import NO_REPORTS, CurrentReports
 from releases.gates import GateOutcome
+from releases.gates.measurements import ReplacedFailure
 from releases.gates.violations import UNLISTED_FINDINGS_MARKER, Violations, fingerprint
 from releases.models import Evidence, ReleaseItem, Waiver
 from releases.states import GateVerdict
@@ -42,6 +43,9 @@ class GateFinding(NamedTuple):
     reads_validation: bool = False
     unless_waived: GateOutcome | None = None
     """The warning that replaces a failure. A waiver comes first, because approvals may rest on it."""
+    replaced_failures: Sequence[ReplacedFailure] = ()
+    is_pending: bool = False
+    """Whether a worker is about to read its input. The request stays in checking until then."""
 
     @property
     def violations(self) -> Violations:

@@ -20,6 +20,7 @@ from releases.contents.authorship import ReleaseAuthors
 from releases.evaluation.expired_evidence import TIME_BEFORE_ANY_EXPIRY, downgrade_expiry_to_warning
 from releases.evaluation.gate_finding import GateFinding
 from releases.evaluation.known_authors import check_known_authors
+from releases.evaluation.model_metrics import require_current_metrics
 from releases.evaluation.prior_verification import check_prior_verification
 from releases.evaluation.redundant_reports import find_redundant_reports
 from releases.evaluation.running_vulnerabilities import (
@@ -45,7 +46,7 @@ from releases.policy.document import Policy
 from releases.validation.status import load_validation_statuses
 
 
-def evaluate_gates(
+def evaluate_gates(  # noqa: PLR0913 -- optional context
     change_request: ChangeRequest,
     policy: Policy,
     items: Sequence[ReleaseItem],
@@ -55,6 +56,7 @@ def evaluate_gates(
     *,
     diff: Mapping[str, Any] | None = None,
     restored: ChangeRequest | None = None,
+    before: int | None = None,
 ) -> list[GateFinding]:
     """Return one finding per gate and item, and those about the release as a whole.
 
@@ -62,9 +64,10 @@ def evaluate_gates(
         involvement: whose VEX statements do not count.
         diff: the rendered diff, empty while there is none yet; None if the target renders nothing.
         restored: the request that a rollback returns to.
+        before: the request's deployment, if it has one, to compare with the champions that it replaced.
     """
     reports = load_current_reports(change_request, items, _get_evidence_kinds(policy))
-    judges = build_comparison_evaluator(change_request, policy, items, at)
+    judges = build_comparison_evaluator(change_request, policy, items, at, before)
     versions = [item.artifact_version for item in items]
     kinds = {gate.evidence for gate in policy.gates if gate.evidence}
     related = load_related_reports(change_request.release_id, versions, kinds, reports)
@@ -97,15 +100,21 @@ def evaluate_gates(
     pairs = build_gate_items(policy, items)
 
     def evaluate_all(inputs: GateInputs) -> list[GateFinding]:
+        evaluator = inputs.judges and replace(inputs.judges, manual_reports=inputs.uploaders)
+        inputs = replace(inputs, judges=evaluator)
         return [
-            finding for gate in policy.gates for finding in evaluate_on_items(gate, pairs, inputs)
+            require_current_metrics(finding, gate, evaluator)
+            for gate in policy.gates
+            for finding in evaluate_on_items(gate, pairs, inputs)
         ]
 
     findings = evaluate_all(gate_inputs)
     if change_request.kind == ChangeKind.ROLLBACK and not all(
         result.is_passing for result in findings
     ):
-        judges = build_comparison_evaluator(change_request, policy, items, TIME_BEFORE_ANY_EXPIRY)
+        judges = build_comparison_evaluator(
+            change_request, policy, items, TIME_BEFORE_ANY_EXPIRY, before
+        )
         uploaders = {
             **gate_inputs.uploaders,
             **find_manual_uploaders(judges.reports if judges else ()),

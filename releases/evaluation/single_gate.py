@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
+from functools import partial
 from typing import Any
 
 from releases.approvals.duties.involvement import ChangeInvolvement
@@ -14,6 +15,7 @@ from releases.approvals.duties.manual_evidence import (
 from releases.evaluation.expired_evidence import TIME_BEFORE_ANY_EXPIRY
 from releases.evaluation.gate_finding import GateFinding
 from releases.evaluation.manifest_gates import evaluate_on_diff, reads_manifest_diff
+from releases.evaluation.model_metrics import add_registry_metrics
 from releases.evaluation.running_vulnerabilities import (
     SCAN_KIND,
     Vulnerabilities,
@@ -24,6 +26,7 @@ from releases.evidence.related_reports import RelatedReports, find_overriding_re
 from releases.gates import Gate as PolicyGate
 from releases.gates import GateContext, GateItem, GateOutcome, GateReport, evaluate_on_reports
 from releases.gates.evaluate import combine_outcomes
+from releases.gates.multi_report import select_reports
 from releases.gates.references import reads_variable
 from releases.gates.vex import describe_suppressed, get_vex_statements, suppress_findings
 from releases.gates.violations import find_unwaived_violations
@@ -185,6 +188,7 @@ def _evaluate_on_item(
             result.expires_at,
             inputs=result.inputs,
             sources=result.sources,
+            replaced_failures=result.replaced_failures,
         )
     version = item.artifact_version_id
     card = gate_inputs.cards.get(version) if gate_inputs.cards and reads_card(gate) else None
@@ -218,18 +222,17 @@ def _evaluate_on_item(
     ignored = gate_inputs.ignored_vulnerabilities.get(item.artifact_version.artifact_id)
     if ignored and gate.evidence == SCAN_KIND:
         gate_reports = [ignore_vulnerabilities(report, ignored) for report in gate_reports]
-    outcome = evaluate_on_reports(
+    evaluate = partial(
+        evaluate_on_reports,
         gate,
         item_data,
-        gate_reports,
-        gate_inputs.context,
-        TIME_BEFORE_ANY_EXPIRY if gate_inputs.ignores_expiry else gate_inputs.at,
-        card.gate_input if card else None,
+        context=gate_inputs.context,
+        now=TIME_BEFORE_ANY_EXPIRY if gate_inputs.ignores_expiry else gate_inputs.at,
+        card=card.gate_input if card else None,
         missing=reports.missing,
     )
-    if vex_note:
-        outcome = outcome.with_note(after=vex_note)
-    return GateFinding(
+    outcome = evaluate(gate_reports).with_note(after=vex_note)
+    finding = GateFinding(
         gate.name,
         item,
         outcome,
@@ -240,6 +243,10 @@ def _evaluate_on_item(
         inputs=tuple(inputs),
         sources=reports.rows,
     )
+    if gate_inputs.judges is None or not gate.reads_model_metrics:
+        return finding
+    own_reports = select_reports(gate, gate_reports)
+    return add_registry_metrics(finding, gate, item_data, own_reports, gate_inputs.judges, evaluate)
 
 
 def _apply_vex(

@@ -29,6 +29,7 @@ class MetricThreshold:
         min_absolute_change: the required improvement over the champion; if negative, the allowed
             regression.
         min_relative_change: the same, as a fraction of the champion's value.
+        dataset: the name or digest of the data; if empty, the value on every dataset must pass.
     """
 
     metric: str
@@ -37,6 +38,7 @@ class MetricThreshold:
     threshold: Decimal | None = None
     min_absolute_change: Decimal | None = None
     min_relative_change: Decimal | None = None
+    dataset: str = ""
 
     @property
     def needs_champion(self) -> bool:

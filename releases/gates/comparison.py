@@ -6,7 +6,7 @@ amount, if that is zero).
 """
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from decimal import Decimal
 from fnmatch import fnmatchcase
 from typing import Final
@@ -18,12 +18,15 @@ from releases.gates.measurements import (
     MetricKey,
     MetricMeasurement,
     MetricMeasurementSet,
-    select_measurement_pairs,
+    ReplacedFailure,
+    digest_values,
+    pair_measurements,
 )
 from releases.states import GateVerdict
 
 #: MLflow's smallest improvement over a champion whose value is zero.
 _MIN_IMPROVEMENT: Final = Decimal("1e-10")
+_MAX_DATASETS: Final = 5
 _USE_VERSION: Final = "Use a version whose "
 _WORST_FIRST: Final = (GateVerdict.FAIL, GateVerdict.INCONCLUSIVE, GateVerdict.WARN)
 
@@ -45,6 +48,7 @@ class ComparisonInputs:
     champion_measures: MetricMeasurementSet = field(default_factory=MetricMeasurementSet)
     why_not_compared: str = ""
     kind: str = ""
+    has_manual_reports: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,6 +56,8 @@ class _MetricResult:
     verdict: GateVerdict
     message: str
     remedy: str = ""
+    explanation: str = ""
+    """The message with the dataset. Waivers compare the message, so it stays as released."""
 
 
 def evaluate_comparison(
@@ -64,7 +70,7 @@ def evaluate_comparison(
         for result in _check_threshold(threshold, item, inputs)
     ]
     results = [
-        _MetricResult(gate.failure_verdict, result.message, result.remedy)
+        replace(result, verdict=gate.failure_verdict)
         if result.verdict == GateVerdict.FAIL
         else result
         for result in results
@@ -84,11 +90,61 @@ def evaluate_comparison(
     )
     deciding = [result for result in results if result.verdict != GateVerdict.PASS] or results
     remedies = [result.remedy for result in deciding if result.remedy]
+    explanations = dict.fromkeys(result.explanation or result.message for result in deciding)
     return GateOutcome(
         verdict,
         f"{item}: {' '.join(dict.fromkeys(result.message for result in deciding))}",
         (gate.satisfied_by or _join_remedies(remedies)) if verdict != GateVerdict.PASS else "",
+        explanation=f"{item}: {' '.join(explanations)}",
         applicable=has_measured or verdict != GateVerdict.PASS,
+    )
+
+
+def digest_compared_values(compare: ComparisonCheck, inputs: ComparisonInputs) -> list[str]:
+    """Return the digests of the challenger's and of the champion's values that the gate reads."""
+    pairs = [(row, other) for _, row, other in _iter_pairs(compare, inputs)]
+    return [digest_values(filter(None, (pair[side] for pair in pairs))) for side in (0, 1)]
+
+
+def find_replaced_failures(
+    compare: ComparisonCheck, item: GateItem, inputs: ComparisonInputs
+) -> Iterator[ReplacedFailure]:
+    """Yield the earlier values, on either side, with which a requirement that is met now would fail."""
+
+    def fails(
+        threshold: MetricThreshold, row: MetricMeasurement, other: MetricMeasurement | None
+    ) -> bool:
+        results = _check_measurement(threshold, row, other, item, inputs)
+        return any(result.verdict != GateVerdict.PASS for result in results)
+
+    for threshold, row, other in _iter_pairs(compare, inputs):
+        if fails(threshold, row, other):
+            continue
+        for value in row.earlier:
+            if fails(threshold, replace(row, value=value), other):
+                yield ReplacedFailure(row, value)
+        for value in other.earlier if other else ():
+            if other and fails(threshold, row, replace(other, value=value)):
+                yield ReplacedFailure(other, value, str(inputs.champion))
+
+
+def _iter_pairs(
+    compare: ComparisonCheck, inputs: ComparisonInputs
+) -> Iterator[tuple[MetricThreshold, MetricMeasurement, MetricMeasurement | None]]:
+    for threshold in compare.metrics:
+        for key in _find_metric_keys(threshold, inputs):
+            for row, other in _pair(threshold, key, inputs):
+                if other or threshold.threshold is not None:
+                    yield threshold, row, other
+
+
+def _pair(
+    threshold: MetricThreshold, key: MetricKey, inputs: ComparisonInputs
+) -> list[tuple[MetricMeasurement, MetricMeasurement | None]]:
+    return pair_measurements(
+        inputs.challenger.get(key, threshold.dataset),
+        inputs.champion_measures.get(key) if _uses_champion(threshold, inputs) else (),
+        has_manual_reports=inputs.has_manual_reports,
     )
 
 
@@ -123,11 +179,9 @@ def _check_threshold(
     threshold: MetricThreshold, item: GateItem, inputs: ComparisonInputs
 ) -> Iterator[_MetricResult]:
     keys = _find_metric_keys(threshold, inputs)
-    unmeasured = [
-        slice_ for _, slice_ in keys if not inputs.challenger.get((threshold.metric, slice_))
-    ]
+    unmeasured = [key[1] for key in keys if not inputs.challenger.get(key, threshold.dataset)]
     if unmeasured or not keys:
-        yield _missing_metric_result(threshold, item, unmeasured or [threshold.slice], inputs.kind)
+        yield _missing_metric_result(threshold, item, unmeasured or [threshold.slice], inputs)
     for key in keys:
         yield from _check_metric(threshold, key, item, inputs)
 
@@ -155,16 +209,15 @@ def _uses_champion(threshold: MetricThreshold, inputs: ComparisonInputs) -> bool
 def _check_metric(
     threshold: MetricThreshold, key: MetricKey, item: GateItem, inputs: ComparisonInputs
 ) -> Iterator[_MetricResult]:
-    champion_values = (
-        inputs.champion_measures if _uses_champion(threshold, inputs) else MetricMeasurementSet()
-    )
-    for measurement, champion_measurement in select_measurement_pairs(
-        inputs.challenger, champion_values, key
-    ):
-        if measurement is not None:  # missing values are reported once for all slices
-            yield from _check_measurement(
-                threshold, measurement, champion_measurement, item, inputs
-            )
+    pairs = _pair(threshold, key, inputs)  # missing values are reported once for all slices
+    for row, other in pairs:
+        if other or threshold.threshold is not None or len(pairs) == 1:
+            for result in _check_measurement(threshold, row, other, item, inputs):
+                yield replace(result, explanation=result.message.replace(row.name, row.label, 1))
+    # Versions are usually trained on different data, so one shared dataset is enough.
+    is_unpaired = pairs and not any(other for _, other in pairs)
+    if is_unpaired and _uses_champion(threshold, inputs) and inputs.champion:
+        yield _not_compared_result([row for row, _ in pairs], inputs.champion, inputs)
 
 
 def _check_measurement(
@@ -181,29 +234,44 @@ def _check_measurement(
         yield _check_bound(
             threshold, measurement, measurement.value, threshold.threshold, "the requirement"
         )
-    if _uses_champion(threshold, inputs) and inputs.champion is not None:
+    if champion_measurement and inputs.champion:
         yield from _compare_with_champion(
-            threshold, measurement, champion_measurement, inputs.champion, inputs.kind
+            threshold, measurement, champion_measurement, inputs.champion
         )
+
+
+def _not_compared_result(
+    measurements: Sequence[MetricMeasurement], champion: GateItem, inputs: ComparisonInputs
+) -> _MetricResult:
+    measurement = measurements[0]
+    if others := inputs.champion_measures.get(measurement.key):
+        return _MetricResult(
+            GateVerdict.INCONCLUSIVE,
+            f"{measurement.name} cannot be compared: it was measured on {_list_datasets(measurements)}, "
+            f"and for the champion {champion} on {_list_datasets(others)}.",
+            "Evaluate both versions on the same dataset.",
+        )
+    return _MetricResult(
+        GateVerdict.INCONCLUSIVE,
+        f"The champion {champion} has no {measurement.name}, so nothing can be compared.",
+        messages.suggest_upload(inputs.kind, champion)
+        if inputs.kind
+        else f"Measure {champion} on the same data and upload its {measurement.metric}"
+        f"{' in a fairness report' if measurement.slice else ' as evidence of kind metrics'}.",
+    )
+
+
+def _list_datasets(measurements: Sequence[MetricMeasurement]) -> str:
+    labels = sorted({row.dataset_label or "unnamed data" for row in measurements})
+    return ", ".join(labels[:_MAX_DATASETS]) + (" and others" if labels[_MAX_DATASETS:] else "")
 
 
 def _compare_with_champion(
     threshold: MetricThreshold,
     measurement: MetricMeasurement,
-    champion_measurement: MetricMeasurement | None,
+    champion_measurement: MetricMeasurement,
     champion: GateItem,
-    kind: str,
 ) -> Iterator[_MetricResult]:
-    if champion_measurement is None:
-        yield _MetricResult(
-            GateVerdict.INCONCLUSIVE,
-            f"The champion {champion} has no {measurement.name}, so nothing can be compared.",
-            messages.suggest_upload(kind, champion)
-            if kind
-            else f"Measure {champion} on the same data and upload its {measurement.metric}"
-            f"{' in a fairness report' if measurement.slice else ' as evidence of kind metrics'}.",
-        )
-        return
     if champion_measurement.value is None:
         yield _invalid_number_result(champion_measurement, champion)
         return
@@ -258,10 +326,10 @@ def _check_bound(
 
 
 def _missing_metric_result(
-    threshold: MetricThreshold, item: GateItem, slices: Sequence[str], kind: str
+    threshold: MetricThreshold, item: GateItem, slices: Sequence[str], inputs: ComparisonInputs
 ) -> _MetricResult:
     """Report a required metric that has no value. The slice "" is the overall value."""
-    metric = threshold.metric
+    metric, kind = threshold.metric, inputs.kind
     if kind:
         message = f"No value was reported for {metric}."
         return _MetricResult(GateVerdict.INCONCLUSIVE, message, messages.suggest_upload(kind, item))
@@ -277,10 +345,13 @@ def _missing_metric_result(
         upload_hint = f"Upload a fairness report with {'those slices' if several else 'that slice'}"
         metrics = ", ".join(f"{metric}__{name_of_slice}" for name_of_slice in slices)
         logged = f"the metric{'s' if several else ''} {metrics}"
+    name += f" on the dataset {threshold.dataset}" if threshold.dataset else ""
+    if others := inputs.challenger.get((metric, slices[0])):
+        name += f", only on {_list_datasets(others)}"
     return _MetricResult(
         GateVerdict.INCONCLUSIVE,
         f"No value was reported for {name}.",
-        f"{upload_hint} for {item}, or log {logged} in its training run before it is registered.",
+        f"{upload_hint} for {item}. {messages.suggest_logging(logged, is_alternative=True)}",
     )
 
 

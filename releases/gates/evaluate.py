@@ -163,7 +163,7 @@ def _find_report_problem(
     gate: Gate, kind: str, item: GateItem, evidence: GateReport | None, now: datetime
 ) -> tuple[GateVerdict, str] | None:
     if evidence is None:
-        return GateVerdict.INCONCLUSIVE, messages.describe_missing_report(kind, item)
+        return GateVerdict.INCONCLUSIVE, messages.describe_missing_report(kind, item, gate.dataset)
     if evidence.kind != kind:
         raise ValueError(f"Gate {gate.name} reads {kind}, not {evidence.kind}.")
     if evidence.valid_until is not None and evidence.valid_until <= now:

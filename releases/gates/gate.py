@@ -5,11 +5,14 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime
 from enum import StrEnum
 from fnmatch import fnmatchcase
+from typing import Final
 
 from common.canonical import Json
 from releases.gates.checks import ComparisonCheck, FairnessCheck, LicenseCheck, ReproducibilityCheck
 from releases.states import GateVerdict
 from report_formats.outcomes import EvidenceOutcome
+
+METRICS_KIND: Final = "metrics"
 
 
 class GateFailureAction(StrEnum):
@@ -129,7 +132,8 @@ class Gate:
 
     `evidence` is the kind of report it reads, if any. Findings suppressed by reports of the kind
     `excused_by` are ignored. With `require_ci`, a manually uploaded report blocks. With `per_release`,
-    the gate is evaluated once, on the reports about the release as a whole.
+    the gate is evaluated once, on the reports about the release as a whole. With `dataset`, an
+    expression reads only the metrics that were measured on it.
     """
 
     name: str
@@ -148,6 +152,19 @@ class Gate:
     excused_by: str | None = None
     require_ci: bool = False
     per_release: bool = False
+    dataset: str = ""
+
+    @property
+    def reads_model_metrics(self) -> bool:
+        """Whether the metrics in a model's registry can affect the outcome."""
+        if self.compare:
+            return not self.evidence
+        return self.evidence == METRICS_KIND and not self.per_release
+
+    @property
+    def needs_uploaded_report(self) -> bool:
+        """Whether it restricts where its report comes from."""
+        return self.require_ci or "signed_by" in self.expression
 
     @property
     def reads_reports(self) -> bool:

@@ -1,9 +1,14 @@
 """The metric values of a model version, from all sources."""
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
+from datetime import datetime
 from decimal import Decimal
-from typing import TypeAlias
+from typing import Final, NamedTuple, TypeAlias
+
+from common.canonical import canonical_digest
+
+_SHORT_DIGEST_LENGTH: Final = 8
 
 MetricKey: TypeAlias = tuple[str, str]
 """A metric and a slice; the slice is empty for the overall value."""
@@ -21,6 +26,8 @@ class MetricMeasurement:
         dataset: the digest or name of the evaluation data, if known.
         report: the report's name, which distinguishes reports of the same source.
         environment: where it was measured, if the report says so.
+        dataset_name: the data's name, if ``dataset`` is its digest.
+        earlier: the lowest and the highest result that this value replaced.
     """
 
     metric: str
@@ -32,6 +39,10 @@ class MetricMeasurement:
     dataset: str = ""
     report: str = ""
     environment: str = ""
+    dataset_name: str = ""
+    is_from_registry: bool = False
+    measured_at: datetime | None = None
+    earlier: tuple[Decimal, ...] = ()
 
     @property
     def key(self) -> MetricKey:
@@ -40,6 +51,47 @@ class MetricMeasurement:
     @property
     def name(self) -> str:
         return f"{self.metric} for {self.slice}" if self.slice else self.metric
+
+    @property
+    def dataset_label(self) -> str:
+        """The dataset for display, such as ``holdout (c4cf349b)``."""
+        if not self.dataset_name:
+            return self.dataset
+        return f"{self.dataset_name} ({self.dataset.rpartition(':')[2][:_SHORT_DIGEST_LENGTH]})"
+
+    @property
+    def label(self) -> str:
+        """The name with the dataset."""
+        return f"{self.name} on {self.dataset_label}" if self.dataset else self.name
+
+    def has_same_data(self, other: "MetricMeasurement") -> bool:
+        """Compare the digests or, if a value has none, the names.
+
+        Two values without a dataset match. So do two uploaded reports unless both state one.
+        """
+        if not (self.dataset and other.dataset):
+            return self.dataset == other.dataset or not (
+                self.is_from_registry or other.is_from_registry
+            )
+        return (
+            self.dataset in {other.dataset, other.dataset_name}
+            or other.dataset == self.dataset_name
+        )
+
+
+class ReplacedFailure(NamedTuple):
+    """A value that passes a gate, and the one that it replaced, which does not."""
+
+    measurement: MetricMeasurement
+    value: Decimal
+    champion: str = ""
+    """Set if the values are the champion's."""
+
+
+def digest_values(measurements: Iterable[MetricMeasurement]) -> str:
+    """Return a digest of the values alone, without their sources and times."""
+    values = sorted([row.name, str(row.value)] for row in measurements)
+    return canonical_digest({"measurements": values})
 
 
 def float_to_decimal(value: float) -> Decimal:
@@ -63,35 +115,57 @@ class MetricMeasurementSet:
     def __iter__(self) -> Iterator[MetricKey]:
         return iter(self.by_key)
 
-    def get(self, key: MetricKey) -> Sequence[MetricMeasurement]:
-        return self.by_key.get(key, ())
+    def get(self, key: MetricKey, dataset: str = "") -> Sequence[MetricMeasurement]:
+        """Return the key's measurements, optionally on the dataset with this name or digest."""
+        rows = self.by_key.get(key, ())
+        return [row for row in rows if not dataset or dataset in {row.dataset, row.dataset_name}]
 
 
-def select_measurement_pair(
-    challenger: MetricMeasurementSet, champion: MetricMeasurementSet, key: MetricKey
-) -> tuple[MetricMeasurement | None, MetricMeasurement | None]:
-    """Return the two measurements to compare: from the first source that has both, else the first of each."""
-    others = {measurement.source: measurement for measurement in reversed(champion.get(key))}
-    for measurement in challenger.get(key):
-        if measurement.source in others:
-            return measurement, others[measurement.source]
-    return next(iter(challenger.get(key)), None), next(iter(champion.get(key)), None)
+def pair_measurements(
+    challenger: Sequence[MetricMeasurement],
+    champion: Sequence[MetricMeasurement],
+    *,
+    has_manual_reports: bool = False,
+) -> list[tuple[MetricMeasurement, MetricMeasurement | None]]:
+    """Return each value of one metric that counts, with the champion's value on the same data, if any.
 
-
-def select_measurement_pairs(
-    challenger: MetricMeasurementSet, champion: MetricMeasurementSet, key: MetricKey
-) -> list[tuple[MetricMeasurement | None, MetricMeasurement | None]]:
-    """Return all pairs to compare. If several reports measure the same metric, each one counts."""
-    measure, other = select_measurement_pair(challenger, champion, key)
-    if measure is None:
-        return [(None, other)]
-    by_report = {
-        measurement.report: measurement
-        for measurement in champion.get(key)
-        if other and measurement.source == other.source
-    }
-    return [
-        (measurement, by_report.get(measurement.report, other))
-        for measurement in challenger.get(key)
-        if measurement.source == measure.source
+    The values of the first source that both versions have count, and so does every value with a dataset.
+    Only a report from CI replaces a registry value without one.
+    """
+    sources = {_get_source_kind(row) for row in champion}
+    kinds = [_get_source_kind(row) for row in challenger]
+    source = next((kind for kind in kinds if kind in sources), kinds[0] if kinds else "")
+    counted = [
+        row
+        for row in challenger
+        if _get_source_kind(row) == source
+        or row.dataset
+        or (row.is_from_registry and has_manual_reports)
     ]
+    hidden = [row.value for row in challenger if row.is_from_registry and row not in counted]
+    replaced = tuple(value for value in hidden if value is not None)
+    return [
+        (
+            row if row.is_from_registry else replace(row, earlier=replaced),
+            _find_counterpart(row, champion),
+        )
+        for row in counted
+    ]
+
+
+def _get_source_kind(measurement: MetricMeasurement) -> str:
+    return "registry" if measurement.is_from_registry else measurement.source
+
+
+def _find_counterpart(
+    row: MetricMeasurement, champion: Sequence[MetricMeasurement]
+) -> MetricMeasurement | None:
+    return max(
+        filter(row.has_same_data, champion),
+        key=lambda other: (
+            bool(other.dataset) == bool(row.dataset),
+            _get_source_kind(other) == _get_source_kind(row),
+            other.report == row.report,
+        ),
+        default=None,
+    )

@@ -29,8 +29,8 @@ def format_report_name(kind: str) -> str:
     return get_evidence_kind(kind).report
 
 
-def describe_missing_report(kind: str, item: GateItem) -> str:
-    return f"No {format_report_name(kind)} for {item}."
+def describe_missing_report(kind: str, item: GateItem, dataset: str = "") -> str:
+    return f"No {format_report_name(kind)} for {item}{dataset and f' on the dataset {dataset}'}."
 
 
 def describe_missing_card(gate: Gate, item: GateItem) -> tuple[str, str]:
@@ -71,6 +71,13 @@ def describe_missing_parts(kind: str, item: GateItem, check: str, numbers: Seque
 
 def suggest_upload(kind: str, item: GateItem) -> str:
     return f"Upload a {format_report_name(kind)} for {item} as evidence of kind {kind}."
+
+
+def suggest_logging(name: str, *, is_alternative: bool = False) -> str:
+    return (
+        f"{'Or log' if is_alternative else 'Log'} {name} for this model in MLflow: evaluate its models:/m-… "
+        "URI, or pass model_id."
+    )
 
 
 def suggest_fix(gate: Gate, item: GateItem) -> str:

@@ -32,6 +32,8 @@ def evaluate_on_reports(
     Args:
         missing: check name → the numbers of its missing parts.
     """
+    if gate.dataset and reports and not (reports := select_reports(gate, reports)):
+        missing = {}
     if len(reports) < 2 and not missing:  # noqa: PLR2004 -- none, or the only one
         return evaluate_gate(gate, item, reports[0] if reports else None, context, now, card)
     results: list[GateOutcome] = []
@@ -69,6 +71,11 @@ def evaluate_on_reports(
         satisfied_by=remedy or outcome.satisfied_by,
         details=outcome.violations,
     )
+
+
+def select_reports(gate: Gate, reports: Sequence[GateReport]) -> list[GateReport]:
+    """Return the reports on the gate's dataset, if it names one."""
+    return [row for row in reports if not gate.dataset or row.facts.get("dataset") == gate.dataset]
 
 
 def _may_be_inconclusive(report: GateReport) -> bool:

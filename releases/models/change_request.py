@@ -174,6 +174,8 @@ class ChangeRequest(Confirmable):
         models.CharField(max_length=64), null=True, blank=True, editable=False
     )
     """If it was rejected, the commits that it would have added. Null before 0.5.0."""
+    needs_current_metrics = models.BooleanField(default=False, db_default=False, editable=False)
+    """Whether gates wait for model metrics that were read after the submission. False before 0.5.0."""
     unknown_authors = models.JSONField(null=True, blank=True, editable=False)
     """The authors without an account at the last evaluation, with ``{}`` for one who has no name.
 

@@ -17,6 +17,7 @@ from django.db.models import (
 )
 
 from catalog.artifacts.identity import (
+    LOGGED_MODEL_PATH,
     find_fact_sources,
     find_same_content,
     has_any_digest,
@@ -62,7 +63,7 @@ def find_release_quarantines(
 ) -> list[QuarantineMatch]:
     """Return all quarantines on the release's content, including removed ones, oldest first.
 
-    Runs one query, unless it has a hosted model or shares a digest with another quarantined release.
+    Runs one query, unless it has a model or shares a digest with another quarantined release.
     """
     names = _name_digests(versions) | {release.content_digest: f"Release {release.version}"}
     newest = max(versions, key=lambda version: version.pk, default=None)
@@ -79,17 +80,22 @@ def find_release_quarantines(
 
 
 def find_version_quarantines(version: ArtifactVersion) -> list[QuarantineMatch]:
-    """Return the active quarantines on one version's content; one query, except for a hosted model."""
+    """Return the active quarantines on one version's content; one query, except for a model."""
     names, project_id = _name_digests([version]), version.artifact.project_id
     quarantines = _load_quarantines(project_id, list(names), _list_digests([version]), [])
     return get_active_quarantines(_match(quarantines, names, project_id))
 
 
 def _name_digests(versions: Sequence[ArtifactVersion]) -> dict[str, str]:
-    """Return the version's name for each of its digests, and those of a hosted model's earlier settings."""
-    hosted = [version for version in versions if version.artifact.kind == ArtifactKind.HOSTED_MODEL]
-    sources = find_fact_sources(hosted)
-    names = {other.digest: str(version) for version in hosted for other in sources[version.pk]}
+    """Return the version's name for its digests, a hosted model's earlier ones and those of model copies."""
+    models = [
+        version
+        for version in versions
+        if version.artifact.kind == ArtifactKind.HOSTED_MODEL
+        or LOGGED_MODEL_PATH.search(version.uri)
+    ]
+    sources = find_fact_sources(models)
+    names = {other.digest: str(version) for version in models for other in sources[version.pk]}
     return names | {digest: str(version) for version in versions for digest in version.digests}
 
 

@@ -3,6 +3,7 @@
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from itertools import islice
 from typing import Final
 
 from django.template.defaultfilters import pluralize
@@ -16,6 +17,7 @@ from releases.evaluation.evaluator import ChangeRequestEvaluation
 from releases.evaluation.failed_reports import Replacement, find_failed_reports
 from releases.evaluation.manifest_gates import reads_manifest_diff
 from releases.evaluation.regrouping import find_regrouped_releases
+from releases.gates.comparison import format_decimal
 from releases.history.refused_commits import find_refused_commits
 from releases.models import ChangeRequest, Evidence
 from releases.risks.earlier_requests import find_in_earlier_requests
@@ -26,6 +28,7 @@ from report_formats.discovery import get_evidence_kind
 from report_formats.outcomes import EvidenceOutcome
 
 MAX_FAILED_REPORTS: Final = 5
+MAX_REPLACED_METRICS: Final = 10
 MAX_VALUE_KEYS: Final = 20
 
 
@@ -40,6 +43,7 @@ def find_evaluated_risks(
         *earlier,
         *_find_refused_commits(change_request, evaluation, earlier),
         *_find_failed_reports(evaluation),
+        *islice(_find_replaced_metrics(evaluation), MAX_REPLACED_METRICS),
         *(Risk("regrouped_release", text, severity=Severity.SERIOUS) for text in regrouped),
         *_find_side_effects(change_request, evaluation),
         *_find_claims(change_request, evaluation),
@@ -89,6 +93,17 @@ def _find_failed_reports(evaluation: ChangeRequestEvaluation) -> Iterator[Risk]:
     if count := len(risks[MAX_FAILED_REPORTS:]):
         message = f"{count} more report{pluralize(count)} failed."
         yield Risk("failed_report", message, "#cr-reports", "View reports")
+
+
+def _find_replaced_metrics(evaluation: ChangeRequestEvaluation) -> Iterator[Risk]:
+    for gate in evaluation.gates:
+        for row, earlier, champion in gate.replaced_failures:
+            if gate.item and row.value is not None:
+                message = (
+                    f"{champion or gate.item.artifact_version}: {row.label} is {format_decimal(row.value)}, "
+                    f"replacing {format_decimal(earlier)}, with which the gate {gate.gate} fails."
+                )
+                yield Risk("replaced_metric", message, severity=Severity.SERIOUS)
 
 
 def _has_only_findings(report: Evidence) -> bool:

@@ -11,14 +11,16 @@ from collections.abc import Iterator, Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
+from functools import cached_property
 from itertools import chain
 from typing import Any, Final
 
 from django.db.models import F, Q
 from django.utils import timezone
 
-from catalog.models import ArtifactVersion, Environment, UserKind
+from catalog.models import ArtifactKind, ArtifactVersion, Environment, UserKind
 from models_registry.inventory.tiers import find_risk_tiers
+from models_registry.models import ModelVersion
 from releases.approvals.duties.manual_evidence import block_manual_evidence
 from releases.approvals.eligibility import find_rule_members
 from releases.contents.deployed_versions import DeployedVersion
@@ -369,7 +371,7 @@ class _Replayer:
                 if not gate.applies_to.includes(own_item):
                     continue
                 gate_item = context.release_item if gate.per_release else own_item
-                if _has_no_input_history(gate):
+                if _has_no_input_history(gate) or self._reads_registry(gate, item):
                     yield self._reuse_stored_result(gate, request, item, results)
                     continue
                 if reads_manifest_diff(gate) and (diff := request.dry_run.get("diff")):
@@ -386,6 +388,19 @@ class _Replayer:
                 yield outcome.outcome, outcome.message
         yield from self._check_prior_verification(request, past, at, waived)
         yield self._check_authors(results)
+
+    def _reads_registry(self, gate: Gate, item: ReleaseItem) -> bool:
+        is_model = item.artifact_version.artifact.kind == ArtifactKind.MODEL
+        return (
+            gate.reads_model_metrics
+            and is_model
+            and item.artifact_version_id in self._imported_models
+        )
+
+    @cached_property
+    def _imported_models(self) -> set[int]:
+        rows = ModelVersion.objects.filter(model__registry__project=self.environment.project_id)
+        return set(rows.values_list("artifact_version", flat=True))
 
     def _reuse_stored_result(
         self,

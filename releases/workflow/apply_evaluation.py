@@ -101,7 +101,7 @@ def _is_state_current(change_request: ChangeRequest, evaluation: ChangeRequestEv
     )
     match change_request.state:
         case ChangeRequestState.CHECKING:
-            return is_same_statement and not evaluation.blocking and evaluation.is_dry_run_pending
+            return is_same_statement and evaluation.is_pending
         case ChangeRequestState.BLOCKED:
             return is_same_statement and _has_same_blockers(change_request, evaluation.blocking)
         case ChangeRequestState.AWAITING_APPROVAL:
@@ -281,6 +281,9 @@ def _advance(
 ) -> None:
     """Move the change request from checking to the furthest state it can reach now."""
     digest = evaluation.digest
+    if evaluation.is_pending:
+        change_request.save()
+        return
     if evaluation.blocking:
         apply_transition(
             change_request,
@@ -290,9 +293,6 @@ def _advance(
             why=evaluation.blocking_log_message[:2000],
             statement_digest=digest,
         )
-        return
-    if evaluation.is_dry_run_pending:
-        change_request.save()  # approvals are requested once the dry run has finished
         return
     rules = ", ".join(f"{rule.required} of {rule.name}" for rule in evaluation.quorum.rules)
     apply_transition(

@@ -141,30 +141,35 @@ def test_deleting_version_also_removes_its_alias(anna, registry, name):
     assert anna.version(name) == 3  # Version numbers are not reused.
 
 
-def test_logged_model_metrics_include_run_and_dataset(anna, registry):
-    own, other = anna.run(finished=False), anna.run(finished=False)
-    model_id = anna.logged_model(own)
-    assert registry.logged_metrics(model_id) == []
+def test_measurements_include_run_dataset_and_parameters(anna, registry):
+    own, other = anna.run(finished=False, params={"seed": 1, "C": 1}), anna.run(finished=False)
+    model_id, sibling = anna.logged_model(own, C="0.5"), anna.logged_model(own)
+    assert registry.measurements(own, model_id).metrics == []
     anna.measure(own, model_id, ("auc", 0.8, 1))
-    anna.measure(other, model_id, ("auc", 0.75, 2), ("loss", 0, 0), dataset=("holdout", "c4cf349b"))
-    metrics = {(item["run"], item["key"]): item for item in registry.logged_metrics(model_id)}
-    assert metrics.keys() == {(own, "auc"), (other, "auc"), (other, "loss")}
-    assert metrics[own, "auc"]["value"] == 0.8
-    assert "dataset" not in metrics[own, "auc"]
-    metric = metrics[other, "auc"]
-    assert (metric["value"], metric["step"], metric["dataset"]) == (0.75, 2, "holdout")
-    assert metric["dataset_digest"] == "c4cf349b"
-    assert (metrics[other, "loss"]["value"], metrics[other, "loss"]["said"]) == (None, "0 or NaN")
-    assert registry.runs([own])[own].metrics[0]["value"] == 0.8
-    assert registry.logged_metrics(f"m-{uuid.uuid4().hex}") == []
+    anna.measure(own, sibling, ("auc", 0.9, 2), ("f1", 0.9, 2))
+    anna.measure(other, model_id, ("auc", 0.75, 2), dataset=("holdout", "c4cf349b"))
+    found = registry.measurements(own, model_id)
+    assert [{**row, "at": 0} for row in found.metrics] == [
+        {"key": "auc", "value": 0.8, "step": 1, "at": 0},
+        {"key": "auc", "value": 0.75, "step": 2, "at": 0, "run": other}
+        | {"dataset": "holdout", "dataset_digest": "c4cf349b"},
+    ]
+    assert found.parameters == {"seed": "1", "C": "0.5"}
+    assert found.remarks[0].startswith("The run also has f1, but not for this model.")
+    assert registry.measurements("", f"m-{uuid.uuid4().hex}") is None
 
 
-def test_logged_model_metric_cannot_distinguish_nan_from_zero(anna, registry):
+def test_measurements_distinguish_nan_from_zero(anna, registry):
     run_id = anna.run(finished=False)
     model_id = anna.logged_model(run_id)
-    anna.measure(run_id, model_id, ("auc", "NaN", 0))
-    (metric,) = registry.logged_metrics(model_id)
-    assert (metric["value"], metric["said"]) == (None, "0 or NaN")
+    anna.measure(run_id, model_id, ("auc", "NaN", 0), ("errors", 0, 0), ("loss", 0, 0))
+    anna.measure(run_id, anna.logged_model(run_id), ("errors", 7, 1))
+    metrics = registry.measurements(run_id, model_id).metrics
+    assert {row["key"]: row.get("said", row["value"]) for row in metrics} == {
+        "auc": "NaN",
+        "errors": 0,
+        "loss": 0,
+    }
 
 
 def test_missing_objects_return_empty_results(anna, registry, name):

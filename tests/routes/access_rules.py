@@ -106,6 +106,7 @@ api/v1/model-findings/<int:pk>/settle/
 api/v1/model-inventory/<int:pk>/
 api/v1/model-registries/<int:pk>/
 api/v1/model-registries/<int:pk>/sync/
+api/v1/model-versions/<int:pk>/refresh/
 api/v1/model-versions/<int:pk>/
 api/v1/model-versions/<int:pk>/lineage/
 api/v1/models/<int:pk>/
@@ -248,6 +249,7 @@ model-registries/<int:pk>/
 model-registries/<int:pk>/edit/
 model-registries/<int:pk>/live/
 model-registries/<int:pk>/sync/
+model-versions/<int:pk>/refresh/
 model-versions/<int:pk>/
 model-versions/<int:pk>/lineage/
 models/<int:pk>/

@@ -47,7 +47,7 @@ class FakeMlflow:
         self.deleted = set()
         self.runs = {}
         self.logged_models = {}
-        """The metrics that runs logged, by model ID."""
+        """By model ID."""
         self.experiments = {"0": "Default"}
         self.root = PROXIED.rstrip("/")
         """The artifact root of runs and logged models, such as ``s3://models``."""
@@ -347,6 +347,9 @@ def download_uri(standin, params):
     source = standin.version(params["name"], params["version"])["source"]
     if source.startswith("models:/m-"):
         source = f"{standin.root}/0/models/{source.removeprefix('models:/')}/artifacts"
+    elif source.startswith("models:/"):  # a copy
+        name, _, version = source.removeprefix("models:/").rpartition("/")
+        return download_uri(standin, {"name": name, "version": version})
     return {"artifact_uri": source}
 
 
@@ -386,7 +389,9 @@ def create_run(standin, params):
         "tags": tags,
         "params": {},
         "metrics": {},
+        "history": [],
         "datasets": [],
+        "outputs": [],
     }
     return {"run": serialize_run(standin.runs[run_id])}
 
@@ -400,7 +405,12 @@ def serialize_run(row):
         }
     )
     inputs = {"dataset_inputs": row["datasets"]} if row["datasets"] else {}
-    return {"info": row["info"], "data": data, "inputs": inputs}
+    return {
+        "info": row["info"],
+        "data": data,
+        "inputs": inputs,
+        "outputs": without_empty({"model_outputs": row["outputs"]}),
+    }
 
 
 def serialize_metric(row):
@@ -442,14 +452,15 @@ def log_batch(standin, params):
     row["params"] |= mapping(params.get("params"))
     for metric in params.get("metrics", []):
         if metric.get("model_id"):
-            value = 0 if metric["value"] == "NaN" else metric["value"]  # MLflow stores NaN as 0
             stored = {
                 **metric,
-                "value": value,
                 "run_id": params["run_id"],
                 "step": int(metric["step"]),
             }
-            standin.logged_models[metric["model_id"]].append(stored)
+            standin.logged_models[metric["model_id"]]["data"]["metrics"].append(stored)
+        row["history"].append(
+            {name: metric.get(name, 0) for name in ("key", "value", "timestamp", "step")}
+        )
         stored = row["metrics"].get(metric["key"])
         if stored is None or int(stored["step"]) <= int(metric.get("step", 0)):
             row["metrics"][metric["key"]] = {
@@ -463,22 +474,44 @@ def log_batch(standin, params):
 
 def create_logged_model(standin, params):
     model_id = f"m-{uuid.uuid4().hex}"
-    standin.logged_models[model_id] = []
     info = {
         "model_id": model_id,
         "experiment_id": params["experiment_id"],
         "name": params.get("name"),
+        "source_run_id": params.get("source_run_id", ""),
+        "creation_timestamp_ms": int(time.time() * 1000),
     }
-    return {"model": {"info": info, "data": {}}}
+    standin.logged_models[model_id] = {
+        "info": info,
+        "data": {"params": params.get("params", []), "metrics": []},
+    }
+    return get_logged_model(standin, model_id)
+
+
+def search_logged_models(standin, params):
+    rows = [
+        get_logged_model(standin, pk)["model"]
+        for pk, row in standin.logged_models.items()
+        if params["filter"] == f"source_run_id = '{row['info']['source_run_id']}'"
+    ]
+    return page(rows, params, 100, "models")
+
+
+def get_metric_history(standin, params):
+    rows = [row for row in run_of(standin, params)["history"] if row["key"] == params["metric_key"]]
+    return without_empty({"metrics": rows})
+
+
+def log_outputs(standin, params):
+    run_of(standin, params)["outputs"] += params["models"]
+    return {}
 
 
 def get_logged_model(standin, model_id):
     if model_id not in standin.logged_models:
         raise not_found(f"Logged model with ID '{model_id}' not found.")
-    metrics = standin.logged_models[model_id]
-    return {
-        "model": {"info": {"model_id": model_id}, "data": {"metrics": metrics} if metrics else {}}
-    }
+    row = standin.logged_models[model_id]
+    return {"model": {**row, "data": without_empty(row["data"])}}
 
 
 def list_logged_model_artifacts(standin, model_id, params):
@@ -532,6 +565,9 @@ _CALLS = {
     "POST experiments/create": create_experiment,
     "GET experiments/search": search_experiments,
     "POST logged-models": create_logged_model,
+    "POST logged-models/search": search_logged_models,
+    "GET metrics/get-history": get_metric_history,
+    "POST runs/outputs": log_outputs,
     "POST runs/create": create_run,
     "GET artifacts/list": list_run_artifacts,
     "GET runs/get": get_run,

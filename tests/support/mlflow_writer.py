@@ -57,15 +57,27 @@ class MlflowWriter:
             self.end(run_id)
         return run_id
 
-    def logged_model(self, run_id):
+    def logged_model(self, run_id, **params):
         """Create an MLflow 3 logged model, on which runs can log metrics."""
+        pairs = [{"key": key, "value": value} for key, value in params.items()]
         created = self.call(
-            "POST", "logged-models", experiment_id="0", name="model", source_run_id=run_id
+            "POST",
+            "logged-models",
+            experiment_id="0",
+            name="model",
+            source_run_id=run_id,
+            params=pairs,
         )
-        return created["model"]["info"]["model_id"]
+        model_id = created["model"]["info"]["model_id"]
+        if run_id:
+            self.call(
+                "POST", "runs/outputs", run_id=run_id, models=[{"model_id": model_id, "step": 0}]
+            )
+        return model_id
 
     def measure(self, run_id, model_id, *metrics, dataset=None):
         """Log (name, value, step) metrics on a logged model. ``dataset`` is (name, digest)."""
+        time.sleep(0.002)  # MLflow orders values by the millisecond
         now = int(time.time() * 1000)
         data = dict(zip(("dataset_name", "dataset_digest"), dataset or (), strict=False))
         rows = [

@@ -12,6 +12,7 @@ from integrations.alerts.triggering import find_triggering_findings
 from models_registry.inventory.models import InventoryModel
 from models_registry.inventory.tiers import MODEL_KINDS
 from models_registry.models import ModelVersion
+from models_registry.sync.metric_updates import SOURCE_GONE
 from portal.change_requests.detail import ChangeRequestDetail
 from releases.changes.list_rows import join_first
 from releases.model_review.comparison.panel import ComparisonPanel
@@ -50,9 +51,13 @@ def _find_in_registry(
     deployed = {
         name: running.version_id for name, running in detail.deployed_state.by_artifact.items()
     }
-    rows = ModelVersion.objects.filter(
-        artifact_version__in=[*deployed.values(), *(version.pk for version in versions)]
-    ).only("artifact_version", "signature", "git_dirty")
+    rows = (
+        ModelVersion.objects.filter(
+            artifact_version__in=[*deployed.values(), *(version.pk for version in versions)]
+        )
+        .select_related("model__registry")
+        .defer("metrics", "files", "run_tags")
+    )
     records = {row.artifact_version_id: row for row in rows}
     for version in versions:
         if (record := records.get(version.pk)) is None:
@@ -66,9 +71,24 @@ def _find_in_registry(
                 url,
                 "View version",
             )
+        if cause := _explain_unknown_metrics(record):
+            yield Risk(
+                "unknown_metrics",
+                f"The latest metrics of {version} are unknown: {cause}.",
+                url,
+                "View version",
+            )
         if record.git_dirty:
             message = f"{version} was trained with uncommitted code changes."
             yield Risk("uncommitted_code", message, url, "View version")
+
+
+def _explain_unknown_metrics(record: ModelVersion) -> str:
+    if not record.model.registry.is_active:
+        return "its registry is disabled" if record.mlflow_model_id else ""
+    if SOURCE_GONE in record.metric_remarks:
+        return "its run is no longer readable"
+    return "MLflow could not be read" if record.metrics_error else ""
 
 
 def _find_corrected_comparisons(
@@ -138,7 +158,18 @@ def _find_lowered_tiers(
 
 def _find_in_comparison(panel: ComparisonPanel) -> Iterator[Risk]:
     anchor = f"#comparison-title-{panel.id}"
-    worse = [row.name for row in panel.metrics if row.tone == "bad"]
+    if lines := panel.on_other_data:
+        new, old = (
+            join_first(sorted({row.dataset_label or "unnamed data" for row in side if row}))
+            for side in ([line.challenger for line in lines], [line.champion for line in lines])
+        )
+        names = join_first(list(dict.fromkeys(line.metric for line in lines)))
+        message = (
+            f"Different datasets: {panel.challenger} was measured on {new} and {panel.champion} on {old}, "
+            f"so {names} cannot be compared."
+        )
+        yield Risk("different_data", message, anchor, "View comparison")
+    worse = list(dict.fromkeys(row.name for row in panel.metrics if row.tone == "bad"))
     worse += [chart.title for chart in panel.slices if chart.has_worse]
     if worse:
         message = f"{panel.challenger} is worse than {panel.champion} in {join_first(worse)}."

@@ -4,30 +4,15 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from decimal import Decimal
 from enum import StrEnum
-from typing import Any, Final
+from typing import Any
 
-from releases.gates.measurements import MetricKey, MetricMeasurement, select_measurement_pair
+from models_registry.display.metric_names import get_metric_direction
+from releases.gates.measurements import MetricKey, MetricMeasurement, pair_measurements
+from releases.gates.references import get_referenced_fields
 from releases.model_review.comparison.champion import ChampionModelVersion
 from releases.model_review.comparison.dataset_changes import DatasetChange, compare_datasets
 from releases.model_review.comparison.version_data import ModelVersionData
 from releases.policy.document import Policy
-
-# Defaults for metrics without a direction in the policy, matched by the last part of the name.
-_HIGHER_IS_BETTER: Final = frozenset(
-    {
-        "accuracy", "auc", "roc_auc", "pr_auc", "f1", "precision", "recall", "r2", "gini", "ks", "tpr",
-        "tnr", "specificity", "sensitivity", "average_precision", "balanced_accuracy", "ndcg", "map",
-        "accuracy_score", "f1_score", "precision_score", "recall_score", "r2_score",
-    }
-)  # fmt: skip
-_LOWER_IS_BETTER: Final = frozenset(
-    {
-        "brier", "brier_score", "log_loss", "loss", "rmse", "mse", "mae", "mape", "error", "ece", "fpr",
-        "fnr", "error_rate", "calibration_error", "latency_ms", "mean_absolute_error",
-        "mean_squared_error", "root_mean_squared_error",
-    }
-)  # fmt: skip
-_PREFIXES: Final = ("val_", "test_", "eval_", "validation_", "holdout_", "train_", "training_")
 
 
 class MetricChange(StrEnum):
@@ -50,11 +35,12 @@ class MetricComparisonRow:
     challenger: MetricMeasurement | None
     champion: MetricMeasurement | None
     greater_is_better: bool | None
+    is_gated: bool = False
 
     @property
     def difference(self) -> Decimal | None:
-        """Challenger minus champion."""
-        if self.challenger is None or self.champion is None:
+        """Challenger minus champion, if they were measured on the same data."""
+        if self.challenger is None or self.champion is None or self.on_other_data:
             return None
         new_value, old_value = self.challenger.value, self.champion.value
         return None if new_value is None or old_value is None else new_value - old_value
@@ -92,10 +78,10 @@ class MetricComparisonRow:
 
     @property
     def on_other_data(self) -> bool:
-        """Whether the two values are known to be measured on different datasets."""
-        new_dataset = self.challenger.dataset if self.challenger else ""
-        old_dataset = self.champion.dataset if self.champion else ""
-        return bool(new_dataset and old_dataset and new_dataset != old_dataset)
+        """Whether the two values were not measured on the same data."""
+        return bool(
+            self.challenger and self.champion and not self.challenger.has_same_data(self.champion)
+        )
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -134,7 +120,7 @@ def compare_versions(
     serving: ChampionModelVersion | None,
     policy: Policy | None,
 ) -> ModelVersionComparison:
-    lines = list(_compare_metrics(challenger, champion, get_metric_directions(policy)))
+    lines = list(_compare_metrics(challenger, champion, policy))
     return ModelVersionComparison(
         challenger=challenger,
         champion=champion,
@@ -158,34 +144,35 @@ def get_metric_directions(policy: Policy | None) -> dict[str, bool]:
     }
 
 
-def get_metric_direction(metric: str, directions: Mapping[str, bool]) -> bool | None:
-    """Return whether higher is better, from the policy or the metric's name. None if unknown."""
-    if metric in directions:
-        return directions[metric]
-    name = metric.rpartition(".")[2].lower()
-    for prefix in _PREFIXES:
-        name = name.removeprefix(prefix)
-    if name in _HIGHER_IS_BETTER:
-        return True
-    return False if name in _LOWER_IS_BETTER else None
-
-
 def _compare_metrics(
-    challenger: ModelVersionData, champion: ModelVersionData | None, directions: Mapping[str, bool]
+    challenger: ModelVersionData, champion: ModelVersionData | None, policy: Policy | None
 ) -> Iterator[MetricComparisonRow]:
+    directions = get_metric_directions(policy)
+    expressions = (
+        [gate.expression for gate in policy.gates if gate.reads_model_metrics] if policy else []
+    )
+    gated = set(directions).union(
+        *(get_referenced_fields(text, "evidence") or () for text in expressions)
+    )
     champion_measures = champion.measures if champion else type(challenger.measures)()
     keys: Iterable[MetricKey] = dict.fromkeys([*challenger.measures, *champion_measures])
     for key in sorted(keys):
-        new_measure, old_measure = select_measurement_pair(
-            challenger.measures, champion_measures, key
-        )
-        yield MetricComparisonRow(
-            metric=key[0],
-            slice=key[1],
-            challenger=new_measure,
-            champion=old_measure,
-            greater_is_better=get_metric_direction(key[0], directions),
-        )
+        others = champion_measures.get(key)
+        pairs = pair_measurements(challenger.measures.get(key), others)
+        # A value on other data is shown beside the champion's only if nothing could be compared.
+        fallback = None if any(other for _, other in pairs) else next(iter(others), None)
+        rows: Sequence[tuple[MetricMeasurement | None, MetricMeasurement | None]] = pairs or [
+            (None, None)
+        ]
+        for row, other in sorted(rows, key=lambda pair: pair[1] is None):
+            yield MetricComparisonRow(
+                metric=key[0],
+                slice=key[1],
+                challenger=row,
+                champion=other or fallback,
+                greater_is_better=get_metric_direction(key[0], directions),
+                is_gated=key[0] in gated,
+            )
 
 
 def _compare_parameters(

@@ -1,13 +1,19 @@
 """Evaluate a policy's comparison and reproducibility gates for the items of a change request."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
-from catalog.models import ArtifactVersion
-from releases.gates.comparison import ComparisonInputs, evaluate_comparison
+from catalog.models import ArtifactKind, ArtifactVersion
+from models_registry.models import ModelVersion
+from releases.gates.comparison import (
+    ComparisonInputs,
+    digest_compared_values,
+    evaluate_comparison,
+    find_replaced_failures,
+)
 from releases.gates.gate import Gate, GateItem, GateOutcome
-from releases.gates.measurements import MetricMeasurementSet
+from releases.gates.measurements import MetricMeasurementSet, ReplacedFailure
 from releases.gates.reproducibility import evaluate_reproducibility
 from releases.model_review.comparison.champion import (
     ChampionModelVersion,
@@ -28,6 +34,7 @@ class ComparisonGateResult:
     expires_at: datetime | None
     inputs: tuple[str, ...]
     sources: Sequence[Evidence]
+    replaced_failures: tuple[ReplacedFailure, ...] = ()
 
 
 @dataclass(frozen=True)
@@ -37,6 +44,18 @@ class ComparisonEvaluator:
     change_request: ChangeRequest
     champions: ChampionVersionMap
     version_data: Mapping[int, ModelVersionData]
+    manual_reports: Collection[int] = ()
+    """The IDs of the reports that do not come from confirmed CI."""
+
+    def has_manual_reports(self, data: ModelVersionData) -> bool:
+        return any(report.pk in self.manual_reports for report in data.reports)
+
+    def get_records(self, gate: Gate, version: ArtifactVersion) -> list[ModelVersion]:
+        """Return the registry records whose metrics the gate reads for this version."""
+        champion = self.champions.get((self.change_request.environment_id, version.artifact_id))
+        compares = gate.compare and any(metric.needs_champion for metric in gate.compare.metrics)
+        versions = [version, champion.version] if champion and compares else [version]
+        return [record for row in versions if (record := self.version_data[row.pk].record)]
 
     @property
     def reports(self) -> list[Evidence]:
@@ -83,17 +102,21 @@ class ComparisonEvaluator:
                 _get_report_digests(champion_data, kind) if kind else champion_data.inputs
             )
             inputs = [*inputs, champion_data.version.digest, *champion_inputs]
+        sides = self._build_sides(kind, challenger_data, champion, champion_data)
+        imported = self._build_sides(
+            kind, challenger_data.as_imported, champion, champion_data and champion_data.as_imported
+        )
+        # The snapshot digests cover the imported values, so only a changed value invalidates approvals.
+        values = digest_compared_values(gate.compare, sides)
+        if values != digest_compared_values(gate.compare, imported):
+            inputs = [*inputs, *values]
         return ComparisonGateResult(
-            evaluate_comparison(
-                gate,
-                gate.compare,
-                item,
-                self._build_sides(kind, challenger_data, champion, champion_data),
-            ),
+            evaluate_comparison(gate, gate.compare, item, sides),
             next(iter(_get_reports(challenger_data, kind)), None),
             min(expiry_times, default=None),
             tuple(inputs),
             reports,
+            tuple(find_replaced_failures(gate.compare, item, sides)),
         )
 
     def _build_sides(
@@ -116,6 +139,7 @@ class ComparisonEvaluator:
             champion_measures=measures[1],
             why_not_compared=self._get_skip_reason(challenger_data, champion),
             kind=kind,
+            has_manual_reports=self.has_manual_reports(challenger_data),
         )
 
     def _get_skip_reason(
@@ -145,14 +169,28 @@ def _get_report_digests(data: ModelVersionData, kind: str) -> list[str]:
 
 
 def build_comparison_evaluator(
-    change_request: ChangeRequest, policy: Policy, items: Sequence[ReleaseItem], at: datetime
+    change_request: ChangeRequest,
+    policy: Policy,
+    items: Sequence[ReleaseItem],
+    at: datetime,
+    before: int | None = None,
 ) -> ComparisonEvaluator | None:
-    """Return an evaluator, or None if the policy has no such gates. Runs three queries in total."""
-    if not any(gate.compare or gate.reproducibility for gate in policy.gates):
-        return None
+    """Return an evaluator, or None if the policy has no such gates. Runs three queries in total.
+
+    Args:
+        before: a deployment, to use the champions from before it.
+    """
     versions = [item.artifact_version for item in items]
+    has_models = any(version.artifact.kind == ArtifactKind.MODEL for version in versions)
+    if not any(
+        gate.compare or gate.reproducibility or (has_models and gate.reads_model_metrics)
+        for gate in policy.gates
+    ):
+        return None
     champions = load_champions(
-        [change_request.environment_id], {version.artifact_id for version in versions}
+        [change_request.environment_id],
+        {version.artifact_id for version in versions},
+        before=before,
     )
     champion_versions = [champion.version for champion in champions.values()]
     kinds = {gate.evidence for gate in policy.gates if gate.compare and gate.evidence}

@@ -4,6 +4,7 @@ Charts are SVG without a viewBox. Positions are percentages of the width, so the
 without scaling. Every value is also shown as text.
 """
 
+from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from decimal import Decimal
@@ -11,6 +12,7 @@ from typing import Final
 
 from django.urls import reverse
 
+from models_registry.display.metric_names import rank_metric
 from releases.gates.checks import FOUR_FIFTHS_RULE_RATIO, FairnessCheck, ReproducibilityCheck
 from releases.gates.comparison import format_decimal
 from releases.gates.fairness import FairnessDisparity, compute_disparities
@@ -38,6 +40,7 @@ _EMPTY_CELL: Final = "–"  # noqa: RUF001 -- intentional en dash
 _HASH_ALGORITHMS: Final = frozenset({"sha256", "sha512", "md5", "md5-dos2unix"})
 _SHORT_DIGEST_LENGTH: Final = 12
 _TONES: Final = {MetricChange.BETTER: "good", MetricChange.WORSE: "bad"}
+_NOT_COMPARABLE: Final = "not comparable"
 _CHANGE_LABELS: Final = {
     MetricChange.BETTER: "better",
     MetricChange.WORSE: "worse",
@@ -62,6 +65,7 @@ class MetricRow:
     """A row of the metrics table."""
 
     name: str
+    dataset: str
     champion: str
     challenger: str
     difference: str
@@ -152,6 +156,7 @@ class ComparisonPanel:
     summary: str = ""
     metrics: list[MetricRow] = field(default_factory=list)
     scale: str = ""
+    on_other_data: list[MetricComparisonRow] = field(default_factory=list)
     slices: list[SliceChart] = field(default_factory=list)
     fairness: list[FairnessRow] = field(default_factory=list)
     parameters: list[DiffRow] = field(default_factory=list)
@@ -173,7 +178,7 @@ def build_comparison_panel(comparison: ModelVersionComparison, environment: str)
         if challenger.record
         else []
     )
-    rows, scale = _build_metric_rows(comparison.metrics[:MAX_METRICS])
+    rows, scale = _build_metric_rows(sorted(comparison.metrics, key=_rank)[:MAX_METRICS])
     changed = [line for line in comparison.parameters if line.change != "unchanged"]
     champion = comparison.champion
     return ComparisonPanel(
@@ -188,6 +193,10 @@ def build_comparison_panel(comparison: ModelVersionComparison, environment: str)
         summary=_summarize_metrics(comparison.metrics),
         metrics=rows,
         scale=scale,
+        on_other_data=sorted(
+            (line for line in (*comparison.metrics, *comparison.slices) if line.on_other_data),
+            key=_rank,
+        ),
         slices=_build_charts(comparison.slices),
         fairness=[
             row
@@ -203,7 +212,9 @@ def build_comparison_panel(comparison: ModelVersionComparison, environment: str)
         code=[_build_value_row(line) for line in comparison.code],
         checks=checks,
         checks_summary=_summarize_checks(checks),
-        remarks=list(challenger.record.remarks) if challenger.record else [],
+        remarks=[*challenger.record.remarks, *challenger.record.metric_remarks]
+        if challenger.record
+        else [],
     )
 
 
@@ -224,10 +235,21 @@ def _describe_champion(comparison: ModelVersionComparison, environment: str) -> 
 
 
 def _summarize_metrics(lines: Iterable[MetricComparisonRow]) -> str:
-    changes = [line.change for line in lines]
-    counts = [(change, changes.count(change)) for change in MetricChange]
-    parts = [f"{count} {_CHANGE_LABELS[change]}" for change, count in counts if count]
-    return ", ".join(parts)
+    labels = Counter(map(_get_change_label, lines))
+    in_order = (*_CHANGE_LABELS.values(), _NOT_COMPARABLE)
+    return ", ".join(f"{labels[label]} {label}" for label in in_order if labels[label])
+
+
+def _get_change_label(line: MetricComparisonRow) -> str:
+    return _NOT_COMPARABLE if line.on_other_data else _CHANGE_LABELS[line.change]
+
+
+def _rank(line: MetricComparisonRow) -> tuple[int, ...]:
+    return (
+        not line.is_gated,
+        line.champion is None or line.challenger is None,
+        *rank_metric(line.metric),
+    )
 
 
 def _build_metric_rows(lines: Sequence[MetricComparisonRow]) -> tuple[list[MetricRow], str]:
@@ -241,13 +263,16 @@ def _build_metric_rows(lines: Sequence[MetricComparisonRow]) -> tuple[list[Metri
 def _build_metric_row(line: MetricComparisonRow, scale_max: Decimal) -> MetricRow:
     return MetricRow(
         name=line.metric,
+        dataset=_shorten_digest(line.challenger.dataset_name or line.challenger.dataset, "")
+        if line.challenger
+        else "",
         champion=_format_measure(line.champion),
         challenger=_format_measure(line.challenger),
         difference=_format_signed(line.difference),
         relative=""
         if line.relative is None
         else f"{_format_signed(round(line.relative * 100, 1))} %",
-        change_label=_CHANGE_LABELS[line.change],
+        change_label=_get_change_label(line),
         tone=_TONES.get(line.change, "neutral"),
         direction=_describe_direction(line.greater_is_better),
         notes=_get_notes(line),
@@ -279,7 +304,7 @@ def _get_notes(line: MetricComparisonRow) -> list[str]:
 
 
 def _describe_source(measure: MetricMeasurement) -> str:
-    dataset = _shorten_digest(measure.dataset, "")
+    dataset = _shorten_digest(measure.dataset_label, "")
     source = f"{measure.source} {measure.report}".strip()
     source += f" from {measure.environment}" if measure.environment else ""
     return f"{source}, dataset {dataset or 'not stated'}"
@@ -335,7 +360,7 @@ def _build_slice_row(line: MetricComparisonRow, low: Decimal, high: Decimal) -> 
         champion=_format_measure(line.champion),
         challenger=_format_measure(line.challenger),
         difference=_format_signed(line.difference),
-        change_label=_CHANGE_LABELS[line.change],
+        change_label=_get_change_label(line),
         tone=_TONES.get(line.change, "neutral"),
         champion_x="" if champion_x is None else _format_percent(champion_x),
         challenger_x="" if challenger_x is None else _format_percent(challenger_x),

@@ -1,13 +1,17 @@
 """Load the training metadata and measurements of artifact versions."""
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
-from datetime import datetime
+from dataclasses import dataclass, field, replace
+from datetime import UTC, datetime, timedelta
 from functools import cached_property
 from typing import Any, Final
 
+from django.db.models import OuterRef, Subquery
+from django.utils import timezone
+
 from catalog.models import ArtifactKind, ArtifactVersion
-from models_registry.models import ModelVersion
+from models_registry.clients.metrics import Metric, get_series
+from models_registry.models import EarlierMetrics, ModelVersion
 from models_registry.models.registry_kind import DEFAULT_KIND
 from releases.evidence.current_reports import group_by_version, merge_reports
 from releases.gates.measurements import MetricMeasurement, MetricMeasurementSet, float_to_decimal
@@ -19,6 +23,7 @@ from report_formats.outcomes import EvidenceOutcome
 
 METRICS_SOURCE: Final = "metrics report"
 FAIRNESS_SOURCE: Final = "fairness report"
+_MAX_CLOCK_SKEW: Final = timedelta(hours=1)
 _KINDS: Final = ("metrics", "fairness", *DATA_KINDS)
 
 
@@ -35,6 +40,14 @@ class ModelVersionData:
     """Reports on the training data: dvc.lock files and dataset reports."""
     other_reports: Mapping[str, Sequence[Evidence]] = field(default_factory=dict)
     """Reports of other kinds that gates compare, such as coverage."""
+    registry_metrics: Sequence[Metric] | None = None
+    """Used instead of the record's metrics, if set."""
+
+    @cached_property
+    def as_imported(self) -> "ModelVersionData":
+        """The data with the metrics that the record's snapshot digest covers."""
+        imported = getattr(self.record, "imported_metrics", None)
+        return self if imported is None else replace(self, registry_metrics=imported)
 
     @cached_property
     def measures(self) -> MetricMeasurementSet:
@@ -130,13 +143,21 @@ class ModelVersionData:
                         FAIRNESS_SOURCE,
                         n=entry["n"],
                         dataset=dataset,
+                        dataset_name=facts["dataset"].get("name", "")
+                        if facts["dataset"].get("digest")
+                        else "",
                         report=report.name,
                     )
 
     def _iter_run_measures(self) -> Iterator[MetricMeasurement]:
         if self.record is None:
             return
-        for metric in self.record.metrics:
+        latest: dict[tuple[str, ...], Metric] = {}
+        for metric in (
+            self.record.metrics if self.registry_metrics is None else self.registry_metrics
+        ):
+            latest.setdefault(get_series(metric), metric)  # 0.4.0 stored one entry per run
+        for metric in latest.values():
             source = f"{self.record.model.registry.product.label} run"
             # MLflow has no slices, so they are encoded in the name: auc__region=north.
             name, _, slice_name = str(metric["key"]).partition("__")
@@ -149,7 +170,17 @@ class ModelVersionData:
                 f"{source} {metric['run'][:8]}" if metric.get("run") else source,
                 raw_value=metric.get("said", ""),
                 dataset=metric.get("dataset_digest") or metric.get("dataset", ""),
+                dataset_name=metric.get("dataset", "") if metric.get("dataset_digest") else "",
+                is_from_registry=True,
+                measured_at=self._get_time(metric),
+                earlier=tuple(map(float_to_decimal, metric.get("earlier", ()))),
             )
+
+    def _get_time(self, metric: Metric) -> datetime:
+        """The client supplies the time, so one that is missing or far ahead counts as the import's."""
+        seconds = metric.get("at", 0) / 1000
+        is_plausible = 0 < seconds < (timezone.now() + _MAX_CLOCK_SKEW).timestamp()
+        return datetime.fromtimestamp(seconds, UTC) if is_plausible else self.version.registered_at
 
 
 def load_version_data(
@@ -162,8 +193,11 @@ def load_version_data(
         at: Exclude reports that have expired by this time. If None, expiry is ignored.
     """
     ids = {version.pk for version in versions}
-    records = ModelVersion.objects.filter(artifact_version__in=ids).select_related(
-        "model__registry"
+    earlier = EarlierMetrics.objects.filter(version=OuterRef("pk")).values("metrics")
+    records = (
+        ModelVersion.objects.filter(artifact_version__in=ids)
+        .select_related("model__registry")
+        .annotate(imported_metrics=Subquery(earlier.order_by("id")[:1]))
     )
     by_version = {record.artifact_version_id: record for record in records}
     rows = (

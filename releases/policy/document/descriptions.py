@@ -60,7 +60,8 @@ _FIELD_ORDER: Final = (
     "name", "title", "applies_to", "kinds", "artifacts", "model_risk_tiers",
     "evidence", "per_release", "require_ci",
     "excused_by", "expression", "compare",
-    "reproducibility", "fairness", "metrics", "no_champion", "metric", "slice", "greater_is_better",
+    "reproducibility", "fairness", "metrics", "no_champion", "metric", "dataset", "slice",
+    "greater_is_better",
     "threshold", "min_absolute_change", "min_relative_change", "checks", "dataset_strength", "preset",
     "min_ratio", "max_difference", "min_n", "attributes", "small_slices",
     "licenses", "allow", "deny", "unknown", "except", "on_fail", "on_inconclusive",
@@ -254,6 +255,8 @@ def _describe_gate(gate: Gate) -> PolicySection:
         *_describe_inputs(gate),
         *_describe_check(gate),
     ]
+    if gate.dataset:
+        sentences.append(f"Reads only values measured on the dataset {gate.dataset}.")
     if gate.per_release:
         sentences.append(
             "Reads only reports uploaded to the release, so each release needs its own."
@@ -287,6 +290,8 @@ def _describe_inputs(gate: Gate) -> list[str]:
             "if there is none."
         )
     ]
+    if gate.reads_model_metrics:
+        lines.append("Also reads an imported model's metrics in its registry.")
     if gate.on_inconclusive == InconclusiveReportAction.READ:
         lines.append("The values of an inconclusive report are evaluated anyway.")
     if gate.excused_by:
@@ -338,6 +343,7 @@ def _describe_threshold(threshold: MetricThreshold) -> str:
         share = f"{format_decimal(abs(threshold.min_relative_change) * 100)} %"
         parts.append(_describe_change(threshold.min_relative_change, share))
     of_slice = f" for {threshold.slice}" if threshold.slice else ""
+    of_slice += f" on the dataset {threshold.dataset}" if threshold.dataset else ""
     direction = "greater" if threshold.greater_is_better else "smaller"
     return f"{threshold.metric}{of_slice} ({direction} is better): {_join_words(parts, 'and')}."
 

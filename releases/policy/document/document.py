@@ -262,6 +262,7 @@ def _parse_gate(gate: Mapping[str, Any]) -> Gate:
         on_fail=GateFailureAction(gate.get("on_fail", "block")),
         satisfied_by=gate.get("satisfied_by"),
         excused_by=gate.get("excused_by"),
+        dataset=gate.get("dataset", ""),
         per_release=gate.get("per_release", False),
         require_ci=gate.get("require_ci", False),
         max_age_hours=gate.get("max_age_hours"),
@@ -286,6 +287,7 @@ def _parse_threshold(metric: Mapping[str, Any]) -> MetricThreshold:
     return MetricThreshold(
         metric=metric["metric"],
         greater_is_better=metric["greater_is_better"],
+        dataset=metric.get("dataset", ""),
         slice=metric.get("slice", ""),
         threshold=_parse_decimal(metric.get("threshold")),
         min_absolute_change=_parse_decimal(metric.get("min_absolute_change")),

@@ -5,7 +5,7 @@ from typing import Final
 
 from releases.gates.checks import ComparisonCheck
 from releases.gates.engine import RuleCompileError, RuleEvaluationError, compile_rule
-from releases.gates.gate import Gate, InconclusiveReportAction
+from releases.gates.gate import METRICS_KIND, Gate, InconclusiveReportAction
 from releases.gates.references import VariableReference, find_references, reads_variable
 from releases.policy.document.problems import PolicyProblem, suggest_similar_name
 from report_formats.discovery import get_evidence_kind
@@ -49,6 +49,7 @@ def find_gate_problems(
         path = f"$.gates[{index}]"
         yield from _check_evidence(path, gate, known_evidence_kinds)
         yield from _check_vex(path, gate)
+        yield from _check_dataset(path, gate)
         if gate.expression:
             yield from _check_expression(f"{path}.expression", gate)
         else:
@@ -81,6 +82,19 @@ def _check_evidence(
             f"Unknown evidence kind {gate.evidence}; {suggest_similar_name(gate.evidence, known)}"
         )
         yield PolicyProblem(f"{path}.evidence", message)
+
+
+def _check_dataset(path: str, gate: Gate) -> Iterator[PolicyProblem]:
+    if gate.dataset and not (gate.expression and gate.evidence == METRICS_KIND):
+        yield PolicyProblem(
+            f"{path}.dataset",
+            "dataset needs an expression on the evidence kind metrics. In a comparison, set it on "
+            "each metric.",
+        )
+    if gate.compare and gate.evidence and any(metric.dataset for metric in gate.compare.metrics):
+        yield PolicyProblem(
+            f"{path}.evidence", "To compare a model's metrics on a dataset, remove evidence."
+        )
 
 
 def _check_vex(path: str, gate: Gate) -> Iterator[PolicyProblem]:

@@ -16,7 +16,6 @@ from models_registry.sync.snapshot import compute_snapshot_digest
 from models_registry.workers import registry_sync
 from releases.contents.authorship import match_authors
 from releases.contents.change_history import get_credits
-from releases.model_review.comparison.version_data import load_version_data
 from tests import factories
 from tests.models_registry.scenario import register_trained_version
 from tests.support.broker import capture_tasks
@@ -125,27 +124,11 @@ def test_metrics_from_other_runs_are_stored_with_run_and_dataset(lab, anna):
         ("auc", None, "train", "11111111"): 0.9,
         ("auc", other, "holdout", "22222222"): 0.8,
         ("auc", other, "abroad", "33333333"): 0.6,
-        ("gap", other, "holdout", "22222222"): "0 or NaN",
+        ("gap", other, "holdout", "22222222"): 0,
     }
     assert version.snapshot_digest == compute_snapshot_digest(version)
     completed = Event.objects.get(type="models_registry.version_completed")
     assert completed.facts["data"]["snapshot"] == version.snapshot_digest
-
-
-def test_training_run_metrics_take_precedence(lab, anna):
-    other = register_evaluated_model(anna)
-    lab.sync()
-    version = lab.version("credit-risk").artifact_version
-    measures = load_version_data([version], at=None)[version.pk].measures
-    own, *others = [
-        (str(measure.value), measure.source, measure.dataset)
-        for measure in measures.get(("auc", ""))
-    ]
-    assert own == ("0.9", "MLflow run", "11111111")
-    assert set(others) == {
-        ("0.8", f"MLflow run {other[:8]}", "22222222"),
-        ("0.6", f"MLflow run {other[:8]}", "33333333"),
-    }
 
 
 def test_version_page_shows_run_and_dataset_of_each_metric(lab, anna, client):
@@ -167,8 +150,8 @@ def test_forbidden_logged_model_does_not_block_import(lab, anna, standin):
     lab.sync()
     version = lab.version("credit-risk")
     assert version.intake == Intake.COMPLETE
-    assert [metric["value"] for metric in version.metrics] == [0.9]
-    assert "Could not fetch metrics from other runs: The MLflow request" in version.remarks[-1]
+    assert version.metrics == []
+    assert "account cannot read it" in version.metric_remarks[0]
 
 
 def test_file_digest_is_reproducible(lab, anna, standin):

@@ -189,8 +189,8 @@ def test_slice_pattern_covers_slices_of_both_versions():
     both = evaluate(rule, make_inputs([measure("auc", "0.9")], champion))
     assert both.message == "credit 8: No value was reported for auc for age=old, age=young."
     assert both.satisfied_by == (
-        "Upload a fairness report with those slices for credit 8, or log the metrics auc__age=old,"
-        " auc__age=young in its training run before it is registered."
+        "Upload a fairness report with those slices for credit 8. Or log the metrics auc__age=old, "
+        "auc__age=young for this model in MLflow: evaluate its models:/m-… URI, or pass model_id."
     )
 
     none = evaluate(rule, make_inputs([measure("auc", "0.9")], [measure("auc", "0.8")]))

@@ -15,12 +15,15 @@ from models_registry.clients.base import (
     RegistryRejected,
     RegistryUnavailable,
     RemoteFile,
+    RemoteMeasurements,
     RemoteModel,
     RemoteRun,
     RemoteVersion,
     VersionLocation,
 )
+from models_registry.clients.metrics import Metric
 from models_registry.clients.naming import IS_PROMPT_TAG
+from models_registry.clients.registries.mlflow.attribution import LoggedModel, parse_logged_model
 from models_registry.clients.registries.mlflow.files import (
     is_hosted_by_mlflow,
     list_version_files,
@@ -28,6 +31,7 @@ from models_registry.clients.registries.mlflow.files import (
 )
 from models_registry.clients.registries.mlflow.fingerprints import fetch_fingerprints
 from models_registry.clients.registries.mlflow.limits import LIMITS
+from models_registry.clients.registries.mlflow.measurements import read_measurements
 from models_registry.clients.registries.mlflow.paging import (
     ListPage,
     PageFetcher,
@@ -37,7 +41,7 @@ from models_registry.clients.registries.mlflow.paging import (
 from models_registry.clients.registries.mlflow.parsing import (
     is_safe_id,
     parse_json_object,
-    parse_logged_metrics,
+    parse_metric,
     parse_model,
     parse_model_version,
     parse_run,
@@ -186,21 +190,52 @@ class MlflowRegistry:
         """Return runs by ID, omitting those in experiments that the account cannot read."""
         run_ids = sorted({run_id for run_id in ids if is_safe_id(run_id)})
         if len(run_ids) <= MAX_INDIVIDUAL_RUN_FETCHES:
-            return {run_id: run for run_id in run_ids if (run := self._get_run(run_id))}
+            return {run_id: run for run_id in run_ids if (run := self.run(run_id))}
         experiments = self._list_experiment_ids()
         runs_by_id: dict[str, RemoteRun] = {}
         for start in range(0, len(run_ids) if experiments else 0, RUNS_PER_CALL):
             runs_by_id |= self._search_runs(run_ids[start : start + RUNS_PER_CALL], experiments)
         return runs_by_id
 
-    def logged_metrics(self, model_id: str) -> list[dict[str, Any]]:
-        """Return the metrics of an MLflow 3 logged model, or an empty list if it does not exist."""
-        document = (
-            self._get_object(f"logged-models/{model_id}", {}) if is_safe_id(model_id) else None
+    def measurements(self, run_id: str, model_id: str) -> RemoteMeasurements | None:
+        """Return the metrics and parameters that belong to one model."""
+        return read_measurements(self, run_id, model_id)
+
+    def run(self, run_id: str) -> RemoteRun | None:
+        """Return a run, or None if the account cannot see it."""
+        row = is_safe_id(run_id) and self._get_visible("runs/get", {"run_id": run_id}, "run")
+        return parse_run(row) if row else None
+
+    def logged_model(self, model_id: str) -> LoggedModel | None:
+        """Return a logged model, even a deleted one, or None if the account cannot see it."""
+        params = {"allow_deleted": "true"}
+        row = is_safe_id(model_id) and self._get_visible(
+            f"logged-models/{model_id}", params, "model"
         )
-        return (
-            parse_logged_metrics(_require_object(document, "model")) if document is not None else []
-        )
+        return parse_logged_model(row) if row else None
+
+    def logged_models_of(self, run: RemoteRun) -> list[LoggedModel]:
+        """Return the models that the run logged. Its outputs list only those from ``log_model``."""
+        params = {
+            "experiment_ids": [run.experiment_id],
+            "filter": f"source_run_id = '{run.run_id}'",
+        }
+        pages = iter_pages(self._build_page_fetcher("logged-models/search", params, post=True))
+        try:
+            rows = [row for page in pages for row in get_object_list(page.document, "models")]
+        except RegistryObjectNotVisible:
+            return []
+        return list(map(parse_logged_model, rows))
+
+    def metric_history(self, run_id: str, key: str) -> list[Metric]:
+        """Return every value of a run's metric, or nothing if the account cannot see the run."""
+        try:
+            document = self._get_object(
+                "metrics/get-history", {"run_id": run_id, "metric_key": key}
+            )
+        except RegistryObjectNotVisible:
+            return []
+        return [parse_metric(row) for row in get_object_list(document or {}, "metrics")]
 
     def download_uri(self, name: str, number: int) -> str:
         """Return the URI of a version's files, or an empty string if MLflow has none."""
@@ -265,12 +300,14 @@ class MlflowRegistry:
         raw = self.transport.get(f"{_API}/{endpoint}", params)
         return None if raw is None else parse_json_object(raw, endpoint)
 
-    def _get_run(self, run_id: str) -> RemoteRun | None:
+    def _get_visible(
+        self, endpoint: str, params: dict[str, str], key: str
+    ) -> dict[str, Any] | None:
         try:
-            document = self._get_object("runs/get", {"run_id": run_id})
+            document = self._get_object(endpoint, params)
         except RegistryObjectNotVisible:
             return None
-        return parse_run(_require_object(document, "run")) if document is not None else None
+        return None if document is None else _require_object(document, key)
 
     def _search_runs(self, ids: Sequence[str], experiments: list[str]) -> dict[str, RemoteRun]:
         quoted = ",".join(f"'{run_id}'" for run_id in ids)

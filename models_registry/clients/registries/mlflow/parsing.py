@@ -24,7 +24,6 @@ from models_registry.clients.values import (
 
 MLFLOW_INFINITY: Final = 1.7976931348623157e308
 """The value that MLflow's SQL store uses for infinity (mlflow/store/tracking/sqlalchemy_store.py)."""
-ZERO_OR_NAN: Final = "0 or NaN"
 MAX_NAME_LENGTH: Final = 500
 MAX_VERSION_NUMBER: Final = 2**31 - 1
 """MLflow and Gatehouse both store version numbers as 32-bit integers."""
@@ -154,6 +153,11 @@ def parse_run(row: Mapping[str, Any]) -> RemoteRun:
             for dataset in get_object_list(get_object(row, "inputs"), "dataset_inputs")
         ],
         is_deleted=info.get("lifecycle_stage") == "deleted",
+        model_ids=[
+            to_text(model.get("model_id"))
+            for side in ("inputs", "outputs")
+            for model in get_object_list(get_object(row, side), f"model_{side}")
+        ],
     )
 
 
@@ -172,21 +176,6 @@ def parse_metric(row: Mapping[str, Any]) -> dict[str, Any]:
         if row.get(name):
             metric[name.replace("_name", "")] = to_text(row[name])
     return metric
-
-
-def parse_logged_metrics(row: Mapping[str, Any]) -> list[dict[str, Any]]:
-    """Parse a logged model's metrics, each with the ID of the run that logged it.
-
-    MLflow stores a logged model's NaN as 0 (mlflow/store/tracking/sqlalchemy_store.py), so 0 is
-    treated as unknown.
-    """
-    metrics = []
-    for raw_metric in get_object_list(get_object(row, "data"), "metrics"):
-        metric = parse_metric(raw_metric) | {"run": to_text(raw_metric.get("run_id"))}
-        if metric["value"] == 0:
-            metric |= {"value": None, "said": ZERO_OR_NAN}
-        metrics.append(metric)
-    return metrics
 
 
 def parse_metric_value(value: object) -> tuple[float | None, str]:

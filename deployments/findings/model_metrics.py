@@ -1,0 +1,84 @@
+"""Findings about deployed models that do not pass their gates with the metrics known today."""
+
+from collections.abc import Iterator
+from dataclasses import replace
+
+from catalog.models import Tier, get_system_user
+from deployments.models import Deployment, DeploymentState
+from models_registry.models import FindingKind, ModelVersion, Severity
+from models_registry.sync.findings import open_model_finding, resolve_model_findings
+from releases.approvals.duties.involvement import get_recorded_involvement
+from releases.contents.authorship import ReleaseAuthors
+from releases.contents.deployed_versions import present_in
+from releases.evaluation.gate_finding import GateFinding
+from releases.evaluation.gate_results import evaluate_gates
+from releases.evaluation.waivers import apply_waivers
+from releases.policy.baselines.effective import get_evaluated_policy
+
+
+def find_current_deployments(version: ModelVersion) -> list[Deployment]:
+    """Return the deployment of the version to each environment that runs it."""
+    environments = version.model.registry.project.environments.in_use().values_list("pk", flat=True)
+    numbers = [
+        deployed.number
+        for deployed in present_in(list(environments), [version.model.artifact_id])
+        if deployed.version.pk == version.artifact_version_id
+    ]
+    rows = Deployment.objects.filter(change_request__in=numbers, state=DeploymentState.SUCCEEDED)
+    return list(rows.select_related("change_request", "environment").order_by("pk"))
+
+
+def update_metric_findings(version: ModelVersion) -> None:
+    """Open or resolve one finding per environment. Call from inside an action."""
+    for deployment in find_current_deployments(version):
+        environment = deployment.environment
+        existing = version.findings.filter(kind=FindingKind.FAILS_GATES, environment=environment)
+        failures = " ".join(
+            f"Gate {row.gate}: {row.outcome.description}"
+            for row in _find_failures(deployment, version)
+        )
+        message = (
+            f"{version} runs in {environment.name}, but {deployment.change_request.label} would not have "
+            f"passed with the metrics that MLflow has for this model. {failures}"
+        )[:2000]
+        reason = (
+            "The metrics changed again." if failures else "The gates pass with the latest metrics."
+        )
+        resolve_model_findings(version.model, existing.exclude(sentence=message), reason)
+        last = existing.order_by("pk").last()
+        is_known = last and last.sentence == message and last.settled_by != get_system_user()
+        if failures and not is_known:
+            open_model_finding(
+                version.model,
+                FindingKind.FAILS_GATES,
+                message,
+                by=get_system_user(),
+                version=version,
+                environment=environment,
+                severity=Severity.CRITICAL
+                if environment.tier == Tier.PRODUCTION
+                else Severity.HIGH,
+            )
+
+
+def _find_failures(deployment: Deployment, version: ModelVersion) -> Iterator[GateFinding]:
+    """Evaluate the metric gates with the policy, champion and waivers of the deployment."""
+    request = deployment.change_request
+    policy = get_evaluated_policy(request)
+    if policy is None or request.imported:
+        return
+    gates = {gate.name: gate for gate in policy.gates if gate.reads_model_metrics}
+    rows = request.release.items.filter(artifact_version=version.artifact_version_id)
+    at, involvement = deployment.started_at, get_recorded_involvement(request)
+    results = evaluate_gates(
+        request,
+        replace(policy, gates=tuple(gates.values())),
+        list(rows.select_related("artifact_version__artifact")),
+        ReleaseAuthors({}, ()),
+        at,
+        involvement,
+        before=deployment.pk,
+    )
+    for result in apply_waivers(results, request, involvement, at, lambda _: ()):
+        if result.gate in gates and not result.is_passing:
+            yield result

@@ -1,0 +1,124 @@
+"""Read the metrics of model versions from MLflow again, so that later evaluations arrive."""
+
+import time
+from collections.abc import Sequence
+from datetime import timedelta
+from typing import Final
+
+from django.conf import settings
+from django.core.cache import cache
+from django.db.models import Exists, OuterRef, Q, Subquery
+from django.utils import timezone
+
+from catalog.models import Environment
+from deployments.actions.record_model_metrics import mark_metrics_due, record_model_metrics
+from deployments.findings.model_metrics import find_current_deployments
+from deployments.runner.model_checks import find_deployed_versions
+from models_registry.clients.base import RegistryError, VersionLocation
+from models_registry.clients.connection import connect
+from models_registry.models import ModelVersion, Registry
+from models_registry.sync.digests import read_mlmodel
+from models_registry.sync.metric_updates import NEWEST_VERSIONS
+from models_registry.sync.queue import enqueue_metric_refresh
+from models_registry.sync.snapshot import fetch_measurements, find_logged_model_id
+from releases.model_review.comparison.champion import load_champions
+from releases.models import ChangeRequest
+from releases.states import OPEN_STATES
+
+NEW_VERSION_AGE: Final = timedelta(minutes=15)
+"""A version is polled for this long after its registration, because evaluation often follows it."""
+_BATCH_SECONDS: Final = 20
+_LOCK_SECONDS: Final = 60
+
+
+def enqueue_metric_refreshes() -> None:
+    """Queue the versions in open requests, their champions, new versions and uncorrected deployed ones."""
+    now, versions = timezone.now(), ModelVersion.objects.refreshable()
+    projects = Registry.objects.read().values("project")
+    environments = list(Environment.objects.in_use().filter(project__in=projects))
+    deployed = list(find_deployed_versions(environments))
+    requests = ChangeRequest.objects.filter(state__in=OPEN_STATES, project__in=projects)
+    requested = list(requests.values_list("release__items__artifact_version", flat=True))
+    newest = list(
+        ModelVersion.objects.order_by("-pk").values_list("pk", flat=True)[:NEWEST_VERSIONS]
+    )
+    of_model = requests.filter(release__artifact_versions__artifact=OuterRef("model__artifact"))
+    is_watched = (
+        Q(artifact_version__in=requested)
+        | Q(Q(metrics_read_at=None) | Exists(of_model), artifact_version__in=deployed)
+        | Q(pk__in=newest, registered_at__gt=now - NEW_VERSION_AGE)
+    )
+    is_stale = (
+        Q(metrics_checked_at=None)
+        | Q(metrics_checked_at__lte=now - timedelta(seconds=settings.MODELS_SYNC_SECONDS))
+        | Exists(of_model.filter(requested_at__gt=OuterRef("metrics_checked_at")))
+    )
+    waiting = versions.filter(metrics_due_at__isnull=False)
+    for registry_id in set(waiting.values_list("model__registry", flat=True)):
+        enqueue_metric_refresh(registry_id)
+    mark_metrics_due(versions.filter(is_watched, is_stale, metrics_due_at=None))
+
+
+def refresh_due_metrics(registry_id: int) -> None:
+    """Read the marked versions for a short time, latest request first. The cache lock is advisory."""
+    lock_key = f"deployments.reading_metrics.{registry_id}"
+    if not cache.add(lock_key, 1, timeout=_LOCK_SECONDS):
+        return
+    rows = ModelVersion.objects.refreshable().select_related("model__registry__project")
+    due = rows.filter(model__registry=registry_id, metrics_due_at__isnull=False)
+    ends_at = time.monotonic() + _BATCH_SECONDS
+    try:
+        while time.monotonic() < ends_at and (version := due.order_by("-metrics_due_at").first()):
+            _refresh(version)
+    finally:
+        cache.delete(lock_key)
+    if due.exists():
+        enqueue_metric_refresh(registry_id)
+
+
+def refresh_before_deployment(number: int, versions: Sequence[ModelVersion]) -> None:
+    """Read once more after the request was queued. Does not wait again for a registry that just failed."""
+    if not versions:
+        return
+    queued_at = ChangeRequest.objects.filter(pk=number).values("state_since")
+    rows = ModelVersion.objects.refreshable().filter(
+        Q(metrics_checked_at=None) | Q(metrics_checked_at__lt=Subquery(queued_at)),
+        pk__in=[row.pk for row in versions],
+        check_error="",
+    )
+    for version in rows.select_related("model__registry__project"):
+        _refresh(version)
+
+
+def _refresh(version: ModelVersion) -> None:
+    if version.metrics_read_at is None:
+        # Whether it would have passed also depends on the champion that it was compared with.
+        champions = [
+            champion.version.pk
+            for row in find_current_deployments(version)
+            for champion in load_champions(
+                [row.environment_id], [version.model.artifact_id], before=row.pk
+            ).values()
+        ]
+        rows = ModelVersion.objects.refreshable().filter(artifact_version__in=champions)
+        for champion in rows.filter(metrics_read_at=None).exclude(pk=version.pk):
+            _read(champion)
+    _read(version)
+
+
+def _read(version: ModelVersion) -> None:
+    started_at = timezone.now()
+    try:
+        client = connect(version.model.registry)
+        if (
+            version.metrics_read_at is None and not version.mlflow_model_id
+        ):  # 0.4.0 did not follow copies
+            location = VersionLocation(version.model.name, version.number, version.download_uri)
+            version.mlflow_model_id = find_logged_model_id(
+                location.uri, read_mlmodel(client, location)
+            )
+        found = fetch_measurements(client, version)
+    except RegistryError as error:
+        record_model_metrics(version, None, started_at=started_at, error=error.sentence)
+    else:
+        record_model_metrics(version, found, started_at=started_at)

@@ -1,0 +1,103 @@
+"""Decide which of a run's values belong to a logged model.
+
+A run's own metrics name neither a model nor a dataset. MLflow 3.19 also links values to models by itself:
+
+* ``log_model`` copies every value that the run has at its step to the new model, including those of
+  other models, without their dataset (``log_model_metrics_for_step`` in mlflow/models/model.py).
+* Without ``model_id``, ``log_metrics`` logs to every model of that step
+  (``_get_model_ids_for_new_metric_if_exist`` in mlflow/tracking/fluent.py).
+"""
+
+from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any, Final
+
+from models_registry.clients.metrics import Metric, get_series, with_earlier_values
+from models_registry.clients.registries.mlflow.parsing import parse_key_values, parse_metric
+from models_registry.clients.values import get_object, get_object_list, to_int, to_text
+
+_MAX_CLOCK_TOLERANCE_MS: Final = 5000
+
+
+@dataclass(frozen=True)
+class LoggedModel:
+    """An MLflow 3 logged model, with every value that any run logged for it."""
+
+    id: str
+    run_id: str
+    logged_at: int
+    """Halfway through ``log_model``, because a value's time comes from the client's clock."""
+    parameters: dict[str, str]
+    metrics: list[Metric]
+
+    def may_be_copy(self, metric: Metric) -> bool:
+        """Return whether ``log_model`` may have copied the value from the run."""
+        is_older = metric["run"] == self.run_id and metric["at"] < self.logged_at
+        return is_older and "dataset" not in metric
+
+
+def parse_logged_model(row: Mapping[str, Any]) -> LoggedModel:
+    info, data = get_object(row, "info"), get_object(row, "data")
+    created = to_int(info.get("creation_timestamp_ms")) or 0
+    duration = (to_int(info.get("last_updated_timestamp_ms")) or created) - created
+    return LoggedModel(
+        id=to_text(info.get("model_id")),
+        run_id=to_text(info.get("source_run_id")),
+        logged_at=created + min(duration // 2, _MAX_CLOCK_TOLERANCE_MS),
+        parameters=parse_key_values(data, "params"),
+        metrics=[
+            parse_metric(metric) | {"run": to_text(metric.get("run_id"))}
+            for metric in get_object_list(data, "metrics")
+        ],
+    )
+
+
+def select_own_values(model: LoggedModel, others: Sequence[LoggedModel]) -> list[Metric]:
+    """Return the model's values, without those that were measured for the run's other models."""
+    theirs = {
+        _identify(metric): metric
+        for other in others
+        for metric in other.metrics
+        if not other.may_be_copy(metric)
+    }
+
+    def is_copy(metric: Metric) -> bool:
+        lost_dataset = "dataset" in theirs.get(_identify(metric), {}) and "dataset" not in metric
+        return lost_dataset or model.may_be_copy(metric)
+
+    # If one copy is another model's value, an older copy must not take its place.
+    foreign = {row["key"] for row in model.metrics if is_copy(row) and _identify(row) in theirs}
+    values = [row for row in model.metrics if not (row["key"] in foreign and is_copy(row))]
+    # A value that was logged to several models at once does not replace an older model's own.
+    newer = {
+        _identify(metric)
+        for other in others
+        if other.logged_at > model.logged_at
+        for metric in other.metrics
+        if not other.may_be_copy(metric)
+    }
+    measured = {get_series(row) for row in values if _identify(row) not in newer}
+    return [row for row in values if _identify(row) not in newer or get_series(row) not in measured]
+
+
+def select_latest_values(metrics: Iterable[Metric]) -> list[Metric]:
+    """Return one value per metric and dataset, with the results that it replaced.
+
+    A run's result is the value at its highest step, as in MLflow. Steps of different runs are unrelated,
+    so the newest result wins.
+    """
+    by_series: dict[tuple[str, ...], list[Metric]] = defaultdict(list)
+    for metric in sorted(metrics, key=lambda row: row["step"]):
+        by_series[get_series(metric)].append(metric)
+    latest = []
+    for rows in by_series.values():
+        last_steps = {row["run"]: row["step"] for row in rows}
+        results = [row for row in rows if row["step"] == last_steps[row["run"]]]
+        newest = max(results, key=lambda row: (row["at"], row["value"] or 0, row["run"]))
+        latest.append(with_earlier_values(newest, results))
+    return latest
+
+
+def _identify(metric: Metric) -> tuple[object, ...]:
+    return metric["run"], metric["key"], metric["step"], metric["at"], metric["value"]

@@ -1,0 +1,122 @@
+"""Let an expression gate on the kind ``metrics`` read the values in the model's registry.
+
+The expression must be true for each dataset. A metric that was not measured on that dataset has its value
+from a report or another dataset, so that one expression can combine accuracy and latency.
+"""
+
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from datetime import UTC, datetime
+from functools import cached_property
+
+from releases.gates.evaluate import combine_outcomes
+from releases.gates.gate import METRICS_KIND, Gate, GateItem, GateOutcome, GateReport
+from releases.gates.measurements import MetricMeasurement, MetricMeasurementSet, ReplacedFailure
+from releases.gates.messages import suggest_logging
+from releases.gates.references import get_referenced_fields
+from releases.states import GateVerdict
+from report_formats.errors import EvidenceRejected
+from report_formats.facts.metric_names import normalize_metric_name
+from report_formats.outcomes import EvidenceOutcome
+
+Evaluate = Callable[[Sequence[GateReport]], GateOutcome]
+_Values = dict[str, MetricMeasurement]
+
+
+@dataclass(frozen=True)
+class RegistryMetricCheck:
+    """One expression gate, with an item's uploaded metrics reports and its registry values."""
+
+    gate: Gate
+    item: GateItem
+    reports: Sequence[GateReport]
+    measures: MetricMeasurementSet
+    has_manual_reports: bool = False
+
+    @property
+    def measurements(self) -> list[MetricMeasurement]:
+        """The registry values that the gate reads."""
+        return [row for values in self._by_dataset for row in values.values()]
+
+    def evaluate(self, evaluate: Evaluate) -> GateOutcome:
+        """Return the worst result of the reports and of each dataset."""
+        if invalid := next((row for row in self.measurements if row.value is None), None):
+            message = (
+                f"{self.item}: {invalid.label} is {invalid.raw_value} in the {invalid.source}."
+            )
+            return GateOutcome(GateVerdict.INCONCLUSIVE, message, suggest_logging(invalid.name))
+        outcomes = [evaluate(self._build_reports({}))] if self.reports else []
+        for values in self._by_dataset:
+            outcome = evaluate(self._build_reports(values))
+            if dataset := next(iter(values.values())).dataset_label:
+                outcome = replace(outcome, explanation=f"{outcome.description} Dataset: {dataset}.")
+            if outcome.outcome == self.gate.failure_verdict and not self.gate.satisfied_by:
+                outcome = replace(outcome, satisfied_by="Use a version that meets the requirement.")
+            outcomes.append(outcome)
+        return combine_outcomes(outcomes)
+
+    def find_replaced_failures(self, evaluate: Evaluate) -> Iterator[ReplacedFailure]:
+        """Yield the earlier values with which the gate, which passes now, would fail."""
+        for values in self._by_dataset:
+            for name, row in values.items():
+                for value in row.earlier:
+                    reports = self._build_reports({**values, name: replace(row, value=value)})
+                    if evaluate(reports).outcome == self.gate.failure_verdict:
+                        yield ReplacedFailure(row, value)
+
+    @cached_property
+    def _uploaded(self) -> set[str]:
+        return {name for report in self.reports for name in report.facts}
+
+    @cached_property
+    def _by_dataset(self) -> list[_Values]:
+        read = get_referenced_fields(self.gate.expression, "evidence")
+        if (
+            self.gate.needs_uploaded_report
+        ):  # registry values can fail such a gate, but not satisfy it
+            read = frozenset(self._uploaded if read is None else read & self._uploaded)
+        groups: dict[tuple[str, int], _Values] = {}
+        for key in self.measures:
+            names = _get_fact_names("__".join(filter(None, key)))
+            for name in sorted(names if read is None else names & read):
+                is_replaced = name in self._uploaded and not self.has_manual_reports
+                for row in self.measures.get(key, self.gate.dataset):
+                    if row.is_from_registry and (row.dataset or not is_replaced):
+                        # val/loss and val_loss have the same name, and both must pass.
+                        index = 0
+                        while name in groups.setdefault((row.dataset_label, index), {}):
+                            index += 1
+                        groups[row.dataset_label, index][name] = row
+        return list(groups.values())
+
+    @cached_property
+    def _defaults(self) -> _Values:
+        return {
+            name: row
+            for values in reversed(self._by_dataset)
+            for name, row in values.items()
+            if name not in self._uploaded
+        }
+
+    def _build_reports(self, values: _Values) -> list[GateReport]:
+        rows = self._defaults | values
+        facts = {name: float(row.value or 0) for name, row in rows.items()}
+        times = [row.measured_at or datetime.min.replace(tzinfo=UTC) for row in rows.values()]
+        about = {"dataset": self.gate.dataset} if self.gate.dataset else {}
+        reports = self.reports or [
+            GateReport(METRICS_KIND, EvidenceOutcome.PASS, about, min(times))
+        ]
+        return [
+            replace(
+                report, facts={**report.facts, **facts}, added_at=min([report.added_at, *times])
+            )
+            for report in reports
+        ]
+
+
+def _get_fact_names(metric: str) -> set[str]:
+    """Return the registry's name, and the name that it would have in a report."""
+    with suppress(EvidenceRejected):
+        return {metric, normalize_metric_name(metric)}
+    return {metric}
