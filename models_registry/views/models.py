@@ -17,7 +17,6 @@ from catalog.views.pagination import paginate
 from catalog.views.projects import ProjectPage
 from models_registry.actions.request_metric_refresh import request_metric_refresh
 from models_registry.actions.resolve_finding import resolve_model_finding
-from models_registry.display.metrics import build_metrics_context
 from models_registry.display.sections import get_version_sections
 from models_registry.forms import ModelFilter, ResolveFindingForm, RetrainingRequestForm
 from models_registry.inventory.hooks import MODEL_OVERVIEW
@@ -25,6 +24,7 @@ from models_registry.inventory.models import InventoryModel
 from models_registry.models import Finding, FindingState, ModelVersion, RegisteredModel, Registry
 from models_registry.retraining.display import build_retraining_summary
 from models_registry.sync.aliases import describe_pending_aliases
+from models_registry.views.metrics import build_metrics_context
 
 PAGE_SIZE: Final = 25
 MAX_FINDINGS: Final = 30

@@ -37,7 +37,7 @@ from integrations.notifications.actions.subscribe import subscribe
 from models_registry.actions.request_retraining import request_retraining
 from models_registry.actions.set_trigger import TriggerSpec, create_trigger
 from models_registry.inventory.actions.save_record import save_inventory_record
-from models_registry.models import Finding, FindingKind
+from models_registry.models import Finding, FindingKind, ModelVersion
 from models_registry.sync.findings import open_model_finding
 from releases.actions.add_quarantine import add_quarantine
 from releases.actions.add_trusted_signer import add_trusted_signer
@@ -90,6 +90,7 @@ def create_sample_objects(world: ApiScenario) -> dict[str, object]:
     return {
         "registry": finding.model.registry_id,
         "model": finding.model.pk,
+        "model_version": _model_version(finding.model).pk,
         "inventory_model": save_inventory_record(
             world.project, "bureau", {"risk_tier": "low"}, by=admin
         ).pk,
@@ -234,6 +235,19 @@ def _model_finding(project):
     model = create_model(project)
     with transaction.atomic():
         return open_model_finding(model, FindingKind.MODEL_DELETED, sentence, by=by)
+
+
+def _model_version(model):
+    """Create an imported version of the model."""
+    version = factories.version(model.registry.project, "imported", kind="model")
+    return ModelVersion.objects.create(
+        model=model,
+        number=1,
+        run_id="0",
+        artifact_version=version,
+        intake="complete",
+        digest_basis="record",
+    )
 
 
 def _drift_finding(environment):

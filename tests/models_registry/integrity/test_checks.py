@@ -293,3 +293,11 @@ def test_finding_url_leads_to_the_model(lab, staging, version, standin, client):
     assert "model.skops" in page.text
     client.force_login(factories.person("outsider"))
     assert client.get(url).status_code == 404
+
+
+def test_added_bytecode_is_a_difference_with_an_explanation(version, standin):
+    folder = version.download_uri.removeprefix("mlflow-artifacts:/")
+    standin.files[f"{folder}/__pycache__/model.cpython-311.pyc"] = b"bytecode"
+    result = check_files(version.artifact_version)
+    assert result.is_different
+    assert "PYTHONDONTWRITEBYTECODE=1" in result.message

@@ -86,4 +86,4 @@ def test_usual_scores_come_first():
         "training_f1",
         "example_count",
     ]
-    assert sorted(names[::-1], key=rank_metric) == names
+    assert sorted(set(names), key=rank_metric) == names
