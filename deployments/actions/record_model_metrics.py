@@ -14,6 +14,7 @@ from models_registry.models.version import ModelVersionQuerySet
 from models_registry.sync.metric_updates import schedule_metric_refresh, store_measurements
 from releases.changes.reevaluation import mark_for_evaluation
 from releases.models import ReleaseItem
+from releases.states import ChangeRequestState
 
 
 @governed(Safeguard.SYSTEM_ONLY)
@@ -47,11 +48,11 @@ def record_model_metrics(
     if row.metrics_due_at == version.metrics_due_at:  # otherwise it was requested again meanwhile
         row.metrics_due_at = None
     row.save()
-    if has_new_values:
-        update_metric_findings(row)
     # Requests for the model's other versions may compare with this one.
     items = ReleaseItem.objects.filter(artifact_version__artifact=row.model.artifact_id)
     affected = Q(release__in=items.values("release"))
     if last_check and not (has_new_values or has_new_status):
-        affected &= Q(requested_at__gt=last_check)
+        affected &= Q(requested_at__gt=last_check) | Q(state=ChangeRequestState.CHECKING)
     mark_for_evaluation(affected)
+    if has_new_values:
+        update_metric_findings(row)

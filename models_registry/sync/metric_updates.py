@@ -19,6 +19,9 @@ from models_registry.sync.snapshot import apply_measurements, compute_snapshot_d
 NEWEST_VERSIONS: Final = 25
 """How many of the newest versions are read again although no request is open."""
 _MAX_DESCRIBED: Final = 20
+_UNCORRECTED: Final = (
+    "These values were imported before 0.5.0 and may belong to another model of the run."
+)
 SOURCE_GONE: Final = (
     "The run or the logged model was deleted, or the registry's account cannot read it."
 )
@@ -37,10 +40,10 @@ def store_measurements(
     row: ModelVersion, found: RemoteMeasurements | None, *, at: datetime, by: User
 ) -> bool:
     """Update the locked row, which the caller saves, and return whether a value changed."""
-    is_correction = row.metrics_read_at is None
+    is_correction = row.metrics_read_at is None or _UNCORRECTED in row.metric_remarks
     row.metrics_read_at = at
     if found is None:
-        row.metric_remarks = [SOURCE_GONE]
+        row.metric_remarks = [SOURCE_GONE, _UNCORRECTED] if is_correction else [SOURCE_GONE]
         return False
     earlier = EarlierMetrics(
         version=row, metrics=row.metrics, parameters=row.parameters, is_corrected=is_correction

@@ -29,6 +29,9 @@ def add_registry_metrics(
     check = RegistryMetricCheck(
         gate, item, reports, data.measures, evaluator.has_manual_reports(data)
     )
+    outcome = check.evaluate(evaluate) if check.measurements else finding.outcome
+    if outcome.outcome == GateVerdict.PASS:
+        finding = finding._replace(replaced_failures=tuple(check.find_replaced_failures(evaluate)))
     if not check.measurements:
         if reports or gate.needs_uploaded_report or not data.record.is_refreshable:
             return finding
@@ -36,7 +39,7 @@ def add_registry_metrics(
             f"{finding.outcome.satisfied_by} {suggest_logging('the values', is_alternative=True)}"
         )
         return finding._replace(outcome=replace(finding.outcome, satisfied_by=remedy))
-    outcome, digest = check.evaluate(evaluate), digest_values(check.measurements)
+    digest = digest_values(check.measurements)
     # Before 0.5.0 the gate read only the reports, and approvals from then must stay valid.
     imported = digest_values(replace(check, measures=data.as_imported.measures).measurements)
     ends = [finding.expires_at]
@@ -46,12 +49,10 @@ def add_registry_metrics(
             for row in check.measurements
             if row.measured_at
         ]
-    has_passed = outcome.outcome == GateVerdict.PASS
     return finding._replace(
         outcome=outcome,
         expires_at=min(filter(None, ends), default=None),
         inputs=finding.inputs if reports and digest == imported else (*finding.inputs, digest),
-        replaced_failures=tuple(check.find_replaced_failures(evaluate)) if has_passed else (),
     )
 
 

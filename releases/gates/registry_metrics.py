@@ -12,7 +12,12 @@ from functools import cached_property
 
 from releases.gates.evaluate import combine_outcomes
 from releases.gates.gate import METRICS_KIND, Gate, GateItem, GateOutcome, GateReport
-from releases.gates.measurements import MetricMeasurement, MetricMeasurementSet, ReplacedFailure
+from releases.gates.measurements import (
+    MetricMeasurement,
+    MetricMeasurementSet,
+    ReplacedFailure,
+    float_to_decimal,
+)
 from releases.gates.messages import suggest_logging
 from releases.gates.references import get_referenced_fields
 from releases.states import GateVerdict
@@ -58,12 +63,23 @@ class RegistryMetricCheck:
 
     def find_replaced_failures(self, evaluate: Evaluate) -> Iterator[ReplacedFailure]:
         """Yield the earlier values with which the gate, which passes now, would fail."""
-        for values in self._by_dataset:
+        for values in replace(self, has_manual_reports=True)._by_dataset:  # noqa: SLF001 -- the same class
             for name, row in values.items():
-                for value in row.earlier:
+                current = self._get_replacement(name, row) or row
+                for value in current.earlier:
                     reports = self._build_reports({**values, name: replace(row, value=value)})
                     if evaluate(reports).outcome == self.gate.failure_verdict:
-                        yield ReplacedFailure(row, value)
+                        yield ReplacedFailure(current, value)
+
+    def _get_replacement(self, name: str, row: MetricMeasurement) -> MetricMeasurement | None:
+        """Return the value of a report from CI, which replaces a registry value without a dataset."""
+        reported = next(
+            (report.facts[name] for report in self.reports if name in report.facts), None
+        )
+        if row.dataset or self.has_manual_reports or not isinstance(reported, int | float):
+            return None
+        earlier = () if row.value is None else (row.value,)
+        return replace(row, value=float_to_decimal(float(reported)), earlier=earlier)
 
     @cached_property
     def _uploaded(self) -> set[str]:
@@ -80,9 +96,8 @@ class RegistryMetricCheck:
         for key in self.measures:
             names = _get_fact_names("__".join(filter(None, key)))
             for name in sorted(names if read is None else names & read):
-                is_replaced = name in self._uploaded and not self.has_manual_reports
                 for row in self.measures.get(key, self.gate.dataset):
-                    if row.is_from_registry and (row.dataset or not is_replaced):
+                    if row.is_from_registry and not self._get_replacement(name, row):
                         # val/loss and val_loss have the same name, and both must pass.
                         index = 0
                         while name in groups.setdefault((row.dataset_label, index), {}):

@@ -74,3 +74,12 @@ def test_deployed_model_is_compared_with_its_corrected_predecessor(team, previou
     ship_as_released(team, team.train(0.9), 0.93)
     team.poll()
     assert Finding.objects.filter(kind="fails_gates").count() == count
+
+
+def test_correction_waits_until_the_logged_model_is_readable(team, standin):
+    version = team.train()
+    request = submit_as_released(team, version, 0.93)
+    hidden, standin.logged_models = standin.logged_models, {}
+    assert "unknown_metrics" in [risk["code"] for risk in team.poll(request).risks]
+    standin.logged_models = hidden
+    assert "No value was reported" in team.poll(request).blocking[0]

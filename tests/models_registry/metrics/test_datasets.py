@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from catalog.errors import InvalidInput
 from tests.models_registry.metrics.scenario import (
     TRAINING,
     comparison_gate,
@@ -94,7 +95,8 @@ def test_only_ci_replaces_a_value_and_only_one_without_a_dataset(
     team.upload(version.artifact_version, report, kind="metrics", by=getattr(team, uploader))
     request = team.submit(version)
     assert get_outcomes(request) == {"quality": outcome, "expression": outcome}
-    assert outcome == "fail" or "is 0.9, replacing 0.5" in get_risks(request)["replaced_metric"]
+    replaced = [risk for risk in request.risks if "is 0.9, replacing 0.5" in risk["message"]]
+    assert len(replaced) == (2 if outcome == "pass" else 0)
 
 
 def test_zero_that_an_older_server_stored_for_nan_is_unknown(make_team, standin):
@@ -102,3 +104,17 @@ def test_zero_that_an_older_server_stored_for_nan_is_unknown(make_team, standin)
     version = team.train("NaN")
     standin.logged_models[version.mlflow_model_id]["data"]["metrics"][0]["value"] = 0
     assert "is 0 or NaN" in team.submit(version).blocking[0]
+
+
+@pytest.mark.parametrize(
+    "gate",
+    [
+        comparison_gate() | {"dataset": "a"},
+        comparison_gate(dataset="a") | {"evidence": "metrics"},
+        expression_gate("true", evidence="junit", dataset="a"),
+    ],
+    ids=["on a comparison", "with evidence", "other kind"],
+)
+def test_dataset_that_would_be_ignored_is_rejected(make_team, gate):
+    with pytest.raises(InvalidInput, match="dataset"):
+        make_team(gate)

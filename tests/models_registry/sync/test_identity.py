@@ -11,6 +11,7 @@ from catalog.models import get_system_user
 from common.leases import LeaseLost
 from deployments.actions.set_target import TargetSpec, set_target
 from deployments.runner.deploy import run_deployment
+from deployments.runner.model_metrics import refresh_due_metrics
 from models_registry.actions.confirm_version import (
     abort_version_check,
     claim_version_check,
@@ -157,7 +158,8 @@ def test_version_with_failing_evidence_after_approval_is_not_deployed(scored):
         scored.project, version="2", artifact_versions=[version.pk], by=factories.admin()
     )
     request = submit(release, scored.staging, reason="now", by=factories.person("priya"))
-    assert request.state == "queued"
+    refresh_due_metrics(scored.registry.pk)
+    assert reevaluate(request.number, by=factories.admin()).state == "queued"
     add_metrics(version, 0.4)
     assert deploy(request).state == "blocked"
 
