@@ -47,10 +47,11 @@ from releases.api.verdict import (
     RETRY_AFTER_SECONDS,
     hold_verdict,
     poll_verdict,
-    wait_for_dry_run,
+    wait_while_checking,
 )
 from releases.errors import IllegalTransition
 from releases.models import ChangeRequest, Release
+from releases.states import ChangeRequestState
 
 _SECONDS_PATTERN: Final = re.compile(r"[0-9]{1,4}(\.[0-9]{1,3})?")
 _IS_VISIBLE_SQL: Final = f"""
@@ -127,6 +128,7 @@ class ProjectChangeRequestsView(ChangeRequestEndpoint):
     def post(self, request: Request, slug: str) -> HttpResponse:
         """Requires ``submit_change`` in the environment. Gates are evaluated before the response is sent.
 
+        If reading a model's latest metrics takes more than five seconds, the state is ``checking``.
         The ``Location`` header contains the verdict URL to poll.
         """
         project = self.get_project(slug)
@@ -139,6 +141,8 @@ class ProjectChangeRequestsView(ChangeRequestEndpoint):
             )
         fields["environment"] = environment
         change_request = submit(release, **fields, by=self.caller)
+        if change_request.state == ChangeRequestState.CHECKING and change_request.blocking:
+            wait_while_checking(change_request.number, caller=self.caller)
         response = self.read(change_request.number, status=201)
         verdict = f"/api/v1/change-requests/{change_request.number}/verdict/"
         response["Location"] = request.build_absolute_uri(verdict)
@@ -184,7 +188,7 @@ class ApproveView(ChangeRequestEndpoint):
         try:
             approve(number, **decision, by=self.caller)
         except IllegalTransition:
-            if not wait_for_dry_run(number, caller=self.caller):
+            if not wait_while_checking(number, caller=self.caller):
                 raise
             approve(number, **decision, by=self.caller)
         return self.read(number)

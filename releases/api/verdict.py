@@ -147,18 +147,24 @@ def poll_verdict(
         _long_poll_slots.release()
 
 
-def wait_for_dry_run(number: int, *, caller: User) -> bool:
-    """Wait briefly for a running dry run and return whether it finished.
+def wait_while_checking(number: int, *, caller: User) -> bool:
+    """Wait briefly for a dry run or a model's metrics, and return whether the request then left checking.
 
-    Supports clients that approve immediately after submitting, which worked before dry runs were
-    added.
+    Supports clients that read the gates or approve immediately after submitting.
     """
-    if fetch_request_status(number, caller=caller).state != _State.CHECKING:
-        return False
-    poll_verdict(
-        number, caller=caller, known_etags="", wait=DRY_RUN_WAIT_SECONDS, check_access=lambda: None
-    )
-    return fetch_request_status(number, caller=caller).state != _State.CHECKING
+    deadline, has_waited = time.monotonic() + DRY_RUN_WAIT_SECONDS, False
+    while (status := fetch_request_status(number, caller=caller)).state == _State.CHECKING:
+        remaining = deadline - time.monotonic()
+        _, has_waited = poll_verdict(
+            number,
+            caller=caller,
+            known_etags=Verdict(status).etag,
+            wait=remaining,
+            check_access=lambda: None,
+        )
+        if remaining <= 0 or not has_waited:
+            return False
+    return has_waited
 
 
 def _may_deploy(status: RequestStatusRow) -> bool:

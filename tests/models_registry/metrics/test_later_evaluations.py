@@ -6,6 +6,8 @@ from audit.models import Event
 from deployments.runner.deploy import run_deployment
 from deployments.runner.model_metrics import refresh_due_metrics
 from models_registry.models import ModelVersion
+from releases.actions.create_release import create_release
+from releases.models import ChangeRequest
 from tests import factories
 from tests.models_registry.metrics.scenario import comparison_gate, expression_gate, get_risks
 
@@ -121,3 +123,19 @@ def test_refresh_needs_permission_to_add_evidence(make_team, prefix, status):
         0.9,
         0.5,
     )
+
+
+def test_api_submission_responds_with_the_result_on_the_latest_metrics(make_team, monkeypatch):
+    team = make_team(comparison_gate())
+    version = team.train(0.9)
+    team.evaluate(version, 0.5)
+    create_release(
+        team.project, version="1", artifact_versions=[version.artifact_version_id], by=team.ci
+    )
+    # The worker runs while the web process sleeps.
+    monkeypatch.setattr("time.sleep", lambda _: team.poll(ChangeRequest.objects.get()))
+    body = {"release": "1", "environment": "production"}
+    response = team.browser(team.ann).post(
+        "/api/v1/projects/orders/change-requests/", body, "application/json"
+    )
+    assert (response.status_code, response.json()["state"]) == (201, "blocked")
