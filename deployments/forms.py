@@ -284,7 +284,7 @@ class WorkloadBindingForm(forms.Form):
         field = self.fields["artifact"]
         if isinstance(field, forms.TypedChoiceField):
             field.choices = [
-                (artifact.pk, f"{artifact.name} ({artifact.get_kind_display().lower()})")
+                (artifact.pk, f"{artifact.display_name} ({artifact.get_kind_display().lower()})")
                 for artifact in artifacts
             ]
 

@@ -5,9 +5,11 @@ from celery import shared_task
 from audit.recording.origin import RequestOrigin, use_request_origin
 from catalog.models import get_system_user
 from catalog.workers.external_calls import run_external_call
+from models_registry.actions.adopt_registry_name import adopt_registry_name
 from models_registry.actions.expire_retraining import expire_retraining
 from models_registry.actions.purge_deliveries import purge_webhook_deliveries
 from models_registry.models import AliasOrder, Hint, ModelVersion, Registry, RetrainingRequest
+from models_registry.sync.artifact_names import find_models_with_outdated_names
 from models_registry.sync.queue import (
     CHECK_VERSION_TASK,
     PROCESS_RETRAINING_TASK,
@@ -99,3 +101,6 @@ def sweep() -> None:
     for version_id in mismatched.order_by("confirmed_at").values_list("pk", flat=True)[:20]:
         enqueue_version_check(version_id)
     purge_webhook_deliveries()
+    with use_request_origin(RequestOrigin("worker")):
+        for model_id in find_models_with_outdated_names().values_list("pk", flat=True)[:200]:
+            adopt_registry_name(model_id, by=get_system_user())

@@ -192,7 +192,7 @@ def _add_gates(
 ) -> None:
     release = decision.request.release
     items = [item.artifact_version for item in release.items.all()]
-    streams = {str(version): version.audit_stream for version in items}
+    streams = {version.reference: version.audit_stream for version in items}
     reports = history.events(ReleaseEvent.EVIDENCE_ADDED).filter(
         stream__in=[release.audit_stream, *streams.values()]
     )

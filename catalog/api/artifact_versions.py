@@ -2,6 +2,7 @@
 
 from typing import Any, Final
 
+from django.db.models import QuerySet
 from django.http import HttpResponse
 from django_filters import rest_framework as filters
 from drf_spectacular.utils import extend_schema_serializer
@@ -21,7 +22,7 @@ from catalog.artifacts.commits import MAX_COMMITS, MAX_OTHER_COMMITS
 from catalog.artifacts.definitions import DEFINED_KINDS
 from catalog.artifacts.source_paths import MAX_PATH_LENGTH, MAX_PATHS
 from catalog.errors import DomainError, NotFound
-from catalog.models import ArtifactKind, ArtifactVersion, User, UserKind
+from catalog.models import Artifact, ArtifactKind, ArtifactVersion, User, UserKind
 from catalog.models import TokenScope as Scope
 from catalog.models.quarantine import build_quarantines_sql
 
@@ -201,7 +202,9 @@ class MissingAuthorsSerializer(StrictSerializer):
 class ArtifactVersionFilter(filters.FilterSet):
     """Filters for the artifact version list."""
 
-    artifact = filters.CharFilter("artifact__name")
+    artifact = filters.CharFilter(
+        method="filter_artifact", help_text="The artifact's name, or its name in a model registry."
+    )
     kind = filters.ChoiceFilter(field_name="artifact__kind", choices=ArtifactKind.choices)
     version = filters.CharFilter("version")
     digest = filters.CharFilter("digest")
@@ -209,6 +212,11 @@ class ArtifactVersionFilter(filters.FilterSet):
         help_text="If true, confirmed CI gets only the versions whose source CI reported. It has no "
         "effect for other callers."
     )
+
+    def filter_artifact(
+        self, versions: QuerySet[ArtifactVersion], _field: str, name: str
+    ) -> QuerySet[ArtifactVersion]:
+        return versions.filter(artifact__in=Artifact.objects.named(name))
 
 
 class ArtifactVersionsView(BaseApiView):

@@ -45,12 +45,33 @@ class ArtifactKind(models.TextChoices):
     FILE = "file", "File"
 
 
+class ArtifactQuerySet(models.QuerySet["Artifact"]):
+    """Queries for artifacts."""
+
+    def named(self, name: str) -> "ArtifactQuerySet":
+        """Return the artifact with this name or, failing that, this name in its model registry."""
+        exact = Artifact.objects.filter(project=models.OuterRef("project"), name=name)
+        in_registry = models.Q(registry_name=name) & ~models.Q(registry_name="")
+        return self.filter(models.Q(name=name) | in_registry & ~models.Exists(exact))
+
+
 class Artifact(models.Model):
     """A named build output of a project, such as an image or a model."""
 
     project = models.ForeignKey(Project, models.PROTECT, related_name="artifacts")
     name = models.CharField(max_length=200, validators=[ARTIFACT_NAME_VALIDATOR])
     kind = models.CharField(max_length=20, choices=ArtifactKind)
+    registry_name = models.CharField(max_length=500, blank=True, default="", db_default="")
+    """The name in its model registry, if that differs and no other artifact of the project has it."""
+    registry_names = ArrayField(
+        models.TextField(),
+        blank=True,
+        default=list,
+        db_default=Value([], ArrayField(models.TextField())),
+    )
+    """Every name that it has had there, oldest first, unless that is only ``name``. Gates match all."""
+
+    objects = ArtifactQuerySet.as_manager()
 
     class Meta:
         ordering = ["name"]
@@ -65,6 +86,10 @@ class Artifact(models.Model):
 
     def __str__(self) -> str:
         return self.name
+
+    @property
+    def display_name(self) -> str:
+        return self.registry_name or self.name
 
 
 class ArtifactVersionQuerySet(models.QuerySet["ArtifactVersion"]):
@@ -147,6 +172,11 @@ class ArtifactVersion(Confirmable):
         ]
 
     def __str__(self) -> str:
+        return f"{self.artifact.display_name} {self.version}"
+
+    @property
+    def reference(self) -> str:
+        """The name for text that is signed or compared. A rename in a registry does not change it."""
         return f"{self.artifact.name} {self.version}"
 
     @property
@@ -164,7 +194,7 @@ class ArtifactVersion(Confirmable):
         return {
             "type": "artifact-version",
             "id": self.pk,
-            "label": f"{self.artifact.name} {self.version}",
+            "label": self.reference,
             "digest": self.digest,
         }
 

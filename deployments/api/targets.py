@@ -215,7 +215,7 @@ def _serialize_target(environment: Environment) -> Any:
 
 
 def _get_artifact(environment: Environment, name: str) -> Artifact:
-    artifact = Artifact.objects.filter(project=environment.project, name=name).first()
+    artifact = Artifact.objects.filter(project=environment.project).named(name).first()
     if artifact is None:
         raise InvalidInput.for_field("artifact", f"The project has no artifact {name!r:.80}.")
     return artifact

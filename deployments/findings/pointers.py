@@ -21,9 +21,7 @@ def detect_pointer_problems(
             kind = unapproved_image.KIND
             yield kind, _build_problem(pointer, state, None, "No change request has deployed it.")
             continue
-        expected = (
-            f"The approved version is {version.artifact} {version.version} (CR-{version.number})."
-        )
+        expected = f"The approved version is {version.display_name} {version.version} (CR-{version.number})."
         if not state.value:
             yield not_running.KIND, _build_problem(pointer, state, version, expected)
         elif state.digest != version.digest or state.version not in {"", version.version}:

@@ -55,7 +55,7 @@ SELECT d.id, d.environment_id, d.finished_at, d.change_request_id, r.version, r.
         SELECT FROM deployments_deploymentstep s
         WHERE s.deployment_id = d.id AND s.verb = 'verify' AND s.record -> 'uncompared' ? a.name
     ),
-    {MODEL_VERIFICATION_SQL}, v.uri, ARRAY(SELECT jsonb_object_keys(v.platform_digests))
+    {MODEL_VERIFICATION_SQL}, v.uri, ARRAY(SELECT jsonb_object_keys(v.platform_digests)), a.registry_name
 FROM unnest(%(environments)s::bigint[]) AS env (id)
 CROSS JOIN LATERAL (
     SELECT * FROM (
@@ -124,6 +124,7 @@ class _Item(NamedTuple):
     """The ``DigestVerificationStatus`` that a comparison of its workload amounts to."""
     uri: str
     platform_digests: list[str]
+    registry_name: str
 
     @property
     def was_applied(self) -> bool:
@@ -166,6 +167,11 @@ class DeployedVersion:
     """What pages and the API may claim."""
     uri: str
     platform_digests: tuple[str, ...] = ()
+    registry_name: str = ""
+
+    @property
+    def display_name(self) -> str:
+        return self.registry_name or self.artifact
 
     @property
     def digests(self) -> frozenset[str]:
@@ -387,6 +393,7 @@ def _latest_versions(
             verification=_verification(item, is_compared=verified),
             uri=item.uri,
             platform_digests=tuple(item.platform_digests),
+            registry_name=item.registry_name,
         )
 
 

@@ -102,7 +102,7 @@ def _recheck_request(
             yield FailingGate(
                 gate=result.gate,
                 title=titles[result.gate],
-                version=str(result.item.artifact_version),
+                version=result.item.artifact_version.reference,
                 number=request.number,
                 message=result.outcome.message,
                 was_waived=previous == GateVerdict.WAIVED and not result.exceeds_waiver,

@@ -113,7 +113,7 @@ def roll_back(
         DomainError: ``submit`` rejects the request.
     """
     require_permission(Permission.SUBMIT_CHANGE, by, environment)
-    matching = Artifact.objects.filter(project=environment.project_id, name=artifact)
+    matching = Artifact.objects.filter(project=environment.project_id).named(artifact)
     artifact_id = matching.values_list("pk", flat=True).first() if artifact else None
     if artifact and artifact_id is None:
         raise InvalidState(f"Cannot roll back {artifact!r}: the project has no such artifact.")

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Final, NamedTuple
 
-from catalog.models import Environment
+from catalog.models import Artifact, Environment
 from deployments.models import Deployment, DeploymentState
 from releases.models import Evidence
 from report_formats.discovery import get_evidence_kind
@@ -54,7 +54,9 @@ def get_deployed_periods(environment: Environment, artifact: str) -> list[Deploy
         Deployment.objects.filter(
             environment=environment,
             state=DeploymentState.SUCCEEDED,
-            change_request__release__items__artifact_version__artifact__name=artifact,
+            change_request__release__items__artifact_version__artifact__in=Artifact.objects.filter(
+                project=environment.project_id
+            ).named(artifact),
         )
         .order_by("-finished_at")
         .values_list(

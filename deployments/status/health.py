@@ -229,5 +229,5 @@ def _explain_verification(
         yield Condition("not_observed", get_status_style("not_seen"), live.why_not)
     for run in state.runs:
         if not run.verification.is_verified:
-            message = f"{run.artifact}: {run.verification.reason}"
+            message = f"{run.display_name}: {run.verification.reason}"
             yield Condition("not_verified", get_status_style("partly_verified"), message)

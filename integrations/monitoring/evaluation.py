@@ -56,7 +56,7 @@ def evaluate_rule(rule: MonitoringRule, now: datetime) -> RuleResult:
     artifact = rule.artifact
     change = DeploymentHistory.load(rule.environment_id, [artifact.pk]).last_change([artifact.pk])
     if change is None:
-        return RuleResult(RuleStatus.NOT_DEPLOYED, f"{artifact.name} is not deployed.")
+        return RuleResult(RuleStatus.NOT_DEPLOYED, f"{artifact.display_name} is not deployed.")
     reports = Evidence.objects.filter(
         artifact_version__artifact=artifact,
         artifact_version__digest=change.digests[artifact.pk],

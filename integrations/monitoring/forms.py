@@ -53,8 +53,6 @@ class RuleForm(forms.Form):
 
     def __init__(self, project: Project, data: Any = None, initial: Any = None) -> None:
         super().__init__(data, initial=initial)
-        names = (
-            Artifact.objects.filter(project=project).order_by("name").values_list("name", "name")
-        )
-        self.fields["artifact"].choices = list(names)  # type: ignore[attr-defined]  # a ChoiceField
+        names = [(row.name, row.display_name) for row in Artifact.objects.filter(project=project)]
+        self.fields["artifact"].choices = names  # type: ignore[attr-defined]  # a ChoiceField
         self.fields["name"].disabled = initial is not None

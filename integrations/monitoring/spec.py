@@ -79,7 +79,7 @@ def apply_spec(rule: MonitoringRule, spec: RuleSpec) -> None:
     """
     values = asdict(spec)
     name = check_text("artifact", values.pop("artifact"), max_length=200)
-    artifact = Artifact.objects.filter(project=rule.environment.project_id, name=name).first()
+    artifact = Artifact.objects.filter(project=rule.environment.project_id).named(name).first()
     if artifact is None:
         raise InvalidInput.for_field("artifact", f"The project has no artifact named {name!r}.")
     rule.artifact = artifact

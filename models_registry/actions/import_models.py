@@ -22,6 +22,7 @@ from models_registry.sync.aliases import (
     get_alias_target_id,
     get_last_alias_update,
 )
+from models_registry.sync.artifact_names import set_registry_names, update_artifact_names
 from models_registry.sync.findings import open_model_finding
 from models_registry.sync.leases import lock_leased_sync
 from models_registry.sync.prompts.tags import get_artifact_kind
@@ -83,6 +84,7 @@ def _rename(model: RegisteredModel, before: str, after: str, *, by: User) -> Non
     model.name = after
     model.former_names = [*model.former_names, before]
     model.save(update_fields=["name", "former_names"])
+    update_artifact_names(model, by=by)
     open_model_finding(
         model,
         FindingKind.MODEL_RENAMED,
@@ -123,6 +125,7 @@ def _create_model(registry: Registry, remote: RemoteModel, *, by: User) -> Regis
         name=build_artifact_name(registry, remote.name),
         kind=get_artifact_kind(remote.tags),
     )
+    set_registry_names(artifact, [remote.name], by=by)
     namesakes = RegisteredModel.objects.filter(
         Q(name=remote.name) | Q(former_names__contains=[remote.name]),
         registry__project=registry.project_id,

@@ -2,7 +2,6 @@
 
 from typing import Any, Final
 
-from django.db.models import QuerySet
 from django.urls import path
 from django_filters import rest_framework as filters
 from rest_framework import serializers
@@ -21,7 +20,7 @@ from catalog.models import RiskTier, User
 from catalog.models import TokenScope as Scope
 from models_registry.inventory.actions.save_record import save_inventory_record
 from models_registry.inventory.editing import MAX_DEPENDENCIES, PERSON_FIELDS, find_person
-from models_registry.inventory.models import InventoryModel, Lifecycle
+from models_registry.inventory.models import InventoryModel, InventoryModelQuerySet, Lifecycle
 
 _TAG: Final = "model inventory"
 
@@ -71,14 +70,14 @@ class InventoryModelFilter(filters.FilterSet):
     """Filters for inventory records."""
 
     project = filters.CharFilter("project__slug")
-    name = filters.CharFilter()
+    name = filters.CharFilter(method=lambda records, _field, name: records.named(name))
     owner = filters.CharFilter("owner__username")
     validator = filters.CharFilter("validator__username")
     risk_tier = filters.MultipleChoiceFilter(choices=RiskTier.choices, distinct=False)
     lifecycle = filters.MultipleChoiceFilter(choices=Lifecycle.choices, distinct=False)
 
 
-def _get_records(caller: User) -> QuerySet[InventoryModel]:
+def _get_records(caller: User) -> InventoryModelQuerySet:
     rows = InventoryModel.objects.visible_to(caller)
     return rows.select_related("project", "artifact", *PERSON_FIELDS).prefetch_related(
         "dependencies"
@@ -131,9 +130,7 @@ class InventoryModelView(BaseApiView):
     """``model-inventory/{id}/``."""
 
     def _get_record(self, pk: int) -> InventoryModel:
-        return get_or_not_found(
-            _get_records(self.caller).filter(pk=pk), f"no inventory record {pk}"
-        )
+        return get_or_not_found(_get_records(self.caller).with_id(pk), f"no inventory record {pk}")
 
     @api_operation(
         _TAG,

@@ -18,3 +18,11 @@ class InventoryEvent(EventName):
         "model_inventory.linked",
         "The inventory record of {object} was linked to its artifact, with the risk tier {risk_tier}.",
     )
+    RENAMED = (
+        "model_inventory.renamed",
+        "The inventory record {before} was renamed to {object}, following its model registry.",
+    )
+    MERGED = (
+        "model_inventory.merged",
+        "The duplicate inventory record {duplicate} was merged into {into}, with the risk tier {risk_tier}.",
+    )

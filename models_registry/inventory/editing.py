@@ -24,10 +24,9 @@ from catalog.workers.enqueue import RECHECK_PROJECT_TASK, REEVALUATE_PROJECT_TAS
 from models_registry.inventory.audit_events import InventoryEvent
 from models_registry.inventory.hooks import VALIDATOR_RULES
 from models_registry.inventory.models import InventoryModel, Lifecycle
-from models_registry.inventory.names import NameIndex
+from models_registry.inventory.names import DEPENDENCY_SEPARATOR, NameIndex
 from models_registry.inventory.tiers import MODEL_KINDS, is_lower
 
-DEPENDENCY_SEPARATOR: Final = "|"
 MAX_DEPENDENCIES: Final = 100
 PERSON_FIELDS: Final = ("owner", "validator")
 _TEXT_FIELDS: Final = ("purpose", "vendor", "risk_tier", "lifecycle")
@@ -92,7 +91,13 @@ class InventoryEditor:
     def __init__(self, project: Project, names: Collection[str], *, by: User) -> None:
         """Lock and load the records with these names, which must include their new dependencies."""
         self._project, self._by = project, by
-        self.names = NameIndex(project.inventory_models.values_list("name", flat=True))
+        stored = project.inventory_models.values_list(
+            "name", "merged_into__name", "artifact__name", "artifact__registry_name"
+        )
+        self.names = NameIndex(
+            (name for name, merged_into, *_ in stored if not merged_into),
+            {alias: row[1] or row[0] for row in stored for alias in row if alias},
+        )
         names = {spelling for name in names for spelling in self.names.find(name)}
         rows = (
             project.inventory_models.filter(name__in=names)

@@ -3,7 +3,9 @@
 from typing import TYPE_CHECKING, Any
 
 from django.conf import settings
+from django.contrib.postgres.fields import ArrayField
 from django.db import models
+from django.db.models.functions import Coalesce
 from django.urls import reverse
 from django.utils import timezone
 
@@ -25,13 +27,25 @@ class Lifecycle(models.TextChoices):
 class InventoryModelQuerySet(models.QuerySet["InventoryModel"]):
     def visible_to(self, user: "User") -> "InventoryModelQuerySet":
         """Return the records in projects that the user can view."""
-        return self.filter(project__in=Project.objects.visible_to(user))
+        return self.filter(project__in=Project.objects.visible_to(user), merged_into=None)
+
+    def with_id(self, pk: int) -> "InventoryModelQuerySet":
+        """Return the record with this ID, or the one that it was merged into."""
+        current = Coalesce("merged_into", "pk", output_field=models.BigIntegerField())
+        return self.filter(pk__in=InventoryModel.objects.filter(pk=pk).values(current=current))
+
+    def named(self, name: str) -> "InventoryModelQuerySet":
+        """Return the records with this name, or whose artifact has it."""
+        return self.filter(
+            models.Q(name=name) | models.Q(artifact__in=Artifact.objects.named(name)),
+            merged_into=None,
+        )
 
 
 class InventoryModel(models.Model):
     """A model across all its versions. Never deleted or unlinked, so its tier cannot be shed.
 
-    Its name changes only to the spelling of the artifact that it is linked to.
+    Once it is linked to an artifact, its name follows the artifact's display name.
     """
 
     project = models.ForeignKey(Project, models.PROTECT, related_name="inventory_models")
@@ -39,7 +53,7 @@ class InventoryModel(models.Model):
     artifact = models.OneToOneField(
         Artifact, models.PROTECT, null=True, blank=True, related_name="inventory_model"
     )
-    """The artifact of the same name. Null for a model without versions, such as a vendor's."""
+    """Null for a model without versions, such as a vendor's."""
     owner = models.ForeignKey(
         settings.AUTH_USER_MODEL, models.PROTECT, null=True, blank=True, related_name="+"
     )
@@ -62,6 +76,17 @@ class InventoryModel(models.Model):
     created_at = models.DateTimeField(auto_now_add=True)
     edited_at = models.DateTimeField(null=True, blank=True)
     """Null while the record is as Gatehouse created it for a new artifact."""
+    merged_into = models.ForeignKey(
+        "self", models.PROTECT, null=True, blank=True, related_name="merged_records"
+    )
+    """Set on a duplicate, which remains only for its ID and history."""
+    merged_owner_ids = ArrayField(
+        models.BigIntegerField(),
+        blank=True,
+        default=list,
+        db_default=models.Value([], ArrayField(models.BigIntegerField())),
+    )
+    """The owners of duplicates that were merged into this record while it had another owner."""
 
     objects = InventoryModelQuerySet.as_manager()
 
@@ -95,6 +120,11 @@ class InventoryModel(models.Model):
         elif rank(tier) < rank(self.risk_tier):
             self.lowered_from, self.lowered_at = highest, timezone.now()
         self.risk_tier = tier
+
+    @property
+    def owner_ids(self) -> list[int]:
+        """The users who cannot validate the model because they own it."""
+        return [*filter(None, [self.owner_id]), *self.merged_owner_ids]
 
     @property
     def is_retired(self) -> bool:

@@ -1,10 +1,21 @@
 """Names that differ only in case, spacing or Unicode form belong to one inventory record."""
 
 from collections import defaultdict
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
+from typing import Final
 from unicodedata import normalize
 
 from catalog.errors import InvalidInput
+from catalog.models import Artifact
+
+DEPENDENCY_SEPARATOR: Final = "|"
+MAX_NAME_LENGTH: Final = 200
+
+
+def get_record_name(artifact: Artifact) -> str:
+    """Return the artifact's display name, or its own name if a record cannot have that one."""
+    name = artifact.display_name
+    return artifact.name if len(name) > MAX_NAME_LENGTH or DEPENDENCY_SEPARATOR in name else name
 
 
 def get_name_key(name: str) -> str:
@@ -15,10 +26,13 @@ def get_name_key(name: str) -> str:
 class NameIndex:
     """Finds the stored spelling of a name."""
 
-    def __init__(self, stored: Iterable[str]) -> None:
+    def __init__(self, stored: Iterable[str], aliases: Mapping[str, str]) -> None:
+        """``aliases`` maps the other names of records to their stored names."""
         self._spellings: dict[str, list[str]] = defaultdict(list)
         for name in stored:
             self._spellings[get_name_key(name)].append(name)
+        for alias, name in aliases.items():
+            self._spellings.setdefault(get_name_key(alias), [name])
 
     def find(self, name: str) -> list[str]:
         """Return the stored spellings. An unknown name is added, with ordinary spaces."""

@@ -89,7 +89,7 @@ def _build_row(
     workload_list = ", ".join(workloads)
     kind = version.artifact.get_kind_display()
     return DiffRow(
-        name=version.artifact.name,
+        name=version.artifact.display_name,
         kind=f"{kind} → {workload_list}" if workload_list else kind,
         change="unchanged" if is_unchanged else "changed" if old else "added",
         old=drift.digest if drift.running else old.digest if old else "",
@@ -103,7 +103,7 @@ def _build_row(
 
 def _build_unchanged_row(deployed: DeployedVersion) -> DiffRow:
     return DiffRow(
-        name=deployed.artifact,
+        name=deployed.display_name,
         kind="not in this release, unchanged",
         change="unchanged",
         old=deployed.digest,
@@ -139,7 +139,7 @@ def _build_metric_rows(
     for name in names[:MAX_METRICS]:
         yield DiffRow(
             name=name,
-            kind=version.artifact.name,
+            kind=version.artifact.display_name,
             change=_classify_change(before, after, name),
             old=before.get(name, ""),
             new=after.get(name, ""),

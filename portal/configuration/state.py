@@ -57,6 +57,11 @@ class ProjectState:
     model_registries: dict[str, Registry] = field(default_factory=dict)
     memberships: list[Membership] = field(default_factory=list)
 
+    def resolve_artifact_name(self, name: str) -> str:
+        """Return the artifact's own name if this is its name in a model registry."""
+        matches = (row.name for row in self.artifacts.values() if row.display_name == name)
+        return name if name in self.artifacts else next(matches, name)
+
     def find_environment(self, name: str) -> Environment | None:
         """Return the environment that has or had the name."""
         return next((row for row in self.environments if name in row.names), None)

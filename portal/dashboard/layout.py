@@ -98,7 +98,7 @@ def _build_tile(cell: Cell, slug: str) -> dict[str, Any]:
     details = [
         f"{environment.name}: {health.badge.label}",
         *([f"Deployed {moment(state.since)}"] if state.since else []),
-        *(f"{run.artifact} {run.version}" for run in state.applied),
+        *(f"{run.display_name} {run.version}" for run in state.applied),
         *(note.message for note in health.notes),
     ]
     is_unwatched = not needs_attention and any(note.kind == "not_compared" for note in health.notes)
@@ -113,7 +113,7 @@ def _build_tile(cell: Cell, slug: str) -> dict[str, Any]:
         "release": state.release,
         "age": format_age(state.since),
         "models": ", ".join(
-            f"{run.artifact} {run.version}"
+            f"{run.display_name} {run.version}"
             for run in state.applied
             if run.kind == ArtifactKind.MODEL
         ),

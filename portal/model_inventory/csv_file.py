@@ -13,8 +13,9 @@ from assurance.packs.csv_text import format_csv_row, unescape_csv_cell
 from catalog.errors import InvalidInput
 from catalog.models import RiskTier
 from models_registry.inventory.actions.import_records import ImportRow
-from models_registry.inventory.editing import DEPENDENCY_SEPARATOR, FIELDS
+from models_registry.inventory.editing import FIELDS
 from models_registry.inventory.models import InventoryModel, Lifecycle
+from models_registry.inventory.names import DEPENDENCY_SEPARATOR
 
 COLUMNS: Final = ("project", "name", *FIELDS)
 HEADER: Final = "\ufeff" + format_csv_row(COLUMNS)

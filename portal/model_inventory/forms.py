@@ -71,7 +71,6 @@ class InventoryFilter(forms.Form):
         self.is_valid()
         data = self.cleaned_data
         lookups = {
-            "name__icontains": data.get("q"),
             "project__slug": data.get("project"),
             "risk_tier": data.get("risk_tier"),
             "lifecycle": data.get("lifecycle"),
@@ -83,6 +82,8 @@ class InventoryFilter(forms.Form):
             "no-validator": Q(validator=None) & IN_SERVICE,
             "vendor": ~Q(vendor=""),
         }.get(data.get("show", ""), Q())
+        if text := data.get("q"):
+            condition &= Q(name__icontains=text) | Q(artifact__name__icontains=text)
         return InventoryModel.objects.visible_to(self._user).filter(
             condition, **{lookup: value for lookup, value in lookups.items() if value}
         )

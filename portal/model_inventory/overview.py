@@ -2,7 +2,7 @@
 
 from typing import Any, Final
 
-from django.db.models import Exists, OuterRef
+from django.db.models import Exists, OuterRef, Q
 
 from catalog.display.timeline import build_timeline
 from catalog.errors import DomainError
@@ -27,23 +27,27 @@ _MAX_ROWS: Final = 50
 
 def build_overview(record: InventoryModel, user: User) -> dict[str, Any]:
     """Return the validations, conditions, findings, dependencies and history, in constant queries."""
-    validations = list(
-        Validation.objects.filter(inventory_model=record)
+    related = _load_related_records(record.pk)
+    merged = [row for row in related if row.merged_into_id]
+    recorded = list(
+        Validation.objects.filter(inventory_model__in=[record, *merged])
         .select_related("validated_by", "artifact_version")
         .prefetch_related("documents")[:_MAX_ROWS]
     )
+    validations = [row for row in recorded if row.inventory_model_id == record.pk]
     conditions = Condition.objects.filter(
         build_condition_filter(record.pk, record.artifact_id), project=record.project_id
     ).select_related("project", "owner", "set_by", "closed_by", "inventory_model", "change_request")
     open_conditions = [row for row in conditions if row.is_open]
     due_dates = [row.due_on for row in open_conditions]
-    related = _load_related_records(record.pk)
     own = [row for row in related if row == record]
     dependencies = [row for row in related if vars(row)["is_dependency"]]
     can_read_log = has_permission(user, Permission.VIEW_AUDIT, record.project)
     return {
         "record": record,
         "summary": ModelSummary(record, validations, due_dates, load_deployments(own)[record.pk]),
+        "earlier_validations": [row for row in recorded if row not in validations[:1]],
+        "merged_records": merged,
         "open_conditions": open_conditions,
         "closed_conditions": [row for row in conditions if not row.is_open][-_MAX_ROWS:],
         "record_findings": [
@@ -60,7 +64,7 @@ def build_overview(record: InventoryModel, user: User) -> dict[str, Any]:
 
 
 def _load_related_records(record: int) -> list[InventoryModel]:
-    """Return the record itself, its dependencies and its dependents."""
+    """Return the record itself, its merged duplicates, its dependencies and its dependents."""
     records = InventoryModel.objects
     dependencies, dependents = (
         records.filter(dependents=record),
@@ -70,11 +74,12 @@ def _load_related_records(record: int) -> list[InventoryModel]:
         dependencies.order_by()
         .values("pk")
         .union(
-            dependents.order_by().values("pk"), records.filter(pk=record).order_by().values("pk")
+            dependents.order_by().values("pk"),
+            records.filter(Q(pk=record) | Q(merged_into=record)).order_by().values("pk"),
         )
     )
     return list(
-        with_environments(records.filter(pk__in=ids)).annotate(
+        with_environments(records.filter(pk__in=ids).select_related("owner")).annotate(
             is_dependency=Exists(dependencies.filter(pk=OuterRef("pk"))),
             is_dependent=Exists(dependents.filter(pk=OuterRef("pk"))),
         )

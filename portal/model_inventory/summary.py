@@ -7,7 +7,7 @@ from datetime import date, timedelta
 from typing import Any, Final
 
 from django.contrib.postgres.expressions import ArraySubquery
-from django.db.models import OuterRef, Q, QuerySet
+from django.db.models import F, OuterRef, Q, QuerySet
 from django.db.models.functions import JSONArray
 from django.utils import timezone
 
@@ -146,12 +146,16 @@ def with_environments(records: QuerySet[InventoryModel]) -> QuerySet[InventoryMo
     """Add the annotation that ``load_deployments`` reads."""
     environments = Environment.objects.in_use().filter(project=OuterRef("project"))
     values = environments.order_by("position").values(json=JSONArray("pk", "name", "tier"))
-    return records.annotate(environment_values=ArraySubquery(values))
+    return records.annotate(
+        environment_values=ArraySubquery(values), artifact_name=F("artifact__name")
+    )
 
 
 def load_deployments(records: Sequence[InventoryModel]) -> dict[int, list[ModelDeployment]]:
     """Return the deployments of records from ``with_environments``, by ID. Runs one query."""
-    ids = {(row.project_id, row.name): row.pk for row in records if row.artifact_id}
+    ids = {
+        (row.project_id, vars(row)["artifact_name"]): row.pk for row in records if row.artifact_id
+    }
     environments = {
         pk: Environment(pk=pk, name=name, tier=tier, project_id=row.project_id)
         for row in records

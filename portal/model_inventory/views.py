@@ -184,7 +184,7 @@ class RecordPage(Page):
     def record(self) -> InventoryModel:
         visible = InventoryModel.objects.visible_to(self.caller)
         related = visible.select_related(*_RELATED, "artifact__registered_model__registry")
-        return get_object_or_404(related, pk=self.kwargs["pk"])
+        return get_object_or_404(related.with_id(self.kwargs["pk"]))
 
     def get_context(self) -> dict[str, Any]:
         """Combine the record with the model's versions in its registry, if it has one."""

@@ -110,7 +110,9 @@ def waive_gate(
         waiver=waiver.pk,
         gate=gate,
         found=str(waiver.outcome),
-        about=str(finding.item.artifact_version) if finding.item and artifact_version else None,
+        about=finding.item.artifact_version.reference
+        if finding.item and artifact_version
+        else None,
         until=f"{expires_at:%Y-%m-%d %H:%M} UTC",
         what=_describe_scope(waiver, finding) + (", subject to confirmation," if is_author else ""),
     )

@@ -112,7 +112,7 @@ class _ModelEndpoint(BaseApiView):
 
     def get_model(self, pk: int) -> InventoryModel:
         visible = InventoryModel.objects.visible_to(self.caller).select_related("project")
-        return get_or_not_found(visible.filter(pk=pk), f"no inventory model {pk}")
+        return get_or_not_found(visible.with_id(pk), f"no inventory model {pk}")
 
 
 class ValidationsView(_ModelEndpoint):

@@ -80,7 +80,7 @@ class GateFinding(NamedTuple):
         """The gate's entry in the approval statement: its verdict and the digests of its inputs."""
         entry: dict[str, Any] = {
             "gate": self.gate,
-            "item": str(self.item.artifact_version) if self.item else None,
+            "item": self.item.artifact_version.reference if self.item else None,
             "outcome": str(self.outcome.outcome),
             "evidence": f"sha256:{self.evidence.sha256}" if self.evidence else None,
         }

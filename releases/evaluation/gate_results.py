@@ -207,6 +207,8 @@ def build_gate_item(item: ReleaseItem) -> GateItem:
         version.version,
         version.digest,
         file_name=version.file_name,
+        registry_name=version.artifact.registry_name,
+        registry_names=tuple(version.artifact.registry_names),
     )
 
 

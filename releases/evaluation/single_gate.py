@@ -74,7 +74,9 @@ def evaluate_on_items(
     if applicable:
         return [
             _with_uploaders(
-                _evaluate_with_validation(gate, item, item_data, gate_inputs),
+                _with_display_name(
+                    _evaluate_with_validation(gate, item, item_data, gate_inputs), item_data
+                ),
                 gate,
                 item_data,
                 gate_inputs,
@@ -100,6 +102,15 @@ def _evaluate_on_release(
     release_inputs = replace(gate_inputs, reports=own_reports, related=related)
     finding = _evaluate_with_related_reports(gate, any_item, release, release_inputs)
     return _with_uploaders(finding._replace(item=None), gate, release, gate_inputs)
+
+
+def _with_display_name(finding: GateFinding, item: GateItem) -> GateFinding:
+    """Waivers compare the message, so only the texts for users get the name from the registry."""
+    if not item.registry_name:
+        return finding
+    outcome, names = finding.outcome, (str(item), f"{item.registry_name} {item.version}")
+    explanation, remedy = outcome.description.replace(*names), outcome.satisfied_by.replace(*names)
+    return finding._replace(outcome=replace(outcome, explanation=explanation, satisfied_by=remedy))
 
 
 def _with_uploaders(
@@ -172,7 +183,7 @@ def _evaluate_with_related_reports(
 
 def _name_subject(reports: CurrentReports) -> str:
     subject = reports.rows[0].about
-    return f"release {subject}" if isinstance(subject, Release) else str(subject)
+    return f"release {subject}" if isinstance(subject, Release) else subject.reference
 
 
 def _evaluate_on_item(

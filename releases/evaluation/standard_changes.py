@@ -8,6 +8,7 @@ new approvals.
 from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
+from catalog.models import Artifact
 from releases.contents.locations import changes_repository
 from releases.contents.values import changes_values
 from releases.contents.version_changes import VersionChange
@@ -94,12 +95,19 @@ def _check_conditions(
         yield from _check_version_change(standard, step)
 
 
+def _get_imported_name(artifact: Artifact) -> str:
+    """Renaming a model in its registry must not exempt it from approval."""
+    return artifact.registry_name if artifact.registry_names[:1] == [artifact.registry_name] else ""
+
+
 def _check_version_change(standard: StandardChangeRules, step: VersionChange) -> Iterator[str]:
     name, artifact = str(step.to), step.to.artifact
-    if not standard.touches.covers(artifact.name, artifact.kind, step.to.file_name):
-        yield f"It changes {artifact.name}, which standard changes do not cover."
+    if not standard.touches.covers(
+        artifact.name, artifact.kind, step.to.file_name, _get_imported_name(artifact)
+    ):
+        yield f"It changes {artifact.display_name}, which standard changes do not cover."
     if not step.present:
-        yield f"{artifact.name} is not deployed in this environment yet."
+        yield f"{artifact.display_name} is not deployed in this environment yet."
     elif step.undone or not all(deployed.is_certain for deployed in step.present):
         yield f"{name} is a downgrade, or the deployed version is unknown."
     elif step.replaced and _exceeds(get_version_jump(step), standard.largest_jump):

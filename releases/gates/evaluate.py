@@ -201,6 +201,7 @@ def _build_variables(item: GateItem, facts: Facts, context: GateContext) -> dict
         "evidence": facts,
         "item": {
             "artifact": item.artifact,
+            "names": list(dict.fromkeys([item.artifact, *item.registry_names])),
             "kind": item.kind,
             "version": item.version,
             "digest": item.digest,

@@ -6,6 +6,7 @@ from datetime import datetime
 from enum import StrEnum
 from fnmatch import fnmatchcase
 from typing import Final
+from unicodedata import normalize
 
 from common.canonical import Json
 from releases.gates.checks import ComparisonCheck, FairnessCheck, LicenseCheck, ReproducibilityCheck
@@ -55,6 +56,9 @@ class GateItem:
     """Set only for gates that read it."""
     file_name: str = ""
     """The full name of a file, which selectors match like the artifact's name."""
+    registry_name: str = ""
+    registry_names: Sequence[str] = ()
+    """As on ``Artifact``. Selectors match these too, so renaming a model escapes no gate."""
 
     def __str__(self) -> str:
         return f"{self.artifact} {self.version}"
@@ -116,14 +120,22 @@ class GateArtifactSelector:
 
     def includes(self, item: GateItem) -> bool:
         in_tier = not self.model_risk_tiers or item.risk_tier in {None, *self.model_risk_tiers}
-        return in_tier and self.covers(item.artifact, item.kind, item.file_name)
+        return in_tier and self.covers(
+            item.artifact, item.kind, item.file_name, *item.registry_names
+        )
 
-    def covers(self, artifact: str, kind: str, file_name: str = "") -> bool:
-        names = {artifact, file_name or artifact}
+    def covers(self, artifact: str, kind: str, *other_names: str) -> bool:
+        names = {artifact, *filter(None, other_names)}
         return (not self.kinds or kind in self.kinds) and (
             not self.artifacts
-            or any(fnmatchcase(name, glob) for name in names for glob in self.artifacts)
+            or any(_matches(name, glob) for name in names for glob in self.artifacts)
         )
+
+
+def _matches(name: str, glob: str) -> bool:
+    """Brackets are a character class, or part of a name such as ``Credit [EU]``."""
+    name, glob = normalize("NFC", name), normalize("NFC", glob)
+    return fnmatchcase(name, glob) or fnmatchcase(name, glob.replace("[", "[[]"))
 
 
 @dataclass(frozen=True, slots=True)

@@ -11,11 +11,16 @@ def describe_unmatched_gates(
     policy: Policy, project: Project, artifacts: Collection[Artifact]
 ) -> list[str]:
     """Return a warning for each such gate. A project without artifacts gets none."""
-    names = join_first(sorted(f"{artifact.name} ({artifact.kind})" for artifact in artifacts))
+    names = join_first(
+        sorted(f"{artifact.display_name} ({artifact.kind})" for artifact in artifacts)
+    )
     gates = [
         gate
         for gate in policy.gates
-        if artifacts and not any(gate.applies_to.covers(row.name, row.kind) for row in artifacts)
+        if artifacts
+        and not any(
+            gate.applies_to.covers(row.name, row.kind, *row.registry_names) for row in artifacts
+        )
     ]
     # Read only if a gate selects by name.
     files = (

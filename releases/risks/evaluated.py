@@ -153,7 +153,7 @@ def _find_unchecked_items(evaluation: ChangeRequestEvaluation) -> Iterator[Risk]
             result.item.artifact_version_id == version.pk
             if result.item
             else gates[result.gate].applies_to.covers(
-                artifact.name, artifact.kind, version.file_name
+                artifact.name, artifact.kind, version.file_name, *artifact.registry_names
             )
             for result in results
             if artifact.kind == ArtifactKind.CHART or not reads_manifest_diff(gates[result.gate])

@@ -60,7 +60,8 @@ _ITEM_FIELDS: Final = (
     "release_id", "artifact_version__version", "artifact_version__digest",
     "artifact_version__artifact__name", "artifact_version__artifact__kind",
     "artifact_version__artifact__project_id", "artifact_version__platform_digests",
-    "artifact_version__uri",
+    "artifact_version__uri", "artifact_version__artifact__registry_name",
+    "artifact_version__artifact__registry_names",
 )  # fmt: skip
 _RESULT_FIELDS: Final = ("change_request_id", "item_id", "name", "outcome", "detail")
 _REPORT_FIELDS: Final = (

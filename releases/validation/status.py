@@ -156,6 +156,5 @@ def _find_deciding_validation(
 
 
 def _is_independent(validation: Validation, authors: ChangeInvolvement) -> bool:
-    owner = validation.inventory_model.owner_id
-    involvement = authors.including([owner] if owner else [], "own the model")
+    involvement = authors.including(validation.inventory_model.owner_ids, "own the model")
     return not involvement.reason(validation.validated_by_id, validation.validated_at)

@@ -50,8 +50,7 @@ def require_validator(
         )
     authors = find_model_authors([version] if version else _get_versions(record))
     involvement = ChangeInvolvement(authors, delegations)
-    if record.owner_id is not None:
-        involvement = involvement.including([record.owner_id], f"own {record}")
+    involvement = involvement.including(record.owner_ids, f"own {record}")
     if reason := _describe_dependence(involvement, user.pk, now):
         raise SelfApproval(
             f"A validator must be independent of the model, but you {reason}. Ask another validator."
@@ -82,7 +81,8 @@ def require_may_close(condition: Condition, user: User) -> None:
         )
     elif condition.validation is not None:
         validation = condition.validation
-        require_validator(validation.inventory_model, user, validation.artifact_version)
+        model = condition.inventory_model or validation.inventory_model
+        require_validator(model, user, validation.artifact_version)
     acting_for = load_delegations(condition.project_id).principals_of(user.pk, timezone.now())
     if user.pk != condition.set_by_id and condition.owner_id in {user.pk, *acting_for}:
         raise SelfApproval(

@@ -3,7 +3,7 @@
 from typing import Any, BinaryIO, cast
 
 from django.core.files.uploadedfile import UploadedFile
-from django.db.models import Count, Exists, OuterRef
+from django.db.models import Count, Exists, OuterRef, Q
 from django.http import FileResponse, HttpRequest, HttpResponse
 from django.http.response import HttpResponseBase
 from django.shortcuts import get_object_or_404
@@ -53,7 +53,11 @@ class ArtifactsPage(ProjectPage):
         filter_form = ArtifactFilter(self.request.GET or None)
         versions = ArtifactVersion.objects.filter(artifact__project=self.project)
         if filter_form.is_bound and filter_form.is_valid() and filter_form.cleaned_data["q"]:
-            versions = versions.filter(artifact__name__istartswith=filter_form.cleaned_data["q"])
+            prefix = filter_form.cleaned_data["q"]
+            versions = versions.filter(
+                Q(artifact__name__istartswith=prefix)
+                | Q(artifact__registry_name__istartswith=prefix)
+            )
         annotated = versions.select_related("artifact", "registered_by").annotate(
             reports=Count("evidence", distinct=True),
             barred=Exists(Bar.objects.active().for_digests([OuterRef("digest")], self.project.pk)),

@@ -35,7 +35,7 @@ class _ModelFormPage(FormPage):
     @cached_property
     def model(self) -> InventoryModel:
         visible = InventoryModel.objects.visible_to(self.caller).select_related("project")
-        return get_object_or_404(visible, pk=self.kwargs["pk"])
+        return get_object_or_404(visible.with_id(self.kwargs["pk"]))
 
     def get_context(self) -> dict[str, Any]:
         url = self.get_success_url()

@@ -169,7 +169,9 @@ class WaiveGate(ChangeRequestFormPage):
         policy, gates = get_evaluated_policy(request), []
         for name, message in get_waivable_gates(request).items():
             findings = [
-                f"{result.item.artifact_version.artifact.name}: {text}" if result.item else text
+                f"{result.item.artifact_version.artifact.display_name}: {text}"
+                if result.item
+                else text
                 for result in results
                 if result.gate == name
                 for text in list_findings(result.violations)

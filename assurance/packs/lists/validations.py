@@ -28,7 +28,8 @@ validated AS (
 
 _VALIDATIONS: Final = f"""
 WITH {_VALIDATIONS_IN_SCOPE_CTE}
-SELECT v.id AS validation, p.slug AS project, m.name AS model, av.version, av.digest, v.outcome,
+SELECT v.id AS validation, p.slug AS project, coalesce(e.facts #>> '{{object,label}}', m.name) AS model,
+    av.version, av.digest, v.outcome,
     v.summary, v.expires_on, u.pseudonym AS validated_by,
     {DISPLAY_NAME_SQL.format("u")} AS validated_by_name, v.validated_at,
     (SELECT string_agg('sha256:' || d.sha256, ' ' ORDER BY d.id)
@@ -40,7 +41,7 @@ FROM validated
     JOIN catalog_project p ON p.id = m.project_id
     JOIN catalog_user u ON u.id = v.validated_by_id
     LEFT JOIN catalog_artifactversion av ON av.id = v.artifact_version_id
-    LEFT JOIN audit_event e ON e.stream = 'inventory-model/' || m.id
+    LEFT JOIN audit_event e ON e.project = p.slug
         AND e.type = 'releases.validated' AND e.facts #>> '{{data,validation}}' = v.id::text
     LEFT JOIN audit_leaf l ON l.event_id = e.id
 ORDER BY v.id
@@ -58,8 +59,7 @@ FROM releases_condition k
     JOIN catalog_user setter ON setter.id = k.set_by_id
     LEFT JOIN catalog_user closer ON closer.id = k.closed_by_id
     LEFT JOIN model_inventory_inventorymodel m ON m.id = k.inventory_model_id
-    LEFT JOIN audit_event e
-        ON e.stream = coalesce('inventory-model/' || m.id, 'change-request/' || k.change_request_id)
+    LEFT JOIN audit_event e ON e.project = p.slug
         AND e.type = 'releases.condition_set' AND e.facts #>> '{{data,condition}}' = k.id::text
     LEFT JOIN audit_leaf l ON l.event_id = e.id
 WHERE k.validation_id IN (SELECT id FROM validated)
@@ -95,7 +95,7 @@ SOURCE: Final = PopulationSource(
             sql=_VALIDATIONS,
             columns={
                 "digest": "Digest of that version",
-                "model": "Name of the model in the inventory",
+                "model": "Name of the model in the inventory when it was validated",
                 "outcome": "approved, conditional or rejected",
                 "summary": "The validator's summary",
                 "version": "The only version that the validation covers; empty for all versions",

@@ -42,7 +42,7 @@ def find_alert_subject(
     if label is None:
         return None
     name = alert.labels[label]
-    condition = Q() if label in WORKLOAD_LABELS else Q(name=name)
+    condition = Q() if label in WORKLOAD_LABELS else Q(pk__in=artifacts.named(name))
     if label != ARTIFACT_LABEL:
         condition |= Q(pk__in=bindings.filter(workload=name).values("artifact"))
     if label in MODEL_LABELS:
@@ -119,7 +119,10 @@ def check_rollback_target(
     # An alert that started during the rollout of the change says nothing about the release before it.
     rollout = Deployment.objects.filter(change_request=change.number).values("started_at")[:1]
     for alert in alerts.filter(started_at__lt=Subquery(rollout)):
-        if subject is None or alert.labels.get(ARTIFACT_LABEL, subject.name) == subject.name:
+        if subject is None or alert.labels.get(ARTIFACT_LABEL, subject.name) in {
+            subject.name,
+            subject.display_name,
+        }:
             raise InvalidState(
                 f"No automatic rollback: the alert “{alert.title}” was firing under release "
                 f"{release.version} when {change.label} replaced it. Choose a release to roll back to."

@@ -35,7 +35,7 @@ def submit_retrained_version(rule_id: int) -> None:
     try:
         release = create_release(
             version.artifact.project,
-            version=f"{slugify(str(version))[:80]}-rt{retraining.pk}".lstrip("-_"),
+            version=f"{slugify(version.reference)[:80]}-rt{retraining.pk}".lstrip("-_"),
             artifact_versions=[version.pk],
             notes=f"Retrained in {retraining.label}.",
             by=get_system_user(),

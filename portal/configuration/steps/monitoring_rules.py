@@ -1,5 +1,6 @@
 """An environment's monitoring rules. A listed rule is replaced as a whole."""
 
+from dataclasses import replace
 from functools import partial
 
 from catalog.models import Environment
@@ -25,6 +26,7 @@ def apply_monitoring_rules(
         label = prefix + spec.name
         if run.source.has_errors_in(entry.path):
             continue
+        spec = replace(spec, artifact=state.resolve_artifact_name(spec.artifact))
         if rule is None:
             change = Change("create", _TYPE, label, entry.path, after=spec.settings)
             run.perform(change, partial(create_rule, environment, spec, by=run.user))

@@ -111,7 +111,7 @@ def _apply_source_paths(run: Run, project: Project, entry: Entry) -> None:
 
 def _add_artifacts(run: Run, state: ProjectState, project: Entry) -> None:
     for entry in project.get_children("artifacts"):
-        name = entry["name"]
+        name = state.resolve_artifact_name(entry["name"])
         if name in state.artifacts:
             run.require_unchanged(
                 entry, f"the artifact {name}", {"kind": state.artifacts[name].kind}

@@ -114,10 +114,11 @@ class _Bindings:
         for key in without_empty(entry.values).keys() - {*_COMMON_BINDING_KEYS, *columns}:
             self.run.source.reject((*entry.path, key), f"{spec.workload_kind} does not use {key}.")
         before = describe_binding(row.artifact.name, row) if row else {}
-        after = describe_binding(entry["artifact"], spec)
+        artifact_name = self.state.resolve_artifact_name(entry["artifact"])
+        after = describe_binding(artifact_name, spec)
         if before == after:
             return
-        artifact = self.state.artifacts.get(entry["artifact"])
+        artifact = self.state.artifacts.get(artifact_name)
         if artifact is None:
             message = f"The project has no artifact {entry['artifact']!r}. Add it under artifacts."
             declared = self.project.children.get("artifacts", [])

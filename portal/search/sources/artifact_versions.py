@@ -22,7 +22,9 @@ class ArtifactVersions(SearchSource):
     table = "catalog_artifactversion"
     joins = "JOIN catalog_artifact artifact ON artifact.id = t.artifact_id"
     project_id = "artifact.project_id"
-    columns = "artifact.name, t.version, t.digest, t.commit, t.registered_at"
+    columns = (
+        "artifact.name, artifact.registry_name, t.version, t.digest, t.commit, t.registered_at"
+    )
 
     def build_conditions(self, terms: Terms) -> Iterator[Condition]:
         yield Condition(_match_artifact(terms))
@@ -34,7 +36,7 @@ class ArtifactVersions(SearchSource):
             yield Condition(terms.match_prefix("t.commit", terms.hex_prefix))
 
     def build_results(self, row: Row, words: Sequence[Word]) -> Iterator[Result]:
-        title = f"{row['name']} {row['version']}"
+        title = f"{row['registry_name'] or row['name']} {row['version']}"
         yield Result(
             title=title,
             url=reverse("releases:artifact-version", args=[row["id"]]),

@@ -12,7 +12,16 @@ from report_formats.discovery import get_evidence_kind
 
 # The fields available to expressions, besides the evidence's facts.
 FIELDS_BY_VARIABLE: Final[Mapping[str, tuple[str, ...]]] = {
-    "item": ("artifact", "digest", "digest_proof", "kind", "labels", "risk_tier", "version"),
+    "item": (
+        "artifact",
+        "digest",
+        "digest_proof",
+        "kind",
+        "labels",
+        "names",
+        "risk_tier",
+        "version",
+    ),
     "release": ("project", "version"),
     "environment": ("name", "tier"),
     "validation": (
