@@ -10,7 +10,9 @@ from common.governance import Safeguard, governed
 from models_registry.audit_events import ModelEvent
 from models_registry.clients.base import RemoteRun, RemoteVersion
 from models_registry.models import ModelVersion, RegisteredModel, Registry
+from models_registry.models.finding import PRODUCTION_STAGE
 from models_registry.retraining.version_linking import link_retraining_request
+from models_registry.sync.findings import open_stage_finding
 from models_registry.sync.leases import lock_leased_sync
 from models_registry.sync.prompts.importing import complete_prompt_import
 from models_registry.sync.queue import enqueue_file_scan
@@ -59,6 +61,9 @@ def import_versions(
         )
         if row.model.is_prompt:
             complete_prompt_import(row, tags[row.model.name, row.number], by=by)
+        is_new = row.registered_at is not None and row.registered_at > registry.created_at
+        if is_new and row.stage == PRODUCTION_STAGE:  # registered and promoted between two syncs
+            open_stage_finding(row, "", row.stage, by=by)
         link_retraining_request(row, by=by)
     if rows:
         enqueue_file_scan(registry.pk)

@@ -11,7 +11,7 @@ from models_registry.audit_events import ModelEvent
 from models_registry.clients.base import RemoteVersion
 from models_registry.models import AliasOrder, FindingKind, ModelVersion, Registry
 from models_registry.retraining.version_linking import get_retraining_tag, link_retraining_request
-from models_registry.sync.findings import open_model_finding
+from models_registry.sync.findings import open_model_finding, open_stage_finding
 from models_registry.sync.leases import lock_leased_sync
 from models_registry.sync.prompts.edits import record_prompt_edit
 from models_registry.sync.snapshot import update_live_fields
@@ -82,16 +82,7 @@ def _report_stage_change(row: ModelVersion, remote: RemoteVersion, *, by: User) 
         orders = AliasOrder.objects.filter(version=row, environment__tier=Tier.PRODUCTION)
         if orders.exists():
             return  # Gatehouse deployed it to production, and writes this status itself
-    open_model_finding(
-        row.model,
-        FindingKind.STAGE_CHANGED,
-        f"The stage of {row} was changed from {row.stage or 'none'} to {remote.stage or 'none'} "
-        f"in {row.model.registry.product.label}, outside Gatehouse.",
-        by=by,
-        version=row,
-        before=row.stage,
-        after=remote.stage,
-    )
+    open_stage_finding(row, row.stage, remote.stage, by=by)
 
 
 def _report_source_change(row: ModelVersion, remote: RemoteVersion, *, by: User) -> None:

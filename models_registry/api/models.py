@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from django.db.models import Count, Max, Q, QuerySet
+from django.db.models import Max, QuerySet
 from django_filters import rest_framework as filters
 from rest_framework import serializers
 from rest_framework.request import Request
@@ -14,15 +14,13 @@ from catalog.models import TokenScope
 from models_registry.actions.request_metric_refresh import request_metric_refresh
 from models_registry.models import (
     DigestBasis,
-    FindingState,
     Intake,
     IntegrityOutcome,
     ModelVersion,
     RegisteredModel,
 )
+from models_registry.models.finding import count_open_findings
 from models_registry.sync.aliases import describe_pending_aliases
-
-_OPEN_FINDING_COUNT = Count("findings", filter=Q(findings__state=FindingState.OPEN), distinct=True)
 
 
 class ModelSerializer(serializers.Serializer[Any]):
@@ -37,7 +35,9 @@ class ModelSerializer(serializers.Serializer[Any]):
     tags = serializers.DictField(child=serializers.CharField())
     aliases = serializers.DictField(child=serializers.IntegerField())
     newest_version = serializers.IntegerField(allow_null=True)
-    open_findings = serializers.IntegerField()
+    open_findings = serializers.IntegerField(
+        help_text="Includes the findings of environments where its alias or workload is not as approved."
+    )
     former_names = serializers.ListField(child=serializers.CharField())
     gone_at = serializers.DateTimeField(
         allow_null=True, help_text="When its deletion in the registry was detected."
@@ -285,5 +285,5 @@ class RefreshMetricsView(ModelVersionView):
 def _annotate_models(rows: "QuerySet[RegisteredModel]") -> "QuerySet[RegisteredModel]":
     related = rows.select_related("registry__project", "artifact")
     return related.annotate(
-        newest_version=Max("versions__number"), open_findings=_OPEN_FINDING_COUNT
+        newest_version=Max("versions__number"), open_findings=count_open_findings()
     )

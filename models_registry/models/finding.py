@@ -4,10 +4,12 @@ Both kinds share one table. This app opens model findings, and ``deployments.fin
 others.
 """
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
 from django.conf import settings
 from django.db import models
+from django.db.models.fields.json import KT
+from django.db.models.functions import Cast
 
 from catalog.models import Environment, Project
 from models_registry.inventory.models import InventoryModel
@@ -16,6 +18,11 @@ from models_registry.models.version import ModelVersion
 
 if TYPE_CHECKING:
     from catalog.models import User
+
+LIVE_STATE_KINDS: Final = ("drift", "unapproved_image", "not_running")
+"""A target reports these if an alias or workload differs from what was approved. They name an artifact."""
+PRODUCTION_STAGE: Final = "Production"
+"""MLflow's legacy stage, by which clients can load a version."""
 
 
 class FindingKind(models.TextChoices):
@@ -67,6 +74,21 @@ class FindingQuerySet(models.QuerySet["Finding"]):
     def for_models(self) -> "FindingQuerySet":
         """Return the findings about models in MLflow."""
         return self.filter(model__isnull=False)
+
+    def about_model(self, model: Any, project: Any, artifact_name: Any) -> "FindingQuerySet":
+        """Return a model's findings from its registry and its targets. Accepts values or expressions."""
+        from_target = models.Q(kind__in=LIVE_STATE_KINDS, artifact_name=artifact_name)
+        rows = self.alias(artifact_name=Cast(KT("facts__artifact"), models.TextField()))
+        return rows.filter(models.Q(model=model) | from_target, project=project)
+
+
+def count_open_findings() -> models.Subquery:
+    """Return an annotation for registered models."""
+    outer = map(models.OuterRef, ("pk", "artifact__project", "artifact__name"))
+    count = models.Func("pk", function="count", output_field=models.IntegerField())
+    return models.Subquery(
+        Finding.objects.open().about_model(*outer).order_by().values(count=count)
+    )
 
 
 class Finding(models.Model):

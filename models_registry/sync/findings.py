@@ -6,7 +6,7 @@ from django.db.models import QuerySet
 from django.utils import timezone
 
 from audit.recording.record import record
-from catalog.models import Environment, User, get_system_user
+from catalog.models import Environment, Tier, User, get_system_user
 from models_registry.audit_events import ModelEvent
 from models_registry.models import (
     Finding,
@@ -16,6 +16,7 @@ from models_registry.models import (
     RegisteredModel,
     Severity,
 )
+from models_registry.models.finding import PRODUCTION_STAGE
 from models_registry.sync.aliases import get_serving_environments
 
 
@@ -57,6 +58,25 @@ def open_model_finding(
         **facts,
     )
     return finding
+
+
+def open_stage_finding(version: ModelVersion, before: str, after: str, *, by: User) -> None:
+    """Report a stage change. It is critical if clients can now load an unapproved version as Production."""
+    serving = get_serving_environments(version)
+    production = next((row for row in serving if row.tier == Tier.PRODUCTION), None)
+    is_unapproved = after == PRODUCTION_STAGE and production is None
+    open_model_finding(
+        version.model,
+        FindingKind.STAGE_CHANGED,
+        f"The stage of {version} was changed from {before or 'none'} to {after or 'none'} "
+        f"in {version.model.registry.product.label}, outside Gatehouse.",
+        by=by,
+        version=version,
+        environment=production,
+        severity=Severity.CRITICAL if is_unapproved else Severity.MEDIUM,
+        before=before,
+        after=after,
+    )
 
 
 def resolve_model_findings(

@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from typing import Any, Final
 
-from django.db.models import Count, Max, Q, QuerySet
+from django.db.models import Max, QuerySet
 from django.http import Http404, HttpRequest, HttpResponse
 from django.shortcuts import get_object_or_404, redirect
 from django.urls import reverse
@@ -22,6 +22,7 @@ from models_registry.forms import ModelFilter, ResolveFindingForm, RetrainingReq
 from models_registry.inventory.hooks import MODEL_OVERVIEW
 from models_registry.inventory.models import InventoryModel
 from models_registry.models import Finding, FindingState, ModelVersion, RegisteredModel, Registry
+from models_registry.models.finding import count_open_findings
 from models_registry.retraining.display import build_retraining_summary
 from models_registry.sync.aliases import describe_pending_aliases
 from models_registry.views.metrics import build_metrics_context
@@ -45,9 +46,7 @@ class ModelsPage(ProjectPage):
             models = models.filter(name__istartswith=filter_form.cleaned_data["q"])
         annotated = models.select_related("registry", "artifact").annotate(
             newest=Max("versions__number"),
-            open_findings=Count(
-                "findings", filter=Q(findings__state=FindingState.OPEN), distinct=True
-            ),
+            open_findings=count_open_findings(),
         )
         registries = Registry.objects.filter(project=self.project).select_related("sync")
         return {
@@ -191,13 +190,21 @@ def build_registry_context(
     page = paginate(versions, request, key="number", descending=True, size=PAGE_SIZE)
     for version in page.rows:
         version.model = model
-    findings = get_display_findings(Finding.objects.filter(model=model))
+    findings = get_display_findings(
+        Finding.objects.about_model(model, model.artifact.project_id, model.artifact.name)
+    )
     return {
         "model": model,
         "shown": page,
         "aliases": sorted(model.aliases.items()),
         "unsettled": describe_pending_aliases(model),
         "findings": [(finding, get_resolve_form(finding)) for finding in findings],
+        "open_findings": sum(finding.state == FindingState.OPEN for finding in findings),
+        "unapproved": [
+            finding
+            for finding in findings
+            if finding.state != FindingState.SETTLED and finding.model_id is None
+        ],
         "retraining": retraining,
         "ask_form": RetrainingRequestForm(in_cooldown=retraining.cools_until is not None),
         "may_settle": permissions.has(Permission.MANAGE_PROJECT),

@@ -34,7 +34,11 @@ def get_editable_projects(user: User) -> QuerySet[Project]:
 def _has_findings() -> Q:
     findings = Finding.objects.open()
     return Q(Exists(findings.filter(inventory_model=OuterRef("pk")))) | Q(
-        Exists(findings.filter(model__artifact=OuterRef("artifact")))
+        Exists(
+            findings.about_model(
+                *map(OuterRef, ("artifact__registered_model", "project", "artifact__name"))
+            )
+        )
     )
 
 

@@ -17,6 +17,7 @@ from portal.model_inventory.summary import (
     build_condition_filter,
     load_deployments,
     with_environments,
+    with_validation_states,
 )
 from releases.models import Condition, Validation
 from releases.validation.findings import OVERDUE_KINDS, VALIDATOR_FINDING
@@ -42,10 +43,12 @@ def build_overview(record: InventoryModel, user: User) -> dict[str, Any]:
     due_dates = [row.due_on for row in open_conditions]
     own = [row for row in related if row == record]
     dependencies = [row for row in related if vars(row)["is_dependency"]]
+    deployments, newest = load_deployments(own)[record.pk], vars(own[0])["newest_version_id"]
+    summary = ModelSummary(record, validations, due_dates, deployments, newest)
     can_read_log = has_permission(user, Permission.VIEW_AUDIT, record.project)
     return {
         "record": record,
-        "summary": ModelSummary(record, validations, due_dates, load_deployments(own)[record.pk]),
+        "summary": with_validation_states([summary])[0],
         "earlier_validations": [row for row in recorded if row not in validations[:1]],
         "merged_records": merged,
         "open_conditions": open_conditions,
@@ -58,6 +61,7 @@ def build_overview(record: InventoryModel, user: User) -> dict[str, Any]:
         "retired_dependencies": [other.name for other in dependencies if other.is_retired],
         "dependents": [row for row in related if vars(row)["is_dependent"]],
         "history": build_timeline(record.audit_stream, can_read_log=can_read_log),
+        "may_export": can_read_log,
         "may_edit": can_edit_inventory(user, record.project),
         "may_validate": _is_validator(record, user),
     }

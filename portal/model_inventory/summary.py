@@ -1,13 +1,14 @@
 """A model's validation status, open conditions and deployments, for the list and the detail page."""
 
 from collections import defaultdict
-from collections.abc import Sequence
-from dataclasses import dataclass
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from datetime import date, timedelta
 from typing import Any, Final
 
 from django.contrib.postgres.expressions import ArraySubquery
-from django.db.models import F, OuterRef, Q, QuerySet
+from django.db.models import F, OuterRef, Q, QuerySet, Subquery
+from django.db.models.expressions import RawSQL
 from django.db.models.functions import JSONArray
 from django.utils import timezone
 
@@ -15,6 +16,7 @@ from catalog.models import ArtifactVersion, Environment, RiskTier, Tier
 from deployments.live_state.deployed_versions import DeployedVersion, get_deployed_states
 from models_registry.inventory.models import InventoryModel
 from releases.models import Condition, ReleaseItem, Validation
+from releases.models.review_sql import ValidationState, build_validation_state_sql
 from releases.models.validation import ValidationOutcome, get_end_of_day
 
 EXPIRY_WARNING: Final = timedelta(days=30)
@@ -37,12 +39,20 @@ class ModelSummary:
     Attributes:
         validations: newest first.
         due_dates: those of the open conditions.
+        states: the ``ValidationState`` by version ID, from ``with_validation_states``.
     """
 
     record: InventoryModel
     validations: Sequence[Validation]
     due_dates: Sequence[date]
     deployments: Sequence[ModelDeployment]
+    newest_version_id: int | None
+    states: Mapping[int, str] = field(default_factory=dict)
+
+    @property
+    def validated_version_id(self) -> int | None:
+        """The newest version that the latest validation covers."""
+        return (self.latest.artifact_version_id or self.newest_version_id) if self.latest else None
 
     @property
     def latest(self) -> Validation | None:
@@ -63,14 +73,18 @@ class ModelSummary:
         if self.record.is_retired and not self.deployments:
             return ""
         latest = self.latest
-        if latest and latest.outcome == ValidationOutcome.REJECTED:
+        state = self.states.get(self.validated_version_id or 0)
+        if latest and ValidationOutcome.REJECTED in {latest.outcome, state}:
             return "rejected"
         if latest and latest.is_expired:
             return "validation_expired"
         if latest is None or self.unvalidated_deployments:
             is_urgent = self.unvalidated_deployments and self.record.risk_tier in _HIGH_TIERS
             return "not_validated_in_production" if is_urgent else "not_validated"
-        if latest.validated_by_id == self.record.owner_id:
+        if (
+            state == ValidationState.NOT_INDEPENDENT
+            or latest.validated_by_id in self.record.owner_ids
+        ):
             return "not_independent"
         is_expiring = latest.is_expired_at(timezone.now() + EXPIRY_WARNING)
         return "validation_expiring" if is_expiring else "validated"
@@ -82,34 +96,41 @@ class ModelSummary:
             deployment
             for deployment in self.deployments
             if deployment.environment.tier == Tier.PRODUCTION
-            and not self._is_validated(deployment.version.digest)
+            and self.states.get(deployment.version.version_id) != ValidationState.CURRENT
         ]
 
-    def _is_validated(self, digest: str) -> bool:
-        for validation in self.validations:
-            if validation.artifact_version is None or validation.artifact_version.digest == digest:
-                return not validation.describe_lapse(timezone.now())
-        return False
+
+def with_validation_states(summaries: Sequence[ModelSummary]) -> list[ModelSummary]:
+    """Add what a gate would find for the validated and deployed versions. Runs at most one query."""
+    validated = [summary for summary in summaries if summary.latest]
+    ids = {summary.validated_version_id for summary in validated} - {None}
+    ids |= {row.version.version_id for summary in validated for row in summary.deployments}
+    sql = build_validation_state_sql("catalog_artifactversion.id", "%s::timestamptz")
+    state = RawSQL(sql, [timezone.now()] * sql.count("%s"))  # noqa: S611 -- composed of constants
+    states = dict(ArtifactVersion.objects.filter(pk__in=ids).values_list("pk", state))
+    return [replace(summary, states=states) for summary in summaries]
 
 
 def load_summaries(ids: list[int]) -> list[ModelSummary]:
-    """Return the summaries of these records in the same order. Runs two queries."""
+    """Return the summaries of these records in the same order. Runs up to three queries."""
     records = sorted(_load_records(ids), key=lambda row: ids.index(row.pk))
     deployments = load_deployments(records)
-    return [
+    summaries = [
         ModelSummary(
             row,
             [_build_validation(*values) for values in vars(row)["validation_values"]],
             vars(row)["due_dates"],
             deployments[row.pk],
+            vars(row)["newest_version_id"],
         )
         for row in records
     ]
+    return with_validation_states(summaries)
 
 
 def _load_records(ids: list[int]) -> list[InventoryModel]:
     validations = Validation.objects.filter(inventory_model=OuterRef("pk")).values(
-        json=JSONArray("outcome", "expires_on", "validated_by", "artifact_version__digest")
+        json=JSONArray("outcome", "expires_on", "validated_by", "artifact_version")
     )
     conditions = Condition.objects.open().filter(
         build_condition_filter(OuterRef("pk"), OuterRef(OuterRef("artifact"))),
@@ -126,13 +147,13 @@ def _load_records(ids: list[int]) -> list[InventoryModel]:
 
 
 def _build_validation(
-    outcome: str, expires_on: str | None, validated_by: int, digest: str | None
+    outcome: str, expires_on: str | None, validated_by: int, version_id: int | None
 ) -> Validation:
     return Validation(
         outcome=outcome,
         expires_on=date.fromisoformat(expires_on) if expires_on else None,
         validated_by_id=validated_by,
-        artifact_version=ArtifactVersion(digest=digest) if digest else None,
+        artifact_version_id=version_id,
     )
 
 
@@ -143,11 +164,14 @@ def build_condition_filter(record: Any, artifact: Any) -> Q:
 
 
 def with_environments(records: QuerySet[InventoryModel]) -> QuerySet[InventoryModel]:
-    """Add the annotation that ``load_deployments`` reads."""
+    """Add the annotations that summaries and ``load_deployments`` read."""
     environments = Environment.objects.in_use().filter(project=OuterRef("project"))
     values = environments.order_by("position").values(json=JSONArray("pk", "name", "tier"))
+    versions = ArtifactVersion.objects.filter(artifact=OuterRef("artifact")).order_by("-pk")
     return records.annotate(
-        environment_values=ArraySubquery(values), artifact_name=F("artifact__name")
+        newest_version_id=Subquery(versions.values("pk")[:1]),
+        environment_values=ArraySubquery(values),
+        artifact_name=F("artifact__name"),
     )
 
 

@@ -182,4 +182,4 @@ def _describe_unknown_author(credit: AuthorCredit) -> str:
     )
     parts = (credit.author.get(part) for part in ("email", "login", MLFLOW, "name"))
     display_name = next((part for part in parts if part), "an unnamed author")
-    return f"{version} {action} {display_name}, who has no Gatehouse account"
+    return f"{version} {action} {display_name}, who is not linked to a Gatehouse account"

@@ -56,7 +56,7 @@ def include_model_owners(
     """Add the owners of models whose validation the gate reads. They cannot validate them either."""
     versions = [row.item.artifact_version for row in findings if row.reads_validation and row.item]
     records = find_records(versions) if versions else {}
-    owners = [record.owner_id for rows in records.values() for record in rows if record.owner_id]
+    owners = [pk for rows in records.values() for record in rows for pk in record.owner_ids]
     return involvement.including(owners, "own the model whose validation it requires")
 
 

@@ -13,6 +13,7 @@ from catalog.models import DIGEST, ArtifactVersion, Project, RiskTier
 from common.canonical import canonical_bytes
 from releases.models.change_request import ChangeRequest
 from releases.models.evidence import Evidence
+from releases.models.review_sql import build_reviewed_sql
 from releases.states import ChangeRequestState
 
 if TYPE_CHECKING:
@@ -52,6 +53,12 @@ def is_deployed_expression(version: str, artifact: str) -> Exists:
     )
     with_version = deployed.filter(release__items__artifact_version=OuterRef(version))
     return Exists(with_version.filter(~Exists(later)))
+
+
+def is_reviewed_expression(version: str) -> models.Func:
+    """Return the condition that the version at this lookup path has a validly reviewed card."""
+    template = build_reviewed_sql("%(expressions)s")
+    return models.Func(version, template=template, output_field=models.BooleanField())
 
 
 class ModelCardQuerySet(models.QuerySet["ModelCard"]):
@@ -119,8 +126,17 @@ class ModelCard(models.Model):
 
     @property
     def is_reviewed(self) -> bool:
-        """Whether another user has confirmed the current revision."""
-        return self.reviewed_revision == self.revision and not self.is_sent_back
+        """Whether an independent user has confirmed the current revision.
+
+        Runs a query, unless ``is_reviewed_expression`` was loaded as ``has_valid_review``.
+        """
+        if self.reviewed_revision != self.revision or self.is_sent_back:
+            return False
+        if "has_valid_review" in vars(self):
+            return bool(vars(self)["has_valid_review"])
+        return ModelCard.objects.filter(
+            is_reviewed_expression("artifact_version"), pk=self.pk
+        ).exists()
 
     def is_overdue(self, at: "datetime | None" = None) -> bool:
         """Return whether the review is overdue at that time (default: now)."""

@@ -7,7 +7,7 @@ from django import forms
 from django.core.exceptions import PermissionDenied
 from django.core.files.uploadedfile import UploadedFile
 from django.core.paginator import InvalidPage, Paginator
-from django.db.models import Exists, F, OuterRef, Q, QuerySet
+from django.db.models import Exists, OuterRef, Q, QuerySet
 from django.http import Http404, HttpRequest, HttpResponse, QueryDict
 from django.shortcuts import get_object_or_404
 from django.urls import reverse
@@ -46,7 +46,7 @@ from releases.model_review.cards.prefill import get_initial_card_content
 from releases.model_review.cards.review_schedule import get_review_interval_months
 from releases.model_review.cards.revisions import get_current_revision
 from releases.models import CardReview, CardRevision, CardSource, ModelCard
-from releases.models.card import is_deployed_expression
+from releases.models.card import is_deployed_expression, is_reviewed_expression
 
 PAGE_SIZE: Final = 25
 MAX_REVISIONS: Final = 50
@@ -347,7 +347,9 @@ class ModelCardsPage(Page):
         condition = Q(card__in=self._filter_cards(filters))
         if filters.get("state", "") in {"", NO_CARD_FILTER_VALUE} and filters.get("who") != "me":
             condition |= Q(pk__in=self._get_versions_without_card(filters))
-        rows = ArtifactVersion.objects.filter(condition)
+        rows = ArtifactVersion.objects.filter(condition).annotate(
+            is_reviewed=is_reviewed_expression("pk")
+        )
         rows = rows.select_related("artifact__project", "card__owner")
         pages = Paginator(rows.order_by("card__next_review_at", "pk"), PAGE_SIZE)
         try:
@@ -370,7 +372,7 @@ class ModelCardsPage(Page):
             return rows.none()
         rows = rows.overdue() if filters.get("state") == "overdue" else rows.requiring_review()
         if filters.get("state") == "unreviewed":
-            rows = rows.filter(Q(reviewed_revision=None) | ~Q(reviewed_revision=F("revision")))
+            rows = rows.exclude(is_reviewed_expression("artifact_version"))
         if filters.get("state") == "sent-back":
             rows = rows.filter(is_sent_back=True)
         if filters.get("state") == "incomplete":
@@ -387,6 +389,8 @@ class ModelCardsPage(Page):
         )
         editable_project_ids = set(grants.values_list("content_object_id", flat=True))
         cards: list[ModelCard | None] = [getattr(version, "card", None) for version in versions]
+        for card in filter(None, cards):
+            vars(card)["has_valid_review"] = vars(card.artifact_version)["is_reviewed"]
         return [
             {
                 "version": version,

@@ -7,6 +7,7 @@ changes rather than requested ones.
 from typing import Final
 
 from assurance.controls.checks.log import IN_PERIOD_SQL, IN_PROJECTS_SQL
+from assurance.controls.checks.models import build_has_registry_metrics_sql
 from assurance.rules import (
     approved_before_deployment,
     emergency_reviewed,
@@ -95,12 +96,13 @@ WITH gated AS MATERIALIZED (
         AND NOT EXISTS (SELECT FROM releases_evidence r
             WHERE r.release_id = c.release_id AND r.release_id IS NOT NULL AND r.added_at <= c.at)
 ), missing AS MATERIALIZED (
-    SELECT u.number, min(a.name) AS artifact
+    SELECT u.number, min(coalesce(nullif(a.registry_name, ''), a.name)) AS artifact
     FROM unmatched u
         JOIN catalog_artifactversion v ON v.id = u.artifact_version_id
         JOIN catalog_artifact a ON a.id = v.artifact_id
     WHERE NOT EXISTS (SELECT FROM releases_evidence r
         WHERE r.artifact_version_id = ANY ({build_labels_sql("v.id")}) AND r.added_at <= u.at)
+        AND NOT {build_has_registry_metrics_sql("v.id", "u.at")}
     GROUP BY u.number
 )
 SELECT {CHANGE_COLUMNS_SQL}, c.at, m.artifact IS NULL AS holds,
@@ -154,57 +156,6 @@ WHERE c.state = 'succeeded'
 GROUP BY c.deployment, c.number, c.at
 """
 
-_MODELS_SQL: Final = f"""
-SELECT {CHANGE_COLUMNS_SQL}, c.at, c.number, c.release_id, v.id AS version_id,
-    a.name || ' ' || v.version AS model
-FROM changes c
-    JOIN releases_releaseitem i ON i.release_id = c.release_id
-    JOIN catalog_artifactversion v ON v.id = i.artifact_version_id
-    JOIN catalog_artifact a ON a.id = v.artifact_id
-WHERE a.kind = 'model' AND c.is_production
-"""
-
-_MODEL_VALIDATED_SQL: Final = """
-SELECT m.about, m.id, m.label, m.at,
-    EXISTS (SELECT FROM standing s WHERE s.number = m.number AND 'validator' = ANY(s.roles)) AS holds,
-    'No validator approved ' || m.model || '.' AS why, 1::bigint AS cases
-FROM models m
-"""
-
-_MODEL_METRICS_SQL: Final = f"""
-SELECT m.about, m.id, m.label, m.at,
-    EXISTS (SELECT FROM releases_evidence e
-        WHERE e.artifact_version_id = ANY ({build_labels_sql("m.version_id")})
-        AND e.kind = 'metrics' AND e.outcome = 'pass' AND e.added_at <= m.at) AS holds,
-    m.model || ' was deployed without evaluation metrics.' AS why, 1::bigint AS cases
-FROM models m
-"""
-
-_MODEL_CARD_SQL: Final = """
-SELECT m.about, m.id, m.label, m.at,
-    EXISTS (SELECT FROM releases_cardreview r
-        JOIN releases_cardrevision v ON v.id = r.revision_id AND v.is_complete
-            AND v.saved_by_id <> r.reviewed_by_id
-        JOIN releases_modelcard c ON c.id = v.card_id
-        WHERE c.artifact_version_id = m.version_id AND r.reviewed_at <= m.at) AS holds,
-    m.model || ' was deployed without a reviewed model card.' AS why,
-    1::bigint AS cases
-FROM models m
-"""
-
-_TRAINING_DATA_SQL: Final = f"""
-SELECT m.about, m.id, m.label, m.at,
-    EXISTS (SELECT FROM models_registry_modelversion v WHERE v.artifact_version_id = m.version_id
-        AND jsonb_array_length(v.datasets) > 0)
-    OR EXISTS (SELECT FROM releases_evidence e
-        WHERE (e.artifact_version_id = ANY ({build_labels_sql("m.version_id")})
-            OR e.release_id = m.release_id)
-        AND e.kind IN ('datasets', 'dvc') AND e.outcome IN ('pass', 'fail') AND e.added_at <= m.at) AS holds,
-    'No run or evidence identifies the data on which ' || m.model || ' was trained.' AS why,
-    1::bigint AS cases
-FROM models m
-"""
-
 _TABLES: Final = ("deployments_deployment", "releases_changerequest")
 
 SOURCE: Final = ControlCheckGroup(
@@ -213,7 +164,6 @@ SOURCE: Final = ControlCheckGroup(
         "changes": _CHANGES_SQL,
         "standing": _VALID_APPROVALS_SQL,
         "approved_changes": _APPROVED_CHANGES_SQL,
-        "models": _MODELS_SQL,
         **production_approved.SHARED_CTES,
     },
     checks=(
@@ -289,37 +239,5 @@ SOURCE: Final = ControlCheckGroup(
             needs=("carried",),
         ),
         emergency_reviewed.EMERGENCY_REVIEWED_CHECK,
-        ControlCheck(
-            name="models-validated",
-            title="A validator approved every model before production",
-            cases="models deployed to production",
-            source=(*_TABLES, "releases_approval"),
-            sql=_MODEL_VALIDATED_SQL,
-            needs=("carried", "changes", "standing", "models"),
-        ),
-        ControlCheck(
-            name="models-measured",
-            title="Every production model had evaluation metrics",
-            cases="models deployed to production",
-            source=(*_TABLES, "releases_evidence"),
-            sql=_MODEL_METRICS_SQL,
-            needs=("carried", "changes", "models"),
-        ),
-        ControlCheck(
-            name="models-data-named",
-            title="Every production model had documented training data",
-            cases="models deployed to production",
-            source=(*_TABLES, "models_registry_modelversion", "releases_evidence"),
-            sql=_TRAINING_DATA_SQL,
-            needs=("carried", "changes", "models"),
-        ),
-        ControlCheck(
-            name="models-described",
-            title="Every production model had a complete, independently reviewed model card",
-            cases="models deployed to production",
-            source=(*_TABLES, "releases_modelcard", "releases_cardrevision", "releases_cardreview"),
-            sql=_MODEL_CARD_SQL,
-            needs=("carried", "changes", "models"),
-        ),
     ),
 )

@@ -17,7 +17,8 @@ SELECT {CHANGE_COLUMNS_SQL}, c.at, coalesce(rules.is_complete, false) AS holds,
     1::bigint AS cases
 FROM (
     SELECT DISTINCT ON (en.id, a.id) cr.number, cr.deployed_at AS at, en.id AS environment_id,
-        en.name AS environment, a.id AS artifact_id, a.name AS model
+        en.name AS environment, a.id AS artifact_id,
+        coalesce(nullif(a.registry_name, ''), a.name) AS model
     FROM catalog_artifact a
         JOIN catalog_artifactversion v ON v.artifact_id = a.id
         JOIN releases_releaseitem i ON i.artifact_version_id = v.id

@@ -7,8 +7,8 @@ controls:
   - id: inventory
     title: Model inventory
     asks: An inventory lists current and retired models with their owner, purpose and status.
-    shown_by: [models-measured, models-described]
-    left_to: Gatehouse records the owner and purpose of each model that it manages in the model card. Your model risk function must show that no model bypasses Gatehouse.
+    shown_by: [models-inventoried, models-measured, models-described]
+    left_to: Your model risk function must show that no model is missing from the inventory.
   - id: materiality
     title: Oversight based on materiality
     asks: A model's potential impact determines how closely it is reviewed.
@@ -25,7 +25,7 @@ controls:
   - id: change
     title: Model change control
     asks: A new model version is approved before use, and the deployed version matches the approved one.
-    shown_by: [approved-before-deployment, production-changes-approved, standard-changes, unprotected-production, bound-to-what-was-signed, outcomes-recorded]
+    shown_by: [approved-before-deployment, production-changes-approved, standard-changes, unprotected-production, bound-to-what-was-signed, outcomes-recorded, models-changed-by-request]
   - id: monitoring
     title: Ongoing monitoring
     asks: Performance, drift and outcomes are monitored at justified intervals.

@@ -45,7 +45,7 @@ controls:
   - id: Art.17
     title: Quality management system
     asks: Written procedures cover changes, accountability, and testing before, during and after development.
-    shown_by: [environments-governed, policies-activated-by-event, approved-before-deployment, production-changes-approved, standard-changes, unprotected-production, evidence-attached]
+    shown_by: [environments-governed, policies-activated-by-event, approved-before-deployment, production-changes-approved, standard-changes, unprotected-production, evidence-attached, models-changed-by-request]
     left_to: The provider must supply the rest of the quality management system.
   - id: Art.18
     title: Ten-year document retention

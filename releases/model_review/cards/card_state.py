@@ -13,7 +13,8 @@ from catalog.models import ArtifactVersion
 from common.canonical import Json
 from releases.gates.gate import GateModelCard
 from releases.model_review.cards.content import get_missing_fields
-from releases.models import CardReview, CardRevision
+from releases.models import CardReview, CardRevision, ModelCard
+from releases.models.card import is_reviewed_expression
 
 
 @dataclass(frozen=True)
@@ -38,7 +39,7 @@ def load_card_states(versions: Collection[ArtifactVersion], at: datetime) -> Mod
     """Return the card states of the versions that have a card, in a constant number of queries."""
     rows = CardRevision.objects.filter(
         card__artifact_version__in=versions, number=F("card__revision")
-    )
+    ).annotate(is_reviewed=is_reviewed_expression("card__artifact_version"))
     objections = _find_objections(versions)
     return {
         row.card.artifact_version_id: _build_state(
@@ -74,9 +75,7 @@ def _build_state(
     revision: CardRevision, at: datetime, objection: CardReview | None
 ) -> ModelCardState:
     card = revision.card
-    if objection and card.reviewed_at and card.reviewed_at > objection.reviewed_at:
-        objection = None
-    is_reviewed = card.is_reviewed and objection is None
+    is_reviewed = vars(revision)["is_reviewed"]
     missing = get_missing_revision_fields(revision)
     overdue = card.is_overdue(at)
     facts: dict[str, Json] = {
@@ -93,12 +92,8 @@ def _build_state(
     if missing:
         problems.append(f"{', '.join(missing)} {'is' if len(missing) == 1 else 'are'} missing")
         remedies.append("Complete the model card.")
-    if card.is_sent_back:
-        problems.append(f"changes were requested on revision {card.revision}")
-    elif objection:
-        problems.append(f"changes were requested on the {objection.revision.card}")
-    elif not card.is_reviewed:
-        problems.append(f"revision {card.revision} has not been reviewed")
+    if not is_reviewed:
+        problems.append(_describe_missing_review(card, objection))
     if overdue:
         problems.append(f"the review was due on {card.next_review_at:%Y-%m-%d}")
     if overdue or not is_reviewed:
@@ -107,3 +102,13 @@ def _build_state(
     return ModelCardState(
         revision.digest, card.next_review_at, GateModelCard(facts, message, " ".join(remedies))
     )
+
+
+def _describe_missing_review(card: ModelCard, objection: CardReview | None) -> str:
+    if card.is_sent_back:
+        return f"changes were requested on revision {card.revision}"
+    if objection and not (card.reviewed_at and card.reviewed_at > objection.reviewed_at):
+        return f"changes were requested on the {objection.revision.card}"
+    if card.reviewed_revision != card.revision:
+        return f"revision {card.revision} has not been reviewed"
+    return "its reviewer trained or registered the model, or acted for someone who did"

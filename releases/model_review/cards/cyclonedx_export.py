@@ -143,7 +143,7 @@ def _rename_columns(row: Mapping[str, str], names: Mapping[str, str]) -> dict[st
 
 def _build_properties(revision: CardRevision) -> list[dict[str, str]]:
     card = revision.card
-    is_reviewed = card.reviewed_revision == revision.number and not card.is_sent_back
+    is_reviewed = card.revision == revision.number and card.is_reviewed
     properties = [
         (OUT_OF_SCOPE_PROPERTY, text) for text in revision.content.get("out_of_scope", ())
     ]

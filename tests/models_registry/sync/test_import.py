@@ -312,7 +312,7 @@ def test_trainer_is_an_author_of_the_version(lab, anna):
     authors = match_authors(get_credits(versions))
     assert list(authors.known) == [tom.pk]
     assert authors.unknown == (
-        "credit-risk 1 was created by the registry user anna.k, who has no Gatehouse account",
+        "credit-risk 1 was created by the registry user anna.k, who is not linked to a Gatehouse account",
     )
     add_identity(sofia, kind="mlflow", value="Anna.K", by=factories.admin())
     assert set(match_authors(get_credits(versions)).known) == {tom.pk, sofia.pk}

@@ -1,0 +1,132 @@
+"""SQL for whether a model version was validated, and its card reviewed, at some time.
+
+Independence uses today's identities, so linking a trainer's name later ends their review. The arguments
+are SQL expressions. ``releases.validation.status`` applies the same rule to a whole release, and
+``tests/assurance/controls/test_model_rules.py`` compares the two.
+"""
+
+from enum import StrEnum
+from typing import Final
+
+from catalog.models import ConfigChangeState
+
+
+class ValidationState(StrEnum):
+    """The state of the validation that decides for a version. The values are those of the status badge."""
+
+    REJECTED = "rejected"
+    EXPIRED = "validation_expired"
+    NOT_INDEPENDENT = "not_independent"
+    MISSING = "not_validated"
+    CURRENT = "validated"
+
+
+_SAME_CONTENT: Final = """catalog_artifactversion subject
+    JOIN catalog_artifact subject_artifact ON subject_artifact.id = subject.artifact_id
+    JOIN catalog_artifactversion same ON same.digest = subject.digest
+    JOIN catalog_artifact same_artifact
+        ON same_artifact.id = same.artifact_id AND same_artifact.project_id = subject_artifact.project_id"""
+
+
+def build_authors_sql(version_id: str) -> str:
+    """Return a query for the IDs of the users who trained or registered the version's content."""
+    return f"""
+SELECT contributor.id FROM {_SAME_CONTENT}
+    LEFT JOIN models_registry_modelversion imported ON imported.artifact_version_id = same.id
+    LEFT JOIN models_registry_retrainingrequest training ON training.version_id = imported.id
+    CROSS JOIN LATERAL (
+        SELECT unnest(same.authors_named_by || same.registered_by_id || training.requested_by_id)
+        UNION ALL SELECT proposed_by_id FROM catalog_configchange
+        WHERE id = ANY(same.confirmation_ids || training.confirmation_ids)
+            AND state <> '{ConfigChangeState.APPLIED}'
+        UNION ALL SELECT matched.user_id FROM jsonb_array_elements(same.authors) author, LATERAL (
+            SELECT account.user_id FROM (VALUES
+                ('email', author ->> 'email', 2), ('scm_login', author ->> 'login', 4),
+                ('mlflow', author ->> 'mlflow', 6),
+                ('scm_login', substring(lower(author ->> 'email')
+                    FROM '^(?:[0-9]+[+-])?(.+)@(?:users[.])?noreply[.]'), 8)
+            ) claimed (kind, name, rank), LATERAL (
+                SELECT user_id, rank FROM catalog_identity
+                WHERE kind = claimed.kind AND lower(value) = lower(claimed.name)
+                UNION ALL SELECT id, rank + 1 FROM catalog_user
+                WHERE claimed.kind = 'email' AND email <> '' AND lower(email) = lower(claimed.name)
+                UNION ALL SELECT user_id, 10 FROM catalog_identityclaim
+                WHERE kind = claimed.kind AND value = lower(claimed.name)
+            ) account
+            ORDER BY account.rank FETCH FIRST ROW WITH TIES
+        ) matched
+    ) contributor (id)
+WHERE subject.id = {version_id} AND same.id <= subject.id"""
+
+
+def _build_involved_sql(user_id: str, at: str, project_id: str, people: str) -> str:
+    """Return the condition that the user, or anyone they acted for at that time, is among ``people``."""
+    return f"""ARRAY(
+    WITH RECURSIVE acting (id) AS (
+        SELECT {user_id}
+        UNION SELECT absence.person_id FROM acting
+            JOIN catalog_deputy delegate ON delegate.person_id = acting.id
+            JOIN catalog_absence absence ON absence.id = delegate.absence_id
+            JOIN catalog_membership original ON original.id = delegate.stands_for_id
+            LEFT JOIN catalog_membership granted ON granted.id = delegate.membership_id
+        WHERE original.project_id = {project_id}
+            AND {at} >= greatest(absence.starts_at, coalesce(delegate.named_at, granted.created_at))
+            AND {at} < least(absence.ends_at, absence.ended_at, original.expires_at, original.ended_at,
+                granted.ended_at)
+    ) SELECT id FROM acting) && ({people})"""
+
+
+def build_reviewed_sql(version_id: str, at: str = "'infinity'") -> str:
+    """Return the condition that an independent user confirmed the card, and nobody has objected since."""
+    authors = f"ARRAY({build_authors_sql('card.artifact_version_id')}) || revision.saved_by_id"
+    involved = _build_involved_sql(
+        "review.reviewed_by_id", "review.reviewed_at", "card.project_id", authors
+    )
+    return f"""EXISTS (
+SELECT FROM releases_modelcard card
+    CROSS JOIN LATERAL (SELECT id, saved_by_id, is_complete FROM releases_cardrevision
+        WHERE card_id = card.id AND saved_at <= {at} ORDER BY number DESC LIMIT 1) revision
+    JOIN releases_cardreview review ON review.revision_id = revision.id
+WHERE card.artifact_version_id = {version_id} AND revision.is_complete AND review.reviewed_at <= {at}
+    AND NOT EXISTS (SELECT FROM releases_cardreview
+        WHERE revision_id = revision.id AND id >= review.id AND sent_back AND reviewed_at <= {at})
+    AND (SELECT later.sent_back FROM {_SAME_CONTENT}
+            JOIN releases_modelcard other_card ON other_card.artifact_version_id = same.id
+            JOIN releases_cardrevision other_revision ON other_revision.card_id = other_card.id
+            JOIN releases_cardreview later ON later.revision_id = other_revision.id
+        WHERE subject.id = card.artifact_version_id AND same.id <> subject.id
+            AND later.id > review.id AND later.reviewed_at <= {at}
+        ORDER BY later.id DESC LIMIT 1) IS NOT TRUE
+    AND NOT {involved}
+OFFSET 0)"""
+
+
+def build_validation_state_sql(version_id: str, at: str, owner_id: str = "record.owner_id") -> str:
+    """Return the version's ``ValidationState``. ``owner_id`` can read the inventory record as ``record``."""
+    people = f"ARRAY({build_authors_sql(version_id)}) || record.merged_owner_ids || {owner_id}"
+    involved = _build_involved_sql(
+        "own.validated_by_id", "own.validated_at", "record.project_id", people
+    )
+    return f"""(
+WITH covering AS (
+    SELECT DISTINCT ON (same.artifact_id) validation.*, subject.registered_at,
+        same.artifact_id = subject.artifact_id AS is_own
+    FROM {_SAME_CONTENT}
+        JOIN model_inventory_inventorymodel record ON record.artifact_id = same.artifact_id
+        JOIN releases_validation validation ON validation.inventory_model_id = record.id
+        LEFT JOIN catalog_artifactversion covered ON covered.id = validation.artifact_version_id
+    WHERE subject.id = {version_id} AND coalesce(covered.digest = subject.digest, true)
+        AND greatest(validation.validated_at, same.registered_at) <= {at}
+    ORDER BY same.artifact_id, validation.id DESC
+)
+SELECT CASE
+    WHEN rejection.id IS NOT NULL
+        AND (own.id > rejection.id AND own.validated_at > own.registered_at) IS NOT TRUE
+        THEN '{ValidationState.REJECTED}'
+    WHEN own.id IS NULL THEN '{ValidationState.MISSING}'
+    WHEN own.expires_on < ({at} AT TIME ZONE 'UTC')::date THEN '{ValidationState.EXPIRED}'
+    WHEN {involved} THEN '{ValidationState.NOT_INDEPENDENT}'
+    ELSE '{ValidationState.CURRENT}' END
+FROM (SELECT max(id) AS id FROM covering WHERE outcome = 'rejected') rejection
+    LEFT JOIN covering own ON own.is_own
+    LEFT JOIN model_inventory_inventorymodel record ON record.id = own.inventory_model_id)"""
