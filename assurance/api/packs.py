@@ -48,6 +48,12 @@ class NewPackSerializer(RejectUnknownFieldsSerializer):
     project = serializers.CharField(
         required=False, allow_null=True, max_length=63, help_text="The project slug."
     )
+    model = serializers.CharField(
+        required=False,
+        allow_null=True,
+        max_length=500,
+        help_text="The name of a model in the project's inventory, to export its whole record.",
+    )
     environment = serializers.CharField(
         required=False,
         allow_null=True,
@@ -235,6 +241,7 @@ def _build_scope(payload: Mapping[str, Any]) -> PackScope:
 
     return PackScope(
         project=payload.get("project"),
+        model=payload.get("model"),
         environment=payload.get("environment"),
         change_requests=numbers("change_requests"),
         since=payload.get("since"),

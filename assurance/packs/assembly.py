@@ -3,7 +3,7 @@
 from array import array
 from collections import Counter
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import IO, Any, Final
 
 import orjson
@@ -19,7 +19,9 @@ from assurance.packs.formats.oscal import OscalFinding, OscalInputs, build_asses
 from assurance.packs.html_viewer import render_pack_viewer
 from assurance.packs.lists import SOURCES
 from assurance.packs.manifest_diffs import add_manifest_diffs
+from assurance.packs.model_record.files import ModelRecord, add_model_record
 from assurance.packs.models import Pack
+from assurance.packs.omissions import OmissionReason
 from assurance.packs.population import PopulationSource
 from assurance.packs.progress import BuildProgress
 from assurance.packs.readme import render_pack_readme
@@ -71,6 +73,7 @@ class PackAssembler:
     snapshot: DatabaseSnapshot
     key: PackSigningKey
     progress: BuildProgress
+    model: ModelRecord | None = field(default=None, init=False)
 
     def write(self, out: IO[bytes]) -> BuildResult:
         """Write the ZIP file.
@@ -111,6 +114,10 @@ class PackAssembler:
         self._add_entries(archive, log, indexes, statement)
         self._add_lists(archive, sources, parameters, statement, scope)
         samples = self._add_samples(archive, sources, log, scope)
+        if scope.model:
+            self.progress.step("Export model record", 1)
+            at = self.snapshot.one(_REQUEST_TIME_SQL, {"event": self._request})
+            self.model = add_model_record(archive, self.snapshot, {**parameters, "at": at})
         self._add_reports(archive, log, scope, statement, samples, stamped)
         return len(indexes), samples
 
@@ -203,7 +210,9 @@ class PackAssembler:
         archive.add(
             "README.txt", render_pack_readme(scope, log, self.key, metadata["time_stamps"]).encode()
         )
-        archive.add("report.pdf", render_pack_report(metadata, scope, statement, samples))
+        archive.add(
+            "report.pdf", render_pack_report(metadata, scope, statement, samples, self.model)
+        )
         self.progress.at(2)
         archive.add("index.html", render_pack_viewer(metadata, scope, log, statement, samples))
         with open(gatehouse_verify.__file__, "rb") as verifier:  # noqa: PTH123 -- a module's own path
@@ -276,6 +285,10 @@ class PackAssembler:
         sha256, size = archive.assemble(out)
         self.progress.end()
         omitted = {digest: str(why) for sample in samples for digest, why in sample.omitted.items()}
+        reports = self.model.report_paths if self.model else {}
+        omitted |= {
+            digest: str(OmissionReason.MISSING) for digest in reports if not reports[digest]
+        }
         counts = dict(Counter(omitted.values()))
         return BuildResult(sha256, size, manifest_sha256, entries, log.size, counts)
 

@@ -9,6 +9,7 @@ import orjson
 
 from assurance.packs.errors import PackBuildError
 from assurance.packs.lists.log import IN_PERIOD_SQL
+from assurance.packs.lists.model_record import MODEL_STREAMS_SQL
 from assurance.packs.population import PopulationSource
 from assurance.packs.scope import PackScope
 from assurance.packs.snapshot import DatabaseSnapshot
@@ -35,6 +36,8 @@ def find_indexes_in_scope(
         for source in sources
         if source.streams
     )
+    if scope.model:
+        streams += f" UNION ALL {MODEL_STREAMS_SQL}"
     other_events = (
         f"(%(project)s::text IS NULL OR e.project = %(project)s) AND {IN_PERIOD_SQL}"
         if scope.is_everything

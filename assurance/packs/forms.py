@@ -59,6 +59,12 @@ class NewPackForm(forms.Form):
     """The scope of a pack."""
 
     project = forms.ChoiceField(label="Project", required=False)
+    model = forms.CharField(
+        label="Model",
+        required=False,
+        max_length=500,
+        help_text="Export one model's whole record. Enter its name in the inventory.",
+    )
     environment = forms.CharField(
         label="Environment",
         required=False,
@@ -131,6 +137,7 @@ class NewPackForm(forms.Form):
         until = cleaned["until"]
         return PackScope(
             project=cleaned["project"] or None,
+            model=cleaned["model"] or None,
             environment=cleaned["environment"] or None,
             change_requests=cleaned["change_requests"],
             control=cleaned["control"] or None,

@@ -13,6 +13,7 @@ POPULATION_SQL_PARAMETERS: Final = (
     "projects",
     "environment",
     "numbers",
+    "model",
     "since",
     "until",
     "size",
@@ -20,7 +21,7 @@ POPULATION_SQL_PARAMETERS: Final = (
 """The SQL parameters that lists can use.
 
 They are the project slug, the same as text[], the environment name, change numbers as bigint[], the
-period, and the checkpoint size. All but the size can be NULL.
+ID of an inventory record, the period, and the checkpoint size. All but the size can be NULL.
 """
 
 

@@ -68,6 +68,7 @@ CONTENTS
                         approval and approvals without deployment;
                         reconciliation.csv compares the database with the log
   population/columns.csv   a description of every column
+  model/                only in a model's record: its data as JSON lines, and its validation reports
   samples/CR-…/         sampled changes: entries, proofs, timeline, names, attachments{drawn}
   samples/CR-…/manifest-diffs/   for Helm and GitOps changes, the masked diff that was approved
                         or rejected; summary.txt names the file for each approval statement

@@ -10,6 +10,8 @@ from typing import Any, Final
 import orjson
 
 from assurance.packs.completeness import CompletenessStatement
+from assurance.packs.model_record.files import ModelRecord
+from assurance.packs.model_record.layout import iter_model_blocks
 from assurance.packs.samples import SampledChange
 from assurance.packs.scope import PackMode, PackScope
 from assurance.packs.timestamps import (
@@ -92,10 +94,14 @@ def render_pack_report(
     scope: PackScope,
     statement: CompletenessStatement,
     samples: Sequence[SampledChange],
+    model: ModelRecord | None = None,
 ) -> bytes:
     import typst  # noqa: PLC0415 -- a large library that only this function needs
 
-    document = _escape_recursively(_build_report_data(metadata, scope, statement, samples))
+    data = _build_report_data(metadata, scope, statement, samples)
+    document = _escape_recursively(
+        data | {"model": list(iter_model_blocks(model)) if model else []}
+    )
     with tempfile.TemporaryDirectory(prefix="gatehouse-report-") as folder:
         directory = Path(folder)
         (directory / "report.json").write_bytes(orjson.dumps(document))
@@ -129,7 +135,9 @@ def _build_report_data(
     at = datetime.fromisoformat(metadata["requested_at"])
     log, stamps = metadata["log"], metadata["time_stamps"]
     return {
-        "title": f"Evidence pack {metadata['pack']}",
+        "title": f"Model record: {scope.model}"
+        if scope.model
+        else f"Evidence pack {metadata['pack']}",
         "date": [at.year, at.month, at.day],
         "origin": log["origin"],
         "size": str(log["size"]),

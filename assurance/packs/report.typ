@@ -15,8 +15,8 @@
 #set text(lang: "en", font: "Libertinus Serif", size: 10.5pt)
 #set par(justify: false, leading: 0.62em)
 #set heading(numbering: "1.")
-#show heading.where(level: 1): it => block(above: 1.6em, below: 0.8em, text(size: 15pt, it))
-#show heading.where(level: 2): it => block(above: 1.3em, below: 0.6em, text(size: 11.5pt, it))
+#show heading.where(level: 1): it => block(sticky: true, above: 1.6em, below: 0.8em, text(size: 15pt, it))
+#show heading.where(level: 2): it => block(sticky: true, above: 1.3em, below: 0.6em, text(size: 11.5pt, it))
 #show raw: set text(font: "DejaVu Sans Mono", size: 7.6pt)
 #let grey = luma(235)
 #let rows(columns, header, body) = table(
@@ -36,6 +36,26 @@
 #v(0.6em)
 
 #facts(data.facts)
+
+#if data.model.len() > 0 {
+  [Times are in UTC. The folder `model/` has the complete data and the validation reports.]
+  outline(title: none, depth: 1)
+  show table: set text(size: 9pt)
+  // Digests and identifiers have no spaces at which a line could break.
+  show regex("[^ ]{22,}"): it => it.text.clusters().chunks(8).map(part => box(part.join())).join()
+  for part in data.model {
+    if "heading" in part { heading(level: part.level, part.heading) }
+    else if "facts" in part { facts(part.facts) }
+    else if "rows" in part {
+      // Long text in a narrow column must not take the width of the others.
+      let is-long(index) = part.rows.any(row => row.at(index).len() > 21)
+      let widths = part.wide.enumerate().map(((index, wide)) => {
+        if wide { 2fr } else if is-long(index) { 1fr } else { auto }
+      })
+      rows(widths, part.header, part.rows)
+    } else { par(part.text) }
+  }
+}
 
 #if data.control != none [
   = Control

@@ -6,6 +6,7 @@ from django.db import transaction
 
 from assurance.audit_events import PackEvent
 from assurance.packs.errors import PackPermissionDenied, PackRequestError
+from assurance.packs.model_record.selection import resolve_model_scope
 from assurance.packs.models import Pack
 from assurance.packs.queue import enqueue_pack_build
 from assurance.packs.scope import PackMode, PackScope
@@ -29,6 +30,7 @@ def request_pack(scope: PackScope, *, by: Any) -> Pack:
     validated = scope.checked()
     require_pack_access(validated, get_audit_scope(by))
     _check_scope_exists(validated)
+    validated = resolve_model_scope(validated)
     _check_pending_limit(by)
     pack = Pack.objects.create(requested_by=by, project=validated.project, scope=validated.document)
     receipt = record(

@@ -34,6 +34,8 @@ class PackScope:
         project: A project slug, or None for all.
         environment: An environment name. Requires a project.
         change_requests: Change request numbers, or None for all with an event in the period.
+        model: The name of the one model whose record to export. Requires a project.
+        inventory_model: The ID of its inventory record. The request sets this and ``change_requests``.
         since: The start of the period, inclusive.
         until: The end of the period, exclusive.
         control: A control whose check results to include, such as ``soc2/CC8.1``.
@@ -45,6 +47,8 @@ class PackScope:
     project: str | None = None
     environment: str | None = None
     change_requests: tuple[int, ...] | None = None
+    model: str | None = None
+    inventory_model: int | None = None
     since: datetime | None = None
     until: datetime | None = None
     control: str | None = None
@@ -61,6 +65,8 @@ class PackScope:
             project=document["project"],
             environment=document["environment"],
             change_requests=_to_tuple(document["change_requests"]),
+            model=document.get("model"),
+            inventory_model=document.get("inventory_model"),
             since=_parse_time(document["since"]),
             until=_parse_time(document["until"]),
             control=document.get("control"),  # absent in older packs
@@ -85,6 +91,9 @@ class PackScope:
             "mode": str(self.mode),
             "samples": {"drawn": self.samples} if selected is None else {"named": selected},
             "purpose": self.purpose,
+            **(
+                {"model": self.model, "inventory_model": self.inventory_model} if self.model else {}
+            ),
         }
 
     @property
@@ -95,6 +104,7 @@ class PackScope:
             "projects": [self.project] if self.project else None,
             "environment": self.environment,
             "numbers": None if self.change_requests is None else list(self.change_requests),
+            "model": self.inventory_model,
             "since": self.since,
             "until": self.until,
         }
@@ -110,7 +120,9 @@ class PackScope:
         parts = [f"project {self.project}" if self.project else "all projects"]
         if self.environment:
             parts.append(f"environment {self.environment}")
-        if self.change_requests is not None:
+        if self.model:
+            parts.append(f"model {self.model}")
+        elif self.change_requests is not None:
             parts.append(_format_numbers(self.change_requests))
         if self.since:
             parts.append(f"from {self.since:%Y-%m-%d %H:%M} UTC")

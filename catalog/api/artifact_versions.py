@@ -2,7 +2,6 @@
 
 from typing import Any, Final
 
-from django.db.models import QuerySet
 from django.http import HttpResponse
 from django_filters import rest_framework as filters
 from drf_spectacular.utils import extend_schema_serializer
@@ -22,7 +21,7 @@ from catalog.artifacts.commits import MAX_COMMITS, MAX_OTHER_COMMITS
 from catalog.artifacts.definitions import DEFINED_KINDS
 from catalog.artifacts.source_paths import MAX_PATH_LENGTH, MAX_PATHS
 from catalog.errors import DomainError, NotFound
-from catalog.models import Artifact, ArtifactKind, ArtifactVersion, User, UserKind
+from catalog.models import ArtifactKind, ArtifactVersion, User, UserKind
 from catalog.models import TokenScope as Scope
 from catalog.models.quarantine import build_quarantines_sql
 
@@ -203,7 +202,7 @@ class ArtifactVersionFilter(filters.FilterSet):
     """Filters for the artifact version list."""
 
     artifact = filters.CharFilter(
-        method="filter_artifact", help_text="The artifact's name, or its name in a model registry."
+        "artifact__name", help_text="The artifact's name, or its name in a model registry."
     )
     kind = filters.ChoiceFilter(field_name="artifact__kind", choices=ArtifactKind.choices)
     version = filters.CharFilter("version")
@@ -212,11 +211,6 @@ class ArtifactVersionFilter(filters.FilterSet):
         help_text="If true, confirmed CI gets only the versions whose source CI reported. It has no "
         "effect for other callers."
     )
-
-    def filter_artifact(
-        self, versions: QuerySet[ArtifactVersion], _field: str, name: str
-    ) -> QuerySet[ArtifactVersion]:
-        return versions.filter(artifact__in=Artifact.objects.named(name))
 
 
 class ArtifactVersionsView(BaseApiView):
@@ -347,7 +341,9 @@ VERSION_LIST_QUERY: Final = JsonListQuery(
     conditions={
         "one": "v.id = %(one)s",
         "of": "v.artifact_id IN (SELECT id FROM catalog_artifact WHERE project_id = %(of)s)",
-        "artifact": "v.artifact_id IN (SELECT id FROM catalog_artifact WHERE name = %(artifact)s)",
+        "artifact": """v.artifact_id = (SELECT id FROM catalog_artifact
+            WHERE project_id = %(of)s AND %(artifact)s IN (name, registry_name)
+            ORDER BY name <> %(artifact)s LIMIT 1)""",
         "kind": "v.artifact_id IN (SELECT id FROM catalog_artifact WHERE kind = %(kind)s)",
         "version": "v.version = %(version)s",
         "digest": "v.digest = %(digest)s",

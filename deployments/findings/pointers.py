@@ -34,9 +34,11 @@ def detect_pointer_problems(
 def _build_problem(
     pointer: Pointer, state: PointerState, approved: DeployedVersion | None, detail: str
 ) -> DetectedProblem:
+    name = approved.display_name if approved else pointer.artifact
+    location = pointer.location.replace(f" {pointer.artifact}@", f" {name}@")
     return DetectedProblem(
         pointer.location,
-        f"{pointer.location} points to {state.label}. {detail}",
+        f"{location} points to {state.label}. {detail}",
         {
             "value": state.value,
             "version": state.version,

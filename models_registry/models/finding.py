@@ -19,7 +19,7 @@ from models_registry.models.version import ModelVersion
 if TYPE_CHECKING:
     from catalog.models import User
 
-LIVE_STATE_KINDS: Final = ("drift", "unapproved_image", "not_running")
+LIVE_STATE_KINDS: Final = ("changed_by_hand", "not_approved", "not_running")
 """A target reports these if an alias or workload differs from what was approved. They name an artifact."""
 PRODUCTION_STAGE: Final = "Production"
 """MLflow's legacy stage, by which clients can load a version."""

@@ -2,7 +2,7 @@
 
 Independence uses today's identities, so linking a trainer's name later ends their review. The arguments
 are SQL expressions. ``releases.validation.status`` applies the same rule to a whole release, and
-``tests/assurance/controls/test_model_rules.py`` compares the two.
+``tests/assurance/model_records/test_rules.py`` compares the two.
 """
 
 from enum import StrEnum

@@ -33,6 +33,7 @@ class Command(BaseCommand):
             "--output", required=True, type=Path, help="path of the ZIP file to write"
         )
         parser.add_argument("--project", help="limit to this project slug")
+        parser.add_argument("--model", help="export the record of this model in the project")
         parser.add_argument("--environment", help="limit to this environment")
         parser.add_argument(
             "--change-request", type=_parse_change_number, action="append", metavar="CR-12"
@@ -107,6 +108,7 @@ def _build_scope(options: dict[str, Any]) -> PackScope:
     selected, sampled = options["change_request"], options["sample"]
     return PackScope(
         project=options["project"],
+        model=options["model"],
         environment=options["environment"],
         change_requests=tuple(selected) if selected else None,
         since=options["since"],

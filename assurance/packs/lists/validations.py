@@ -6,6 +6,7 @@ A validation can be in effect long after it was recorded, so the start of the pe
 from typing import Final
 
 from assurance.packs.lists.log import SEALED_INDEX_SQL
+from assurance.packs.lists.model_record import RECORD_IDS_SQL
 from assurance.packs.lists.releases import CHANGES_IN_SCOPE_CTE, DISPLAY_NAME_SQL
 from assurance.packs.population import AuditPopulation, PopulationReconciliation, PopulationSource
 
@@ -19,10 +20,11 @@ validated AS (
         JOIN catalog_project p ON p.id = m.project_id
     WHERE {_IN_PROJECT.format("p.slug")}
         AND v.validated_at < coalesce(%(until)s::timestamptz, 'infinity')
-        AND (%(environment)s::text IS NULL AND %(numbers)s::bigint[] IS NULL OR m.artifact_id IN (
+        AND CASE WHEN %(model)s::bigint IS NOT NULL THEN m.id IN ({RECORD_IDS_SQL})
+        ELSE (%(environment)s::text IS NULL AND %(numbers)s::bigint[] IS NULL OR m.artifact_id IN (
             SELECT av.artifact_id FROM chosen c
                 JOIN releases_releaseitem i ON i.release_id = c.release_id
-                JOIN catalog_artifactversion av ON av.id = i.artifact_version_id))
+                JOIN catalog_artifactversion av ON av.id = i.artifact_version_id)) END
 )
 """
 

@@ -35,6 +35,7 @@ class PackVerifier(
             ("statement of completeness", self._check_statement),
             ("whole log", self._check_full_log),
             ("samples", self._check_samples),
+            ("validation reports", self._check_validation_reports),
         ):
             with Check(self.report, name):
                 check()

@@ -118,7 +118,7 @@ class PackFiles:
         self.history.period = self._period()
         parts = [
             f"{name.replace('_', ' ')} {scope[name]}"
-            for name in ("project", "environment", "change_requests", "since", "until")
+            for name in ("project", "model", "environment", "change_requests", "since", "until")
             if scope.get(name)
         ]
         self.report.ok("scope", f"The pack's stated scope: {', '.join(parts) or 'everything'}.")

@@ -67,6 +67,29 @@ class SampleChecks(PackFiles):
             )
         self._report_omissions(totals)
 
+    def _check_validation_reports(self) -> None:
+        """Compare the reports in a model's record with the list of validations."""
+        if not self.scope.get("model"):
+            return
+        rows = read_csv_rows(self.source, "population/validations.csv")
+        listed = {digest for row in rows for digest in row["documents"].split()}
+        names = [
+            name for name in self.source.names() if name.startswith("model/validation_reports/")
+        ]
+        present = {f"sha256:{result[1]}" for result in hash_files(self.path, names)}
+        check = "validation reports"
+        if present - listed:
+            raise CheckFailed("A file in model/validation_reports/ belongs to no validation.")
+        if missing := listed - present:
+            self.report.unchecked(check, f"{_count_attachments(len(missing))} missing.")
+        elif listed:
+            self.report.ok(check, f"{len(listed)} files match the hashes of their validations.")
+        self.report.limit(
+            "model record",
+            "The other files in model/, and the choice of the model's change requests, are covered "
+            "only by the pack's signature.",
+        )
+
     def _report_omissions(self, totals: Counter[str]) -> None:
         if totals["omitted missing"]:
             self.report.unchecked(

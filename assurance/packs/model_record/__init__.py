@@ -1,0 +1,1 @@
+"""The record of one model, as the scope of an evidence pack."""

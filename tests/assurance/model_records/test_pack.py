@@ -1,0 +1,136 @@
+"""An evidence pack with the record of one model."""
+
+import json
+import subprocess
+import sys
+import tarfile
+from pathlib import Path
+
+import pytest
+
+from assurance.packs.erasure import find_packs_mentioning
+from assurance.packs.errors import PackPermissionDenied, PackRequestError
+from assurance.packs.models import Pack
+from assurance.packs.request import request_pack
+from assurance.packs.scope import PackMode, PackScope
+from assurance.packs.signing_key import load_or_create_pack_key
+from audit.verify import gatehouse_verify as verifier
+from catalog.actions.deactivate_user import deactivate_user
+from models_registry.models import EarlierMetrics
+from releases.actions.validator_findings import raise_finding
+from releases.models import ValidationDocument
+from tests import factories
+from tests.assurance.model_records.scenario import (
+    NAME,
+    sign_in,
+)
+from tests.assurance.packs.pack_builder import (
+    extract_pack,
+    read_pack_zip,
+    resign_manifest,
+    run_verifier,
+)
+from tests.assurance.packs.test_validations import read_list
+from tests.factories import person
+from tests.models_registry.inventory.helpers import save
+from tests.releases.validation.helpers import REPORT, validate
+
+
+def export(ledger, folder, name=NAME):
+    pack = ledger.pack(person("audrey"), project="payments", model=name)
+    return pack, extract_pack(read_pack_zip(pack), folder / "pack")
+
+
+def read_all(folder):
+    return b"".join(path.read_bytes() for path in folder.rglob("*") if path.is_file())
+
+
+@pytest.mark.django_db(transaction=True)
+def test_record_is_complete_isolated_and_verifiable(bank, ledger, tmp_path, settings):
+    factories.version(
+        factories.project("hidden-project"), bank.record.artifact.name, "hidden-1", kind="model"
+    )
+    validate(save(bank.project, "hidden-model", risk_tier="low"), by=person("viktor"))
+    bank.deploy_governed()
+    bank.upload("metrics", {"accuracy": 0.91, "environment": "production"})
+    earlier = [{"key": "accuracy", "value": 0.476, "step": 0, "at": 1, "dataset": "holdout"}]
+    EarlierMetrics.objects.create(
+        version=bank.lab.version(NAME), metrics=earlier, parameters={"max_depth": "3"}
+    )
+    bank.move(2)
+    bank.poll()
+
+    pack, folder = export(ledger, tmp_path)
+    assert [path.name for path in folder.glob("model/*.jsonl") if not path.read_bytes()] == []
+    assert json.loads((folder / "model/replaced_metrics.jsonl").read_bytes())["value"] == 0.476
+    [finding] = read_list(tmp_path, "model_findings")
+    assert (finding["model"], finding["model_version"], finding["severity"]) == (
+        NAME,
+        "2",
+        "critical",
+    )
+    assert not any(
+        text in read_all(folder) for text in (b"hidden-p", b"hidden-1", b"hidden-m", b'"anna"')
+    )
+    assert find_packs_mentioning(person("tom").pseudonym) == [pack.pk]
+    status, output = run_verifier(folder, "--log-key", ledger.vkey)
+    assert status == verifier.VERIFIED, output
+
+    with tarfile.open(settings.BASE_DIR / "tests/upgrades/b2e28b56/source.tar.xz") as source:
+        member = next(row for row in source if row.name.endswith("gatehouse_verify.py"))
+        (tmp_path / "released.py").write_bytes(source.extractfile(member).read())
+    subprocess.run(
+        [sys.executable, tmp_path / "released.py", folder, "--log-key", ledger.vkey], check=True
+    )
+
+    [report] = folder.glob("model/validation_reports/*.pdf")
+    assert report.read_bytes() == REPORT
+    report.write_bytes(b"Another report")
+    resign_manifest(folder, load_or_create_pack_key(Path(settings.PACK_KEY_FILE)))
+    assert "belongs to no validation" in run_verifier(folder, "--log-key", ledger.vkey)[1]
+
+
+@pytest.mark.django_db(transaction=True)
+def test_vendor_model_with_a_lost_report(bank, ledger, tmp_path):
+    name = "#信用 *score* 🙂"
+    symbols = "".join(map(chr, (*range(0xA0, 0x500), *range(0x1E00, 0x2300))))
+    validate(save(bank.project, name, risk_tier="low"), by=person("viktor"), summary=symbols)
+    ValidationDocument.objects.update(sha256="0" * 64)
+    pack, folder = export(ledger, tmp_path, name)
+    assert pack.omitted_attachments == {"missing": 1}
+    assert "1 attachment is missing" in run_verifier(folder, "--log-key", ledger.vkey)[1]
+
+
+def test_page_form_and_api_request_the_record(bank):
+    client, scope = sign_in(), {"project": "payments", "model": NAME}
+    assert "Export record" in client.get(bank.record.get_absolute_url()).text
+    assert f'value="{NAME}"' in client.get("/audit/packs/", scope).text
+    client.post("/audit/packs/", {**scope, "samples": 25})
+    headers = {"Authorization": f"Bearer {factories.token(person('audrey'))}"}
+    client.post("/api/v1/audit/packs/", scope, content_type="application/json", headers=headers)
+    assert [pack.scope["inventory_model"] for pack in Pack.objects.all()] == [bank.record.pk] * 2
+
+
+def test_invalid_scopes_are_rejected(bank):
+    scope = {"project": "payments", "model": NAME}
+    invalid = {"project": None, "model": "unknown", "environment": "staging", "mode": PackMode.FULL}
+    for name, value in invalid.items():
+        with pytest.raises(PackRequestError) as error:
+            request_pack(PackScope(**{**scope, name: value}), by=factories.admin())
+        assert error.value.field == name
+    with pytest.raises(PackPermissionDenied):
+        request_pack(PackScope(**scope), by=person("olga"))
+
+
+@pytest.mark.django_db(transaction=True)
+def test_erasure_removes_the_pack_and_the_next_one_has_no_name(bank, ledger, erased, tmp_path):
+    rashid, texts = person("rashid"), (b"Rashid", b"In my opinion")
+    validate(bank.record, by=rashid, summary="In my opinion, it is sound.")
+    raise_finding(bank.record, description="In my opinion, slow.", severity="low", by=rashid)
+    pack, before = export(ledger, tmp_path / "before")
+    assert all(text in read_all(before) for text in texts)
+    erased(deactivate_user(rashid, by=factories.admin()))
+    assert Pack.objects.get(pk=pack.pk).removed_at
+    _, after = export(ledger, tmp_path / "after")
+    assert not any(text in read_all(after) for text in texts)
+    assert run_verifier(after, "--log-key", ledger.vkey)[0] == verifier.VERIFIED
