@@ -32,7 +32,7 @@ def plan_steps(pointers: Sequence[Pointer], change_request: ChangeRequest) -> li
     return [
         PlannedStep(
             verb,
-            title.format(pointer=pointer.name, version=_label(version))[:_MAX_TITLE_LENGTH],
+            title.format(pointer=pointer.name, version=version)[:_MAX_TITLE_LENGTH],
             _step_key(pointer),
             {"pointer": asdict(pointer)},
         )
@@ -97,7 +97,7 @@ def _prepare(
     value = executor.prepare(work, step, pointer, version)
     work.done(
         step,
-        f"{_label(version)} can be deployed. {pointer.name} points to {step.record['before_label']}.",
+        f"{version} can be deployed. {pointer.name} points to {step.record['before_label']}.",
         keep_in_mind={"value": value},
     )
 
@@ -122,11 +122,11 @@ def _move(
         executor.move(work, pointer, plan["value"], current)
     work.done(
         step,
-        f"{pointer.name} was set to {_label(version)}.",
+        f"{pointer.name} was set to {version}.",
         event=DeploymentEvent.APPLIED,
         keep_in_mind={"has_moved": plan["value"] != plan["before"]},
         workload=pointer.location,
-        images=f"{_label(version)} ({version.digest})",
+        images=f"{version} ({version.digest})",
     )
 
 
@@ -157,7 +157,7 @@ def _read_back(
         event=DeploymentEvent.VERIFIED,
         keep_in_mind={"artifacts": [pointer.artifact], **others},
         workload=pointer.location,
-        images=f"{_label(version)} ({version.digest})",
+        images=f"{version} ({version.digest})",
     )
 
 
@@ -224,10 +224,6 @@ def _get_plan(work: Work, step: DeploymentStep) -> dict[str, Any]:
 def _load_versions(change_request: ChangeRequest) -> dict[str, ArtifactVersion]:
     versions = change_request.release.artifact_versions.select_related("artifact")
     return {version.artifact.name: version for version in versions}
-
-
-def _label(version: ArtifactVersion) -> str:
-    return f"{version.artifact.name} {version.version}"
 
 
 def _step_key(pointer: Pointer) -> str:

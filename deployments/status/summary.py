@@ -14,5 +14,5 @@ def describe_deployment(change_request: ChangeRequest) -> str:
     names = defaultdict(list)
     for run in get_deployed_state(change_request.environment_id, before=deployment_id + 1).runs:
         if run.number == change_request.number:
-            names[run.verification.label].append(run.artifact)
+            names[run.verification.label].append(run.display_name)
     return " ".join(f"{label}: {', '.join(artifacts)}." for label, artifacts in names.items())

@@ -279,7 +279,7 @@ def _build_artifact_rows(state: DeployedState, health: Health) -> list[dict[str,
         is_approved = health.is_observed and deployed.verification.is_verified and not is_drifted
         rows.append(
             {
-                "name": deployed.artifact,
+                "name": deployed.display_name,
                 "version": deployed.version,
                 "digest": deployed.digest,
                 "is_approved": is_approved,

@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from django.db.models import Prefetch, QuerySet
+from django.db.models import Prefetch, Q, QuerySet
 from django.http import FileResponse
 from drf_spectacular.types import OpenApiTypes
 from drf_spectacular.utils import extend_schema
@@ -208,7 +208,9 @@ class ResolveValidatorFindingView(_ModelEndpoint):
 
 
 def _get_validations(model: InventoryModel) -> QuerySet[Validation]:
-    rows = Validation.objects.filter(inventory_model=model)
+    rows = Validation.objects.filter(
+        Q(inventory_model=model) | Q(inventory_model__merged_into=model)
+    )
     return rows.select_related("validated_by", "artifact_version").prefetch_related(
         "documents", Prefetch("conditions", Condition.objects.for_display())
     )

@@ -132,14 +132,12 @@ def _format_value(value: Any) -> str:
             return "yes" if value else "no"
         case {"name": str(name), "pseudonym": _}:
             return name
-        case {"slices": list(slices)}:
-            return _format_value(slices)
         case {"attribute": attribute, "value": group, "n": size, "metrics": metrics}:
             return f"{attribute}={group} (n={size}) {_format_value(metrics)}"
+        case list(items) | {"slices": list(items)}:
+            return "; ".join(map(_format_value, items))
         case dict():
             return ", ".join(
                 f"{key}: {text}" for key in value if (text := _format_value(value[key]))
             )
-        case list():
-            return "; ".join(map(_format_value, value))
     return "" if value is None else str(value)

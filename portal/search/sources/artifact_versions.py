@@ -12,7 +12,11 @@ from portal.search.words import Word
 
 def _match_artifact(terms: Terms) -> str:
     template = "t.artifact_id IN (SELECT id FROM catalog_artifact WHERE {})"
-    return template.format(terms.match_name("lower(name)"))
+    return template.format(
+        " OR ".join(
+            f"({terms.match_name(name)})" for name in ("lower(name)", "lower(registry_name)")
+        )
+    )
 
 
 class ArtifactVersions(SearchSource):

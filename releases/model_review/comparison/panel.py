@@ -28,7 +28,6 @@ from releases.model_review.comparison.dataset_changes import (
     DatasetChange,
     summarize_dataset_changes,
 )
-from releases.model_review.comparison.evaluation import to_gate_item
 from report_formats.facts.dataset_versions import DIGEST_ALGORITHMS, detect_digest_algorithm
 
 MAX_METRICS: Final = 60
@@ -183,8 +182,8 @@ def build_comparison_panel(comparison: ModelVersionComparison, environment: str)
     champion = comparison.champion
     return ComparisonPanel(
         id=str(challenger.version.pk),
-        challenger=str(to_gate_item(challenger.version)),
-        champion=str(to_gate_item(champion.version)) if champion else "",
+        challenger=str(challenger.version),
+        champion=str(champion.version) if champion else "",
         champion_url=(
             reverse("releases:artifact-version", args=[champion.version.pk]) if champion else ""
         ),
@@ -219,17 +218,17 @@ def build_comparison_panel(comparison: ModelVersionComparison, environment: str)
 
 
 def _describe_champion(comparison: ModelVersionComparison, environment: str) -> str:
-    serving, challenger = comparison.serving, to_gate_item(comparison.challenger.version)
+    serving, challenger = comparison.serving, comparison.challenger.version
     if serving is None:
         return (
-            f"No version of {challenger.artifact} is deployed in {environment} yet, so there is "
+            f"No version of {challenger.artifact.display_name} is deployed in {environment} yet, so there is "
             "nothing to compare with."
         )
     since = f" since {serving.since:%Y-%m-%d}" if serving.since else ""
     if comparison.is_same:
         return f"{challenger} is already deployed in {environment}{since} (CR-{serving.number})."
     return (
-        f"{to_gate_item(serving.version)} has been deployed in {environment}{since} (release "
+        f"{serving.version} has been deployed in {environment}{since} (release "
         f"{serving.release}, CR-{serving.number})."
     )
 
@@ -404,9 +403,7 @@ def _build_value_row(line: ValueComparisonRow) -> DiffRow:
 def _get_data_title(comparison: ModelVersionComparison, environment: str) -> str:
     if comparison.serving is None or comparison.is_same:
         return "Training data"
-    return (
-        f"Data changes since {to_gate_item(comparison.serving.version)} (deployed in {environment})"
-    )
+    return f"Data changes since {comparison.serving.version} (deployed in {environment})"
 
 
 def _build_data_row(line: DatasetChange) -> DiffRow:

@@ -1,6 +1,7 @@
 """A model has its registry's name in gates, the inventory and the API."""
 
 import pytest
+from django.core.files.uploadedfile import SimpleUploadedFile
 from django.db import transaction
 
 from audit.models import Event
@@ -11,7 +12,9 @@ from models_registry.inventory.audit_events import InventoryEvent
 from releases.actions.approve import approve
 from releases.actions.reevaluate import reevaluate
 from releases.actions.validator_findings import raise_finding
+from releases.evaluation.evaluator import evaluate
 from releases.gates.gate import GateArtifactSelector
+from releases.models import ChangeRequest
 from tests.assurance.model_records.scenario import NAME, read_api, sign_in
 from tests.assurance.packs.test_untampered_packs import assert_verified
 from tests.assurance.packs.test_validations import read_list
@@ -144,3 +147,27 @@ def test_upgrade_keeps_pending_approvals(bank):
     tasks.sweep()
     reevaluate(request.number, by=get_system_user())
     assert (bank.record.name, request.approvals.get().voided_at) == (NAME, None)
+
+
+def test_csv_import_updates_the_record_by_either_name(bank):
+    for name in (NAME, bank.record.artifact.name):
+        file = SimpleUploadedFile(
+            "models.csv", f"project,name,vendor\npayments,{name},{name}\n".encode()
+        )
+        sign_in("ines").post("/model-inventory/import/", {"file": file})
+        assert InventoryModel.objects.get().vendor == name
+
+
+def test_rename_does_not_make_a_standard_change(bank):
+    bank.deploy(1)
+    bank.ground.policy(
+        "standard",
+        gates=[{"name": "rule", "expression": "item.kind == 'model'"}],
+        approvals=[{"name": "review", "roles": ["risk"], "required": 1}],
+        standard={"risk_tiers": ["high"], "touches": {"artifacts": [NAME, "Sandbox *"]}},
+    )
+    request = bank.submit(2)
+    assert "do not cover" not in str(evaluate(request).standard)
+    bank.anna.rename(NAME, "Sandbox model")
+    bank.lab.sync()
+    assert "do not cover" in str(evaluate(ChangeRequest.objects.get(pk=request.pk)).standard)

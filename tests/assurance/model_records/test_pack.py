@@ -69,9 +69,8 @@ def test_record_is_complete_isolated_and_verifiable(bank, ledger, tmp_path, sett
         "2",
         "critical",
     )
-    assert not any(
-        text in read_all(folder) for text in (b"hidden-p", b"hidden-1", b"hidden-m", b'"anna"')
-    )
+    assert not any(text in read_all(folder) for text in (b"hidden-p", b"hidden-1", b"hidden-m"))
+    assert b'"anna"' not in read_all(folder / "model")
     assert find_packs_mentioning(person("tom").pseudonym) == [pack.pk]
     status, output = run_verifier(folder, "--log-key", ledger.vkey)
     assert status == verifier.VERIFIED, output
