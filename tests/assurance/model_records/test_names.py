@@ -1,14 +1,18 @@
 """A model has its registry's name in gates, the inventory and the API."""
 
+import json
+
 import pytest
 from django.core.files.uploadedfile import SimpleUploadedFile
 from django.db import transaction
+from django.utils import timezone
 
 from audit.models import Event
 from audit.recording.record import record
 from catalog.models import Artifact, get_system_user
 from models_registry import tasks
 from models_registry.inventory.audit_events import InventoryEvent
+from models_registry.inventory.models import InventoryModel
 from releases.actions.approve import approve
 from releases.actions.reevaluate import reevaluate
 from releases.actions.validator_findings import raise_finding
@@ -20,6 +24,7 @@ from tests.assurance.packs.test_untampered_packs import assert_verified
 from tests.assurance.packs.test_validations import read_list
 from tests.factories import person
 from tests.models_registry.inventory.helpers import save
+from tests.portal.configuration.helpers import Caller
 from tests.releases.validation.helpers import condition, validate
 
 
@@ -167,7 +172,23 @@ def test_rename_does_not_make_a_standard_change(bank):
         standard={"risk_tiers": ["high"], "touches": {"artifacts": [NAME, "Sandbox *"]}},
     )
     request = bank.submit(2)
-    assert "do not cover" not in str(evaluate(request).standard)
+    assert "do not cover" not in str(evaluate(request, at=timezone.now()).standard)
     bank.anna.rename(NAME, "Sandbox model")
     bank.lab.sync()
-    assert "do not cover" in str(evaluate(ChangeRequest.objects.get(pk=request.pk)).standard)
+    assert "do not cover" in str(
+        evaluate(ChangeRequest.objects.get(pk=request.pk), at=timezone.now()).standard
+    )
+
+
+def test_configuration_file_accepts_the_registry_name(bank):
+    rule = {"name": "silence", "artifact": NAME, "evidence": "metrics", "max_silence_hours": 24}
+    environments = [{"name": "staging"}, {"name": "production", "monitoring_rules": [rule]}]
+    project = {
+        "slug": "payments",
+        "artifacts": [{"name": NAME, "kind": "model"}],
+        "environments": environments,
+    }
+    text = json.dumps({"schema": "gatehouse.config/v1", "projects": [project]})
+    admin = Caller("admin")
+    assert [row["type"] for row in admin.apply(text)["changes"]] == ["monitoring rule"]
+    assert admin.apply(text)["changes"] == []
