@@ -71,6 +71,6 @@ def _has_rejection(row: InventoryModel) -> bool:
     latest: dict[str | None, str] = {}
     for digest, outcome in row.validations.values_list("artifact_version__digest", "outcome"):
         latest.setdefault(digest, outcome)
-        if digest is None:
+        if not digest:  # it covers all versions
             break
     return "rejected" in latest.values()

@@ -103,7 +103,7 @@ class ModelSummary:
 def with_validation_states(summaries: Sequence[ModelSummary]) -> list[ModelSummary]:
     """Add what a gate would find for the validated and deployed versions. Runs at most one query."""
     validated = [summary for summary in summaries if summary.latest]
-    ids = {summary.validated_version_id for summary in validated} - {None}
+    ids = {pk for summary in validated if (pk := summary.validated_version_id)}
     ids |= {row.version.version_id for summary in validated for row in summary.deployments}
     sql = build_validation_state_sql("catalog_artifactversion.id", "%s::timestamptz")
     state = RawSQL(sql, [timezone.now()] * sql.count("%s"))  # noqa: S611 -- composed of constants

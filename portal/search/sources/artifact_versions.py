@@ -12,11 +12,7 @@ from portal.search.words import Word
 
 def _match_artifact(terms: Terms) -> str:
     template = "t.artifact_id IN (SELECT id FROM catalog_artifact WHERE {})"
-    return template.format(
-        " OR ".join(
-            f"({terms.match_name(name)})" for name in ("lower(name)", "lower(registry_name)")
-        )
-    )
+    return template.format(terms.match_name("lower(name)"))
 
 
 class ArtifactVersions(SearchSource):
