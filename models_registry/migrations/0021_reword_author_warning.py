@@ -16,9 +16,14 @@ WARNING = (
 )
 
 
+def reword(apps, schema_editor):
+    for old in OLD_WARNINGS:
+        schema_editor.execute(REWORD, [old, WARNING, old])
+
+
 class Migration(migrations.Migration):
     dependencies = [("models_registry", "0020_metric_updates")]
 
     operations = [
-        migrations.RunSQL([(REWORD, [old, WARNING, old]) for old in OLD_WARNINGS], migrations.RunSQL.noop),
+        migrations.RunPython(reword, migrations.RunPython.noop),
     ]

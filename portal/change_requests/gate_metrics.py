@@ -14,7 +14,7 @@ _PATTERNS: Final = tuple(
     re.compile(rf"(?P<metric>.+) is {values} {_REQUIRED}")
     for values in (
         rf"(?P<actual>{_NUMBER}), the requirement is",
-        rf"(?P<actual>{_NUMBER}), (?P<note>\S+ \S+ has {_NUMBER}); required:",
+        rf"(?P<actual>{_NUMBER}), (?P<note>[^;]+ has {_NUMBER}); required:",
         rf"(?P<note>{_NUMBER} for .+), (?P<actual>{_NUMBER} %); required:",
     )
 )

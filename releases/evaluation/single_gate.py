@@ -1,5 +1,6 @@
 """Evaluate one gate on the items of a release, from inputs that are already loaded."""
 
+import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
@@ -108,8 +109,12 @@ def _with_display_name(finding: GateFinding, item: GateItem) -> GateFinding:
     """Waivers compare the message, so only the texts for users get the name from the registry."""
     if not item.registry_name:
         return finding
-    outcome, names = finding.outcome, (str(item), f"{item.registry_name} {item.version}")
-    explanation, remedy = outcome.description.replace(*names), outcome.satisfied_by.replace(*names)
+    outcome = finding.outcome
+    name = rf"(?<![\w-]){re.escape(item.artifact)}(?= (?:\d|is deployed|{re.escape(item.version)}))"
+    explanation, remedy = (
+        re.sub(name, lambda _: item.registry_name, text)
+        for text in (outcome.description, outcome.satisfied_by)
+    )
     return finding._replace(outcome=replace(outcome, explanation=explanation, satisfied_by=remedy))
 
 

@@ -72,7 +72,7 @@ def evaluate_gate(
     report = evidence if gate.evidence else None
     names = _get_fact_names(gate.expression)
     facts, note = _get_facts(report, names)
-    variables = _build_variables(item, facts, context)
+    variables = _build_variables(gate, item, facts, context)
     if not reads_variable(gate.expression, "card"):
         result = _add_problem(gate, item.validation, _evaluate_expression(gate, item, variables))
         return result.with_note(after=note) if note else result
@@ -195,12 +195,21 @@ def _check_report_outcome(
     return verdict, f"{subject} {status}.{summary}"
 
 
-def _build_variables(item: GateItem, facts: Facts, context: GateContext) -> dict[str, Json]:
+def _get_artifact_name(gate: Gate, item: GateItem) -> str:
+    """Return the name at import if the expression quotes it. A later rename must not earn an exemption."""
+    name = next(iter(item.registry_names), item.artifact)
+    is_quoted = any(f"{quote}{name}{quote}" in gate.expression for quote in "\"'")
+    return name if is_quoted and item.artifact not in gate.expression else item.artifact
+
+
+def _build_variables(
+    gate: Gate, item: GateItem, facts: Facts, context: GateContext
+) -> dict[str, Json]:
     return {
         **({"validation": item.validation.facts} if item.validation else {}),
         "evidence": facts,
         "item": {
-            "artifact": item.artifact,
+            "artifact": _get_artifact_name(gate, item),
             "names": list(dict.fromkeys([item.artifact, *item.registry_names])),
             "kind": item.kind,
             "version": item.version,

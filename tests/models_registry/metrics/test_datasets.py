@@ -7,6 +7,7 @@ import pytest
 from catalog.errors import InvalidInput
 from tests.models_registry.metrics.scenario import (
     TRAINING,
+    ModelTeam,
     comparison_gate,
     expression_gate,
     get_risks,
@@ -118,3 +119,14 @@ def test_zero_that_an_older_server_stored_for_nan_is_unknown(make_team, standin)
 def test_dataset_that_would_be_ignored_is_rejected(make_team, gate):
     with pytest.raises(InvalidInput, match="dataset"):
         make_team(gate)
+
+
+def test_expression_and_messages_use_the_registry_name(db, anna):
+    by_name = expression_gate(
+        "item.artifact != 'Credit Risk' || evidence.accuracy > 0.9", name="by-name"
+    )
+    team = ModelTeam(anna, comparison_gate(min_absolute_change="0"), by_name, name="Credit Risk")
+    team.ship(team.submit(team.train(0.95)))
+    request = team.submit(team.train(0.85))
+    assert get_outcomes(request) == {"quality": "fail", "by-name": "fail"}
+    assert "Credit Risk 1 has 0.95" in request.blocking[0]
