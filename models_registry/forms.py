@@ -19,6 +19,12 @@ class RegistryForm(forms.Form):
         assume_scheme="https",
         label="URL",
     )
+    workspace = forms.CharField(
+        required=False,
+        max_length=63,
+        help_text="Only for a server with workspaces. Add one registry for each workspace.",
+        widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
+    )
     name_pattern = forms.CharField(
         max_length=500,
         initial="*",
@@ -53,6 +59,11 @@ class RegistryForm(forms.Form):
         )
         if not product.has_webhooks:
             del self.fields["webhook_secret"]
+        if not product.has_workspaces:
+            del self.fields["workspace"]
+        # Some services have tracking URIs that are not URLs.
+        if message := product.describe_unsupported(self.data.get("tracking_url", "")):
+            self.fields["tracking_url"].error_messages["invalid"] = message
 
     @property
     def secret_fields(self) -> list[str]:
@@ -67,7 +78,14 @@ class NewRegistryForm(RegistryForm):
         widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
     )
 
-    field_order = ("name", "tracking_url", "name_pattern", "credentials", "webhook_secret")
+    field_order = (
+        "name",
+        "tracking_url",
+        "workspace",
+        "name_pattern",
+        "credentials",
+        "webhook_secret",
+    )
 
 
 class ResolveFindingForm(forms.Form):

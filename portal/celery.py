@@ -78,6 +78,10 @@ app.conf.update(
             "task": "models_registry.sweep",
             "schedule": 10.0,
         },
+        "update the status tags in MLflow": {
+            "task": "releases.sweep_status_tags",
+            "schedule": 10.0,
+        },
         "process pending and expired retraining requests": {
             "task": "models_registry.sweep_retraining",
             "schedule": 10.0,

@@ -41,6 +41,13 @@ def _load_quarantine_section() -> SectionProvider:
     return bars_section
 
 
+@VERSION_SECTIONS["status"].register
+def _load_status_section() -> SectionProvider:
+    from releases.model_review.status_section import status_section
+
+    return status_section
+
+
 @VERSION_SECTIONS["prompt"].register
 def _load_prompt_section() -> SectionProvider:
     from releases.contents.definitions import get_prompt_section

@@ -12,13 +12,18 @@ from django.utils import timezone
 
 from audit.recording.origin import RequestOrigin, use_request_origin
 from catalog.models import ArtifactVersion, Environment, get_system_user
+from catalog.workers.enqueue import enqueue_task
+from catalog.workers.external_calls import run_external_call
 from models_registry.inventory.tiers import MODEL_KINDS
+from models_registry.models import Registry
+from models_registry.sync.queue import MESSAGE_TTL_SECONDS
 from releases.actions.auto_promote import auto_promote
 from releases.actions.classify_reports import classify_reports
 from releases.actions.reevaluate import reevaluate as reevaluate_change_request
 from releases.changes.auto_promotion import AUTO_PROMOTE_TASK
 from releases.evaluation.evaluator import MAX_EVALUATION_INTERVAL
 from releases.evidence.index_backfill import backfill_index
+from releases.model_review import status_tags
 from releases.models import AutoPromotion, ChangeRequest, Evidence
 from releases.models.change_request import AWAITS_DEPLOYER, ChangeRequestQuerySet
 from releases.models.evidence import UNCLASSIFIED
@@ -106,6 +111,20 @@ def index_reports() -> None:
     others = pending.exclude(of_models).values("pk")[:CLASSIFY_BATCH_SIZE]
     Evidence.objects.filter(pk__in=others).update(is_monitoring=False)
     backfill_index()
+
+
+@shared_task(name="releases.write_status_tags")
+def write_status_tags(registry_id: int) -> None:
+    """Update a registry's status tags. Leases make duplicate messages harmless."""
+    run_external_call("status tags", status_tags.write_status_tags, registry_id)
+
+
+@shared_task(name="releases.sweep_status_tags", soft_time_limit=60)
+def sweep_status_tags() -> None:
+    """Enqueue the registries whose status tags are outdated."""
+    outdated = status_tags.find_outdated_models(Registry.objects.read())
+    for registry_id in set(outdated.values_list("registry", flat=True)):
+        enqueue_task(write_status_tags.name, registry_id, expires=MESSAGE_TTL_SECONDS)
 
 
 def _run_logging_errors(task: Callable[[int], None], key: int, event: str, **fields: int) -> None:

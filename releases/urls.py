@@ -9,6 +9,7 @@ from releases.views import (
     calendar_feeds,
     cards,
     change_requests,
+    deploy_model,
     evidence_kinds,
     periods,
     policies,
@@ -135,6 +136,11 @@ change_request_patterns: list[URLPattern | URLResolver] = [
         f"{PROJECT_PATH}change-requests/new/",
         change_requests.NewChangeRequest.as_view(),
         name="new-change-request",
+    ),
+    path(
+        "model-versions/<int:pk>/deploy/",
+        deploy_model.DeployModelVersion.as_view(),
+        name="deploy-model",
     ),
 ]
 

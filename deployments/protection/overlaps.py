@@ -17,6 +17,7 @@ from deployments.models import Deployment, ReviewedOverlap
 from deployments.protection.files import accept_shared_files, scan_environment
 from models_registry.clients.naming import split_patterns
 from models_registry.models import RegisteredModel, Registry
+from models_registry.models.registry import DEFAULT_WORKSPACE
 from models_registry.sync.aliases import CHAMPION_ALIAS, has_lost_champion, resolve_alias
 
 _Use = tuple[Environment, Destination]
@@ -125,5 +126,8 @@ def _find_models_by_registry(
     for registry in Registry.objects.filter(project__in=project_ids):
         if registry.product.has_aliases:
             names = frozenset({*split_patterns(registry.model_patterns), *imported[registry.pk]})
-            models[registry.project_id].append((normalize_url(registry.tracking_url), names))
+            address = normalize_url(registry.tracking_url)
+            if registry.effective_workspace != DEFAULT_WORKSPACE:
+                address += f" in {registry.workspace}"
+            models[registry.project_id].append((address, names))
     return models

@@ -14,14 +14,15 @@ from common.governance import Safeguard, governed
 from models_registry.actions.create_registry import (
     RegistrySpec,
     apply_registry_spec,
+    require_supported_server,
     validate_registry,
 )
 from models_registry.audit_events import ModelEvent
 from models_registry.clients.secrets import get_registry_secret_refs
 from models_registry.models import Registry, Sync
+from models_registry.models.registry import REGISTRY_SETTINGS
 from models_registry.sync.queue import enqueue_registry_sync
-
-_FIELDS = ("tracking_url", "name_pattern", "credentials", "webhook_secret", "is_active")
+from models_registry.sync.status_tags import retry_status_tags
 
 
 @governed(Safeguard.SECOND_PERSON)
@@ -38,9 +39,12 @@ def change_registry(registry: Registry, spec: RegistrySpec, *, by: User) -> Regi
     registry = lock_row(registry)
     registry.project = project
     require_permission(Permission.MANAGE_PROJECT, by, project)
-    before = {name: getattr(registry, name) for name in _FIELDS}
+    before = {name: getattr(registry, name) for name in REGISTRY_SETTINGS}
     old_refs = get_registry_secret_refs(registry)
+    old_location = (registry.tracking_url, registry.effective_workspace)
     apply_registry_spec(registry, spec)
+    if registry.tracking_url != before["tracking_url"]:
+        require_supported_server(registry)
     validate_registry(registry)
     changed = {
         name: [old_value, getattr(registry, name)]
@@ -53,15 +57,16 @@ def change_registry(registry: Registry, spec: RegistrySpec, *, by: User) -> Regi
         if ref != old_refs[field]:
             bind_secret(ref, field=field, by=by)
     destinations = DestinationCheck(project.pk)
-    registry.save(update_fields=_FIELDS)
+    registry.save(update_fields=REGISTRY_SETTINGS)
     # The registry's model checks can block deployments, and an alias target deploys to it.
-    is_weakened = "tracking_url" in changed or ("is_active" in changed and not registry.is_active)
+    is_moved = (registry.tracking_url, registry.effective_workspace) != old_location
+    is_weakened = is_moved or ("is_active" in changed and not registry.is_active)
     # The launcher, as the system user, gives the demo's registry a new port at each start.
     needs_review = is_weakened and by.kind != UserKind.SYSTEM
     destinations.review(
         summary=f"Change the model registry {registry.name}",
         before=before,
-        after={name: getattr(registry, name) for name in _FIELDS},
+        after={name: getattr(registry, name) for name in REGISTRY_SETTINGS},
         project=project,
         environments=project.environments.protected() if needs_review else (),
         by=by,
@@ -70,6 +75,7 @@ def change_registry(registry: Registry, spec: RegistrySpec, *, by: User) -> Regi
     Sync.objects.filter(registry=registry).update(
         pages={}, due_at=timezone.now(), lease_holder="", lease_until=None
     )
+    retry_status_tags(registry)
     record(
         ModelEvent.REGISTRY_CHANGED,
         subject=registry,

@@ -34,6 +34,7 @@ class RegistrySpec:
 
     Attributes:
         tracking_url: URL of the registry.
+        workspace: The MLflow workspace, if the server has workspaces.
         name_pattern: Comma-separated glob patterns that select the project's models.
         credentials: Name of the file with a token or ``user:password``. Must be the project slug or
             start with the slug and a dot.
@@ -41,6 +42,7 @@ class RegistrySpec:
     """
 
     tracking_url: str
+    workspace: str = ""
     name_pattern: str = "*"
     credentials: str = ""
     webhook_secret: str = ""
@@ -69,6 +71,7 @@ def create_registry(
         )
     registry = Registry(project=project, name=name, kind=kind, created_by=by)
     apply_registry_spec(registry, spec)
+    require_supported_server(registry)
     validate_registry(registry, "name")
     for field, ref in get_registry_secret_refs(registry).items():
         bind_secret(ref, field=field, by=by)
@@ -88,6 +91,7 @@ def create_registry(
         subject=registry,
         by=by,
         host=check_url(registry.tracking_url),
+        workspace=registry.workspace,
         pattern=registry.name_pattern,
         credentials=registry.credentials,
         webhooks=bool(registry.webhook_secret),
@@ -100,9 +104,16 @@ def apply_registry_spec(registry: Registry, spec: RegistrySpec) -> None:
     """Copy the settings to the registry without saving it."""
     registry.tracking_url = spec.tracking_url.rstrip("/")
     registry.name_pattern = ", ".join(split_patterns(spec.name_pattern)) or spec.name_pattern
+    registry.workspace = spec.workspace
     registry.credentials = spec.credentials
     registry.webhook_secret = spec.webhook_secret
     registry.is_active = spec.is_active
+
+
+def require_supported_server(registry: Registry) -> None:
+    """Reject a new URL of a service that the client does not support."""
+    if message := registry.product.describe_unsupported(registry.tracking_url):
+        raise InvalidRegistry.for_field("tracking_url", message)
 
 
 def validate_registry(registry: Registry, *extra_fields: str) -> None:
@@ -113,7 +124,13 @@ def validate_registry(registry: Registry, *extra_fields: str) -> None:
     """
     _validate_url(registry.tracking_url)
     check_fields(
-        registry, *extra_fields, "tracking_url", "name_pattern", "credentials", "webhook_secret"
+        registry,
+        *extra_fields,
+        "tracking_url",
+        "workspace",
+        "name_pattern",
+        "credentials",
+        "webhook_secret",
     )
     if not 1 <= len(split_patterns(registry.name_pattern)) <= MAX_PATTERNS:
         raise InvalidRegistry.for_field(
@@ -132,6 +149,10 @@ def _validate_for_product(registry: Registry) -> None:
         raise InvalidRegistry.for_field(
             "credentials",
             f"{product.label} needs credentials. Name a secret with {product.credentials_help}.",
+        )
+    if registry.workspace and not product.has_workspaces:
+        raise InvalidRegistry.for_field(
+            "workspace", f"A {product.label} registry has no workspace. Leave this field empty."
         )
     if registry.webhook_secret and not product.has_webhooks:
         raise InvalidRegistry.for_field(

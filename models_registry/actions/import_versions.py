@@ -17,6 +17,7 @@ from models_registry.sync.leases import lock_leased_sync
 from models_registry.sync.prompts.importing import complete_prompt_import
 from models_registry.sync.queue import enqueue_file_scan
 from models_registry.sync.snapshot import build_model_version
+from models_registry.sync.status_tags import check_status_tags
 
 
 @governed(Safeguard.SYSTEM_ONLY)
@@ -65,6 +66,7 @@ def import_versions(
         if is_new and row.stage == PRODUCTION_STAGE:  # registered and promoted between two syncs
             open_stage_finding(row, "", row.stage, by=by)
         link_retraining_request(row, by=by)
+        check_status_tags(row, {})
     if rows:
         enqueue_file_scan(registry.pk)
     return len(rows)

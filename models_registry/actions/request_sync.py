@@ -12,6 +12,7 @@ from models_registry.errors import RegistryPaused
 from models_registry.models import ModelVersion, Registry, Sync
 from models_registry.sync.metric_updates import NEWEST_VERSIONS, schedule_metric_refresh
 from models_registry.sync.queue import enqueue_registry_sync
+from models_registry.sync.status_tags import retry_status_tags
 
 
 @governed(Safeguard.ONLY_TIGHTENS)
@@ -41,5 +42,6 @@ def request_sync(registry: Registry, *, by: User) -> None:
     schedule_metric_refresh(
         ModelVersion.objects.filter(pk__in=newest.values("pk")[:NEWEST_VERSIONS])
     )
+    retry_status_tags(registry)
     record(ModelEvent.SYNC_REQUESTED, subject=registry, by=by)
     enqueue_registry_sync(registry.pk)

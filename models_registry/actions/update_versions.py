@@ -15,6 +15,7 @@ from models_registry.sync.findings import open_model_finding, open_stage_finding
 from models_registry.sync.leases import lock_leased_sync
 from models_registry.sync.prompts.edits import record_prompt_edit
 from models_registry.sync.snapshot import update_live_fields
+from models_registry.sync.status_tags import check_status_tags, without_status_tags
 
 
 @governed(Safeguard.SYSTEM_ONLY)
@@ -47,7 +48,7 @@ def _update_version(row: ModelVersion, remote: RemoteVersion, *, by: User) -> No
         label
         for label, before, after in (
             ("description", row.description, remote.description),
-            ("tags", row.tags, remote.tags),
+            ("tags", without_status_tags(row.tags), without_status_tags(remote.tags)),
             ("status", row.status, remote.status),
         )
         if before != after
@@ -62,7 +63,9 @@ def _update_version(row: ModelVersion, remote: RemoteVersion, *, by: User) -> No
         changed.append("source")
         _report_source_change(row, remote, by=by)
     previous_tag = get_retraining_tag(row)
+    previous_tags = row.tags
     update_live_fields(row, remote)
+    check_status_tags(row, previous_tags)
     row.save(update_fields=["status", "stage", "description", "tags", "fingerprint", "gone_at"])
     if changed:
         record(ModelEvent.VERSION_CHANGED, subject=row, by=by, what=", ".join(changed))

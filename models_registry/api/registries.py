@@ -16,10 +16,9 @@ from models_registry.actions.change_registry import change_registry
 from models_registry.actions.create_registry import RegistrySpec, create_registry
 from models_registry.actions.request_sync import request_sync
 from models_registry.models import Registry, SyncPhase, SyncResult
+from models_registry.models.registry import REGISTRY_SETTINGS
 from models_registry.models.registry_kind import DEFAULT_KIND, get_registry_kinds
 from models_registry.sync.webhooks import build_webhook_url
-
-_FIELDS = ("tracking_url", "name_pattern", "credentials", "webhook_secret", "is_active")
 
 
 class SyncSerializer(serializers.Serializer[Any]):
@@ -47,6 +46,7 @@ class RegistrySerializer(serializers.Serializer[Any]):
     name = serializers.CharField()
     kind = serializers.CharField()
     tracking_url = serializers.CharField()
+    workspace = serializers.CharField()
     name_pattern = serializers.CharField()
     credentials = serializers.CharField()
     webhook_secret = serializers.CharField()
@@ -66,6 +66,12 @@ class RegistryChangeSerializer(StrictSerializer):
     """The editable fields of a registry."""
 
     tracking_url = StrictCharField(max_length=500, required=False)
+    workspace = StrictCharField(
+        max_length=63,
+        required=False,
+        allow_blank=True,
+        help_text="The MLflow workspace, if the server has workspaces.",
+    )
     name_pattern = StrictCharField(max_length=500, required=False)
     credentials = StrictCharField(max_length=100, required=False, allow_blank=True)
     webhook_secret = StrictCharField(max_length=100, required=False, allow_blank=True)
@@ -154,7 +160,7 @@ class RegistryView(BaseApiView):
     def patch(self, request: Request, pk: int) -> Response:
         """Requires ``manage_project``. Imported models are kept even if they no longer match the patterns."""
         registry = self._get_registry(pk)
-        current = {name: getattr(registry, name) for name in _FIELDS}
+        current = {name: getattr(registry, name) for name in REGISTRY_SETTINGS}
         changes = self.validate_body(RegistryChangeSerializer, partial=True)
         change_registry(registry, RegistrySpec(**{**current, **changes}), by=self.caller)
         return Response(RegistrySerializer(self._get_registry(pk)).data)

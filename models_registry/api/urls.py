@@ -3,6 +3,7 @@
 from django.urls import URLPattern, URLResolver, path
 
 from models_registry.api.findings import FindingsView, ModelAliasView, ResolveFindingView
+from models_registry.api.imports import ModelImportView
 from models_registry.api.models import (
     ModelsView,
     ModelVersionsView,
@@ -29,6 +30,7 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path("model-registries/<int:pk>/", RegistryView.as_view()),
     path("model-registries/<int:pk>/sync/", SyncNowView.as_view()),
     path(f"{PROJECT_PATH}models/", ModelsView.as_view()),
+    path(f"{PROJECT_PATH}model-import/", ModelImportView.as_view()),
     path("models/<int:pk>/", ModelView.as_view()),
     path("models/<int:pk>/versions/", ModelVersionsView.as_view()),
     path("model-versions/<int:pk>/", ModelVersionView.as_view()),

@@ -43,6 +43,19 @@ class RegistryObjectNotVisible(RegistryRejected):
     """An object is missing or hidden from the account. Registries may not distinguish the two."""
 
 
+class NoModelAtSource(RegistryRejected):
+    """A version was registered with a source that holds nothing, so clients cannot load it."""
+
+    MESSAGE: Final = (
+        "MLflow cannot load this version, because its run has no files at its source path."
+    )
+    """Stored in ``ModelVersion.digest_sentence``, where it blocks deployments. Do not reword it."""
+    HINT: Final = "Register the model again with mlflow.register_model(model_info.model_uri, name)."
+
+    def __init__(self) -> None:
+        super().__init__(f"{self.MESSAGE} {self.HINT}")
+
+
 @dataclass(frozen=True)
 class RemoteModel:
     """The current state of a model in the registry."""
@@ -261,3 +274,6 @@ class LimitDetector(Protocol):
 
     def check_limits(self) -> None:
         """Raise ``RegistryRejected`` if that could explain why no model was found."""
+
+    def describe_skipped_models(self) -> str:
+        """Return a warning if there may be more models than the client found."""

@@ -9,7 +9,8 @@ def connect(registry: Registry) -> ModelRegistry:
     """Return a client for the registry.
 
     Raises:
-        RegistryRejected: The secret cannot be read.
+        RegistryRejected: The secret cannot be read, or the server has no workspaces.
+        RegistryUnavailable: The server did not respond to the check for workspaces.
     """
     secret = load_registry_secret(registry, "credentials")
     client: ModelRegistry = registry.product.connect(registry, secret)

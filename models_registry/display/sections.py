@@ -20,16 +20,18 @@ class ModelVersionSection:
     Attributes:
         template: Renders one ``<section>``. Receives ``section`` and ``csrf_token``.
         context: The value of ``section`` in the template.
+        is_leading: Whether it goes above the metrics.
     """
 
     template: str
     context: Mapping[str, Any]
+    is_leading: bool = False
 
 
 SectionProvider = Callable[[ModelVersion, User], ModelVersionSection | None]
 
 VERSION_SECTIONS: Final = HookList[SectionProvider](
-    ["quarantine", "prompt", "retraining", "model card", "lineage", "comparison"],
+    ["quarantine", "status", "prompt", "retraining", "model card", "comparison", "lineage"],
     setting="MODEL_VERSION_SECTIONS",
 )
 

@@ -13,6 +13,7 @@ from models_registry.models.retraining import (
     RetrainingTrigger,
     TriggerKind,
 )
+from models_registry.models.status_tags import StatusTagSync
 from models_registry.models.version import DigestBasis, Intake, IntegrityOutcome, ModelVersion
 
 __all__ = [
@@ -35,6 +36,7 @@ __all__ = [
     "RetrainingRequest",
     "RetrainingTrigger",
     "Severity",
+    "StatusTagSync",
     "Sync",
     "SyncPhase",
     "SyncResult",

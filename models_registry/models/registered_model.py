@@ -59,6 +59,10 @@ class RegisteredModel(models.Model):
         """Whether this is a prompt, which MLflow stores as a model without files. Reads the artifact."""
         return self.artifact.kind == ArtifactKind.PROMPT
 
+    def get_registry_url(self, number: int | None = None) -> str:
+        """Return the link to the model, or to a version, in its registry. Empty if there is none."""
+        return "" if self.gone_at else self.registry.product.build_page_url(self, number)
+
     @property
     def audit_stream(self) -> str:
         """The stream of events about the model and its aliases."""

@@ -15,6 +15,17 @@ from models_registry.models.registry_kind import DEFAULT_KIND, RegistryKind, get
 if TYPE_CHECKING:
     from catalog.models import User
 
+DEFAULT_WORKSPACE = "default"
+REGISTRY_SETTINGS = (
+    "tracking_url",
+    "workspace",
+    "name_pattern",
+    "credentials",
+    "webhook_secret",
+    "is_active",
+)
+"""The fields that can be edited."""
+
 REGISTRY_NAME_VALIDATOR = RegexValidator(
     r"^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\Z",
     "Use 1 to 63 lowercase letters, digits and hyphens, starting and ending with a letter or digit.",
@@ -53,6 +64,10 @@ class Registry(models.Model):
     """The name of a ``RegistryKind``. Never changes."""
     tracking_url = models.URLField(max_length=500)
     """The registry's URL, such as ``https://mlflow.example``. May include a path."""
+    workspace = models.CharField(
+        max_length=63, blank=True, default="", db_default="", validators=[REGISTRY_NAME_VALIDATOR]
+    )
+    """The MLflow workspace. Empty for the default one, or a server without workspaces."""
     credentials = models.CharField(max_length=100, blank=True, validators=[FILE_NAME_VALIDATOR])
     """File in MLFLOW_CREDENTIALS_DIR with a bearer token or ``user:password``. Optional."""
     webhook_secret = models.CharField(max_length=100, blank=True, validators=[FILE_NAME_VALIDATOR])
@@ -84,6 +99,11 @@ class Registry(models.Model):
     def product(self) -> RegistryKind:
         """The plugin for the registry's kind. Messages use its ``label``."""
         return get_registry_kinds()[self.kind]
+
+    @property
+    def effective_workspace(self) -> str:
+        """The workspace to compare with that of another registry on the same server."""
+        return self.workspace or DEFAULT_WORKSPACE
 
     @property
     def model_patterns(self) -> str:

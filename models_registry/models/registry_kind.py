@@ -10,6 +10,7 @@ from common.hooks import Hook
 from common.plugins import load_subpackage_modules
 
 if TYPE_CHECKING:
+    from models_registry.models.registered_model import RegisteredModel
     from models_registry.models.registry import Registry
 
 DEFAULT_KIND: Final = "mlflow"
@@ -37,6 +38,15 @@ class RegistryKind(ABC):
     has_aliases: ClassVar[bool] = True
     """Whether Gatehouse can set aliases."""
     has_webhooks: ClassVar[bool] = False
+    has_workspaces: ClassVar[bool] = False
+
+    def describe_unsupported(self, url: str) -> str:
+        """Return a message if the URL is that of an unsupported service. Makes no network calls."""
+        return ""
+
+    def build_page_url(self, model: "RegisteredModel", number: int | None = None) -> str:
+        """Return the page of a model or version in the registry's own UI, or an empty string."""
+        return ""
 
     def validate(self, registry: "Registry") -> None:  # noqa: B027 -- optional
         """Raise ``InvalidRegistry`` if the settings do not fit the product. Makes no network calls."""

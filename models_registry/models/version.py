@@ -308,6 +308,11 @@ class ModelVersion(models.Model):
         return self.mismatch or self.check_error or self.check_summary
 
     @property
+    def registry_url(self) -> str:
+        """The link to the version in its registry, if any. Reads the model's registry and artifact."""
+        return "" if self.gone_at else self.model.get_registry_url(self.number)
+
+    @property
     def audit_stream(self) -> str:
         return f"model-version/{self.pk}"
 

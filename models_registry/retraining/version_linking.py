@@ -81,6 +81,7 @@ def _is_shared(version: ModelVersion, request: RetrainingRequest) -> bool:
         ours.registry_id != theirs.registry_id
         and ours.name == theirs.name
         and ours.registry.tracking_url == theirs.registry.tracking_url
+        and ours.registry.effective_workspace == theirs.registry.effective_workspace
     )
 
 

@@ -2,7 +2,8 @@
 
 from collections.abc import Sequence
 
-from django.db.models import Exists, OuterRef, QuerySet
+from django.db.models import Exists, OuterRef, QuerySet, Value
+from django.db.models.functions import Coalesce, NullIf
 from django.utils import timezone
 
 from audit.recording.record import record
@@ -19,6 +20,7 @@ from models_registry.models import (
     Registry,
 )
 from models_registry.models.alias import ALIAS_EXECUTOR, ALIAS_TARGET_REGISTRY_KIND
+from models_registry.models.registry import DEFAULT_WORKSPACE
 
 _ALIAS_FINDINGS = (FindingKind.ALIAS_SET, FindingKind.ALIAS_MOVED, FindingKind.ALIAS_REMOVED)
 
@@ -39,8 +41,10 @@ def find_version_obstacles(
     """Reject versions that were not imported, and models whose alias another project has set."""
     elsewhere = (
         AliasOrder.objects.possibly_applied()
+        .alias(workspace=_get_workspace("model__registry__workspace"))
         .filter(
             alias=alias,
+            workspace=OuterRef("workspace"),
             model__name=OuterRef("name"),
             model__gone_at=None,
             model__registry__tracking_url=OuterRef("registry__tracking_url"),
@@ -55,6 +59,7 @@ def find_version_obstacles(
     rows = (
         get_alias_models(environment)
         .filter(artifact__in=[version.artifact_id for version in versions])
+        .annotate(workspace=_get_workspace("registry__workspace"))
         .annotate(is_taken=Exists(elsewhere), is_imported=Exists(imported))
     )
     return [
@@ -64,6 +69,10 @@ def find_version_obstacles(
         for row in rows
         if row.is_taken or not row.is_imported
     ]
+
+
+def _get_workspace(field: str) -> Coalesce:
+    return Coalesce(NullIf(field, Value("")), Value(DEFAULT_WORKSPACE))
 
 
 def hand_alias_to_target(environment: Environment, alias: str) -> None:

@@ -12,7 +12,7 @@ from django.db.models import QuerySet
 
 from catalog.models import ArtifactKind, ArtifactVersion
 from common.db.compiled_query import compiled_query
-from models_registry.clients.base import ModelRegistry, RemoteModel
+from models_registry.clients.base import ModelRegistry, NoModelAtSource, RemoteModel
 from models_registry.models import ModelVersion, RegisteredModel
 from models_registry.sync.prompts.edits import describe_prompt_edit
 
@@ -80,6 +80,8 @@ def _describe_blocker(row: ModelVersion) -> str:
     if row.gone_at is not None:
         product = row.model.registry.product.label
         return f"{row} was deleted in {product} on {row.gone_at:%Y-%m-%d}. {NEW_RELEASE_HINT}"
+    if NoModelAtSource.MESSAGE in row.digest_sentence:
+        return f"{row}: {NoModelAtSource.MESSAGE} {NoModelAtSource.HINT}"
     return ""
 
 

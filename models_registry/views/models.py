@@ -25,6 +25,7 @@ from models_registry.models import Finding, FindingState, ModelVersion, Register
 from models_registry.models.finding import count_open_findings
 from models_registry.retraining.display import build_retraining_summary
 from models_registry.sync.aliases import describe_pending_aliases
+from models_registry.sync.status_tags import without_status_tags
 from models_registry.views.metrics import build_metrics_context
 
 PAGE_SIZE: Final = 25
@@ -152,6 +153,7 @@ class ModelVersionPage(Page):
             "model": model,
             "project": model.registry.project,
             "parameters": sorted(version.parameters.items()),
+            "tags": sorted(without_status_tags(version.tags).items()),
             "inputs": version.signature.get("inputs", []),
             "outputs": version.signature.get("outputs", []),
             "findings": [

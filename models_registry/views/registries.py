@@ -20,6 +20,7 @@ from models_registry.actions.request_sync import request_sync
 from models_registry.forms import NewRegistryForm, RegistryForm, ResolveFindingForm
 from models_registry.models import Finding, ModelVersion, Registry, Sync, SyncPhase, SyncResult
 from models_registry.models.registry_kind import DEFAULT_KIND, RegistryKind, get_registry_kinds
+from models_registry.sync.status_tags import get_status_tag_error
 from models_registry.sync.webhooks import build_webhook_url
 from models_registry.views.models import get_display_findings
 
@@ -111,6 +112,7 @@ class RegistryPage(ProjectPage):
         return {
             **super().get_context(),
             **get_sync_context(registry),
+            "tag_error": get_status_tag_error(registry),
             "webhook_url": build_webhook_url(registry, settings.PUBLIC_URL),
             "findings": [
                 (finding, ResolveFindingForm(finding))

@@ -35,7 +35,7 @@ from models_registry.clients.base import (
     VersionLocation,
 )
 from models_registry.clients.connection import connect
-from models_registry.clients.naming import matches_patterns
+from models_registry.clients.naming import matches_patterns, split_patterns
 from models_registry.integrity.check import MAX_RESULT_AGE, check_files
 from models_registry.models import AliasOrder, Hint, ModelVersion, Registry, SyncResult
 from models_registry.sync.digests import FileScan, build_unreadable_scan, read_files
@@ -95,20 +95,55 @@ def _run_full_sync(
     run = RegistryReconciler(registry, client, holder, by, between=look_at_hints, tell=tell)
     run.sync_all(pages_before=previous_pages, about=last_sync.versions_seen)
     look_at_hints()
-    has_models = any(matches_patterns(name, registry.model_patterns) for name in run.names)
-    if not has_models and isinstance(client, LimitDetector):
-        client.check_limits()
+    warning = _check_coverage(registry, client, run.names)
     if registry.product.approved_stage:
         check_approvals(registry, holder=holder, by=by)
     lease.record_sync_success(
         registry,
-        run.sentence,
+        _build_message(registry, run.sentence, warning),
         counts=(len(run.names), len(run.seen)),
         pages=run.pages,
         min_delay=client.get_sync_delay() if isinstance(client, SyncPacer) else 0,
         holder=holder,
         by=by,
     )
+
+
+def _check_coverage(registry: Registry, client: ModelRegistry, names: list[str]) -> str:
+    """Return a warning if the registry's settings may leave out models.
+
+    Raises:
+        RegistryRejected: No model matches, and a limit of the client could be the reason.
+    """
+    patterns = split_patterns(registry.model_patterns)
+    unmatched = [
+        pattern
+        for pattern in patterns
+        if not any(matches_patterns(name, pattern) for name in names)
+    ]
+    warning = ""
+    if unmatched:
+        hint = (
+            "Check the name patterns, which are case-sensitive."
+            if names
+            else "The registry lists no models for this account."
+        )
+        warning = f"No model matches {', '.join(map(repr, unmatched))}. {hint}"
+    if not isinstance(client, LimitDetector):
+        return warning
+    if unmatched == patterns:
+        try:
+            client.check_limits()
+        except RegistryRejected as error:
+            raise RegistryRejected(f"{warning} {error.sentence}") from error
+        return warning
+    return f"{warning} {client.describe_skipped_models()}".strip()
+
+
+def _build_message(registry: Registry, *parts: str) -> str:
+    """Join the parts of a sync's result. An earlier release may have accepted an unsupported URL."""
+    unsupported = registry.product.describe_unsupported(registry.tracking_url)
+    return " ".join(filter(None, (*parts, unsupported)))
 
 
 def process_sync_hints(registry_id: int) -> bool:
@@ -146,7 +181,12 @@ def _record_failure(registry: Registry, error: RegistryError, holder: str, by: U
     delay = error.retry_after if isinstance(error, RegistryRateLimited) else 0
     try:
         lease.record_sync_failure(
-            registry, error.sentence, result=result, min_delay=delay, holder=holder, by=by
+            registry,
+            _build_message(registry, error.sentence),
+            result=result,
+            min_delay=delay,
+            holder=holder,
+            by=by,
         )
     except LeaseLost:
         return

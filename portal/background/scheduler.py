@@ -28,6 +28,7 @@ QUIET_INTERVALS: Final = {
     "deployments.sweep_model_metrics": 30.0,
     "models_registry.sweep": 30.0,
     "models_registry.sweep_retraining": 30.0,
+    "releases.sweep_status_tags": 60.0,
     "admission.sweep": 15.0,
     "trains.sweep": 15.0,
     "audit.index_words": 60.0,

@@ -2,7 +2,9 @@
 
 from typing import Any, Final
 
+from catalog.models import ArtifactKind
 from integrations.tickets.keys import build_ticket_url, find_ticket_keys
+from models_registry.models import ModelVersion
 from portal.change_requests.detail import ChangeRequestDetail
 from portal.change_requests.gates_and_approvals import ReportLine, get_report_url
 from releases.contents.commits import Reference
@@ -15,13 +17,14 @@ MAX_TICKETS: Final = 20
 
 
 def build_contents(detail: ChangeRequestDetail) -> dict[str, Any]:
-    """Return the context of ``contents.html``, without further queries."""
+    """Return the context of ``contents.html``. Runs one query if the release has models or prompts."""
     commits, tickets = detail.commits, _find_tickets(detail)
     notes = detail.change_request.release.notes
     limit = MAX_COMMITS_WITH_SUMMARY if notes or commits.merged else MAX_COMMITS
     return {
         "notes": "" if notes.strip() == detail.change_request.reason else notes,
         "commits": (commits.descriptive or commits.new)[:limit],
+        "models": _find_imported_versions(detail),
         "tickets": tickets[:MAX_TICKETS],
         "more_tickets": len(tickets[MAX_TICKETS:]),
         "reports": [_build_report_line(row, detail) for row in detail.data.reports],
@@ -32,6 +35,17 @@ def build_contents(detail: ChangeRequestDetail) -> dict[str, Any]:
 def get_ticket_url(ticket: str, detail: ChangeRequestDetail) -> str:
     prefixes = [repository.tickets for repository in detail.data.repositories]
     return build_ticket_url(ticket, prefixes, detail.data.jira_site)
+
+
+def _find_imported_versions(detail: ChangeRequestDetail) -> list[ModelVersion]:
+    versions = [item.artifact_version for item in detail.items]
+    ids = [
+        row.pk for row in versions if row.artifact.kind in {ArtifactKind.MODEL, ArtifactKind.PROMPT}
+    ]
+    if not ids:
+        return []
+    rows = ModelVersion.objects.filter(artifact_version__in=ids).only("model", "number", "gone_at")
+    return list(rows.select_related("model__registry", "model__artifact").order_by("model__name"))
 
 
 def _find_tickets(detail: ChangeRequestDetail) -> list[Reference]:

@@ -11,8 +11,10 @@ from catalog.permissions import Permission, require_permission
 from common.governance import Exemption, governed
 from releases.errors import CardChanged
 from releases.model_review.cards.content import clean_content
+from releases.model_review.cards.prefill import get_initial_card_content
 from releases.model_review.cards.revisions import (
     ModelCardDraft,
+    can_own_card,
     get_current_revision,
     is_unchanged,
     validate_card_draft,
@@ -60,6 +62,26 @@ def save_model_card(
     if current is not None and is_unchanged(current, draft):
         return current
     return write_card_revision(card, version, draft, by=by)
+
+
+@governed(Exemption.MODEL_CARDS)
+def update_model_card(
+    version: ArtifactVersion, content: Mapping[str, Any], *, by: User, **changes: Any
+) -> CardRevision:
+    """Change only the given fields. A new card starts from the previous one and the registry's data.
+
+    Takes the arguments of ``save_model_card``, and raises its errors.
+    """
+    if base := get_current_revision(get_model_card(version)):
+        initial, source, number = base.content, CardSource.EDITED, base.number
+    else:
+        (initial, source, base), number = get_initial_card_content(version), 0
+    owner = base.owner if base else None
+    if owner and not number and not can_own_card(owner, version):
+        owner = None
+    defaults = {"owner": owner, "risk_tier": base.risk_tier if base else "", "expected": number}
+    changes = defaults | changes
+    return save_model_card(version, {**initial, **content}, source=source, by=by, **changes)
 
 
 def get_model_card(version: ArtifactVersion) -> ModelCard | None:

@@ -26,7 +26,7 @@ from catalog.models import ArtifactVersion, RiskTier, User
 from catalog.models import TokenScope as Scope
 from releases.actions.import_card import import_model_card
 from releases.actions.review_card import MAX_TEXT_LENGTH, review_model_card
-from releases.actions.save_card import save_model_card
+from releases.actions.save_card import save_model_card, update_model_card
 from releases.api.uploads import ReportParser, get_single_upload
 from releases.model_review.cards.card_state import get_missing_revision_fields
 from releases.model_review.cards.downloads import build_cyclonedx_download, build_readme_download
@@ -114,6 +114,12 @@ class NewRevisionSerializer(StrictSerializer):
             "current one."
         ),
     )
+
+
+class CardChangeSerializer(NewRevisionSerializer):
+    """Changes to a card. Omitted fields keep their values, and empty ones are cleared."""
+
+    content = serializers.DictField(required=False)
 
 
 class CardImportSerializer(StrictSerializer):
@@ -270,6 +276,26 @@ class ModelCardView(_CardEndpoint):
         fields = self.validate_body(NewRevisionSerializer)
         owner = self.get_owner(fields)
         save_model_card(version, by=self.caller, **{**fields, "owner": owner})
+        return self.respond_with_card(pk)
+
+    @api_operation(
+        "model cards",
+        "Start or update a model card",
+        name="model_cards_update",
+        body=CardChangeSerializer,
+        response=CardSerializer,
+        scope=Scope.ARTIFACTS,
+    )
+    def patch(self, request: Request, pk: int) -> Response:
+        """Requires ``edit_model_card``.
+
+        A new card starts from the model's previous card, with this version's datasets and metrics.
+        """
+        version = self.get_version(pk)
+        fields = self.validate_body(CardChangeSerializer)
+        if "owner" in fields:
+            fields["owner"] = self.get_owner(fields)
+        update_model_card(version, fields.pop("content", {}), by=self.caller, **fields)
         return self.respond_with_card(pk)
 
 

@@ -13,10 +13,12 @@ from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.json_list import UTC_TIMESTAMP_SQL, JsonListQuery, clean_filters
 from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictIntegerField, StrictSerializer
+from catalog.models import ArtifactVersion
 from catalog.models import TokenScope as Scope
 from catalog.models.quarantine import build_quarantines_sql
 from common.db.compiled_query import compiled_query
 from releases.actions.create_release import MAX_RELEASE_ITEMS, create_release
+from releases.actions.release_version import release_version
 from releases.models import Release, ReleaseItem
 from releases.quarantine.lookup import is_quarantined_expression
 
@@ -66,6 +68,12 @@ class NewReleaseSerializer(StrictSerializer):
     artifact_versions = serializers.ListField(
         child=StrictIntegerField(), max_length=MAX_RELEASE_ITEMS
     )
+    notes = StrictCharField(max_length=20000, required=False, allow_blank=True)
+
+
+class NewVersionReleaseSerializer(StrictSerializer):
+    """The notes of a new release. An existing release keeps its own."""
+
     notes = StrictCharField(max_length=20000, required=False, allow_blank=True)
 
 
@@ -154,6 +162,32 @@ class ReleaseView(BaseApiView):
         """Includes the release's artifact versions."""
         get_or_not_found(Release.objects.visible_to(self.caller).filter(pk=pk), f"no release {pk}")
         return Response(_serialize_release(pk))
+
+
+class VersionReleaseView(BaseApiView):
+    """``artifact-versions/{id}/release/``."""
+
+    required_scope = Scope.RELEASES
+
+    @api_operation(
+        "releases",
+        "Release one artifact version",
+        name="artifact_versions_release",
+        body=NewVersionReleaseSerializer,
+        response=ReleaseSerializer,
+        status=201,
+        other_statuses={200: "A release with only this version already exists. Nothing changed."},
+        scope=Scope.RELEASES,
+    )
+    def post(self, request: Request, pk: int) -> Response:
+        """Requires ``create_release``. A new release is named like ``credit-risk-3``."""
+        visible = ArtifactVersion.objects.visible_to(self.caller).select_related(
+            "artifact__project"
+        )
+        version = get_or_not_found(visible.filter(pk=pk), f"no artifact version {pk}")
+        fields = self.validate_body(NewVersionReleaseSerializer)
+        release = release_version(version, **fields, by=self.caller)
+        return Response(_serialize_release(release.pk), status=201 if release.is_new else 200)
 
 
 def _serialize_release(pk: int) -> dict[str, Any]:

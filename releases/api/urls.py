@@ -59,7 +59,7 @@ from releases.api.quarantines import (
     RemoveQuarantineView,
 )
 from releases.api.registries import AttachmentsView, OciRegistriesView, OciRegistryView
-from releases.api.releases import ReleasesView, ReleaseView
+from releases.api.releases import ReleasesView, ReleaseView, VersionReleaseView
 from releases.api.signers import SignersView, SignerView
 from releases.api.validations import (
     RaiseFindingView,
@@ -123,6 +123,7 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path("evidence/<int:pk>/", EvidenceView.as_view()),
     path("evidence/<int:pk>/raw/", RawEvidenceView.as_view()),
     path("projects/<slug:slug>/releases/", ReleasesView.as_view()),
+    path("artifact-versions/<int:pk>/release/", VersionReleaseView.as_view()),
     path("releases/<int:pk>/", ReleaseView.as_view()),
     path("projects/<slug:slug>/change-requests/", ProjectChangeRequestsView.as_view()),
     path(f"{CHANGE_REQUEST_PATH}approve/", ApproveView.as_view()),

@@ -14,5 +14,7 @@ def bars_section(version: ModelVersion, _caller: User) -> ModelVersionSection | 
     artifact_version.artifact = version.model.artifact
     artifact_version.artifact.project = version.model.registry.project
     return ModelVersionSection(
-        "releases/quarantine_section.html", {"bars": find_version_quarantines(artifact_version)}
+        "releases/quarantine_section.html",
+        {"bars": find_version_quarantines(artifact_version)},
+        is_leading=True,
     )

@@ -43,6 +43,7 @@ from releases.model_review.cards.display import (
 from releases.model_review.cards.downloads import build_cyclonedx_download, build_readme_download
 from releases.model_review.cards.fields import CARD_FIELDS_BY_NAME
 from releases.model_review.cards.prefill import get_initial_card_content
+from releases.model_review.cards.review_baseline import find_review_baseline
 from releases.model_review.cards.review_schedule import get_review_interval_months
 from releases.model_review.cards.revisions import get_current_revision
 from releases.models import CardReview, CardRevision, CardSource, ModelCard
@@ -123,6 +124,7 @@ class ModelCardPage(Page):
             "months": get_review_interval_months(card.risk_tier),
             "revisions": self.revisions,
             "reviews": self._get_reviews(card),
+            "changes": _describe_unreviewed_changes(card, revision),
             "imported": describe_card_import(revision),
             **self._get_review_context(card, revision),
         }
@@ -445,6 +447,19 @@ def _describe_prefill(content: dict[str, Any], before: CardRevision | None) -> s
     if content:
         return "Prefilled with this version's registry metadata. Not saved yet."
     return ""
+
+
+def _describe_unreviewed_changes(card: ModelCard, revision: CardRevision) -> dict[str, Any] | None:
+    if revision.number != card.revision or card.is_reviewed:
+        return None
+    baseline = find_review_baseline(card)
+    if baseline is None:
+        return None
+    return {
+        "rows": list(diff_card_content(baseline.content, revision.content)),
+        "people": _diff_ownership(baseline, revision),
+        "old_label": f"Version {baseline.card.artifact_version.version}, revision {baseline.number}",
+    }
 
 
 def _diff_ownership(old: CardRevision, new: CardRevision) -> list[dict[str, str]]:

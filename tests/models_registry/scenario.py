@@ -18,6 +18,7 @@ from models_registry.models import (
     Registry,
     Sync,
 )
+from models_registry.models.registry import REGISTRY_SETTINGS
 from models_registry.workers import registry_sync
 from tests import factories
 from tests.support.fake_mlflow import FakeMlflow
@@ -80,8 +81,7 @@ class RegistryScenario:
 
     def change(self, **changes):
         """Update the registry as the project administrator."""
-        fields = ("tracking_url", "name_pattern", "credentials", "webhook_secret", "is_active")
-        current = {name: getattr(self.registry, name) for name in fields}
+        current = {name: getattr(self.registry, name) for name in REGISTRY_SETTINGS}
         spec = RegistrySpec(**{**current, **changes})
         self.registry = change_registry(self.registry, spec, by=factories.person("oskar"))
 

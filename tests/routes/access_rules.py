@@ -63,6 +63,7 @@ api/v1/artifact-versions/<int:pk>/card/
 api/v1/artifact-versions/<int:pk>/card/import/
 api/v1/artifact-versions/<int:pk>/card/reviews/
 api/v1/artifact-versions/<int:pk>/card/revisions/
+api/v1/artifact-versions/<int:pk>/release/
 api/v1/artifact-versions/<int:pk>/comparison/
 api/v1/artifact-versions/<int:pk>/evidence/
 api/v1/artifact-versions/<int:pk>/lineage/
@@ -157,6 +158,7 @@ api/v1/repositories/<int:pk>/
 api/v1/projects/<slug:slug>/group-roles/
 api/v1/projects/<slug:slug>/members/
 api/v1/projects/<slug:slug>/model-findings/
+api/v1/projects/<slug:slug>/model-import/
 api/v1/projects/<slug:slug>/model-registries/
 api/v1/projects/<slug:slug>/models/
 api/v1/projects/<slug:slug>/releases/
@@ -251,6 +253,7 @@ model-registries/<int:pk>/live/
 model-registries/<int:pk>/sync/
 model-versions/<int:pk>/refresh/
 model-versions/<int:pk>/
+model-versions/<int:pk>/deploy/
 model-versions/<int:pk>/lineage/
 models/<int:pk>/
 models/<int:pk>/ask-for-retraining/

@@ -103,10 +103,16 @@ class AliasExecutor(PointerExecutor):
 
     def test(self, target: Target, *, prepare: bool = False) -> Tested:
         """Read the aliases. Permission to move them cannot be tested without a change."""
-        if not alias_targets.get_alias_registries(target.environment).exists():
+        registries = alias_targets.get_alias_registries(target.environment)
+        if not registries:
             raise PermanentError(
                 "The project has no MLflow registry. Add one on its Models tab, and test again."
             )
+        for registry in registries.filter(is_active=True):
+            if message := registry.product.describe_unsupported(registry.tracking_url):
+                raise PermanentError(message)
+            with registry_calls.open_registry(registry) as client:
+                next(client.model_pages(), None)  # also if nothing was imported from it
         count = sum(bool(state.value) for state in self.observe(target).values())
         return Tested(f"MLflow responded. Models and prompts with this alias: {count}.")
 
@@ -131,7 +137,9 @@ class AliasExecutor(PointerExecutor):
             raise PermanentError(result.message)
         if result.is_unknown:
             work.suspend(step, f"Waiting to retry. {result.message}", interval=_RETRY_INTERVAL)
-        return str(ModelVersion.objects.get(artifact_version=version).number)
+        imported = ModelVersion.objects.get(artifact_version=version)
+        registry_calls.check_source(imported)
+        return str(imported.number)
 
     def verify(
         self, work: Work, step: DeploymentStep, pointer: Pointer, version: ArtifactVersion

@@ -8,9 +8,12 @@ from catalog.models import Environment
 from deployments.executors.port import PermanentError, PointerState, TransientError
 from models_registry.clients.base import (
     AliasRegistry,
+    NoModelAtSource,
     RegistryRejected,
+    RegistryServerError,
     RegistryUnavailable,
     RemoteModel,
+    VersionLocation,
 )
 from models_registry.clients.connection import connect
 from models_registry.models import ModelVersion, RegisteredModel, Registry
@@ -68,6 +71,19 @@ def read_aliases(environment: Environment, alias: str) -> dict[str, PointerState
                 else:  # renamed or deleted since the last sync, or skipped between two pages
                     remote[model] = find_remote_model(client, model)
     return _build_states(remote, alias)
+
+
+def check_source(version: ModelVersion) -> None:
+    """Reject a version that clients cannot load. Before 0.5.0, the import did not detect that."""
+    if not version.download_uri.startswith("runs:/"):
+        return
+    with open_registry(version.model.registry) as client:
+        try:
+            client.files(VersionLocation(version.model.name, version.number, version.download_uri))
+        except NoModelAtSource:
+            raise
+        except (RegistryRejected, RegistryServerError):
+            return  # clients may be able to read files that the server cannot
 
 
 def move_alias(model: RegisteredModel, alias: str, number: int | None) -> None:

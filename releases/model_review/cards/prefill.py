@@ -39,9 +39,7 @@ def get_registry_content(record: ModelVersion | None) -> CardContent:
     card.add_rows(
         "datasets", [("datasets", _build_dataset_row(dataset)) for dataset in record.datasets]
     )
-    # Card rows do not record their source, so metrics from other runs are left out.
-    own_metrics = [metric for metric in record.metrics if not metric.get("run")]
-    card.add_rows("metrics", [("metrics", _build_metric_row(metric)) for metric in own_metrics])
+    card.add_rows("metrics", [("metrics", _build_metric_row(metric)) for metric in record.metrics])
     for name in ("inputs", "outputs"):
         columns = record.signature.get(name, [])
         card.add_rows(name, [(name, _format_column(column)) for column in columns])
@@ -62,7 +60,9 @@ def _build_metric_row(metric: dict[str, Any]) -> dict[str, str]:
     is_slice = bool(name) and "=" in slice_name
     value = metric.get("said") if metric["value"] is None else repr(metric["value"])
     kind = name if is_slice else str(metric["key"])
-    return {"type": kind, "value": value or "", "slice": slice_name if is_slice else ""}
+    dataset = f"dataset={metric['dataset']}" if metric.get("dataset") else ""
+    slices = filter(None, (slice_name if is_slice else "", dataset))
+    return {"type": kind, "value": value or "", "slice": ", ".join(slices)}
 
 
 def _format_column(column: dict[str, Any]) -> str:

@@ -20,7 +20,7 @@ def card_section(version: ModelVersion, caller: User) -> ModelVersionSection | N
     artifact_version.artifact = version.model.artifact
     artifact_version.artifact.project = version.model.registry.project
     return ModelVersionSection(
-        "releases/cards/section.html", get_card_summary(artifact_version, caller)
+        "releases/cards/status.html", get_card_summary(artifact_version, caller), is_leading=True
     )
 
 

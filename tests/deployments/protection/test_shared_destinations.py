@@ -291,6 +291,17 @@ def test_alias_in_a_shared_registry_needs_a_review(world):
     assert world.other.environments.get(name="champion").protected
 
 
+def test_workspace_is_part_of_an_alias_destination(world):
+    def spec(workspace):
+        return RegistrySpec(tracking_url=MLFLOW, workspace=workspace)
+
+    own = create_registry(world.project, "mlflow", spec(""), by=world.oskar)
+    world.protect()
+    registry = create_registry(world.other, "mlflow", spec("lending"), by=world.mallory)
+    proposed(lambda: change_registry(registry, spec("default"), by=world.mallory))
+    proposed(lambda: change_registry(own, spec("fraud"), by=world.oskar))
+
+
 def test_second_production_environment_does_not_free_the_champion_alias(world):
     world.protect()
     second = create_environment(world.project, name="second", tier="production", by=world.oskar)

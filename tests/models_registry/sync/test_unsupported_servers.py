@@ -1,9 +1,12 @@
-"""Unity Catalog and MLflow workspaces are named as the reason why nothing is imported."""
+"""A registry explains why it imports nothing, or less than expected."""
 
 import json
 
 import pytest
 
+from models_registry.clients.registries.mlflow.limits import describe_managed_service
+from models_registry.errors import InvalidRegistry
+from models_registry.forms import RegistryForm
 from tests.models_registry.scenario import register_trained_version
 
 WORKSPACES = {"/api/3.0/mlflow/server-info": {"workspaces_enabled": True}}
@@ -38,3 +41,47 @@ def test_models_in_the_default_workspace_are_imported(lab, standin, anna):
     anna.model("credit-risk")
     register_trained_version(anna)
     assert lab.sync().result == "succeeded"
+    assert "only the default workspace" in lab.state.sentence
+
+
+def test_workspace_is_rejected_by_a_server_that_would_ignore_it(lab, anna):
+    anna.model("credit-risk")
+    lab.change(workspace="risk")
+    lab.hint("credit-risk")
+    assert "Cannot use the workspace risk" in lab.sync().sentence
+    assert lab.names == []
+
+
+@pytest.mark.parametrize("patterns", ["Credit-*", "credit-*, Credit-*"])
+def test_pattern_without_a_match_is_named(lab, anna, patterns):
+    anna.model("credit-risk")
+    lab.change(name_pattern=patterns)
+    assert "No model matches 'Credit-*'. Check" in lab.sync().sentence
+
+
+@pytest.mark.parametrize(
+    ("url", "service"),
+    [
+        ("databricks", "Databricks"),
+        ("databricks-uc://profile", "Databricks"),
+        ("https://dbc-1.cloud.databricks.com/?o=1", "Databricks"),
+        ("https://adb-1.2.AzureDatabricks.net:443", "Databricks"),
+        ("azureml://eastus.api.azureml.ms/mlflow/v1.0", "Azure ML"),
+        ("https://eastus.api.azureml.ms/mlflow/v1.0", "Azure ML"),
+        ("arn:aws:sagemaker:eu-west-1:1:mlflow-tracking-server/a", "SageMaker"),
+        ("https://t-1.eu-west-1.experiments.sagemaker.aws", "SageMaker"),
+        ("https://mlflow.sagemaker.eu-west-1.app.aws", "SageMaker"),
+        ("https://databricks.com.example/azureml.ms", ""),
+        ("https://sagemaker.example", ""),
+    ],
+)
+def test_managed_service_is_recognized_by_its_uri(url, service):
+    assert describe_managed_service(url).partition(" on ")[2].partition(".")[0] == service
+
+
+@pytest.mark.parametrize("uri", ["databricks", "arn:aws:sagemaker:eu-west-1:1:mlflow-app/a"])
+def test_managed_service_is_named_in_the_settings(lab, uri):
+    message = "does not support MLflow on"
+    assert message in str(RegistryForm({"tracking_url": uri}, product=lab.registry.product).errors)
+    with pytest.raises(InvalidRegistry, match=message):
+        lab.change(tracking_url=uri)

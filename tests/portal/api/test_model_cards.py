@@ -151,3 +151,26 @@ def test_the_revisions_are_listed_newest_first(world, card):
     world.as_("viktor").put(f"{card}/", {"content": {"task": "x"}, "note": "cut down"})
     rows = world.as_("vera").get(f"{card}/revisions/").json()["results"]
     assert [(row["number"], row["saved_by"]) for row in rows] == [(2, "viktor"), (1, "mei")]
+
+
+def test_next_card_starts_from_the_previous_one_and_is_reviewed_as_a_diff(world, card, client):
+    mei, viktor = world.as_("mei"), world.as_("viktor")
+    mei.put(f"{card}/", COMPLETE_CARD)
+    viktor.post(f"{card}/reviews/", {"revision": 1})
+    mei.patch(f"{card}/", {"content": {"users": ["Never reviewed"]}})
+    version = factories.version(world.project, "credit-model", "2", kind="model")
+    path = f"/artifact-versions/{version.pk}/card/"
+
+    body = mei.patch(f"/api/v1{path}", {"content": {"tradeoffs": []}}).json()
+
+    assert (body["owner"], body["risk_tier"], body["standing"]["source"]) == (
+        "ines",
+        "high",
+        "copied",
+    )
+    assert set(CONTENT) - set(body["standing"]["content"]) == {"tradeoffs", "datasets", "metrics"}
+    client.force_login(factories.person("viktor"))
+    changes = client.get(path).text.partition('id="changes"')[2].partition("<details")[0]
+    assert "Never reviewed" in changes
+    assert "Slower by 2 ms" in changes
+    assert "Mortgages" not in changes

@@ -108,6 +108,13 @@ PROJECT_WRITES = {
         {"kind": "metrics", "document": {"coverage": 1}},
     ),
     "model_cards_save": ("PUT", "artifact-versions/{carded}/card/", {"content": {"task": "x"}}),
+    "model_cards_update": ("PATCH", "artifact-versions/{carded}/card/", {"content": {"task": "x"}}),
+    "artifact_versions_release": ("POST", "artifact-versions/{carded}/release/", {}),
+    "model_import_request": (
+        "POST",
+        "projects/payments/model-import/",
+        {"model": "x", "version": 1},
+    ),
     "model_cards_import": (
         "POST",
         "artifact-versions/{carded}/card/import/",

@@ -1,6 +1,7 @@
 """MLflow registry client. Only workers import it, because the SDK takes a second and 70 MB to load."""
 
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import cached_property
 from hashlib import blake2b
@@ -30,7 +31,7 @@ from models_registry.clients.registries.mlflow.files import (
     read_file,
 )
 from models_registry.clients.registries.mlflow.fingerprints import fetch_fingerprints
-from models_registry.clients.registries.mlflow.limits import LIMITS
+from models_registry.clients.registries.mlflow.limits import LIMITS, WORKSPACES, Limit
 from models_registry.clients.registries.mlflow.measurements import read_measurements
 from models_registry.clients.registries.mlflow.paging import (
     ListPage,
@@ -64,12 +65,19 @@ _VERSION_ORDER: Final = ["name ASC", "version_number ASC"]
 _PROMPTS_FILTER: Final = f"tags.`{IS_PROMPT_TAG}` = 'true'"
 
 
-def connect(tracking_url: str, secret: str) -> "MlflowRegistry":
+def connect(tracking_url: str, secret: str, workspace: str = "") -> "MlflowRegistry":
     """Return a client for the URL. ``secret`` is a token, ``user:password`` or empty."""
     user, colon, password = secret.partition(":")
     user, token = (user, "") if colon else ("", secret)
     host, ca_file = tracking_url.rstrip("/"), settings.MLFLOW_CA_FILE
-    return MlflowRegistry(Transport(host, user, password, token, ca_file))
+    client = MlflowRegistry(Transport(host, user, password, token, ca_file, workspace))
+    # An older server ignores the header, and would serve its models under any workspace name.
+    if workspace and not client.has_feature(WORKSPACES):
+        raise RegistryRejected(
+            f"Cannot use the workspace {workspace}, because this MLflow server does not report "
+            "that it has workspaces. Clear the workspace in the registry's settings."
+        )
+    return client
 
 
 @dataclass(frozen=True)
@@ -107,15 +115,27 @@ class MlflowRegistry:
             raise
 
     def check_limits(self) -> None:
-        """Raise ``RegistryRejected`` if the server has workspaces or Unity Catalog."""
-        for limit in LIMITS:
-            try:
-                body = self.transport.get(limit.path, {"max_results": 1})
-                document = parse_json_object(body or b"{}", limit.path)
-            except RegistryError:  # most servers lack the endpoint
-                continue
-            if document.get(limit.key):
-                raise RegistryRejected(limit.message)
+        """Raise ``RegistryRejected`` if the server has Unity Catalog, or no workspace was chosen."""
+        if message := self._describe_limits(LIMITS):
+            raise RegistryRejected(message)
+
+    def describe_skipped_models(self) -> str:
+        """Return a warning if the server has workspaces and none was chosen."""
+        return self._describe_limits([WORKSPACES])
+
+    def has_feature(self, limit: Limit) -> bool:
+        try:
+            body = self.transport.get(limit.path, {"max_results": 1})
+        except RegistryObjectNotVisible:  # most servers lack the endpoint
+            return False
+        return bool(parse_json_object(body or b"{}", limit.path).get(limit.key))
+
+    def _describe_limits(self, limits: Sequence[Limit]) -> str:
+        for limit in () if self.transport.workspace else limits:
+            with suppress(RegistryError):
+                if self.has_feature(limit):
+                    return limit.message
+        return ""
 
     def _list_models(self) -> Iterator[Sequence[RemoteModel]]:
         params = {"max_results": MODELS_PER_PAGE, "order_by": ["name ASC"]}

@@ -14,6 +14,7 @@ from urllib.parse import urlsplit
 
 from models_registry.clients.base import (
     MAX_FILES,
+    NoModelAtSource,
     RegistryObjectNotVisible,
     RegistryRejected,
     RegistryServerError,
@@ -51,6 +52,7 @@ def list_version_files(transport: Transport, version: VersionLocation) -> list[R
             limit.
         RegistryServerError: MLflow cannot reach the artifact store.
     """
+    _check_run_source(transport, version.uri)
     errors: list[RegistryObjectNotVisible | RegistryServerError] = []
     for open_listing in _get_lister_factories(version):
         try:
@@ -70,6 +72,28 @@ def list_version_files(transport: Transport, version: VersionLocation) -> list[R
 def read_file(transport: Transport, version: VersionLocation, path: str) -> Iterator[bytes]:
     params = {"name": version.model, "version": str(version.number), "path": path}
     yield from transport.stream(DOWNLOAD_PATH, params)
+
+
+def _check_run_source(transport: Transport, uri: str) -> None:
+    """Reject ``runs:/ID/PATH`` if nothing is there. MLflow 3 stores models outside of their run."""
+    run_id, _, path = uri.removeprefix("runs:/").strip("/").partition("/")
+    if not (uri.startswith("runs:/") and is_safe_id(run_id) and path):
+        return
+
+    def fetch(call: str, **params: str) -> dict[str, Any]:
+        return parse_json_object(
+            transport.get(f"{_API}/{call}", {"run_id": run_id, **params}) or b"{}", call
+        )
+
+    listing = fetch("artifacts/list", path=path.rpartition("/")[0])
+    if any(row.get("path") == path for row in get_object_list(listing, "files")):
+        return
+    # The listing is also empty for a directory that only clients can read.
+    run = fetch("runs/get").get("run")
+    if is_hosted_by_mlflow(to_text(listing.get("root_uri"))) or (
+        isinstance(run, dict) and run.get("outputs")
+    ):
+        raise NoModelAtSource
 
 
 class _OutsideRoot(Exception):

@@ -1,10 +1,13 @@
 """The MLflow registry kind."""
 
+from urllib.parse import quote, urlencode
+
 from django.conf import settings
 from django.utils.module_loading import import_string
 
 from models_registry.clients.base import ModelRegistry
-from models_registry.models import Registry
+from models_registry.clients.registries.mlflow.limits import describe_managed_service
+from models_registry.models import RegisteredModel, Registry
 from models_registry.models.registry_kind import RegistryKind
 
 
@@ -16,11 +19,26 @@ class Mlflow(RegistryKind):
     url_help = "The tracking server, such as https://mlflow.example.com."
     credentials_help = "a token or user:password"
     has_webhooks = True
+    has_workspaces = True
+
+    def describe_unsupported(self, url: str) -> str:
+        return describe_managed_service(url)
+
+    def build_page_url(self, model: RegisteredModel, number: int | None = None) -> str:
+        registry, name = model.registry, quote(model.name, safe="")
+        query = {"workspace": registry.workspace} if registry.workspace else {}
+        if model.is_prompt:
+            path = f"prompts/{name}"
+            query |= {"promptVersion": str(number)} if number else {}
+        else:
+            path = f"models/{name}/versions/{number}" if number else f"models/{name}"
+        return f"{registry.tracking_url}/#/{path}?{urlencode(query)}".removesuffix("?")
 
     def connect(self, registry: Registry, secret: str) -> ModelRegistry:
         """Return a client from the factory named in MODEL_REGISTRY_CLIENT."""
         factory = import_string(settings.MODEL_REGISTRY_CLIENT)
-        client: ModelRegistry = factory(registry.tracking_url, secret)
+        options = {"workspace": registry.workspace} if registry.workspace else {}
+        client: ModelRegistry = factory(registry.tracking_url, secret, **options)
         return client
 
 

@@ -70,6 +70,7 @@ class Transport:
         host: The base URL, without a trailing slash.
         user, password, token: Credentials. All empty if none are required.
         authorities: Path of a PEM CA bundle. Empty to use the default CAs.
+        workspace: Empty for the server's default.
     """
 
     host: str
@@ -77,6 +78,7 @@ class Transport:
     password: str = field(default="", repr=False)
     token: str = field(default="", repr=False)
     authorities: str = ""
+    workspace: str = ""
 
     def get(self, path: str, parameters: Mapping[str, Any]) -> bytes | None:
         """Return the response body, or None if the resource does not exist."""
@@ -126,6 +128,7 @@ class Transport:
                 path,
                 method,
                 timeout=(CONNECT_TIMEOUT_SECONDS, seconds),
+                extra_headers={"X-MLFLOW-WORKSPACE": self.workspace} if self.workspace else None,
                 allow_redirects=False,
                 stream=True,
                 **_NO_RETRY_OPTIONS,
@@ -188,6 +191,9 @@ def _check_response(status: int, body: bytes, path: str) -> bytes | None:
     if status == HTTPStatus.OK:
         return body
     if status == HTTPStatus.NOT_FOUND and _get_error_code(body, endpoint) == _NOT_FOUND_CODE:
+        detail = _format_error_detail(body, status)
+        if detail.startswith(": Workspace "):  # must not pass for a deleted model
+            raise RegistryRejected(f"MLflow reported{detail} Check the registry's workspace.")
         return None
     if HTTPStatus.MULTIPLE_CHOICES <= status < HTTPStatus.BAD_REQUEST:
         raise RegistryRejected(

@@ -8,6 +8,7 @@ from deployments.runner.polling import poll_target
 from deployments.status.health import assess_health
 from deployments.status.live_status import with_live_status
 from models_registry.models import Finding
+from releases.model_review.status_tags import write_status_tags
 from tests.deployments.executors.gitops.scenario import turn
 from tests.deployments.scenario import DeploymentScenario
 from tests.models_registry.scenario import RegistryScenario, register_trained_version
@@ -58,6 +59,11 @@ class AliasScenario:
     def tags(self, number):
         rows = self.fetch("model-versions/get", version=number)["model_version"].get("tags", [])
         return {row["key"]: row["value"] for row in rows}
+
+    def write_statuses(self):
+        """Do a worker's job, and return the status tags of the three versions."""
+        write_status_tags(self.lab.registry.pk)
+        return [self.tags(number).get("gatehouse") for number in (1, 2, 3)]
 
     def poll(self):
         """Sync the registry, read the target, and return the unresolved findings."""

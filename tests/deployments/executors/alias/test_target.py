@@ -5,8 +5,11 @@ import pytest
 from catalog.actions.create_environment import create_environment
 from catalog.errors import DomainError, InvalidState
 from deployments.actions.set_target import TargetSpec, set_target
+from deployments.executors.alias.executor import EXECUTOR
+from deployments.executors.port import PermanentError
 from models_registry.actions.set_environment_alias import set_environment_alias
-from models_registry.models import AliasOrder
+from models_registry.models import AliasOrder, Registry
+from models_registry.sync.alias_targets import find_version_obstacles
 from models_registry.sync.aliases import get_environment_alias, queue_alias_updates
 from models_registry.workers.registry_sync import apply_pending_alias_updates
 from tests import factories
@@ -74,3 +77,24 @@ def test_second_project_cannot_deploy_the_same_alias(team, standin):
     assert request.state == "blocked"
     assert "Another project deploys credit-risk" in str(request.blocking)
     assert "payments" not in str(request.blocking)
+
+
+def test_connection_test_and_sync_name_a_managed_service(team):
+    # As an earlier release stored it. Without a host and a secret, nothing can be contacted.
+    Registry.objects.update(tracking_url="databricks", credentials="payments.missing")
+    with pytest.raises(PermanentError, match="does not support MLflow on Databricks"):
+        EXECUTOR.test(team.ground.production.target)
+    assert "does not support MLflow on Databricks" in team.lab.sync().sentence
+
+
+@pytest.mark.parametrize(("workspace", "is_taken"), [("default", True), ("lending", False)])
+def test_alias_of_another_project_is_taken_only_in_its_workspace(
+    team, standin, workspace, is_taken
+):
+    standin.other_apis = {"/api/3.0/mlflow/server-info": {"workspaces_enabled": True}}
+    team.deploy(1)
+    other = RegistryScenario.make(standin.url, workspace=workspace)
+    other.sync()
+    production = other.project.environments.get(name="production")
+    versions = [other.version(team.name).artifact_version]
+    assert bool(find_version_obstacles(production, "champion", versions)) is is_taken

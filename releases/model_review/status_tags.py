@@ -1,0 +1,130 @@
+"""Write the status of each requested model version to a tag in MLflow.
+
+A sweep compares a digest of each model's change requests with the one that its tags reflect. No action
+has to report a change, so none can be missed, and a lost message only delays the tags.
+"""
+
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from typing import Final
+
+from django.contrib.postgres.aggregates import StringAgg
+from django.db.models import QuerySet, TextField, Value
+from django.db.models.functions import MD5, Coalesce, Concat
+from django.utils import timezone
+
+from catalog.models import Environment
+from common.leases import LeaseLost
+from models_registry.actions.track_status_tags import (
+    claim_status_tags,
+    finish_status_tags,
+    postpone_status_tags,
+    renew_status_tags,
+)
+from models_registry.clients.base import AliasRegistry, RegistryError, RegistryUnavailable
+from models_registry.clients.connection import connect
+from models_registry.models import RegisteredModel, Registry, StatusTagSync
+from models_registry.models.registry_kind import DEFAULT_KIND
+from models_registry.sync.identity import get_current_model_name
+from models_registry.sync.status_tags import (
+    LINK_TAG,
+    STATUS_TAG,
+    build_version_link,
+    owns_status_tags,
+)
+from releases.model_review.status import UNKNOWN, VersionStatus, load_version_statuses
+from releases.models import ChangeRequest
+
+NO_STATUS: Final = "not deployed"
+_NO_REQUESTS: Final = "none"
+
+
+def find_outdated_models(registries: QuerySet[Registry]) -> QuerySet[RegisteredModel]:
+    """Return the models whose tags are due to be compared."""
+    models = RegisteredModel.objects.filter(
+        registry__in=registries.filter(kind=DEFAULT_KIND), gone_at=None
+    ).exclude(status_tag_sync__due_at__gt=timezone.now())
+    rows = models.values_list(
+        "artifact",
+        Coalesce("status_tag_sync__fingerprint", Value(_NO_REQUESTS)),
+        "status_tag_sync__is_stale",
+    )
+    current = _compute_fingerprints([artifact for artifact, _, _ in rows])
+    outdated = [
+        artifact
+        for artifact, written, is_stale in rows
+        if is_stale or current.get(artifact, _NO_REQUESTS) != written
+    ]
+    return models.filter(artifact__in=outdated)
+
+
+def write_status_tags(registry_id: int) -> None:
+    """Update the outdated tags in a registry. Makes network calls."""
+    outdated = find_outdated_models(Registry.objects.read().filter(pk=registry_id))
+    for model in outdated.select_related("registry__project"):
+        if (row := claim_status_tags(model.pk)) is None:
+            continue
+        try:
+            finish_status_tags(row, _update_model(model, row))
+        except LeaseLost:
+            continue
+        except RegistryError as error:
+            postpone_status_tags(row, error)
+            if isinstance(error, RegistryUnavailable):
+                return
+
+
+def _compute_fingerprints(artifacts: Sequence[int]) -> dict[int, str]:
+    path = "release__items__artifact_version__artifact"
+    fields = ("number", "state", "state_since", "environment__name", "environment__retired_at")
+    text = StringAgg(Concat(*fields, output_field=TextField()), ",", order_by="number")
+    requests = ChangeRequest.objects.filter(**{f"{path}__in": artifacts}).order_by()
+    return dict(requests.values_list(path).annotate(fingerprint=MD5(text)))
+
+
+def _update_model(model: RegisteredModel, row: StatusTagSync) -> str:
+    """Write the tags, and return the fingerprint that they reflect."""
+    # Read first, so that a change during the update leaves the model outdated.
+    fingerprint = _compute_fingerprints([model.artifact_id]).get(model.artifact_id, _NO_REQUESTS)
+    environments = list(model.registry.project.environments.in_use().order_by("-position"))
+    statuses = load_version_statuses(model.artifact_id, environments)
+    _write_tags(model, {pk: _format_status(own, environments) for pk, own in statuses.items()}, row)
+    # An unknown state can be resolved without a change to any request.
+    is_unknown = any(
+        status.state == UNKNOWN for own in statuses.values() for status in own.values()
+    )
+    return "" if is_unknown else fingerprint
+
+
+def _format_status(
+    statuses: Mapping[int, VersionStatus], environments: Sequence[Environment]
+) -> str:
+    """Return a value such as ``awaiting approval (production); deployed (staging, test)``."""
+    names = defaultdict(list)
+    for environment in environments:
+        if status := statuses.get(environment.pk):
+            names[status.state.replace("_", " ")].append(environment.name)
+    return "; ".join(f"{state} ({', '.join(group)})" for state, group in names.items())
+
+
+def _write_tags(model: RegisteredModel, values: Mapping[int, str], row: StatusTagSync) -> None:
+    """Set the tags that differ. ``values`` has the statuses by artifact version ID."""
+    client = connect(model.registry)
+    if not isinstance(client, AliasRegistry) or not (name := get_current_model_name(client, model)):
+        return
+    remote = {
+        (version.number, version.created_at): version.tags for version in client.versions_of(name)
+    }
+    for version in model.versions.only("model", "number", "registered_at", "artifact_version"):
+        tags = remote.get((version.number, version.registered_at))
+        value = values.get(version.artifact_version_id or 0)
+        if tags is None or not (value or (STATUS_TAG in tags and owns_status_tags(version, tags))):
+            continue
+        # The link goes first, because it shows whose status this is.
+        for key, text in (
+            (LINK_TAG, build_version_link(version.pk)),
+            (STATUS_TAG, value or NO_STATUS),
+        ):
+            if tags.get(key) != text:
+                renew_status_tags(row)
+                client.set_version_tag(name, version.number, key, text)

@@ -1,0 +1,120 @@
+"""The tag that shows a version's status in MLflow."""
+
+import pytest
+from django.utils import timezone
+
+from deployments.actions.submit_manual_result import submit_manual_result
+from deployments.live_state.rollback import roll_back
+from models_registry.actions.request_sync import request_sync
+from models_registry.actions.track_status_tags import claim_status_tags
+from models_registry.models import Registry, StatusTagSync
+from releases.actions.reject import reject
+from releases.actions.withdraw import withdraw
+from releases.model_review.status_tags import find_outdated_models
+from tests import factories
+from tests.deployments.executors.gitops.scenario import turn
+from tests.deployments.scenario import run
+
+APPROVAL = {"name": "validation", "roles": ["validator"], "required": 1}
+DEPLOYED = "deployed (production)"
+
+
+def is_outdated():
+    return find_outdated_models(Registry.objects.read()).exists()
+
+
+def test_tag_follows_replacement_and_rollback(team):
+    assert not is_outdated()
+    team.deploy(1)
+    assert team.write_statuses() == [DEPLOYED, None, None]
+    team.deploy(2)
+    assert team.write_statuses() == ["replaced (production)", DEPLOYED, None]
+    turn(roll_back(team.ground.production, reason="Worse.", by=factories.person("priya")))
+    assert team.write_statuses() == [DEPLOYED, "rolled back (production)", None]
+    assert team.tags(1)["gatehouse.production.decision"] == "approved"
+    assert team.tags(1)["gatehouse.url"].endswith(
+        f"/model-versions/{team.lab.version(team.name).pk}/"
+    )
+
+
+def test_tag_follows_requests_in_every_environment(team):
+    ground, priya = team.ground, factories.person("priya")
+    viktor = factories.member("viktor", ground.project, "validator")
+    ground.set_executor("manual")
+    submit_manual_result(run(ground.request(team.version(1))).pk, result="succeeded", by=priya)
+    ground.policy("reviewed", ground.production, approvals=[APPROVAL])
+    ground.policy("closed", ground.staging, gates=[{"name": "card", "expression": "card.complete"}])
+    waiting = ground.asked(team.version(1), environment=ground.production)
+    blocked = ground.asked(team.version(2))
+    assert team.write_statuses() == [
+        "awaiting approval (production); deployed (staging)",
+        "blocked (staging)",
+        None,
+    ]
+    reject(waiting.number, statement_digest=waiting.statement.digest, comment="No.", by=viktor)
+    withdraw(blocked.number, by=priya)
+    withdraw(ground.asked(team.version(1)).number, by=priya)
+    assert team.write_statuses() == [
+        "rejected (production); deployed (staging)",
+        "withdrawn (staging)",
+        None,
+    ]
+
+
+def test_tags_cause_no_finding_event_or_loop(team, standin):
+    team.request(1)
+    team.write_statuses()
+    events = team.lab.events()
+    standin.calls.clear()
+    assert team.poll() == []
+    team.write_statuses()
+    team.lab.sync()
+    assert not is_outdated()
+    assert team.lab.events() == events
+    assert "set-tag" not in str(standin.calls)
+
+
+@pytest.mark.parametrize("status", [403, 503])
+def test_failed_write_is_retried_and_blocks_nothing(team, standin, client, status):
+    team.deploy(1)
+    standin.faults.append(lambda call, _: (status, b"{}") if "set-tag" in call else None)
+    assert team.write_statuses()[0] is None
+    assert (is_outdated(), team.poll(), team.lab.state.result) == (False, [], "succeeded")
+    client.force_login(team.ground.oskar)
+    assert "status tags in MLflow" in client.get(f"/model-registries/{team.lab.registry.pk}/").text
+    standin.faults.clear()
+    request_sync(team.lab.registry, by=team.ground.oskar)
+    assert team.write_statuses()[0] == DEPLOYED
+
+
+def test_work_of_a_dead_worker_is_resumed(team):
+    team.deploy(1)
+    claim_status_tags(team.lab.model(team.name).pk)
+    assert team.write_statuses()[0] is None
+    StatusTagSync.objects.update(due_at=timezone.now())
+    assert team.write_statuses()[0] == DEPLOYED
+
+
+def test_edited_and_copied_tags_are_corrected(team, anna):
+    team.deploy(1)
+    team.write_statuses()
+    tags = [{"key": key, "value": value} for key, value in team.tags(1).items()]
+    anna.call(
+        "POST", "model-versions/create", name=team.name, source="models:/credit-risk/1", tags=tags
+    )
+    anna.tag(team.name, 1, "gatehouse", "blocked")
+    anna.tag(team.name, 2, "gatehouse", DEPLOYED)
+    anna.tag(team.name, 3, "gatehouse", "another installation's")
+    anna.tag(team.name, 3, "gatehouse.url", "https://other.example/model-versions/1/")
+    team.lab.sync()
+    assert team.write_statuses() == [DEPLOYED, "not deployed", "another installation's"]
+    assert team.tags(4)["gatehouse"] == "not deployed"
+
+
+def test_new_model_with_the_same_name_is_not_tagged(team, anna):
+    team.deploy(1)
+    anna.delete_model(team.name)
+    anna.model(team.name)
+    for _ in range(3):
+        anna.version(team.name, source="s3://models/other")
+    assert team.write_statuses() == [None, None, None]

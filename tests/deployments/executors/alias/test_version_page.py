@@ -1,0 +1,58 @@
+"""The status, Deploy buttons and links on a model version's page."""
+
+import re
+
+import pytest
+
+from releases.actions.create_release import create_release
+from releases.actions.release_version import release_version
+from releases.models import ChangeRequest, Release
+from tests import factories
+from tests.deployments.executors.gitops.scenario import turn
+
+
+@pytest.fixture
+def url(team, client):
+    client.force_login(factories.member("dana", team.ground.project, "data-scientist"))
+    return f"/model-versions/{team.lab.version(team.name, 2).pk}/"
+
+
+def get_next_steps(response):
+    return re.findall(r'btn-primary"[^>]*>\s*([^<]*?)\s*<', response.text)
+
+
+def test_data_scientist_promotes_one_release(team, client, url):
+    team.ground.set_executor("alias")
+    for name in ("staging", "production"):
+        assert get_next_steps(client.get(url)) == [f"Deploy to {name}"]
+        first, again = (client.post(f"{url}deploy/", {"environment": name}) for _ in range(2))
+        request = ChangeRequest.objects.get(environment__name=name)
+        assert first.url == again.url == f"/change-requests/{request.label}/"
+        assert get_next_steps(client.get(url)) == [f"View {request.label}"]
+        turn(team.ground.complete_dry_run(request.number))
+    assert (Release.objects.get().version, team.champion) == ("credit-risk-2", 2)
+    assert "Deploy to" not in client.get(url).text
+
+
+def test_rejected_deploy_creates_no_release(team, client, url):
+    assert client.post(f"{url}deploy/", {"environment": "gone"}).status_code == 422
+    client.force_login(factories.person("vera"))
+    assert "Deploy to" not in client.get(url).text
+    assert client.post(f"{url}deploy/", {"environment": "staging"}).status_code == 403
+    assert not Release.objects.exists()
+
+
+def test_only_a_release_of_the_version_alone_is_reused(team):
+    ground, by = team.ground, factories.admin()
+    own = ground.sealed(team.version(1))
+    bundle = [team.version(2).pk, ground.version().pk]
+    create_release(ground.project, version="credit-risk-2", artifact_versions=bundle, by=by)
+    assert release_version(team.version(1), by=by) == own
+    assert release_version(team.version(2), by=by).version == "credit-risk-2_2"
+
+
+def test_pages_link_to_mlflow(team, client, url, standin):
+    link = f'href="{standin.url}/#/models/credit-risk'
+    assert f'{link}/versions/2"' in client.get(url).text
+    assert f'{link}/versions/2"' in client.get(f"/change-requests/{team.request(2).label}/").text
+    assert f'{link}"' in client.get(f"/models/{team.lab.model(team.name).pk}/", follow=True).text
