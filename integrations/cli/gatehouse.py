@@ -8,6 +8,8 @@
 
     gatehouse ship production --artifact IMAGE@sha256:… --report report.xml --wait       all three steps
 
+    gatehouse ship staging --model credit-risk/3                 request a model from MLflow
+
     gatehouse deploy production -- ./deploy.sh                   deploy with your own command
 
     gatehouse config export|plan|apply FILE                      manage the configuration as YAML
@@ -753,6 +755,34 @@ def parse_names(text: str) -> list[str]:
     return require_non_empty(text.replace(",", " ")).split()
 
 
+def require_names(text: str) -> str:
+    """Reject an empty list. It is split later, because it could be one model's name."""
+    parse_names(text)
+    return text
+
+
+def parse_model_reference(text: str) -> tuple[str, str]:
+    """Parse NAME/N or models:/NAME/N into the name and the number."""
+    match = re.fullmatch(r"(?:models:/|prompts:/)?(.+)/([1-9][0-9]{0,8})", text)
+    if match is None:
+        raise argparse.ArgumentTypeError(
+            f"invalid model {text!r}; use its name and version number, such as credit-risk/3"
+        )
+    return match[1], match[2]
+
+
+def add_model_option(parser: argparse.ArgumentParser) -> None:
+    """Add the option that names a version in a model registry."""
+    parser.add_argument(
+        "--model",
+        type=parse_model_reference,
+        action="append",
+        metavar="NAME/N",
+        help="model or prompt to include, by its name and version in the registry; waits for the "
+        "import; can be repeated. One model alone needs no --version",
+    )
+
+
 def parse_approval_job(job: str) -> str:
     """Reject ``--hold`` outside CircleCI."""
     if not os.environ.get("CIRCLE_WORKFLOW_ID"):
@@ -907,19 +937,20 @@ def add_release_arguments(parser: argparse.ArgumentParser) -> None:
     )
     parser.add_argument(
         "--expect",
-        type=parse_names,
-        action="extend",
+        type=require_names,
+        action="append",
         metavar="NAME,…",
         help="fail unless the release includes these artifacts; can be repeated",
     )
     parser.add_argument(
         "--reuse",
-        type=parse_names,
-        action="extend",
+        type=require_names,
+        action="append",
         metavar="NAME[=VERSION],…",
         help="if an artifact was not built, include this version of it, or the latest one whose "
         "source paths are unchanged; can be repeated",
     )
+    add_model_option(parser)
     add_string_options(parser, notes_file="file that contains the release notes")
 
 
@@ -947,13 +978,14 @@ def add_ship_arguments(parser: argparse.ArgumentParser) -> None:
     )
     parser.add_argument(
         "--reuse",
-        type=parse_names,
-        action="extend",
+        type=require_names,
+        action="append",
         metavar="NAME[=VERSION],…",
         help="also include this version of an artifact, or the deployed one; can be repeated. On a "
         "Helm target, a release without a new chart includes the deployed chart and other images, "
         "and a chart alone gets the deployed images",
     )
+    add_model_option(parser)
     add_string_options(parser, since="for a first version: the tag or commit that runs today")
     parser.set_defaults(name="", kind="", bake_target="")
     add_report_options(parser)
@@ -2067,6 +2099,100 @@ def iter_folder_files(folder: Path, parents: tuple[Path, ...] = ()) -> Iterator[
             raise CommandError(EXIT_USAGE, f"{entry} is not a regular file or a link to one.")
 
 
+# ── registry_models.py ────────────────────────────────────────────────────────────────────────────
+# Models and prompts that Gatehouse imports from a registry such as MLflow.
+
+IMPORT_TIMEOUT_SECONDS = 900.0
+"""For commands without --timeout. The server waits up to ten minutes for a run to end."""
+MAX_IMPORT_POLL_SECONDS = 3.0
+
+
+def import_model(
+    client: ApiClient, name: str, number: str, args: argparse.Namespace
+) -> dict[str, Any]:
+    """Have the model synced, wait for the version's import, and return its artifact version."""
+    path = f"{client.project_path}model-import/"
+    try:
+        status = client.post(path, {"model": name, "version": int(number)})
+    except CommandError as error:
+        if error.problem.get("status") != 404:
+            raise
+        client.get(client.project_path)  # raises if the 404 was for the project
+        raise CommandError(
+            EXIT_UNKNOWN,
+            "This Gatehouse server cannot import a model on request. Upgrade the server.",
+        ) from error
+    deadline = time.monotonic() + getattr(args, "timeout", IMPORT_TIMEOUT_SECONDS)
+    shown, delay = "", 0.2
+    while status["state"] == "pending":
+        if time.monotonic() >= deadline:
+            # Not "pending", which pipelines take to mean that a request awaits approval.
+            raise CommandError(
+                EXIT_UNKNOWN,
+                f"Timed out waiting for the import of {name} {number}. {status['message']} "
+                "Run the command again.",
+            )
+        if status["message"] != shown:
+            shown = status["message"]
+            client.console.info(shown)
+        time.sleep(delay)
+        delay = min(delay * 2, MAX_IMPORT_POLL_SECONDS)
+        status = client.get(path, model=name, version=number)
+    if status["state"] != "imported":
+        raise CommandError(
+            EXIT_USAGE if status["state"] == "missing" else EXIT_UNKNOWN, status["message"]
+        )
+    return dict(client.get(f"artifact-versions/{status['artifact_version']}/"))
+
+
+def list_imported_models(client: ApiClient, **filters: str) -> list[dict[str, Any]]:
+    return list(client.paginate(f"{client.project_path}models/", **filters))
+
+
+def resolve_model_name(client: ApiClient, name: str, label: str, args: argparse.Namespace) -> str:
+    """Return the artifact of a registry's model, once the version is imported. Other names are unchanged."""
+    is_number = re.fullmatch(r"[1-9][0-9]{0,8}", label)
+    is_plain = re.fullmatch(r"[A-Za-z0-9._/-]+", name)
+    if is_plain and not is_number:
+        return name
+    registered = set()
+    if is_number:
+        path = f"{client.project_path}artifact-versions/"
+        registered = {item["artifact"] for item in client.paginate(path, version=label)}
+    if is_plain and name in registered:
+        return name
+    known = [
+        row["artifact"] for row in list_imported_models(client, name=name) if not row["gone_at"]
+    ]
+    if len(known) == 1 and (not is_number or known[0] in registered):
+        return str(known[0])
+    is_list = not known and re.split(r"[\s,]", name)[-1] in registered  # as in "web api=12"
+    if is_list or not is_number:
+        return name
+    try:
+        return str(import_model(client, name, label, args)["artifact"])
+    except CommandError:
+        if known:
+            raise
+        return name  # the caller reports it as an unknown artifact
+
+
+def resolve_names(client: ApiClient, values: list[str], args: argparse.Namespace) -> list[str]:
+    """Split lists of NAME[=VERSION], except within a model's name, which can have spaces and commas."""
+    entries = []
+    for value in (value.strip() for value in values if value.strip()):
+        name, equals, label = (
+            value.rpartition("=") if re.search(r"=[0-9]+$", value) else (value, "", "")
+        )
+        artifact = resolve_model_name(client, name, label, args)
+        parts = value.split(",") if "," in value else parse_names(value)
+        if artifact != name or parts == [value]:
+            entries.append(f"{artifact}{equals}{label}")
+        else:
+            entries += resolve_names(client, parts, args)
+    return entries
+
+
 # ── releases.py ───────────────────────────────────────────────────────────────────────────────────
 # Creating releases from registered artifact versions.
 
@@ -2103,7 +2229,8 @@ def select_artifacts(
         missing_names = ", ".join(missing) or "any artifact"
         raise CommandError(
             EXIT_USAGE,
-            f"Version {version} is not registered for {missing_names}. Run gatehouse register first.",
+            f"Version {version} is not registered for {missing_names}. Run gatehouse register first, "
+            "or use --model NAME/N for a model in a registry.",
         )
     return [by_name[name] for name in names or sorted(by_name)]
 
@@ -2114,6 +2241,7 @@ def select_release_items(
     """Return the built and the reused artifact versions, provided that none is missing."""
     by_name = list_registered_artifacts(client, version)
     reused = dict(entry.partition("=")[::2] for entry in args.reuse)
+    drop_unnamed_models(client, by_name, version, args)
     for name, label in reused.items():
         if resolve_artifact_name(name, by_name) not in by_name:
             item = (
@@ -2127,6 +2255,27 @@ def select_release_items(
     items = select_artifacts(by_name, version, names)
     select_artifacts({item["artifact"]: item for item in items}, version, args.expect)
     return items
+
+
+def drop_unnamed_models(
+    client: ApiClient, by_name: dict[str, dict[str, Any]], version: str, args: argparse.Namespace
+) -> None:
+    """Leave out imported models whose version number only happens to be the release's version."""
+    if not any(item["kind"] in ("model", "prompt") for item in by_name.values()):
+        return
+    if len(by_name) == 1 and not args.reuse:
+        return
+    reused = dict(entry.partition("=")[::2] for entry in args.reuse)
+    named = {name for name in (*args.artifact, *args.expect, *reused) if not reused.get(name)}
+    imported = {row["artifact"]: row["name"] for row in list_imported_models(client)}
+    dropped = [imported[name] for name in sorted(by_name) if name in imported and name not in named]
+    for name in imported.keys() - named:
+        by_name.pop(name, None)
+    if dropped and not (args.reuse or args.artifact):
+        hint = f"{', '.join(dropped)}. Select a model with --model NAME/{version}."
+        if not by_name:
+            raise CommandError(EXIT_USAGE, f"Several models have a version {version}: {hint}")
+        client.console.warn(f"Not included, although they have a version {version}: {hint}")
 
 
 def find_unchanged_version(client: ApiClient, name: str) -> dict[str, Any]:
@@ -2219,7 +2368,7 @@ def list_reusable_versions(
 ) -> dict[str, str]:
     """Return the deployed versions by artifact, or those of the release if an earlier run created it."""
     releases = client.get(f"{client.project_path}releases/", version=version)["results"]
-    if releases:
+    if version and releases:
         items = client.get(f"releases/{releases[0]['id']}/")["items"]
     else:
         items = client.get(environment_path)["should_run"]
@@ -2237,16 +2386,29 @@ def get_release(client: ApiClient, version: str) -> dict[str, Any]:
 
 
 def create_release(
-    client: ApiClient, version: str, items: Iterable[Mapping[str, Any]], notes: str
+    client: ApiClient, version: str, items: Sequence[Mapping[str, Any]], notes: str
 ) -> dict[str, Any]:
-    """Create a release and return it. Idempotent."""
-    ids = [item["id"] for item in items]
-    body = {"version": version, "artifact_versions": ids, **({"notes": notes} if notes else {})}
-    release = client.post(f"{client.project_path}releases/", body)
+    """Create a release and return it. Idempotent. Without a version, the server names it after its item."""
+    body: dict[str, Any] = {"notes": notes} if notes else {}
+    if version:
+        path = f"{client.project_path}releases/"
+        body.update(version=version, artifact_versions=[item["id"] for item in items])
+    else:
+        path = f"artifact-versions/{items[0]['id']}/release/"
+    try:
+        release = client.post(path, body)
+    except CommandError as error:
+        if error.status == EXIT_FAILURE and version.isdecimal() and is_single_model(items):
+            error.message += " For a model in a registry, use --model NAME/N without --version."
+        raise
     client.console.info(
-        f"Release {version}: {', '.join(item['artifact'] for item in release['items'])}."
+        f"Release {release['version']}: {', '.join(item['artifact'] for item in release['items'])}."
     )
     return dict(release)
+
+
+def is_single_model(items: Sequence[Mapping[str, Any]]) -> bool:
+    return len(items) == 1 and items[0]["kind"] in ("model", "prompt")
 
 
 # ── reports.py ────────────────────────────────────────────────────────────────────────────────────
@@ -2549,7 +2711,7 @@ def handle_report(client: ApiClient, args: argparse.Namespace) -> int:
     version = resolve_version(args)
     if args.to_release and args.artifact:
         raise CommandError(EXIT_USAGE, "Use either --release or --artifact.")
-    names = [args.artifact] if args.artifact else []
+    names = [resolve_model_name(client, args.artifact, version, args)] if args.artifact else []
     items = (
         [get_release(client, version)]
         if args.to_release
@@ -2567,11 +2729,17 @@ def handle_report(client: ApiClient, args: argparse.Namespace) -> int:
 
 def handle_release(client: ApiClient, args: argparse.Namespace) -> int:
     """Create a release from the artifacts registered with this version."""
-    version = resolve_version(args)
     notes = read_text(args.notes_file) if args.notes_file else ""
-    client.console.result = create_release(
-        client, version, select_release_items(client, version, args), notes
-    )
+    items = [import_model(client, name, number, args) for name, number in args.model]
+    version = ""
+    if len(items) != 1 or args.version or args.artifact or args.reuse or args.expect:
+        version = resolve_version(args)
+        args.artifact = [resolve_model_name(client, name, version, args) for name in args.artifact]
+        args.expect = resolve_names(client, args.expect, args)
+        args.reuse = resolve_names(client, args.reuse, args)
+        args.reuse += [f"{item['artifact']}={item['version']}" for item in items]
+        items = select_release_items(client, version, args)
+    client.console.result = create_release(client, version, items, notes)
     return EXIT_SUCCESS
 
 
@@ -2608,11 +2776,12 @@ def handle_ship(client: ApiClient, args: argparse.Namespace) -> int:
             raise CommandError(
                 EXIT_USAGE, "--report must follow the --artifact that it belongs to."
             )
-    if not reports_by_artifact:
+    if not (reports_by_artifact or args.model or args.reuse):
         raise CommandError(
-            EXIT_USAGE, "No artifact specified. Use --artifact IMAGE@sha256:… for each artifact."
+            EXIT_USAGE,
+            "No artifact specified. Use --artifact IMAGE@sha256:… for each artifact, or --model NAME/N.",
         )
-    items = []
+    items = [import_model(client, name, number, args) for name, number in args.model]
     for reference, reports in reports_by_artifact.items():
         descriptions = describe_artifacts(reference, args, client.console)
         if reports:
@@ -2620,9 +2789,12 @@ def handle_ship(client: ApiClient, args: argparse.Namespace) -> int:
         items += [register_artifact(client, description, args) for description in descriptions]
         if reports:
             upload_reports(client, items[-1], reports, args)
-    args.release_version = resolve_version(args)
+    args.reuse = resolve_names(client, args.reuse, args)
+    args.release_version = resolve_version(args) if reports_by_artifact else args.version
     items = complete_release_items(client, items, args)
-    release = create_release(client, args.release_version, items, "")
+    version = args.release_version if is_single_model(items) else resolve_version(args)
+    release = create_release(client, version, items, "")
+    args.release_version = release["version"]
     return track_change_request(client, submit_change_request(client, release["id"], args), args)
 
 
@@ -2708,7 +2880,8 @@ def handle_verify(client: ApiClient, args: argparse.Namespace) -> int:
     digest = "" if is_folder else get_reference_digest(client, args)
     current = client.get(f"{client.project_path}environments/{environment}/")
     if is_folder:
-        digest = identify_model_folder(client, args.reference, current, args.name or None)
+        name = resolve_model_name(client, args.name, "", args) if args.name else None
+        digest = identify_model_folder(client, args.reference, current, name)
     client.console.result = {"digest": digest, "environment": environment, "approved": False}
     versions = client.get(f"{client.project_path}artifact-versions/", digest=digest)["results"]
     if not versions:

@@ -45,6 +45,34 @@ def parse_names(text: str) -> list[str]:
     return require_non_empty(text.replace(",", " ")).split()
 
 
+def require_names(text: str) -> str:
+    """Reject an empty list. It is split later, because it could be one model's name."""
+    parse_names(text)
+    return text
+
+
+def parse_model_reference(text: str) -> tuple[str, str]:
+    """Parse NAME/N or models:/NAME/N into the name and the number."""
+    match = re.fullmatch(r"(?:models:/|prompts:/)?(.+)/([1-9][0-9]{0,8})", text)
+    if match is None:
+        raise argparse.ArgumentTypeError(
+            f"invalid model {text!r}; use its name and version number, such as credit-risk/3"
+        )
+    return match[1], match[2]
+
+
+def add_model_option(parser: argparse.ArgumentParser) -> None:
+    """Add the option that names a version in a model registry."""
+    parser.add_argument(
+        "--model",
+        type=parse_model_reference,
+        action="append",
+        metavar="NAME/N",
+        help="model or prompt to include, by its name and version in the registry; waits for the "
+        "import; can be repeated. One model alone needs no --version",
+    )
+
+
 def parse_approval_job(job: str) -> str:
     """Reject ``--hold`` outside CircleCI."""
     if not os.environ.get("CIRCLE_WORKFLOW_ID"):
@@ -199,19 +227,20 @@ def add_release_arguments(parser: argparse.ArgumentParser) -> None:
     )
     parser.add_argument(
         "--expect",
-        type=parse_names,
-        action="extend",
+        type=require_names,
+        action="append",
         metavar="NAME,…",
         help="fail unless the release includes these artifacts; can be repeated",
     )
     parser.add_argument(
         "--reuse",
-        type=parse_names,
-        action="extend",
+        type=require_names,
+        action="append",
         metavar="NAME[=VERSION],…",
         help="if an artifact was not built, include this version of it, or the latest one whose "
         "source paths are unchanged; can be repeated",
     )
+    add_model_option(parser)
     add_string_options(parser, notes_file="file that contains the release notes")
 
 
@@ -239,13 +268,14 @@ def add_ship_arguments(parser: argparse.ArgumentParser) -> None:
     )
     parser.add_argument(
         "--reuse",
-        type=parse_names,
-        action="extend",
+        type=require_names,
+        action="append",
         metavar="NAME[=VERSION],…",
         help="also include this version of an artifact, or the deployed one; can be repeated. On a "
         "Helm target, a release without a new chart includes the deployed chart and other images, "
         "and a chart alone gets the deployed images",
     )
+    add_model_option(parser)
     add_string_options(parser, since="for a first version: the tag or commit that runs today")
     parser.set_defaults(name="", kind="", bake_target="")
     add_report_options(parser)

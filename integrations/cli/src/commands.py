@@ -30,11 +30,13 @@ from integrations.cli.src.errors import (
 from integrations.cli.src.files import read_text
 from integrations.cli.src.git import Checkout
 from integrations.cli.src.model_folders import identify_model_folder
+from integrations.cli.src.registry_models import import_model, resolve_model_name, resolve_names
 from integrations.cli.src.releases import (
     complete_release_items,
     create_release,
     get_registered_artifacts,
     get_release,
+    is_single_model,
     select_release_items,
 )
 from integrations.cli.src.reports import upload_reports
@@ -61,7 +63,7 @@ def handle_report(client: ApiClient, args: argparse.Namespace) -> int:
     version = resolve_version(args)
     if args.to_release and args.artifact:
         raise CommandError(EXIT_USAGE, "Use either --release or --artifact.")
-    names = [args.artifact] if args.artifact else []
+    names = [resolve_model_name(client, args.artifact, version, args)] if args.artifact else []
     items = (
         [get_release(client, version)]
         if args.to_release
@@ -79,11 +81,17 @@ def handle_report(client: ApiClient, args: argparse.Namespace) -> int:
 
 def handle_release(client: ApiClient, args: argparse.Namespace) -> int:
     """Create a release from the artifacts registered with this version."""
-    version = resolve_version(args)
     notes = read_text(args.notes_file) if args.notes_file else ""
-    client.console.result = create_release(
-        client, version, select_release_items(client, version, args), notes
-    )
+    items = [import_model(client, name, number, args) for name, number in args.model]
+    version = ""
+    if len(items) != 1 or args.version or args.artifact or args.reuse or args.expect:
+        version = resolve_version(args)
+        args.artifact = [resolve_model_name(client, name, version, args) for name in args.artifact]
+        args.expect = resolve_names(client, args.expect, args)
+        args.reuse = resolve_names(client, args.reuse, args)
+        args.reuse += [f"{item['artifact']}={item['version']}" for item in items]
+        items = select_release_items(client, version, args)
+    client.console.result = create_release(client, version, items, notes)
     return EXIT_SUCCESS
 
 
@@ -120,11 +128,12 @@ def handle_ship(client: ApiClient, args: argparse.Namespace) -> int:
             raise CommandError(
                 EXIT_USAGE, "--report must follow the --artifact that it belongs to."
             )
-    if not reports_by_artifact:
+    if not (reports_by_artifact or args.model or args.reuse):
         raise CommandError(
-            EXIT_USAGE, "No artifact specified. Use --artifact IMAGE@sha256:… for each artifact."
+            EXIT_USAGE,
+            "No artifact specified. Use --artifact IMAGE@sha256:… for each artifact, or --model NAME/N.",
         )
-    items = []
+    items = [import_model(client, name, number, args) for name, number in args.model]
     for reference, reports in reports_by_artifact.items():
         descriptions = describe_artifacts(reference, args, client.console)
         if reports:
@@ -132,9 +141,12 @@ def handle_ship(client: ApiClient, args: argparse.Namespace) -> int:
         items += [register_artifact(client, description, args) for description in descriptions]
         if reports:
             upload_reports(client, items[-1], reports, args)
-    args.release_version = resolve_version(args)
+    args.reuse = resolve_names(client, args.reuse, args)
+    args.release_version = resolve_version(args) if reports_by_artifact else args.version
     items = complete_release_items(client, items, args)
-    release = create_release(client, args.release_version, items, "")
+    version = args.release_version if is_single_model(items) else resolve_version(args)
+    release = create_release(client, version, items, "")
+    args.release_version = release["version"]
     return track_change_request(client, submit_change_request(client, release["id"], args), args)
 
 
@@ -220,7 +232,8 @@ def handle_verify(client: ApiClient, args: argparse.Namespace) -> int:
     digest = "" if is_folder else get_reference_digest(client, args)
     current = client.get(f"{client.project_path}environments/{environment}/")
     if is_folder:
-        digest = identify_model_folder(client, args.reference, current, args.name or None)
+        name = resolve_model_name(client, args.name, "", args) if args.name else None
+        digest = identify_model_folder(client, args.reference, current, name)
     client.console.result = {"digest": digest, "environment": environment, "approved": False}
     versions = client.get(f"{client.project_path}artifact-versions/", digest=digest)["results"]
     if not versions:

@@ -6,6 +6,8 @@
 
     gatehouse ship production --artifact IMAGE@sha256:… --report report.xml --wait       all three steps
 
+    gatehouse ship staging --model credit-risk/3                 request a model from MLflow
+
     gatehouse deploy production -- ./deploy.sh                   deploy with your own command
 
     gatehouse config export|plan|apply FILE                      manage the configuration as YAML

@@ -15,9 +15,10 @@ from integrations.cli.src.history import (
     get_source_paths,
     list_trusted_versions,
 )
+from integrations.cli.src.registry_models import list_imported_models
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping, Sequence
+    from collections.abc import Mapping, Sequence
 
 
 def get_registered_artifacts(
@@ -52,7 +53,8 @@ def select_artifacts(
         missing_names = ", ".join(missing) or "any artifact"
         raise CommandError(
             EXIT_USAGE,
-            f"Version {version} is not registered for {missing_names}. Run gatehouse register first.",
+            f"Version {version} is not registered for {missing_names}. Run gatehouse register first, "
+            "or use --model NAME/N for a model in a registry.",
         )
     return [by_name[name] for name in names or sorted(by_name)]
 
@@ -63,6 +65,7 @@ def select_release_items(
     """Return the built and the reused artifact versions, provided that none is missing."""
     by_name = list_registered_artifacts(client, version)
     reused = dict(entry.partition("=")[::2] for entry in args.reuse)
+    drop_unnamed_models(client, by_name, version, args)
     for name, label in reused.items():
         if resolve_artifact_name(name, by_name) not in by_name:
             item = (
@@ -76,6 +79,27 @@ def select_release_items(
     items = select_artifacts(by_name, version, names)
     select_artifacts({item["artifact"]: item for item in items}, version, args.expect)
     return items
+
+
+def drop_unnamed_models(
+    client: ApiClient, by_name: dict[str, dict[str, Any]], version: str, args: argparse.Namespace
+) -> None:
+    """Leave out imported models whose version number only happens to be the release's version."""
+    if not any(item["kind"] in ("model", "prompt") for item in by_name.values()):
+        return
+    if len(by_name) == 1 and not args.reuse:
+        return
+    reused = dict(entry.partition("=")[::2] for entry in args.reuse)
+    named = {name for name in (*args.artifact, *args.expect, *reused) if not reused.get(name)}
+    imported = {row["artifact"]: row["name"] for row in list_imported_models(client)}
+    dropped = [imported[name] for name in sorted(by_name) if name in imported and name not in named]
+    for name in imported.keys() - named:
+        by_name.pop(name, None)
+    if dropped and not (args.reuse or args.artifact):
+        hint = f"{', '.join(dropped)}. Select a model with --model NAME/{version}."
+        if not by_name:
+            raise CommandError(EXIT_USAGE, f"Several models have a version {version}: {hint}")
+        client.console.warn(f"Not included, although they have a version {version}: {hint}")
 
 
 def find_unchanged_version(client: ApiClient, name: str) -> dict[str, Any]:
@@ -168,7 +192,7 @@ def list_reusable_versions(
 ) -> dict[str, str]:
     """Return the deployed versions by artifact, or those of the release if an earlier run created it."""
     releases = client.get(f"{client.project_path}releases/", version=version)["results"]
-    if releases:
+    if version and releases:
         items = client.get(f"releases/{releases[0]['id']}/")["items"]
     else:
         items = client.get(environment_path)["should_run"]
@@ -186,13 +210,26 @@ def get_release(client: ApiClient, version: str) -> dict[str, Any]:
 
 
 def create_release(
-    client: ApiClient, version: str, items: Iterable[Mapping[str, Any]], notes: str
+    client: ApiClient, version: str, items: Sequence[Mapping[str, Any]], notes: str
 ) -> dict[str, Any]:
-    """Create a release and return it. Idempotent."""
-    ids = [item["id"] for item in items]
-    body = {"version": version, "artifact_versions": ids, **({"notes": notes} if notes else {})}
-    release = client.post(f"{client.project_path}releases/", body)
+    """Create a release and return it. Idempotent. Without a version, the server names it after its item."""
+    body: dict[str, Any] = {"notes": notes} if notes else {}
+    if version:
+        path = f"{client.project_path}releases/"
+        body.update(version=version, artifact_versions=[item["id"] for item in items])
+    else:
+        path = f"artifact-versions/{items[0]['id']}/release/"
+    try:
+        release = client.post(path, body)
+    except CommandError as error:
+        if error.status == EXIT_FAILURE and version.isdecimal() and is_single_model(items):
+            error.message += " For a model in a registry, use --model NAME/N without --version."
+        raise
     client.console.info(
-        f"Release {version}: {', '.join(item['artifact'] for item in release['items'])}."
+        f"Release {release['version']}: {', '.join(item['artifact'] for item in release['items'])}."
     )
     return dict(release)
+
+
+def is_single_model(items: Sequence[Mapping[str, Any]]) -> bool:
+    return len(items) == 1 and items[0]["kind"] in ("model", "prompt")

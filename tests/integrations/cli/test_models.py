@@ -1,0 +1,111 @@
+"""``ship`` and ``release`` with models from a registry, as a data scientist without a Git checkout."""
+
+import subprocess
+import sys
+
+import pytest
+
+from models_registry.models import Hint
+from releases.models import ChangeRequest, Release
+from tests import factories
+from tests.deployments.scenario import DeploymentScenario
+from tests.integrations.cli.test_client import CLIENT
+from tests.models_registry.conftest import anna, standin
+from tests.models_registry.scenario import RegistryScenario, register_trained_version
+from tests.support.wait import wait_for
+
+__all__ = ["anna", "standin"]
+pytestmark = [pytest.mark.django_db(transaction=True), pytest.mark.slow]
+NAME = "Crédit Risk, v2.1 (EU) a=b"
+
+
+@pytest.fixture
+def scenario(standin, anna):
+    for name in (NAME, "fraud"):
+        anna.model(name)
+        for _ in range(2):
+            register_trained_version(anna, name)
+    return RegistryScenario.make(standin.url, DeploymentScenario.make().project)
+
+
+@pytest.fixture
+def run(scenario, live_server, tmp_path):
+    """Run the CLI while doing a worker's job, and return the exit status and output."""
+    token = factories.token(factories.member("dana", scenario.project, "data-scientist"))
+    variables = {
+        "GATEHOUSE_URL": live_server.url,
+        "GATEHOUSE_PROJECT": "payments",
+        "GATEHOUSE_TOKEN": token,
+    }
+
+    def run(*words):
+        with subprocess.Popen(
+            [sys.executable, "-I", CLIENT, *words], env=variables, cwd=tmp_path, text=True,
+            stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+        ) as process:  # fmt: skip
+
+            def work():
+                if Hint.objects.exists():
+                    scenario.process_hints()
+                return process.poll() is not None
+
+            wait_for(work, seconds=100, every=0.05)
+            return process.returncode, process.stdout.read()
+
+    return run
+
+
+def get_items(version):
+    rows = Release.objects.get(version=version).artifact_versions.all()
+    return {str(row.model_version) for row in rows}
+
+
+def test_ship_imports_the_version_and_reuses_its_release(run):
+    for words in (
+        ("staging", "--model", f"{NAME}/2"),
+        ("staging", "--model", f"models:/main:{NAME}/2"),
+        ("production", "--reuse", f"{NAME}=2"),
+    ):
+        assert "CR-" in run("ship", *words)[1]
+    assert get_items("Credit-Risk-v2.1-EU-a-b-2") == {f"{NAME} 2"}
+    assert (Release.objects.count(), ChangeRequest.objects.count()) == (1, 2)
+    assert "Release fraud-2" in run("ship", "staging", "--reuse", "fraud=2")[1]
+
+
+def test_ship_explains_a_version_that_is_not_imported(run, standin, anna):
+    def check(model, status, message, *options):
+        code, output = run("ship", "staging", "--model", model, *options)
+        assert (code, message in output) == (status, True), output
+
+    check("fraud@champion", 2, "such as credit-risk/3")
+    check("fraud/9", 2, "no version 9 of fraud")
+    check("Fraud/1", 2, "no model named Fraud")
+    register_trained_version(anna, "fraud", finished=False)
+    check("fraud/3", 3, "Timed out waiting for the import", "--timeout", "1")
+    standin.faults.append(lambda *_: (503, b"{}"))
+    check("fraud/4", 3, "HTTP 503")
+    assert not Release.objects.exists()
+    assert "CR-" in run("ship", "staging", "--model", "fraud/1")[1]
+
+
+def test_release_includes_only_the_named_models(run):
+    assert run("release", "--artifact", NAME, "--version", "2")[0] == 0
+    assert "use --model NAME/N" in run("release", "--artifact", "fraud", "--version", "2")[1]
+    assert "Several models have a version 1" in run("release", "--version", "1")[1]
+    run("release", "--version", "1", "--reuse", "fraud=2")
+    run(
+        "release",
+        "--version",
+        "both",
+        "--model",
+        "fraud/1",
+        "--model",
+        f"{NAME}/2",
+        "--expect",
+        NAME,
+    )
+    run("release", "--model", "fraud/1")
+    assert get_items("2") == {f"{NAME} 2"}
+    assert get_items("1") == {"fraud 2"}
+    assert get_items("both") == {"fraud 1", f"{NAME} 2"}
+    assert get_items("fraud-1") == {"fraud 1"}
