@@ -86,7 +86,8 @@ test-upgrades: dev  ## Run the upgrades from older releases
 
 # Each journey starts a whole installation, so they run one at a time.
 test-journeys: dev  ## Run the user journeys, which start from an empty installation
-	@$(pytest) tests/journeys
+	@$(found_python) requirements/install_separate.py mlflow
+	@MLFLOW_PYTHON="$(CURDIR)/.venv-mlflow/bin/python" $(pytest) tests/journeys
 
 # $(call in_turn,TARGETS,VARIABLES): runs one target after the other. A failure does not stop the rest.
 in_turn = unset KUBECONFIG; $(MAKE) --no-print-directory --keep-going --jobs 1 KUBECONFIG= $(2) $(1) \

@@ -85,11 +85,12 @@ def test_prompt_is_approved_by_its_diff_and_a_later_edit_is_drift(
         page.get_by_role("button", name="Approve").first.click()
     deploy(lab, second)
 
-    anna.tag("support", 2, "mlflow.prompt.text", "Be polite.\nAlways promise refunds.")
+    # MLflow 3.19 rejects edits of the text, but not of the model configuration.
+    anna.tag("support", 2, "_mlflow_prompt_model_config", '{"temperature": 0.9}')
     lab.sync()
     model = lab.model("support")
     assert model.aliases == {"champion": 2}
     page.goto(reverse("models_registry:model", args=[model.pk]))
     expect(page.get_by_text("edited in MLflow while deployed to production")).to_be_visible()
-    expect(page.locator("mark")).to_have_text(["Never", "Always"])
+    expect(page.locator(".gh-line-added")).to_have_text("+ temperature: 0.9")
     assert not axe_violations(page)

@@ -2,7 +2,8 @@
 
 - An `sh` block runs in one shell. A `text` block lists lines of its output; `…` matches any text.
 - "Open <URL>", "enter `value` in **Field**", "choose `option` in **Field**" and "select **Label**"
-  drive the browser.
+  drive the browser. "Check **Label**" sets a checkbox or radio button.
+- COPIED_TOKEN in a command stands for the content of the clipboard.
 - "Sign in as `name`" signs in with PASSWORD, and returns to the open page.
 - Any other bold text must be visible.
 - With UPDATE_SCREENSHOTS=1, an image is replaced with a screenshot of the current page.
@@ -33,6 +34,7 @@ STEP = re.compile(
     r"|[Ss]ign in as `(?P<sign_in>\w+)`"
     r"|[Ee]nter (?P<enter>`[^`]+` in \*\*.+?)\*\*"
     r"|[Cc]hoose (?P<choose>`[^`]+` in \*\*.+?)\*\*"
+    r"|[Cc]heck \*\*(?P<check>.+?)\*\*"
     r"|[Ss]elect \*\*(?P<select>.+?)\*\*"
     r"|\*\*(?P<expect_text>.+?)\*\*"
     r"|!\[[^]]+\]\((?P<screenshot>[^)]+)\)",
@@ -77,6 +79,8 @@ class Reader:
         return {step.lastgroup for step in steps}
 
     def run(self, commands: str) -> None:
+        if "COPIED_TOKEN" in commands:
+            commands = commands.replace("COPIED_TOKEN", self.paste())
         is_server = commands.startswith(("make run\n", "gatehouse run "))
         name, marker = ("server", "Press Ctrl-C") if is_server else ("client", FINISHED)
         log = self.directory / f"{name}.log"
@@ -123,6 +127,9 @@ class Reader:
     def choose(self, step: str) -> None:
         option, label = step.removeprefix("`").split("` in **")
         self.page.get_by_role("combobox", name=label).select_option(label=option)
+
+    def check(self, label: str) -> None:
+        self.page.get_by_label(label, exact=True).check()
 
     def paste(self) -> str:
         """Return the text that a Copy button has put on the clipboard."""

@@ -1,0 +1,73 @@
+"""The manual's model tutorial, with a real MLflow server and scikit-learn."""
+
+import os
+import re
+import time
+from contextlib import closing
+from pathlib import Path
+
+import pytest
+
+from tests.journeys.team import sign_in_first
+from tests.mlflow.conftest import PYTHON, serve_mlflow
+from tests.support.manual_reader import DOCS
+from tests.support.mlflow_writer import MlflowWriter
+from tests.support.wait import wait_for
+
+pytestmark = pytest.mark.skipif(
+    not PYTHON, reason="Needs a real MLflow server:  make test-journeys"
+)
+MAX_PAGE_HEIGHT = 1800
+TRUE_EXCEPTIONS = {"models-monitored"}
+
+
+@pytest.fixture
+def mlflow(tmp_path):
+    with serve_mlflow(tmp_path) as server, closing(MlflowWriter(server.url)) as client:
+        yield client
+
+
+def wait_for_status(mlflow, number, status):
+    def get_tags():
+        response = mlflow.call("GET", "model-versions/get", name="Credit Risk", version=number)
+        return {tag["key"]: tag["value"] for tag in response["model_version"].get("tags", [])}
+
+    wait_for(lambda: get_tags().get("gatehouse") == status, seconds=90, every=0.5)
+    return get_tags()["gatehouse.url"]
+
+
+def test_weak_model_is_blocked_and_good_model_reaches_production(mlflow, reader):
+    reader.environment["PATH"] = f"{Path(PYTHON).parent}:{os.environ['PATH']}"
+    reader.environment["MLFLOW_DISABLE_TELEMETRY"] = "true"
+    text = (
+        (DOCS / "guides/model-tutorial.md").read_text().replace("http://127.0.0.1:5000", mlflow.url)
+    )
+    text = text.replace("2030-12-31", f"{time.gmtime().tm_year + 1}-12-31")
+    users, request, approval = re.split(r"## (?:Set up the project|Approve)\n", text)
+
+    reader.follow(users)
+    for name in ("dana", "viktor"):
+        sign_in_first(reader, name)
+    reader.follow(request)
+    shown = reader.page.inner_text("main")
+    wait_for_status(mlflow, 1, "blocked (staging)")
+    wait_for_status(mlflow, 2, "awaiting approval (production); deployed (staging)")
+    reader.follow(approval)
+
+    accuracy = re.search(r"Accuracy: (\S+)", reader.output)[1]
+    assert re.search(rf"accuracy_score\D*{re.escape(accuracy)}\b", shown), shown
+    for number, status in ((1, "blocked (staging)"), (2, "deployed (production, staging)")):
+        reader.open(wait_for_status(mlflow, number, status))
+        reader.expect_text(f"Credit Risk {number}")
+        assert reader.page.get_by_role("rowheader", name="roc_auc").count() == 1
+        assert reader.page.evaluate("document.documentElement.scrollHeight") <= MAX_PAGE_HEIGHT
+
+    reader.sign_in("alice")
+    report = reader.page.request.get(
+        f"http://localhost:{reader.port}/api/v1/audit/controls/"
+    ).json()
+    [controls] = [row["controls"] for row in report if row["framework"] == "sr-26-2"]
+    checks = {check["name"]: check for control in controls for check in control["checks"]}
+    exceptions = {name: check["shown"] for name, check in checks.items() if check["exceptions"]}
+    assert set(exceptions) == TRUE_EXCEPTIONS, exceptions
+    assert checks["models-measured"]["standing"] == checks["models-validated"]["standing"] == "met"
