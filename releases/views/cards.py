@@ -34,7 +34,12 @@ from releases.forms.cards import (
 )
 from releases.forms.table_field import ADD_ROW_BUTTON, apply_row_button
 from releases.model_review.cards.card_state import get_missing_revision_fields
-from releases.model_review.cards.content import OWNER_TITLE, RISK_TIER_TITLE, diff_card_content
+from releases.model_review.cards.content import (
+    OWNER_TITLE,
+    RISK_TIER_TITLE,
+    diff_card_content,
+    diff_card_metrics,
+)
 from releases.model_review.cards.display import (
     build_card_groups,
     describe_card_import,
@@ -455,8 +460,10 @@ def _describe_unreviewed_changes(card: ModelCard, revision: CardRevision) -> dic
     baseline = find_review_baseline(card)
     if baseline is None:
         return None
+    old, new = baseline.content, revision.content
     return {
-        "rows": list(diff_card_content(baseline.content, revision.content)),
+        "rows": list(diff_card_content(old | {"metrics": []}, new | {"metrics": []})),
+        "metrics": diff_card_metrics(old, new),
         "people": _diff_ownership(baseline, revision),
         "old_label": f"Version {baseline.card.artifact_version.version}, revision {baseline.number}",
     }

@@ -49,13 +49,13 @@ def test_weak_model_is_blocked_and_good_model_reaches_production(mlflow, reader)
     for name in ("dana", "viktor"):
         sign_in_first(reader, name)
     reader.follow(request)
-    shown = reader.page.inner_text("main")
+    shown = reader.page.get_by_role("row", name="accuracy_score").first.inner_text()
     wait_for_status(mlflow, 1, "blocked (staging)")
     wait_for_status(mlflow, 2, "awaiting approval (production); deployed (staging)")
     reader.follow(approval)
 
     accuracy = re.search(r"Accuracy: (\S+)", reader.output)[1]
-    assert re.search(rf"accuracy_score\D*{re.escape(accuracy)}\b", shown), shown
+    assert accuracy in shown.split()
     for number, status in ((1, "blocked (staging)"), (2, "deployed (production, staging)")):
         reader.open(wait_for_status(mlflow, number, status))
         reader.expect_text(f"Credit Risk {number}")

@@ -99,6 +99,28 @@ def diff_card_content(old: Mapping[str, Any], new: Mapping[str, Any]) -> Iterato
             yield FieldDifference(field.title, change, "\n".join(removed), "\n".join(added))
 
 
+def diff_card_metrics(
+    old: Mapping[str, Any], new: Mapping[str, Any]
+) -> list[tuple[str, str, str, str]]:
+    """Return the name, slice, old value and new value of each metric that differs."""
+    before, after = _index_metrics(old), _index_metrics(new)
+    return [
+        (*key, "; ".join(before.get(key, ())), "; ".join(after.get(key, ())))
+        for key in after | before
+        if before.get(key) != after.get(key)
+    ]
+
+
+def _index_metrics(content: Mapping[str, Any]) -> dict[tuple[str, str], list[str]]:
+    values: dict[tuple[str, str], list[str]] = {}
+    for row in content.get("metrics", ()):
+        value = row.get("value", "")
+        if row.get("low") or row.get("high"):
+            value += f" ({row.get('low', '?')} to {row.get('high', '?')})"
+        values.setdefault((row["type"], row.get("slice", "")), []).append(value)
+    return values
+
+
 def format_card_row(field: CardField, row: Mapping[str, str]) -> str:
     """Format a row as one line, such as ``auc · value: 0.8 · slice: age=18-30``."""
     first, *others = field.columns

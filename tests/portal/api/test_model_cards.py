@@ -173,4 +173,5 @@ def test_next_card_starts_from_the_previous_one_and_is_reviewed_as_a_diff(world,
     changes = client.get(path).text.partition('id="changes"')[2].partition("<details")[0]
     assert "Never reviewed" in changes
     assert "Slower by 2 ms" in changes
+    assert "0.769 (0.75 to 0.79)" in changes
     assert "Mortgages" not in changes
