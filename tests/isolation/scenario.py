@@ -73,6 +73,7 @@ from models_registry.models import (
     FindingKind,
     Hint,
     ModelVersion,
+    StatusTagSync,
     Sync,
     WebhookDelivery,
 )
@@ -266,6 +267,7 @@ def plant_models(world):
     )
     Sync.objects.update(sentence=TEXT)
     Hint.objects.create(registry=registry, model_name=MODEL)
+    StatusTagSync.objects.create(model=registry.models.get(name=MODEL), error=TEXT)
     WebhookDelivery.objects.create(registry=registry, delivery_id=MARKER)
     EnvironmentAlias.objects.create(environment=world.staging, alias=MARKER)
     AliasOrder.objects.create(

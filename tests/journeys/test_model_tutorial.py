@@ -18,7 +18,8 @@ pytestmark = pytest.mark.skipif(
     not PYTHON, reason="Needs a real MLflow server:  make test-journeys"
 )
 MAX_PAGE_HEIGHT = 1800
-TRUE_EXCEPTIONS = {"models-monitored"}
+TRUE_EXCEPTIONS = {"models-monitored", "policies-activated-by-others"}
+"""The tutorial adds no monitoring, and Alice activates the policies that she wrote."""
 
 
 @pytest.fixture

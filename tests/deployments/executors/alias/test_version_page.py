@@ -9,6 +9,7 @@ from releases.actions.release_version import release_version
 from releases.models import ChangeRequest, Release
 from tests import factories
 from tests.deployments.executors.gitops.scenario import turn
+from tests.guarantees.inputs.responsibility import is_excluded, shows_responsibility
 
 
 @pytest.fixture
@@ -56,3 +57,12 @@ def test_pages_link_to_mlflow(team, client, url, standin):
     assert f'{link}/versions/2"' in client.get(url).text
     assert f'{link}/versions/2"' in client.get(f"/change-requests/{team.request(2).label}/").text
     assert f'{link}"' in client.get(f"/models/{team.lab.model(team.name).pk}/", follow=True).text
+
+
+@shows_responsibility("release_version")
+def test_creator_of_a_reused_release_cannot_approve_it(team):
+    ground = team.ground
+    dana = factories.member("dana", ground.project, "data-scientist")
+    ground.policy("peer", approvals=[{"name": "peer", "roles": ["data-scientist"], "required": 1}])
+    release = release_version(team.version(1), by=dana)
+    assert is_excluded(dana, ground.asked(release=release, environment=ground.production))
