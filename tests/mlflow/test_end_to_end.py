@@ -222,8 +222,8 @@ def test_model_is_deployed_from_mlflow_to_kserve_and_alias_is_updated(
     second = wait_for_import(2)
     page.reload()
     page.get_by_role("link", name=re.compile(r"^(version )?2$", re.IGNORECASE)).click()
-    comparison = page.locator("#comparison")
-    expect(comparison).to_contain_text(re.compile("auc.*better", re.DOTALL))
+    page.get_by_text("Champion comparison and reproducibility").click()
+    expect(page.locator("#comparison")).to_contain_text(re.compile("auc.*better", re.DOTALL))
     assert axe_violations(page) == []
 
     # Create a release with the model and an image, and request its deployment.
