@@ -48,11 +48,11 @@ from releases.model_review.cards.display import (
 from releases.model_review.cards.downloads import build_cyclonedx_download, build_readme_download
 from releases.model_review.cards.fields import CARD_FIELDS_BY_NAME
 from releases.model_review.cards.prefill import get_initial_card_content
-from releases.model_review.cards.review_baseline import find_review_baseline
 from releases.model_review.cards.review_schedule import get_review_interval_months
 from releases.model_review.cards.revisions import get_current_revision
 from releases.models import CardReview, CardRevision, CardSource, ModelCard
 from releases.models.card import is_deployed_expression, is_reviewed_expression
+from releases.views.card_baseline import find_review_baseline
 
 PAGE_SIZE: Final = 25
 MAX_REVISIONS: Final = 50
