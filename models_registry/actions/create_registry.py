@@ -111,8 +111,9 @@ def apply_registry_spec(registry: Registry, spec: RegistrySpec) -> None:
 
 
 def require_supported_server(registry: Registry) -> None:
-    """Reject a new URL of a service that the client does not support."""
-    if message := registry.product.describe_unsupported(registry.tracking_url):
+    """Name the service behind a URI that is not a URL. URLs stay valid, and the sync names their service."""
+    message = registry.product.describe_unsupported(registry.tracking_url)
+    if message and not registry.tracking_url.lower().startswith(("http://", "https://")):
         raise InvalidRegistry.for_field("tracking_url", message)
 
 

@@ -72,6 +72,6 @@ class ModelImportView(BaseApiView):
         """Requires ``create_release``. Syncs the model. Poll with GET while the state is ``pending``."""
         project = self.get_project(slug)
         fields = self.validate_body(NewModelImportSerializer)
-        request_model_sync(project, fields["model"], by=self.caller)
+        request_model_sync(project, fields["model"], fields["version"], by=self.caller)
         status = get_import_status(project, fields["model"], fields["version"])
         return Response(ModelImportSerializer(status).data, status=202)

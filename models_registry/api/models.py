@@ -103,6 +103,9 @@ class MetricSerializer(serializers.Serializer[Any]):
         required=False,
         help_text="The lowest and the highest result that this value replaced.",
     )
+    is_ambiguous = serializers.BooleanField(
+        required=False, help_text="If true, the values in `earlier` must pass too."
+    )
 
 
 class EarlierMetricsSerializer(serializers.Serializer[Any]):

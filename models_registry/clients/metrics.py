@@ -11,6 +11,14 @@ def get_series(metric: Metric) -> tuple[str, str, str]:
     return metric["key"], metric.get("dataset", ""), metric.get("dataset_digest", "")
 
 
+def get_candidates(metric: Metric) -> list[Metric]:
+    """Return an entry for each value that must pass."""
+    if not metric.get("is_ambiguous"):
+        return [metric]
+    values = (metric["value"], *metric.get("earlier", ()))
+    return [{**metric, "value": value, "earlier": []} for value in values]
+
+
 def with_earlier_values(metric: Metric, replaced: Iterable[Metric]) -> Metric:
     """Return the entry with the lowest and the highest of the other results for its metric and dataset."""
     rows = (metric, *replaced)

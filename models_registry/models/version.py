@@ -168,8 +168,9 @@ class ModelVersion(models.Model):
     """The model's latest value per metric and dataset.
 
     The format is ``[{"key", "value", "step", "at", "said"?, "dataset"?, "dataset_digest"?, "run"?,
-    "earlier"?}]``. ``run`` is set unless the version's own run logged the value. ``earlier`` has the
-    lowest and the highest result that the value replaced.
+    "earlier"?, "is_ambiguous"?}]``. ``run`` is set unless the version's own run logged the value.
+    ``earlier`` has the lowest and the highest result that the value replaced. With ``is_ambiguous``, they
+    may not have been replaced, and must pass too.
     ``value`` is a number, or null with ``said`` set to ``NaN``, ``Infinity`` or ``-Infinity``.
     ``at`` is Unix time in milliseconds.
     """

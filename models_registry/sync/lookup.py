@@ -63,6 +63,10 @@ def get_import_status(project: Project, name: str, number: int) -> ImportStatus:
     syncs = [_get_sync_status(*source) for source in find_sources(project, name).items()]
     model = find_model(project, name)
     version = model.versions.filter(number=number, gone_at=None).first() if model else None
+    if version and version.metrics_due_at and version.is_refreshable and not version.metrics_error:
+        return ImportStatus(
+            ImportState.PENDING, f"Reading the latest metrics of {version}.", version
+        )
     if version and version.artifact_version_id:
         return ImportStatus(ImportState.IMPORTED, f"{version} is imported.", version)
     if not syncs:

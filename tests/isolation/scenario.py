@@ -265,6 +265,9 @@ def plant_models(world):
         digest_basis="files",
         description=TEXT,
     )
+    imported.earlier_metrics.create(
+        metrics=[{"key": MARKER, "value": 1, "step": 0, "at": 0}], parameters={}
+    )
     Sync.objects.update(sentence=TEXT)
     Hint.objects.create(registry=registry, model_name=MODEL)
     StatusTagSync.objects.create(model=registry.models.get(name=MODEL), error=TEXT)

@@ -74,6 +74,7 @@ def train(seed):
 
 
 def train_without_model_ids():
+    """Return the values that must decide a gate, where MLflow chooses the model itself."""
     with mlflow.start_run():
         for name, value in (("weak", 0.4), ("good", 0.9)):
             log_model(registered_model_name=f"{PREFIX}-{name}")
@@ -82,9 +83,23 @@ def train_without_model_ids():
         mlflow.log_metric("accuracy", 0.8)
         mlflow.log_metric("f1", 0.7, step=3)
         log_model(registered_model_name=f"{PREFIX}-only")
+    with mlflow.start_run():
+        for step, value in enumerate((0.85, 0.7, 0.5)):
+            mlflow.log_metric("accuracy", value, step=step)
+        log_model(registered_model_name=f"{PREFIX}-epochs")
+    with mlflow.start_run():
+        for name, value in (("first", 0.4), ("second", 0.9)):
+            log_model(registered_model_name=f"{PREFIX}-{name}")
+            mlflow.log_metric("accuracy", value)
+    with mlflow.start_run():
+        for dataset, value in zip(DATASETS[1:], (0.55, 1.0), strict=False):
+            mlflow.log_metric("accuracy", value, dataset=dataset)
+        log_model(registered_model_name=f"{PREFIX}-datasets")
     with mlflow.start_run() as run:  # as MLflow 2 did
         for step, value in enumerate((0.5, 0.6)):
             mlflow.log_metric("accuracy", value, step=step)
+        for dataset, value in zip(DATASETS[1:], (0.3, 1.0), strict=False):
+            mlflow.log_metric("f1", value, dataset=dataset)
         mlflow.log_text("flavors: {}", "model/MLmodel")
         client.create_registered_model(f"{PREFIX}-run")
         client.create_model_version(
@@ -94,7 +109,11 @@ def train_without_model_ids():
         f"{PREFIX}-weak": {"accuracy ": 0.4},
         f"{PREFIX}-good": {"accuracy ": 0.9},
         f"{PREFIX}-only": {"accuracy ": 0.8, "f1 ": 0.7},
-        f"{PREFIX}-run": {"accuracy ": 0.6},
+        f"{PREFIX}-run": {"accuracy ": 0.6, "f1 ": 0.3},
+        f"{PREFIX}-epochs": {"accuracy ": 0.5},
+        f"{PREFIX}-first": {"accuracy ": 0.4},
+        f"{PREFIX}-second": {},
+        f"{PREFIX}-datasets": {"accuracy ": 0.55},
     }
 
 

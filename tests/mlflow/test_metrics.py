@@ -33,7 +33,10 @@ def check_gates(version, expected):
         "all", "evidence.accuracy + evidence.val_loss + evidence.f1 > 0", evidence="metrics"
     )
     read = RegistryMetricCheck(gate, item, (), measures).measurements
-    assert {f"{row.metric} {row.dataset}": float(row.value) for row in read} == expected, item
+    lowest_last = sorted(read, key=lambda row: -row.value)
+    assert {f"{row.metric} {row.dataset}": float(row.value) for row in lowest_last} == expected, (
+        item
+    )
     for name in expected:
         metric, _, dataset = name.partition(" ")
         lowest = Decimal(

@@ -4,13 +4,14 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta
 from functools import cached_property
+from itertools import chain
 from typing import Any, Final
 
 from django.db.models import OuterRef, Subquery
 from django.utils import timezone
 
 from catalog.models import ArtifactKind, ArtifactVersion
-from models_registry.clients.metrics import Metric, get_series
+from models_registry.clients.metrics import Metric, get_candidates, get_series
 from models_registry.models import EarlierMetrics, ModelVersion
 from models_registry.models.registry_kind import DEFAULT_KIND
 from releases.evidence.current_reports import group_by_version, merge_reports
@@ -157,7 +158,7 @@ class ModelVersionData:
             self.record.metrics if self.registry_metrics is None else self.registry_metrics
         ):
             latest.setdefault(get_series(metric), metric)  # 0.4.0 stored one entry per run
-        for metric in latest.values():
+        for metric in chain.from_iterable(map(get_candidates, latest.values())):
             source = f"{self.record.model.registry.product.label} run"
             # MLflow has no slices, so they are encoded in the name: auc__region=north.
             name, _, slice_name = str(metric["key"]).partition("__")

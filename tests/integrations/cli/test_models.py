@@ -5,6 +5,7 @@ import sys
 
 import pytest
 
+from deployments.runner.model_metrics import refresh_due_metrics
 from models_registry.models import Hint
 from releases.models import ChangeRequest, Release
 from tests import factories
@@ -47,6 +48,7 @@ def run(scenario, live_server, tmp_path):
             def work():
                 if Hint.objects.exists():
                     scenario.process_hints()
+                refresh_due_metrics(scenario.registry.pk)
                 return process.poll() is not None
 
             wait_for(work, seconds=100, every=0.05)

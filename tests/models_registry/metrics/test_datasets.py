@@ -130,3 +130,14 @@ def test_expression_and_messages_use_the_registry_name(db, anna):
     request = team.submit(team.train(0.85))
     assert get_outcomes(request) == {"quality": "fail", "by-name": "fail"}
     assert "Credit Risk 1 has 0.95" in request.blocking[0]
+
+
+def test_values_that_may_be_those_of_two_models_must_both_pass(make_team, anna):
+    team = make_team(comparison_gate(), expression_gate(name="expression"))
+    version = team.train(0.476, None)
+    anna.logged_model(version.run_id)
+    anna.measure(version.run_id, version.mlflow_model_id, ("accuracy", 0.93, 0))
+    request = team.submit(version)
+    assert get_outcomes(request) == {"quality": "fail", "expression": "fail"}
+    team.evaluate(version, 0.93, None)
+    assert team.poll(request).state == "awaiting_approval"

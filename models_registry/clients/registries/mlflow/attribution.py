@@ -4,7 +4,7 @@ A run's own metrics name neither a model nor a dataset. MLflow 3.19 also links v
 
 * ``log_model`` copies every value that the run has at its step to the new model, including those of
   other models, without their dataset (``log_model_metrics_for_step`` in mlflow/models/model.py).
-* Without ``model_id``, ``log_metrics`` logs to every model of that step
+* Without ``model_id``, ``log_metrics`` logs to every model of that step, and ``log_metric`` to the first
   (``_get_model_ids_for_new_metric_if_exist`` in mlflow/tracking/fluent.py).
 """
 
@@ -13,6 +13,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
+from models_registry.clients.base import RemoteRun
 from models_registry.clients.metrics import Metric, get_series, with_earlier_values
 from models_registry.clients.registries.mlflow.parsing import parse_key_values, parse_metric
 from models_registry.clients.values import get_object, get_object_list, to_int, to_text
@@ -97,6 +98,59 @@ def select_latest_values(metrics: Iterable[Metric]) -> list[Metric]:
         newest = max(results, key=lambda row: (row["at"], row["value"] or 0, row["run"]))
         latest.append(with_earlier_values(newest, results))
     return latest
+
+
+def select_values(
+    model: LoggedModel | None, others: Sequence[LoggedModel], run: RemoteRun
+) -> tuple[list[Metric], list[Metric]]:
+    """Return the values that count from the logged model, and those that count from the run."""
+    last = {row["key"]: row for row in run.metrics}
+    own = []
+    if model:
+        is_first = all(
+            other.logged_at >= model.logged_at for other in others if other.run_id == run.run_id
+        )
+        for row in select_own_values(model, others):
+            end = last.get(row["key"], row)
+            # Without `step`, `log_model` copies the start of the training curve.
+            is_start = model.may_be_copy(row) and row["step"] == 0 < end["step"]
+            if not is_start or (is_first and end["at"] > model.logged_at):
+                own.append(row)
+    # A version without a logged model is often an export of the run's only one. With several, a value
+    # without a model could belong to any of them.
+    if sum(other.run_id == run.run_id for other in others) + bool(model) > 1:
+        return own, []
+    taken = {row["key"] for row in own} | _get_measured_keys(others, run)
+    return own, [{**row, "run": run.run_id} for row in run.metrics if row["key"] not in taken]
+
+
+def is_ambiguous(
+    results: Sequence[Metric],
+    model: LoggedModel | None,
+    others: Sequence[LoggedModel],
+    run: RemoteRun,
+) -> bool:
+    """Return whether one step's values may be those of several datasets or models, instead of reruns."""
+    if len({row["value"] for row in results}) <= 1:
+        return False
+    if len(results) <= len(run.datasets) and (
+        model is None or all(map(model.may_be_copy, results))
+    ):
+        return True
+    siblings = [
+        other for other in others if other.run_id == run.run_id and other.id in run.model_ids
+    ]
+    is_first = model and siblings and all(other.logged_at > model.logged_at for other in siblings)
+    return bool(is_first) and results[0]["key"] not in _get_measured_keys(siblings, run)
+
+
+def _get_measured_keys(models: Sequence[LoggedModel], run: RemoteRun) -> set[str]:
+    return {
+        row["key"]
+        for model in models
+        for row in model.metrics
+        if row["run"] == run.run_id and not model.may_be_copy(row)
+    }
 
 
 def _identify(metric: Metric) -> tuple[object, ...]:

@@ -1,18 +1,22 @@
 """Read the metrics and parameters of one model from its logged model and its run."""
 
+from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
 from functools import cache
 from typing import Final, Protocol
 
 from models_registry.clients.base import RemoteMeasurements, RemoteRun
-from models_registry.clients.metrics import Metric
+from models_registry.clients.metrics import Metric, get_series
 from models_registry.clients.registries.mlflow.attribution import (
     LoggedModel,
+    is_ambiguous,
     select_latest_values,
-    select_own_values,
+    select_values,
 )
 
 ZERO_OR_NAN: Final = "0 or NaN"
+MAX_HISTORIES: Final = 100
+"""Each costs a request."""
 _MAX_NAMED: Final = 5
 
 
@@ -35,21 +39,31 @@ def read_measurements(
         return None
     run = run or RemoteRun("")
     others = _fetch_other_models(server, run, model)
-    own = select_latest_values(select_own_values(model, others)) if model else []
-    own_keys = {metric["key"] for metric in own}
-    # In a run that logged several models, a value without a model could belong to any of them.
-    is_shared = any(other.run_id == run.run_id for other in others)
-    theirs = {row["key"] for other in others for row in other.metrics if row["run"] == run.run_id}
-    unlinked = [{**row, "run": run.run_id} for row in run.metrics if row["key"] not in own_keys]
-    ignored = {row["key"] for row in unlinked if is_shared or row["key"] in theirs}
-    metrics = [*_check_zeros(server, own), *(row for row in unlinked if row["key"] not in ignored)]
+    own, unlinked = select_values(model, others, run)
+    if len(run.datasets) > 1:  # the run has only the last value of a metric that was logged on each
+        keys = [row["key"] for row in unlinked if row["step"] == 0][:MAX_HISTORIES]
+        history = [row for key in keys for row in server.metric_history(run.run_id, key)]
+        latest = {(row["key"], row["at"], row["value"]) for row in unlinked}
+        unlinked += [
+            {**row, "run": run.run_id}
+            for row in history
+            if (row["key"], row["at"], row["value"]) not in latest
+        ]
+    metrics = [*_check_zeros(server, select_latest_values(own)), *select_latest_values(unlinked)]
+    results = defaultdict(list)
+    for row in (*own, *unlinked):
+        if "dataset" not in row and row["run"] == run.run_id:
+            results[get_series(row), row["run"], row["step"]].append(row)
+    for row in metrics:
+        if is_ambiguous(results[get_series(row), row["run"], row["step"]], model, others, run):
+            row["is_ambiguous"] = True
     return RemoteMeasurements(
         metrics=[
             {name: value for name, value in row.items() if (name, value) != ("run", run_id)}
             for row in metrics
         ],
         parameters=run.parameters | (model.parameters if model else {}),
-        remarks=list(_build_remarks(ignored, () if is_shared else _find_first_steps(own, run))),
+        remarks=list(_build_remarks(metrics, run)),
     )
 
 
@@ -94,26 +108,16 @@ def _has_zero(rows: Sequence[Metric], metric: Metric) -> bool:
     return any((row["value"], row["step"], row["at"]) == point for row in rows)
 
 
-def _find_first_steps(own: Sequence[Metric], run: RemoteRun) -> set[str]:
-    """Return the metrics for which the model has only step 0 of a longer training run."""
-    later = {row["key"] for row in run.metrics if row["step"] > 0}
-    return later & {
-        row["key"]
-        for row in own
-        if (row["run"], row["step"], row.get("dataset")) == (run.run_id, 0, None)
-    }
-
-
-def _build_remarks(ignored: Collection[str], first_steps: Collection[str]) -> Iterator[str]:
-    if ignored:
+def _build_remarks(metrics: Sequence[Metric], run: RemoteRun) -> Iterator[str]:
+    if ignored := {row["key"] for row in run.metrics} - {row["key"] for row in metrics}:
         yield (
             f"The run also has {_list_names(ignored)}, but not for this model. In a run with several "
             "models, log each metric with model_id."
         )
-    if first_steps:
+    if ambiguous := {row["key"] for row in metrics if row.get("is_ambiguous")}:
         yield (
-            f"MLflow links only step 0 of {_list_names(first_steps)} to this model, although the run has "
-            "later steps. Pass step to log_model, or evaluate the logged model."
+            f"The run logged several values of {_list_names(ambiguous)}, possibly for different models or "
+            "datasets, so all must pass. To replace them, log the value with model_id in a new run."
         )
 
 
