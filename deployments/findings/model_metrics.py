@@ -1,6 +1,6 @@
 """Findings about deployed models that do not pass their gates with the metrics known today."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from catalog.models import Tier, get_system_user
@@ -14,6 +14,7 @@ from releases.evaluation.gate_finding import GateFinding
 from releases.evaluation.gate_results import evaluate_gates
 from releases.evaluation.waivers import apply_waivers
 from releases.policy.baselines.effective import get_evaluated_policy
+from releases.states import GateVerdict
 
 
 def find_current_deployments(version: ModelVersion) -> list[Deployment]:
@@ -33,10 +34,8 @@ def update_metric_findings(version: ModelVersion) -> None:
     for deployment in find_current_deployments(version):
         environment = deployment.environment
         existing = version.findings.filter(kind=FindingKind.FAILS_GATES, environment=environment)
-        failures = " ".join(
-            f"Gate {row.gate}: {row.outcome.description}"
-            for row in _find_failures(deployment, version)
-        )
+        results = list(_find_failures(deployment, version))
+        failures = " ".join(f"Gate {row.gate}: {row.outcome.description}" for row in results)
         message = (
             f"{version} runs in {environment.name}, but {deployment.change_request.label} would not have "
             f"passed with the metrics that MLflow has for this model. {failures}"
@@ -55,10 +54,15 @@ def update_metric_findings(version: ModelVersion) -> None:
                 by=get_system_user(),
                 version=version,
                 environment=environment,
-                severity=Severity.CRITICAL
-                if environment.tier == Tier.PRODUCTION
-                else Severity.HIGH,
+                severity=_get_severity(results, environment.tier),
+                change_request=deployment.change_request_id,
             )
+
+
+def _get_severity(results: Sequence[GateFinding], tier: str) -> Severity:
+    if all(row.outcome.outcome != GateVerdict.FAIL for row in results):
+        return Severity.MEDIUM  # a value is missing, so the model may be fine
+    return Severity.CRITICAL if tier == Tier.PRODUCTION else Severity.HIGH
 
 
 def _find_failures(deployment: Deployment, version: ModelVersion) -> Iterator[GateFinding]:

@@ -39,14 +39,13 @@ def enqueue_metric_refreshes() -> None:
     deployed = list(find_deployed_versions(environments))
     requests = ChangeRequest.objects.filter(state__in=OPEN_STATES, project__in=projects)
     requested = list(requests.values_list("release__items__artifact_version", flat=True))
-    newest = list(
-        ModelVersion.objects.order_by("-pk").values_list("pk", flat=True)[:NEWEST_VERSIONS]
-    )
+    recent = versions.filter(registered_at__gt=now - NEW_VERSION_AGE).order_by("-registered_at")
+    newest = list(recent.values_list("pk", flat=True)[:NEWEST_VERSIONS])
     of_model = requests.filter(release__artifact_versions__artifact=OuterRef("model__artifact"))
     is_watched = (
         Q(artifact_version__in=requested)
         | Q(Q(metrics_read_at=None) | Exists(of_model), artifact_version__in=deployed)
-        | Q(pk__in=newest, registered_at__gt=now - NEW_VERSION_AGE)
+        | Q(pk__in=newest)
     )
     is_stale = (
         Q(metrics_checked_at=None)

@@ -72,7 +72,7 @@ def store_measurements(
 def describe_changes(before: Sequence[Metric], after: Sequence[Metric]) -> str:
     """Describe the values that differ, such as ``auc on holdout from 0.7 to 0.8``."""
     old, new = (
-        {get_series(row): row.get("said", row["value"]) for row in reversed(rows)}
+        {get_series(row): row.get("said") or f"{row['value']:.8g}" for row in reversed(rows)}
         for rows in (before, after)
     )
     changes = []
@@ -99,7 +99,6 @@ def _merge(stored: Sequence[Metric], found: Sequence[Metric]) -> list[Metric]:
     for row in found:
         previous = old.get(get_series(row), row)
         is_newer_run_gone = previous["at"] > row["at"] and previous.get("run") != row.get("run")
-        merged[get_series(row)] = (
-            previous if is_newer_run_gone else with_earlier_values(row, [previous])
-        )
+        current = row if row.get("is_ambiguous") else with_earlier_values(row, [previous])
+        merged[get_series(row)] = previous if is_newer_run_gone else current
     return list(merged.values())

@@ -51,8 +51,8 @@ class ModelSummary:
 
     @property
     def validated_version_id(self) -> int | None:
-        """The newest version that the latest validation covers."""
-        return (self.latest.artifact_version_id or self.newest_version_id) if self.latest else None
+        """The newest version that the latest validation covers, or else the newest version."""
+        return (self.latest.artifact_version_id if self.latest else None) or self.newest_version_id
 
     @property
     def latest(self) -> Validation | None:
@@ -74,7 +74,10 @@ class ModelSummary:
             return ""
         latest = self.latest
         state = self.states.get(self.validated_version_id or 0)
-        if latest and ValidationOutcome.REJECTED in {latest.outcome, state}:
+        if ValidationOutcome.REJECTED in {
+            latest and latest.outcome,
+            state,
+        }:  # a copy has no own rejection
             return "rejected"
         if latest and latest.is_expired:
             return "validation_expired"
@@ -102,9 +105,8 @@ class ModelSummary:
 
 def with_validation_states(summaries: Sequence[ModelSummary]) -> list[ModelSummary]:
     """Add what a gate would find for the validated and deployed versions. Runs at most one query."""
-    validated = [summary for summary in summaries if summary.latest]
-    ids = {pk for summary in validated if (pk := summary.validated_version_id)}
-    ids |= {row.version.version_id for summary in validated for row in summary.deployments}
+    ids = {pk for summary in summaries if (pk := summary.validated_version_id)}
+    ids |= {row.version.version_id for summary in summaries for row in summary.deployments}
     sql = build_validation_state_sql("catalog_artifactversion.id", "%s::timestamptz")
     state = RawSQL(sql, [timezone.now()] * sql.count("%s"))  # noqa: S611 -- composed of constants
     states = dict(ArtifactVersion.objects.filter(pk__in=ids).values_list("pk", state))

@@ -20,6 +20,7 @@ from releases.gates.measurements import (
     MetricMeasurementSet,
     ReplacedFailure,
     digest_values,
+    find_unmatched,
     pair_measurements,
 )
 from releases.states import GateVerdict
@@ -214,10 +215,13 @@ def _check_metric(
         if other or threshold.threshold is not None or len(pairs) == 1:
             for result in _check_measurement(threshold, row, other, item, inputs):
                 yield replace(result, explanation=result.message.replace(row.name, row.label, 1))
-    # Versions are usually trained on different data, so one shared dataset is enough.
-    is_unpaired = pairs and not any(other for _, other in pairs)
-    if is_unpaired and _uses_champion(threshold, inputs) and inputs.champion:
-        yield _not_compared_result([row for row, _ in pairs], inputs.champion, inputs)
+    if not (pairs and _uses_champion(threshold, inputs) and inputs.champion):
+        return
+    # One shared dataset is enough, but training data does not stand in for the champion's holdout.
+    rows, shared = [row for row, _ in pairs], [row for row, other in pairs if other]
+    unmatched = find_unmatched(inputs.champion_measures.get(key, threshold.dataset), rows)
+    if not shared or (unmatched and all(row.is_on_training_data for row in shared)):
+        yield _not_compared_result(rows, inputs.champion, inputs)
 
 
 def _check_measurement(
@@ -249,7 +253,7 @@ def _not_compared_result(
             GateVerdict.INCONCLUSIVE,
             f"{measurement.name} cannot be compared: it was measured on {_list_datasets(measurements)}, "
             f"and for the champion {champion} on {_list_datasets(others)}.",
-            "Evaluate both versions on the same dataset.",
+            "Evaluate both versions on the same holdout data.",
         )
     return _MetricResult(
         GateVerdict.INCONCLUSIVE,

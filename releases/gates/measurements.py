@@ -41,6 +41,7 @@ class MetricMeasurement:
     environment: str = ""
     dataset_name: str = ""
     is_from_registry: bool = False
+    has_training_context: bool = False
     measured_at: datetime | None = None
     earlier: tuple[Decimal, ...] = ()
 
@@ -63,6 +64,12 @@ class MetricMeasurement:
     def label(self) -> str:
         """The name with the dataset."""
         return f"{self.name} on {self.dataset_label}" if self.dataset else self.name
+
+    @property
+    def is_on_training_data(self) -> bool:
+        return self.has_training_context or (self.dataset_name or self.dataset).lower().startswith(
+            "train"
+        )
 
     def has_same_data(self, other: "MetricMeasurement") -> bool:
         """Compare the digests or, if a value has none, the names.
@@ -150,6 +157,17 @@ def pair_measurements(
             _find_counterpart(row, champion),
         )
         for row in counted
+    ]
+
+
+def find_unmatched(
+    champion: Sequence[MetricMeasurement], challenger: Sequence[MetricMeasurement]
+) -> list[MetricMeasurement]:
+    """Return the champion's values on evaluation data that the challenger was not measured on."""
+    return [
+        row
+        for row in champion
+        if not row.is_on_training_data and not any(map(row.has_same_data, challenger))
     ]
 
 

@@ -9,6 +9,7 @@ from typing import Final
 from django.template.defaultfilters import pluralize
 
 from catalog.models import ArtifactKind, ArtifactVersion, User
+from models_registry.inventory.tiers import MODEL_KINDS
 from releases.changes.list_rows import join_first, join_with_and
 from releases.contents.claims import find_unseen_claims
 from releases.contents.diffs import load_diff
@@ -20,10 +21,12 @@ from releases.evaluation.regrouping import find_regrouped_releases
 from releases.gates.comparison import format_decimal
 from releases.history.refused_commits import find_refused_commits
 from releases.models import ChangeRequest, Evidence
+from releases.models.validation import ValidationOutcome
 from releases.risks.earlier_requests import find_in_earlier_requests
 from releases.risks.risk import Risk, Severity
 from releases.risks.warnings import find_warning_risks
 from releases.states import GateVerdict
+from releases.validation.status import load_validation_statuses
 from report_formats.discovery import get_evidence_kind
 from report_formats.outcomes import EvidenceOutcome
 
@@ -43,6 +46,7 @@ def find_evaluated_risks(
         *earlier,
         *_find_refused_commits(change_request, evaluation, earlier),
         *_find_failed_reports(evaluation),
+        *_find_rejected_models(evaluation),
         *islice(_find_replaced_metrics(evaluation), MAX_REPLACED_METRICS),
         *(Risk("regrouped_release", text, severity=Severity.SERIOUS) for text in regrouped),
         *_find_side_effects(change_request, evaluation),
@@ -104,6 +108,22 @@ def _find_replaced_metrics(evaluation: ChangeRequestEvaluation) -> Iterator[Risk
                     f"replacing {format_decimal(earlier)}, with which the gate {gate.gate} fails."
                 )
                 yield Risk("replaced_metric", message, severity=Severity.SERIOUS)
+
+
+def _find_rejected_models(evaluation: ChangeRequestEvaluation) -> Iterator[Risk]:
+    models = [step.to for step in evaluation.steps if step.to.artifact.kind in MODEL_KINDS]
+    statuses = load_validation_statuses(models) if models else {}
+    for version in models:
+        validation = statuses[version.pk].validation
+        if validation and validation.outcome == ValidationOutcome.REJECTED:
+            record = validation.inventory_model
+            original = (
+                "" if record.artifact_id == version.artifact_id else f", under the name {record}"
+            )
+            message = f"A validator rejected {version}{original}."
+            yield Risk(
+                "rejected_model", message, record.get_absolute_url(), "View model", Severity.SERIOUS
+            )
 
 
 def _has_only_findings(report: Evidence) -> bool:

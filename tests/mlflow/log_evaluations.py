@@ -53,7 +53,17 @@ def read_latest(model_id, runs):
         if row.value in logged_for[model_id]
     ]
     rows.sort(key=lambda row: (runs.index(row.run_id), row.step, row.timestamp))
-    return {f"{row.key} {row.dataset_digest or ''}": row.value for row in rows}
+    latest = {(row.key, row.dataset_digest): row for row in rows}
+    # An evaluation at step 0 after a higher step must pass too, so the lower value decides.
+    later = {
+        (row.key, row.dataset_digest): row
+        for row in rows
+        if row.step == 0 and row.timestamp > latest[row.key, row.dataset_digest].timestamp
+    }
+    return {
+        f"{row.key} {row.dataset_digest or ''}": min(row.value, later.get(series, row).value)
+        for series, row in latest.items()
+    }
 
 
 def train(seed):

@@ -6,7 +6,8 @@ from assurance.controls.checks.log import IN_PROJECTS_SQL
 from assurance.rules.check import CHANGE_COLUMNS_SQL, ControlCheck, ControlCheckGroup
 from assurance.rules.environment_filter import IN_ENVIRONMENT_SQL
 from assurance.rules.model_findings import MODEL_FINDINGS_SQL
-from models_registry.models.finding import PRODUCTION_STAGE
+from catalog.models import UserKind
+from models_registry.models.finding import PRODUCTION_STAGE, FindingKind
 from releases.models.evidence import build_labels_sql
 from releases.models.review_sql import (
     ValidationState,
@@ -69,6 +70,19 @@ SELECT m.about, m.id, m.label, m.at,
     ) AS holds,
     m.model || ' was deployed without evaluation metrics.' AS why, 1::bigint AS cases
 FROM models m
+"""
+
+# Gatehouse resolves the finding itself once the gates pass. A person's resolution does not make them pass.
+_METRICS_CONFIRMED_SQL: Final = f"""
+SELECT m.about, m.id, m.label, m.at, f.sentence IS NULL AS holds, coalesce(f.sentence, '') AS why,
+    1::bigint AS cases
+FROM models m LEFT JOIN LATERAL (
+    SELECT f.sentence FROM models_registry_finding f
+        JOIN models_registry_modelversion v ON v.id = f.version_id
+        LEFT JOIN catalog_user u ON u.id = f.settled_by_id
+    WHERE v.artifact_version_id = m.version_id AND f.kind = '{FindingKind.FAILS_GATES}'
+        AND f.facts -> 'change_request' = to_jsonb(m.number) AND u.kind IS DISTINCT FROM '{UserKind.SYSTEM}'
+    ORDER BY f.id DESC LIMIT 1) f ON true
 """
 
 _MODEL_CARD_SQL: Final = f"""
@@ -153,6 +167,14 @@ SOURCE: Final = ControlCheckGroup(
                 "releases_evidence",
             ),
             sql=_MODEL_METRICS_SQL,
+            needs=("carried", "changes", "models"),
+        ),
+        ControlCheck(
+            name="models-still-pass",
+            title="No production model was found to fail its gates with corrected or later metrics",
+            cases="models deployed to production",
+            source=(*_TABLES, "models_registry_modelversion", "models_registry_finding"),
+            sql=_METRICS_CONFIRMED_SQL,
             needs=("carried", "changes", "models"),
         ),
         ControlCheck(

@@ -17,7 +17,7 @@ controls:
   - id: testing
     title: Model testing before use
     asks: Development is documented, and results are measured against predefined expectations.
-    shown_by: [models-measured, models-data-named, gates-let-through, gates-not-applicable, tried-before-production]
+    shown_by: [models-measured, models-still-pass, models-data-named, gates-let-through, gates-not-applicable, tried-before-production]
   - id: validation
     title: Independent validation
     asks: Qualified people who did not develop the model examine it and can block its use.

@@ -36,7 +36,7 @@ _AUTHORS: Final = (
 _CHANGE: Final = "'CR-' || cr.number AS change_request"
 _METRIC: Final = """m ->> 'key' AS metric, coalesce(m -> 'said', m -> 'value') AS value,
     m -> 'dataset' AS dataset, m -> 'dataset_digest' AS dataset_digest, m -> 'step' AS step,
-    m -> 'run' AS run"""
+    m -> 'run' AS run, m -> 'earlier' AS other_results"""
 _FINDINGS: Final = f"""(SELECT * FROM models_registry_finding
     WHERE inventory_model_id IN ({RECORD_IDS_SQL})
         OR model_id = (SELECT id FROM models_registry_registeredmodel WHERE artifact_id = {ARTIFACT_ID_SQL})
@@ -81,7 +81,8 @@ FROM model_inventory_inventorymodel m
     LEFT JOIN models_registry_registry g ON g.id = r.registry_id
 WHERE m.id IN ({RECORD_IDS_SQL}) ORDER BY m.merged_into_id NULLS FIRST, m.id""",
     "versions": f"""
-SELECT v.version, v.digest, mv.digest_basis, v.registered_at, mv.run_id AS run, v.commit,
+SELECT v.version, v.digest, mv.digest_basis, coalesce(mv.registered_at, v.registered_at) AS registered_at,
+    mv.run_id AS run, v.commit,
     ARRAY{_select_users(_AUTHORS)} AS trained_or_registered_by,
     {build_validation_state_sql("v.id", "%(at)s::timestamptz")} AS validation,
     {build_reviewed_sql("v.id")} AS card_reviewed, mv.gone_at AS deleted_at

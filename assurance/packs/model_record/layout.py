@@ -29,7 +29,7 @@ _MODEL_TABLES: Final = {
     "monitoring_reports": "added_at version kind summary* facts*",
 }
 _VERSION_TABLES: Final = {
-    "metrics": "metric* value dataset* dataset_digest* step",
+    "metrics": "metric* value other_results dataset* dataset_digest* step",
     "replaced_metrics": "metric* value dataset* replaced_at reason",
     "parameters": "parameter* value*",
     "replaced_parameters": "parameter* value* replaced_at",
@@ -140,4 +140,4 @@ def _format_value(value: Any) -> str:
             return ", ".join(
                 f"{key}: {text}" for key in value if (text := _format_value(value[key]))
             )
-    return "" if value is None else str(value)
+    return "" if value is None else format(value, ".8g" if isinstance(value, float) else "")

@@ -78,6 +78,8 @@ def _find_in_registry(
                 url,
                 "View version",
             )
+        for remark in record.metric_remarks:
+            yield Risk("metric_warning", f"{version}: {remark}", url, "View version")
         if record.git_dirty:
             message = f"{version} was trained with uncommitted code changes."
             yield Risk("uncommitted_code", message, url, "View version")

@@ -7,7 +7,12 @@ from enum import StrEnum
 from typing import Any
 
 from models_registry.display.metric_names import get_metric_direction
-from releases.gates.measurements import MetricKey, MetricMeasurement, pair_measurements
+from releases.gates.measurements import (
+    MetricKey,
+    MetricMeasurement,
+    find_unmatched,
+    pair_measurements,
+)
 from releases.gates.references import get_referenced_fields
 from releases.model_review.comparison.champion import ChampionModelVersion
 from releases.model_review.comparison.dataset_changes import DatasetChange, compare_datasets
@@ -157,22 +162,34 @@ def _compare_metrics(
     champion_measures = champion.measures if champion else type(challenger.measures)()
     keys: Iterable[MetricKey] = dict.fromkeys([*challenger.measures, *champion_measures])
     for key in sorted(keys):
-        others = champion_measures.get(key)
-        pairs = pair_measurements(challenger.measures.get(key), others)
-        # A value on other data is shown beside the champion's only if nothing could be compared.
-        fallback = None if any(other for _, other in pairs) else next(iter(others), None)
-        rows: Sequence[tuple[MetricMeasurement | None, MetricMeasurement | None]] = pairs or [
-            (None, None)
-        ]
-        for row, other in sorted(rows, key=lambda pair: pair[1] is None):
+        for row, other in _pair_for_display(
+            challenger.measures.get(key), champion_measures.get(key)
+        ):
             yield MetricComparisonRow(
                 metric=key[0],
                 slice=key[1],
                 challenger=row,
-                champion=other or fallback,
+                champion=other,
                 greater_is_better=get_metric_direction(key[0], directions),
                 is_gated=key[0] in gated,
             )
+
+
+def _pair_for_display(
+    challenger: Sequence[MetricMeasurement], champion: Sequence[MetricMeasurement]
+) -> Iterator[tuple[MetricMeasurement | None, MetricMeasurement | None]]:
+    """Like ``pair_measurements``, but also show the champion's evaluations on other data."""
+    pairs = sorted(
+        pair_measurements(challenger, champion), key=lambda pair: pair[0].is_on_training_data
+    )
+    shared = [row for row, other in pairs if other]
+    unmatched = next(
+        iter(find_unmatched(champion, challenger) or (() if shared else champion)), None
+    )
+    if unmatched and all(other and row.is_on_training_data for row, other in pairs):
+        yield next(iter(shared), None), unmatched
+    for row, other in pairs:
+        yield row, other or (None if shared and row.is_on_training_data else unmatched)
 
 
 def _compare_parameters(

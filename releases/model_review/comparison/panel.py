@@ -263,7 +263,7 @@ def _build_metric_row(line: MetricComparisonRow, scale_max: Decimal) -> MetricRo
     return MetricRow(
         name=line.metric,
         dataset=_shorten_digest(line.challenger.dataset_name or line.challenger.dataset, "")
-        if line.challenger
+        if line.challenger and not line.on_other_data
         else "",
         champion=_format_measure(line.champion),
         challenger=_format_measure(line.challenger),

@@ -153,6 +153,11 @@ class ModelVersionData:
     def _iter_run_measures(self) -> Iterator[MetricMeasurement]:
         if self.record is None:
             return
+        training = {
+            row.get("said", row["digest"])
+            for row in self.record.datasets
+            if row.get("context", "").startswith("train")
+        }
         latest: dict[tuple[str, ...], Metric] = {}
         for metric in (
             self.record.metrics if self.registry_metrics is None else self.registry_metrics
@@ -173,6 +178,7 @@ class ModelVersionData:
                 dataset=metric.get("dataset_digest") or metric.get("dataset", ""),
                 dataset_name=metric.get("dataset", "") if metric.get("dataset_digest") else "",
                 is_from_registry=True,
+                has_training_context=metric.get("dataset_digest") in training,
                 measured_at=self._get_time(metric),
                 earlier=tuple(map(float_to_decimal, metric.get("earlier", ()))),
             )

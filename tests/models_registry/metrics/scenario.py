@@ -22,7 +22,7 @@ class ModelTeam(Team):
     """Cai trains the models."""
 
     def __init__(self, writer, *gates, name="credit"):
-        super().__init__(gates=list(gates))
+        super().__init__(roles=[("vera", "validator")], gates=list(gates))
         self.writer, self.name = writer, name
         spec = RegistrySpec(tracking_url=writer.url, name_pattern=f"{name}*")
         self.mlflow = RegistryScenario(

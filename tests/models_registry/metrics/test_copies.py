@@ -2,10 +2,13 @@
 
 import pytest
 
+from models_registry.inventory.models import InventoryModel
 from models_registry.models import ModelVersion
+from portal.model_inventory.summary import load_summaries
 from releases.actions.add_quarantine import add_quarantine
 from releases.errors import Quarantined
-from tests.models_registry.metrics.scenario import comparison_gate, store_as_released
+from tests.models_registry.metrics.scenario import comparison_gate, get_risks, store_as_released
+from tests.releases.validation.helpers import validate
 
 pytestmark = pytest.mark.integration
 
@@ -42,3 +45,14 @@ def test_copy_from_before_the_upgrade_gets_its_evaluations(make_team):
     store_as_released(copied)
     ModelVersion.objects.filter(pk=copied.pk).update(mlflow_model_id="", metrics=[])
     assert team.submit(copied).state == "awaiting_approval"
+
+
+def test_rejection_of_the_original_shows_on_the_copy_without_a_validation_gate(make_team):
+    team = make_team(comparison_gate())
+    copied = copy(team, team.train(0.9))
+    records = InventoryModel.objects.in_bulk()
+    original, other = sorted(records)
+    validate(records[original], by=team.vera, outcome="rejected", expires_on=None)
+    assert [row.status for row in load_summaries([other])] == ["rejected"]
+    risk = get_risks(team.submit(copied))["rejected_model"]
+    assert risk == "A validator rejected credit-copy 1, under the name credit."

@@ -5,6 +5,9 @@ from datetime import timedelta
 import pytest
 from django.utils import timezone
 
+from assurance.controls.checks import get_all_checks
+from assurance.controls.evaluation import run_checks
+from assurance.controls.scope import ControlScope
 from audit.models import Event
 from models_registry.models import Finding, ModelVersion
 from releases.models import ChangeRequest
@@ -16,6 +19,11 @@ pytestmark = pytest.mark.integration
 @pytest.fixture
 def team(make_team):
     return make_team(comparison_gate(min_absolute_change="0"))
+
+
+def find_exceptions(name="models-still-pass"):
+    results = run_checks([get_all_checks()[name]], ControlScope(projects=("orders",)), whole=True)
+    return [row.why for row in results[name].shown]
 
 
 def submit_as_released(team, version, accuracy):
@@ -63,9 +71,11 @@ def test_deployed_model_that_would_not_have_passed_gets_one_finding(team):
         deployed,
     )
     assert "is 0.476, the requirement is at least 0.8" in finding.sentence
+    assert find_exceptions() == [finding.sentence]
     team.evaluate(deployed, 0.9)
     team.poll()
     assert not Finding.objects.open().exists()
+    assert find_exceptions() == []
 
 
 @pytest.mark.parametrize(("previous", "count"), [(0.85, 0), (0.95, 1)])

@@ -141,3 +141,16 @@ def test_values_that_may_be_those_of_two_models_must_both_pass(make_team, anna):
     assert get_outcomes(request) == {"quality": "fail", "expression": "fail"}
     team.evaluate(version, 0.93, None)
     assert team.poll(request).state == "awaiting_approval"
+
+
+@pytest.mark.parametrize("new_holdout", [True, False])
+def test_training_data_does_not_stand_in_for_the_champions_holdout(make_team, new_holdout):
+    team = make_team(comparison_gate(min_absolute_change="0"))
+    champion, challenger = team.train(0.95), team.train(1.0, TRAINING)
+    team.evaluate(champion, 0.96, TRAINING)
+    team.ship(team.submit(champion))
+    if new_holdout:
+        team.evaluate(challenger, 0.81, ("holdout", "33333333"))
+    request = team.submit(challenger)
+    assert get_outcomes(request) == {"quality": "inconclusive"}
+    assert "credit 1 on holdout (11111111)" in get_risks(request)["different_data"]

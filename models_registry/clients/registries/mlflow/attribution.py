@@ -96,7 +96,13 @@ def select_latest_values(metrics: Iterable[Metric]) -> list[Metric]:
         last_steps = {row["run"]: row["step"] for row in rows}
         results = [row for row in rows if row["step"] == last_steps[row["run"]]]
         newest = max(results, key=lambda row: (row["at"], row["value"] or 0, row["run"]))
-        latest.append(with_earlier_values(newest, results))
+        # `evaluate` logs at step 0, even after a checkpoint's value at a higher step.
+        later = [row for row in rows if row["step"] == 0 and row["at"] > newest["at"]]
+        last = max(later, key=lambda row: row["at"], default=newest)
+        if last["value"] == newest["value"]:
+            latest.append(with_earlier_values(newest, results))
+        else:
+            latest.append(with_earlier_values(newest, [last]) | {"is_ambiguous": True})
     return latest
 
 

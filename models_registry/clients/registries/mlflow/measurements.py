@@ -116,8 +116,8 @@ def _build_remarks(metrics: Sequence[Metric], run: RemoteRun) -> Iterator[str]:
         )
     if ambiguous := {row["key"] for row in metrics if row.get("is_ambiguous")}:
         yield (
-            f"The run logged several values of {_list_names(ambiguous)}, possibly for different models or "
-            "datasets, so all must pass. To replace them, log the value with model_id in a new run."
+            f"A run logged several values of {_list_names(ambiguous)}, and any could be this model's, so all "
+            "must pass. To replace them, log the value with model_id in a new run."
         )
 
 

@@ -185,7 +185,7 @@ def parse_metric_value(value: object) -> tuple[float | None, str]:
     try:
         number = float(value)
     except (ValueError, OverflowError):
-        return None, to_text(value)[:40]
+        return None, to_text(value)[:40] or "nothing"
     if math.isnan(number):
         return None, "NaN"
     if abs(number) >= MLFLOW_INFINITY:
