@@ -77,7 +77,7 @@ def _build_involved_sql(user_id: str, at: str, project_id: str, people: str) -> 
 
 
 def build_reviewed_sql(version_id: str, at: str = "'infinity'") -> str:
-    """Return the condition that an independent user confirmed the card, and nobody has objected since."""
+    """Return the condition that an independent user confirmed the card, with no later objection."""
     authors = f"ARRAY({build_authors_sql('card.artifact_version_id')}) || revision.saved_by_id"
     involved = _build_involved_sql(
         "review.reviewed_by_id", "review.reviewed_at", "card.project_id", authors

@@ -65,6 +65,7 @@ class MetricRow:
 
     name: str
     dataset: str
+    on_other_data: bool
     champion: str
     challenger: str
     difference: str
@@ -262,8 +263,9 @@ def _build_metric_rows(lines: Sequence[MetricComparisonRow]) -> tuple[list[Metri
 def _build_metric_row(line: MetricComparisonRow, scale_max: Decimal) -> MetricRow:
     return MetricRow(
         name=line.metric,
+        on_other_data=line.on_other_data,
         dataset=_shorten_digest(line.challenger.dataset_name or line.challenger.dataset, "")
-        if line.challenger and not line.on_other_data
+        if line.challenger
         else "",
         champion=_format_measure(line.champion),
         challenger=_format_measure(line.challenger),

@@ -1,6 +1,6 @@
 """Decide which of a run's values belong to a logged model.
 
-A run's own metrics name neither a model nor a dataset. MLflow 3.19 also links values to models by itself:
+A run's own metrics name neither a model nor a dataset. MLflow 3.19 also links them automatically:
 
 * ``log_model`` copies every value that the run has at its step to the new model, including those of
   other models, without their dataset (``log_model_metrics_for_step`` in mlflow/models/model.py).
