@@ -32,7 +32,7 @@ def plan_steps(pointers: Sequence[Pointer], change_request: ChangeRequest) -> li
     return [
         PlannedStep(
             verb,
-            title.format(pointer=pointer.name, version=version)[:_MAX_TITLE_LENGTH],
+            title.format(pointer=pointer.display_name, version=version)[:_MAX_TITLE_LENGTH],
             _step_key(pointer),
             {"pointer": asdict(pointer)},
         )
@@ -97,7 +97,7 @@ def _prepare(
     value = executor.prepare(work, step, pointer, version)
     work.done(
         step,
-        f"{version} can be deployed. {pointer.name} points to {step.record['before_label']}.",
+        f"{version} can be deployed. {pointer.display_name} points to {step.record['before_label']}.",
         keep_in_mind={"value": value},
     )
 
@@ -122,7 +122,7 @@ def _move(
         executor.move(work, pointer, plan["value"], current)
     work.done(
         step,
-        f"{pointer.name} was set to {version}.",
+        f"{pointer.display_name} was set to {version}.",
         event=DeploymentEvent.APPLIED,
         keep_in_mind={"has_moved": plan["value"] != plan["before"]},
         workload=pointer.location,
@@ -153,7 +153,7 @@ def _read_back(
     executor.verify(work, step, pointer, version)
     work.done(
         step,
-        f"{pointer.name} points to {current.label}.",
+        f"{pointer.display_name} points to {current.label}.",
         event=DeploymentEvent.VERIFIED,
         keep_in_mind={"artifacts": [pointer.artifact], **others},
         workload=pointer.location,
@@ -180,7 +180,7 @@ def _move_back(executor: "PointerExecutor", work: Work, step: DeploymentStep) ->
         raise PermanentError(current.error)
     work.done(
         step,
-        f"{pointer.name} points to {current.label} again.",
+        f"{pointer.display_name} points to {current.label} again.",
         event=DeploymentEvent.WORKLOAD_ROLLED_BACK,
         keep_in_mind={WAS_NEW_KEY: not plan["before"]},
         workload=pointer.location,

@@ -104,6 +104,12 @@ class Pointer:
     name: str
     """Unique within the target."""
     artifact: str
+    label: str = field(default="", compare=False)
+    """The outside system's spelling of the name, if it differs."""
+
+    @property
+    def display_name(self) -> str:
+        return self.label or self.name
 
     @property
     def location(self) -> str:

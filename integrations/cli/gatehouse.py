@@ -1876,229 +1876,6 @@ def find_or_create_version(
     return dict(created)
 
 
-# ── change_requests.py ────────────────────────────────────────────────────────────────────────────
-# Submitting and finding change requests.
-
-UNFINISHED_STATES = (
-    "deploying", "verifying", "queued", "scheduled", "approved", "awaiting_approval", "checking",
-    "submitted", "blocked",
-)  # fmt: skip
-"""States of a change request, the most advanced first."""
-
-
-def submit_change_request(client: ApiClient, release: int | str, args: argparse.Namespace) -> int:
-    """Submit a change request and return its number. Reuses one that is already open."""
-    version = str(args.release_version)
-    current = client.get(f"{client.project_path}environments/{args.environment}/")
-    is_current = current["release"] == version and current["change_request"]
-    if is_current and not current["doubts"] and not args.values:
-        client.console.info(f"{version} is already deployed to {args.environment}.")
-        return int(current["change_request"])
-    body = {
-        "release": release,
-        "environment": args.environment,
-        "kind": args.change_kind,
-    }
-    names = ("reason", "not_before", "when", "ticket", "incident", "values")
-    body.update({name: getattr(args, name) for name in names if getattr(args, name)})
-    try:
-        created = post_change_request(client, body, version)
-    except CommandError as error:
-        if "change_request" not in error.problem:
-            raise
-        number = int(error.problem["change_request"])
-        kind = args.change_kind
-        if kind != "promotion" and client.get(f"change-requests/{number}/")["kind"] != kind:
-            client.console.warn(f"No {kind} request was created. {error.message}")
-        return number
-    for risk in created.get("risks", ()):
-        if risk["severity"] == "serious":
-            client.console.info(f"Risk: {risk['message']}")
-    return int(created["number"])
-
-
-def post_change_request(client: ApiClient, body: dict[str, Any], version: str) -> Any:
-    """Create the request. Servers before 0.5.0 have no default reason."""
-    path = f"{client.project_path}change-requests/"
-    try:
-        return client.post(path, body)
-    except CommandError as error:
-        if "reason" in body or "reason" not in error.problem.get("errors", {}):
-            raise
-    return client.post(path, {**body, "reason": f"Release {version}"})
-
-
-def parse_request_number(text: str) -> int:
-    """Parse a reference such as CR-42 into its number."""
-    match = re.fullmatch(r"(?:CR-)?(\d{1,18})", text, re.IGNORECASE)
-    if match is None:
-        raise CommandError(EXIT_USAGE, f"Invalid change request {text!r}. Use the format CR-42.")
-    return int(match[1])
-
-
-def export_change_request(client: ApiClient, number: int, args: argparse.Namespace) -> None:
-    """Print the change request's URL and export its number for later pipeline steps."""
-    url = f"{client.url}/change-requests/CR-{number}/"
-    client.console.info(f"CR-{number}: {url}")
-    client.console.result.update(change_request=number, url=url)
-    for path, names in (
-        (os.environ.get("GITHUB_OUTPUT"), ("change-request", "url")),
-        (args.dotenv, ("GATEHOUSE_CHANGE_REQUEST", "GATEHOUSE_CHANGE_REQUEST_URL")),
-    ):
-        if path:
-            with open(path, "a", encoding="utf-8") as file:
-                file.write(f"{names[0]}=CR-{number}\n{names[1]}={url}\n")
-
-
-def register_approval_job(client: ApiClient, number: int, args: argparse.Namespace) -> None:
-    """Ask Gatehouse to approve the next CircleCI approval job once the change is cleared."""
-    body = {
-        "system": "circleci",
-        "run": os.environ["CIRCLE_WORKFLOW_ID"],
-        "job": args.hold,
-        "change_request": f"CR-{number}",
-    }
-    client.post(f"{client.project_path}environments/{args.environment}/gate/", body)
-    client.console.info(f"Job {args.hold} will be approved when CR-{number} is cleared to deploy.")
-
-
-def find_request(client: ApiClient, version: str) -> int:
-    """Return the release's only open change request, or its newest if all have ended."""
-    requests = list(client.paginate(f"{client.project_path}change-requests/", release=version))
-    if not requests:
-        raise CommandError(
-            EXIT_USAGE, f"Release {version} has no change request. Run gatehouse request."
-        )
-    unfinished = [request for request in requests if request["state"] in UNFINISHED_STATES]
-    if len(unfinished) > 1:
-        names = ", ".join(f"CR-{cr['number']} ({cr['environment']})" for cr in unfinished)
-        raise CommandError(
-            EXIT_USAGE,
-            f"Release {version} has several open change requests: {names}. Name one, for example "
-            f"gatehouse wait CR-{unfinished[0]['number']}.",
-        )
-    return int((unfinished or requests)[0]["number"])
-
-
-def find_request_by_digest(client: ApiClient, environment: str, digest: str) -> int | None:
-    """Return the most advanced unblocked request that deploys the digest to the environment."""
-    path = f"{client.project_path}change-requests/"
-    for state in UNFINISHED_STATES[:-1]:
-        for request in reversed(list(client.paginate(path, environment=environment, state=state))):
-            release = client.get(f"releases/{request['release']['id']}/")
-            if any(item["digest"] == digest for item in release["items"]):
-                return int(request["number"])
-    return None
-
-
-# ── model_folders.py ──────────────────────────────────────────────────────────────────────────────
-# Identifying a local model folder by the digest that the server gives the same files.
-
-# What downloaders add: MLflow for a models:/ URI, and huggingface_hub for a local_dir.
-_DOWNLOAD_METADATA_FILE = "registered_model_meta"
-_DOWNLOAD_METADATA_FOLDER = ".cache/huggingface/"
-_MAX_LISTED_DIFFERENCES = 20
-
-
-def identify_model_folder(
-    client: ApiClient, folder: str, environment: Mapping[str, Any], name: str | None
-) -> str:
-    """Return the digest of the model in the folder.
-
-    Args:
-        environment: The API's description of the environment.
-        name: The artifact that the folder must be a version of, or None for any.
-
-    Raises:
-        CommandError: No registered version has these files.
-    """
-    local = hash_model_folder(folder)
-    files = [local[path] for path in sorted(local)]
-    document = {"files": files, "model": "gatehouse.model-files/v1"}
-    text = json.dumps(document, sort_keys=True, separators=(",", ":"), ensure_ascii=False)
-    digest = f"sha256:{hashlib.sha256(text.encode('utf-8', 'surrogateescape')).hexdigest()}"
-    known = client.get(f"{client.project_path}artifact-versions/", digest=digest)["results"]
-    if any(name in (None, version["artifact"]) for version in known):
-        return digest
-    deployed = [
-        client.get(f"model-versions/{entry['model_version']}/")
-        for entry in environment.get("verification", ())
-        if entry.get("model_version") and name in (None, entry["artifact"])
-    ]
-    compared = [(compare_model_files(local, row["files"]), row) for row in deployed if row["files"]]
-    client.console.result = {
-        "digest": digest,
-        "environment": environment["name"],
-        "approved": False,
-    }
-    if not compared:
-        raise CommandError(
-            EXIT_FAILURE,
-            f"The files in {folder} match no version of {name or 'any model'} in this project. Only "
-            "versions whose files were hashed or pinned can be verified.",
-        )
-    differences, closest = min(compared, key=lambda pair: len(pair[0]))
-    if not differences:
-        return str(closest["digest"])
-    client.console.result["differences"] = differences
-    for difference in differences[:_MAX_LISTED_DIFFERENCES]:
-        client.console.item(difference)
-    raise CommandError(
-        EXIT_FAILURE,
-        f"The files in {folder} differ from {closest['model']} {closest['version']}, which is "
-        f"approved for {environment['name']}. Download that version into an empty folder.",
-    )
-
-
-def compare_model_files(local: Mapping[str, Any], approved: list[dict[str, Any]]) -> list[str]:
-    """Return one line for each file that differs."""
-    expected = {file["path"]: file for file in approved}
-    lines = [f"added: {path}" for path in sorted(local) if path not in expected]
-    for path, file in expected.items():
-        if path in local and local[path] != file:
-            lines.append(f"changed: {path}")
-        elif path not in local and file["size"]:  # KServe does not download empty files from S3
-            lines.append(f"missing: {path}")
-    return lines
-
-
-def hash_model_folder(folder: str) -> dict[str, dict[str, Any]]:
-    """Return the path, size and SHA-256 of each file in the folder, by path."""
-    files = {}
-    try:
-        for file in iter_folder_files(Path(folder)):
-            path = file.relative_to(folder).as_posix()
-            if path == _DOWNLOAD_METADATA_FILE or path.startswith(_DOWNLOAD_METADATA_FOLDER):
-                continue
-            digest, size = hashlib.sha256(), 0
-            with file.open("rb") as stream:
-                while block := stream.read(1024 * 1024):
-                    digest.update(block)
-                    size += len(block)
-            files[path] = {"path": path, "size": size, "sha256": digest.hexdigest()}
-    except OSError as error:
-        raise CommandError(
-            EXIT_USAGE, f"Cannot read {error.filename}: {error.strerror}."
-        ) from error
-    if not files:
-        raise CommandError(EXIT_FAILURE, f"{folder} contains no model files.")
-    return files
-
-
-def iter_folder_files(folder: Path, parents: tuple[Path, ...] = ()) -> Iterator[Path]:
-    """Yield the files under a folder. Links are followed, because Hugging Face's cache uses them."""
-    if folder.resolve() in parents:
-        raise CommandError(EXIT_USAGE, f"{folder} links to a folder that contains it.")
-    for name in sorted(os.listdir(folder)):
-        entry = folder / name
-        if entry.is_dir():
-            yield from iter_folder_files(entry, (*parents, folder.resolve()))
-        elif entry.is_file():
-            yield entry
-        else:
-            raise CommandError(EXIT_USAGE, f"{entry} is not a regular file or a link to one.")
-
-
 # ── registry_models.py ────────────────────────────────────────────────────────────────────────────
 # Models and prompts that Gatehouse imports from a registry such as MLflow.
 
@@ -2409,6 +2186,242 @@ def create_release(
 
 def is_single_model(items: Sequence[Mapping[str, Any]]) -> bool:
     return len(items) == 1 and items[0]["kind"] in ("model", "prompt")
+
+
+# ── change_requests.py ────────────────────────────────────────────────────────────────────────────
+# Submitting and finding change requests.
+
+UNFINISHED_STATES = (
+    "deploying", "verifying", "queued", "scheduled", "approved", "awaiting_approval", "checking",
+    "submitted", "blocked",
+)  # fmt: skip
+"""States of a change request, the most advanced first."""
+
+
+def submit_change_request(client: ApiClient, release: int | str, args: argparse.Namespace) -> int:
+    """Submit a change request and return its number. Reuses one that is already open."""
+    version = str(args.release_version)
+    current = client.get(f"{client.project_path}environments/{args.environment}/")
+    deployed_by = find_deploying_request(client, current, release, version)
+    if deployed_by and not current["doubts"] and not args.values:
+        client.console.info(f"{version} is already deployed to {args.environment}.")
+        return deployed_by
+    body = {
+        "release": release,
+        "environment": args.environment,
+        "kind": args.change_kind,
+    }
+    names = ("reason", "not_before", "when", "ticket", "incident", "values")
+    body.update({name: getattr(args, name) for name in names if getattr(args, name)})
+    try:
+        created = post_change_request(client, body, version)
+    except CommandError as error:
+        if "change_request" not in error.problem:
+            raise
+        number = int(error.problem["change_request"])
+        kind = args.change_kind
+        if kind != "promotion" and client.get(f"change-requests/{number}/")["kind"] != kind:
+            client.console.warn(f"No {kind} request was created. {error.message}")
+        return number
+    for risk in created.get("risks", ()):
+        if risk["severity"] == "serious":
+            client.console.info(f"Risk: {risk['message']}")
+    return int(created["number"])
+
+
+def find_deploying_request(
+    client: ApiClient, environment: dict[str, Any], release: int | str, version: str
+) -> int:
+    """Return the request that deployed the release, or 0. Later releases of other models do not count."""
+    if environment["release"] == version:
+        return int(environment["change_request"] or 0)
+    live = [item for item in environment["should_run"] if item.get("release") == version]
+    if not (isinstance(release, int) and is_single_model(live)):
+        return 0
+    is_complete = len(client.get(f"releases/{release}/")["items"]) == 1
+    return int(live[0]["change_request"]) if is_complete else 0
+
+
+def post_change_request(client: ApiClient, body: dict[str, Any], version: str) -> Any:
+    """Create the request. Servers before 0.5.0 have no default reason."""
+    path = f"{client.project_path}change-requests/"
+    try:
+        return client.post(path, body)
+    except CommandError as error:
+        if "reason" in body or "reason" not in error.problem.get("errors", {}):
+            raise
+    return client.post(path, {**body, "reason": f"Release {version}"})
+
+
+def parse_request_number(text: str) -> int:
+    """Parse a reference such as CR-42 into its number."""
+    match = re.fullmatch(r"(?:CR-)?(\d{1,18})", text, re.IGNORECASE)
+    if match is None:
+        raise CommandError(EXIT_USAGE, f"Invalid change request {text!r}. Use the format CR-42.")
+    return int(match[1])
+
+
+def export_change_request(client: ApiClient, number: int, args: argparse.Namespace) -> None:
+    """Print the change request's URL and export its number for later pipeline steps."""
+    url = f"{client.url}/change-requests/CR-{number}/"
+    client.console.info(f"CR-{number}: {url}")
+    client.console.result.update(change_request=number, url=url)
+    for path, names in (
+        (os.environ.get("GITHUB_OUTPUT"), ("change-request", "url")),
+        (args.dotenv, ("GATEHOUSE_CHANGE_REQUEST", "GATEHOUSE_CHANGE_REQUEST_URL")),
+    ):
+        if path:
+            with open(path, "a", encoding="utf-8") as file:
+                file.write(f"{names[0]}=CR-{number}\n{names[1]}={url}\n")
+
+
+def register_approval_job(client: ApiClient, number: int, args: argparse.Namespace) -> None:
+    """Ask Gatehouse to approve the next CircleCI approval job once the change is cleared."""
+    body = {
+        "system": "circleci",
+        "run": os.environ["CIRCLE_WORKFLOW_ID"],
+        "job": args.hold,
+        "change_request": f"CR-{number}",
+    }
+    client.post(f"{client.project_path}environments/{args.environment}/gate/", body)
+    client.console.info(f"Job {args.hold} will be approved when CR-{number} is cleared to deploy.")
+
+
+def find_request(client: ApiClient, version: str) -> int:
+    """Return the release's only open change request, or its newest if all have ended."""
+    requests = list(client.paginate(f"{client.project_path}change-requests/", release=version))
+    if not requests:
+        raise CommandError(
+            EXIT_USAGE, f"Release {version} has no change request. Run gatehouse request."
+        )
+    unfinished = [request for request in requests if request["state"] in UNFINISHED_STATES]
+    if len(unfinished) > 1:
+        names = ", ".join(f"CR-{cr['number']} ({cr['environment']})" for cr in unfinished)
+        raise CommandError(
+            EXIT_USAGE,
+            f"Release {version} has several open change requests: {names}. Name one, for example "
+            f"gatehouse wait CR-{unfinished[0]['number']}.",
+        )
+    return int((unfinished or requests)[0]["number"])
+
+
+def find_request_by_digest(client: ApiClient, environment: str, digest: str) -> int | None:
+    """Return the most advanced unblocked request that deploys the digest to the environment."""
+    path = f"{client.project_path}change-requests/"
+    for state in UNFINISHED_STATES[:-1]:
+        for request in reversed(list(client.paginate(path, environment=environment, state=state))):
+            release = client.get(f"releases/{request['release']['id']}/")
+            if any(item["digest"] == digest for item in release["items"]):
+                return int(request["number"])
+    return None
+
+
+# ── model_folders.py ──────────────────────────────────────────────────────────────────────────────
+# Identifying a local model folder by the digest that the server gives the same files.
+
+# What downloaders add: MLflow for a models:/ URI, and huggingface_hub for a local_dir.
+_DOWNLOAD_METADATA_FILE = "registered_model_meta"
+_DOWNLOAD_METADATA_FOLDER = ".cache/huggingface/"
+_MAX_LISTED_DIFFERENCES = 20
+
+
+def identify_model_folder(
+    client: ApiClient, folder: str, environment: Mapping[str, Any], name: str | None
+) -> str:
+    """Return the digest of the model in the folder.
+
+    Args:
+        environment: The API's description of the environment.
+        name: The artifact that the folder must be a version of, or None for any.
+
+    Raises:
+        CommandError: No registered version has these files.
+    """
+    local = hash_model_folder(folder)
+    files = [local[path] for path in sorted(local)]
+    document = {"files": files, "model": "gatehouse.model-files/v1"}
+    text = json.dumps(document, sort_keys=True, separators=(",", ":"), ensure_ascii=False)
+    digest = f"sha256:{hashlib.sha256(text.encode('utf-8', 'surrogateescape')).hexdigest()}"
+    known = client.get(f"{client.project_path}artifact-versions/", digest=digest)["results"]
+    if any(name in (None, version["artifact"]) for version in known):
+        return digest
+    deployed = [
+        client.get(f"model-versions/{entry['model_version']}/")
+        for entry in environment.get("verification", ())
+        if entry.get("model_version") and name in (None, entry["artifact"])
+    ]
+    compared = [(compare_model_files(local, row["files"]), row) for row in deployed if row["files"]]
+    client.console.result = {
+        "digest": digest,
+        "environment": environment["name"],
+        "approved": False,
+    }
+    if not compared:
+        raise CommandError(
+            EXIT_FAILURE,
+            f"The files in {folder} match no version of {name or 'any model'} in this project. Only "
+            "versions whose files were hashed or pinned can be verified.",
+        )
+    differences, closest = min(compared, key=lambda pair: len(pair[0]))
+    if not differences:
+        return str(closest["digest"])
+    client.console.result["differences"] = differences
+    for difference in differences[:_MAX_LISTED_DIFFERENCES]:
+        client.console.item(difference)
+    raise CommandError(
+        EXIT_FAILURE,
+        f"The files in {folder} differ from {closest['model']} {closest['version']}, which is "
+        f"approved for {environment['name']}. Download that version into an empty folder.",
+    )
+
+
+def compare_model_files(local: Mapping[str, Any], approved: list[dict[str, Any]]) -> list[str]:
+    """Return one line for each file that differs."""
+    expected = {file["path"]: file for file in approved}
+    lines = [f"added: {path}" for path in sorted(local) if path not in expected]
+    for path, file in expected.items():
+        if path in local and local[path] != file:
+            lines.append(f"changed: {path}")
+        elif path not in local and file["size"]:  # KServe does not download empty files from S3
+            lines.append(f"missing: {path}")
+    return lines
+
+
+def hash_model_folder(folder: str) -> dict[str, dict[str, Any]]:
+    """Return the path, size and SHA-256 of each file in the folder, by path."""
+    files = {}
+    try:
+        for file in iter_folder_files(Path(folder)):
+            path = file.relative_to(folder).as_posix()
+            if path == _DOWNLOAD_METADATA_FILE or path.startswith(_DOWNLOAD_METADATA_FOLDER):
+                continue
+            digest, size = hashlib.sha256(), 0
+            with file.open("rb") as stream:
+                while block := stream.read(1024 * 1024):
+                    digest.update(block)
+                    size += len(block)
+            files[path] = {"path": path, "size": size, "sha256": digest.hexdigest()}
+    except OSError as error:
+        raise CommandError(
+            EXIT_USAGE, f"Cannot read {error.filename}: {error.strerror}."
+        ) from error
+    if not files:
+        raise CommandError(EXIT_FAILURE, f"{folder} contains no model files.")
+    return files
+
+
+def iter_folder_files(folder: Path, parents: tuple[Path, ...] = ()) -> Iterator[Path]:
+    """Yield the files under a folder. Links are followed, because Hugging Face's cache uses them."""
+    if folder.resolve() in parents:
+        raise CommandError(EXIT_USAGE, f"{folder} links to a folder that contains it.")
+    for name in sorted(os.listdir(folder)):
+        entry = folder / name
+        if entry.is_dir():
+            yield from iter_folder_files(entry, (*parents, folder.resolve()))
+        elif entry.is_file():
+            yield entry
+        else:
+            raise CommandError(EXIT_USAGE, f"{entry} is not a regular file or a link to one.")
 
 
 # ── reports.py ────────────────────────────────────────────────────────────────────────────────────

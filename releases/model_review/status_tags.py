@@ -8,6 +8,7 @@ from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from typing import Final
 
+from django.conf import settings
 from django.contrib.postgres.aggregates import StringAgg
 from django.db.models import QuerySet, TextField, Value
 from django.db.models.functions import MD5, Coalesce, Concat
@@ -36,6 +37,7 @@ from releases.model_review.status import UNKNOWN, VersionStatus, load_version_st
 from releases.models import ChangeRequest
 
 NO_STATUS: Final = "not deployed"
+_DEPLOYED: Final = "deployed ("
 _NO_REQUESTS: Final = "none"
 
 
@@ -120,6 +122,15 @@ def _write_tags(model: RegisteredModel, values: Mapping[int, str], row: StatusTa
         value = values.get(version.artifact_version_id or 0)
         if tags is None or not (value or (STATUS_TAG in tags and owns_status_tags(version, tags))):
             continue
+        is_live_elsewhere = _DEPLOYED in tags.get(STATUS_TAG, "") and not owns_status_tags(
+            version, tags
+        )
+        if (
+            is_live_elsewhere
+            and _DEPLOYED not in (value or "")
+            and _is_from_this_installation(tags)
+        ):
+            continue
         # The link goes first, because it shows whose status this is.
         for key, text in (
             (LINK_TAG, build_version_link(version.pk)),
@@ -128,3 +139,8 @@ def _write_tags(model: RegisteredModel, values: Mapping[int, str], row: StatusTa
             if tags.get(key) != text:
                 renew_status_tags(row)
                 client.set_version_tag(name, version.number, key, text)
+
+
+def _is_from_this_installation(tags: Mapping[str, str]) -> bool:
+    """A tag with an earlier PUBLIC_URL has no project that would update it."""
+    return tags.get(LINK_TAG, "").startswith(settings.PUBLIC_URL)

@@ -32,6 +32,7 @@ def test_deploy_restore_and_roll_back(team):
     assert (team.champion, team.poll()) == (2, [])
     turn(roll_back(team.ground.production, **by))
     assert (team.champion, team.poll(), team.health) == (1, [], "in_sync")
+    assert team.tags(2)["gatehouse.production.decision"].startswith("rolled back by CR-")
     assert team.write_statuses() == ["deployed (production)", "rolled back (production)", None]
     move_alias(team.lab.model(team.name), "champion", None)
     assert team.champion is None

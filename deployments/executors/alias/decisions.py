@@ -13,6 +13,7 @@ from models_registry.models import ModelVersion
 from models_registry.sync.aliases import get_last_alias_update
 from models_registry.sync.identity import get_current_model_name
 from releases.changes.list_rows import get_change_request_url
+from releases.models import ChangeKind
 
 STEP: Final = PlannedStep(StepType.PROMOTE, "Write the decision to MLflow")
 MAX_WAIT: Final = timedelta(minutes=1)
@@ -48,7 +49,8 @@ def _write_tags(work: Work, version: ModelVersion, alias: str) -> None:
         for key, value in tags.items():
             client.set_version_tag(name, version.number, f"{prefix}.{key}", value)
         if previous is not None and previous.version != version:
-            replaced = f"replaced by {request.label}"
+            verb = "rolled back" if request.kind == ChangeKind.ROLLBACK else "replaced"
+            replaced = f"{verb} by {request.label}"
             client.set_version_tag(name, previous.version.number, f"{prefix}.decision", replaced)
 
 

@@ -118,7 +118,7 @@ class AliasExecutor(PointerExecutor):
 
     def get_pointers(self, target: Target) -> list[Pointer]:
         models = alias_targets.get_alias_models(target.environment)
-        return [_pointer(target, name) for name in models.values_list("artifact__name", flat=True)]
+        return [_pointer(target, *names) for names in models.values_list("artifact__name", "name")]
 
     def read(self, target: Target, pointer: Pointer) -> PointerState:
         return registry_calls.read_alias(_get_model(target, pointer), ALIAS_FIELD.of(target))
@@ -163,8 +163,9 @@ class AliasExecutor(PointerExecutor):
         return done
 
 
-def _pointer(target: Target, artifact: str) -> Pointer:
-    return Pointer("Alias", f"{artifact}@{ALIAS_FIELD.of(target)}", artifact)
+def _pointer(target: Target, artifact: str, model: str = "") -> Pointer:
+    alias = ALIAS_FIELD.of(target)
+    return Pointer("Alias", f"{artifact}@{alias}", artifact, f"{model or artifact}@{alias}")
 
 
 def _get_model(target: Target, pointer: Pointer) -> RegisteredModel:

@@ -9,6 +9,7 @@ from typing import Any
 
 from integrations.cli.src.api_client import ApiClient
 from integrations.cli.src.errors import EXIT_USAGE, CommandError
+from integrations.cli.src.releases import is_single_model
 
 UNFINISHED_STATES = (
     "deploying", "verifying", "queued", "scheduled", "approved", "awaiting_approval", "checking",
@@ -21,10 +22,10 @@ def submit_change_request(client: ApiClient, release: int | str, args: argparse.
     """Submit a change request and return its number. Reuses one that is already open."""
     version = str(args.release_version)
     current = client.get(f"{client.project_path}environments/{args.environment}/")
-    is_current = current["release"] == version and current["change_request"]
-    if is_current and not current["doubts"] and not args.values:
+    deployed_by = find_deploying_request(client, current, release, version)
+    if deployed_by and not current["doubts"] and not args.values:
         client.console.info(f"{version} is already deployed to {args.environment}.")
-        return int(current["change_request"])
+        return deployed_by
     body = {
         "release": release,
         "environment": args.environment,
@@ -46,6 +47,19 @@ def submit_change_request(client: ApiClient, release: int | str, args: argparse.
         if risk["severity"] == "serious":
             client.console.info(f"Risk: {risk['message']}")
     return int(created["number"])
+
+
+def find_deploying_request(
+    client: ApiClient, environment: dict[str, Any], release: int | str, version: str
+) -> int:
+    """Return the request that deployed the release, or 0. Later releases of other models do not count."""
+    if environment["release"] == version:
+        return int(environment["change_request"] or 0)
+    live = [item for item in environment["should_run"] if item.get("release") == version]
+    if not (isinstance(release, int) and is_single_model(live)):
+        return 0
+    is_complete = len(client.get(f"releases/{release}/")["items"]) == 1
+    return int(live[0]["change_request"]) if is_complete else 0
 
 
 def post_change_request(client: ApiClient, body: dict[str, Any], version: str) -> Any:

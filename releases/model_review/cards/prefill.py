@@ -2,6 +2,8 @@
 
 from typing import Any
 
+import orjson
+
 from catalog.models import ArtifactVersion
 from models_registry.models import ModelVersion
 from releases.model_review.cards.content import CardContent
@@ -51,8 +53,19 @@ def _build_dataset_row(dataset: dict[str, Any]) -> dict[str, str]:
         "name": dataset["name"],
         "description": dataset["context"],
         "digest": dataset["digest"],
-        "link": dataset["source"].replace(" ", "%20"),
+        "link": _get_link(dataset["source"]).replace(" ", "%20"),
     }
+
+
+def _get_link(source: str) -> str:
+    """MLflow describes a source in JSON, which has no location for data that was created in code."""
+    if not source.startswith("{"):
+        return source
+    try:
+        fields = orjson.loads(source)
+    except orjson.JSONDecodeError:  # truncated at import
+        return ""
+    return str(fields.get("uri") or fields.get("url") or fields.get("path") or "")
 
 
 def _build_metric_row(metric: dict[str, Any]) -> dict[str, str]:

@@ -5,10 +5,12 @@ import sys
 
 import pytest
 
+from deployments.runner.dry_run import dry_run
 from deployments.runner.model_metrics import refresh_due_metrics
 from models_registry.models import Hint
 from releases.models import ChangeRequest, Release
 from tests import factories
+from tests.deployments.executors.gitops.scenario import turn
 from tests.deployments.scenario import DeploymentScenario
 from tests.integrations.cli.test_client import CLIENT
 from tests.models_registry.conftest import anna, standin
@@ -21,12 +23,17 @@ NAME = "Crédit Risk, v2.1 (EU) a=b"
 
 
 @pytest.fixture
-def scenario(standin, anna):
+def environments():
+    return DeploymentScenario.make()
+
+
+@pytest.fixture
+def scenario(environments, standin, anna):
     for name in (NAME, "fraud"):
         anna.model(name)
         for _ in range(2):
             register_trained_version(anna, name)
-    return RegistryScenario.make(standin.url, DeploymentScenario.make().project)
+    return RegistryScenario.make(standin.url, environments.project)
 
 
 @pytest.fixture
@@ -111,3 +118,16 @@ def test_release_includes_only_the_named_models(run):
     assert get_items("1") == {"fraud 2"}
     assert get_items("both") == {"fraud 1", f"{NAME} 2"}
     assert get_items("fraud-1") == {"fraud 1"}
+
+
+def test_ship_can_be_repeated_after_another_model_was_deployed(run, environments):
+    environments.set_executor("alias", environments.staging)
+    for name in (NAME, "fraud"):
+        run("ship", "staging", "--model", f"{name}/1")
+        request = ChangeRequest.objects.latest("pk")
+        dry_run(request.number)
+        deployment = turn(request)
+        assert deployment, request.blocking
+        assert deployment.steps.filter(sentence__startswith=f"{name}@staging was set").exists()
+    assert "already deployed" in run("ship", "staging", "--model", f"{NAME}/1")[1]
+    assert ChangeRequest.objects.count() == 2

@@ -8,6 +8,7 @@ from deployments.live_state.rollback import roll_back
 from models_registry.actions.request_sync import request_sync
 from models_registry.actions.track_status_tags import claim_status_tags
 from models_registry.models import Registry, StatusTagSync
+from models_registry.sync.status_tags import build_version_link
 from releases.actions.reject import reject
 from releases.actions.withdraw import withdraw
 from releases.model_review.status_tags import find_outdated_models
@@ -118,3 +119,12 @@ def test_new_model_with_the_same_name_is_not_tagged(team, anna):
     for _ in range(3):
         anna.version(team.name, source="s3://models/other")
     assert team.write_statuses() == [None, None, None]
+
+
+def test_open_request_does_not_hide_another_projects_deployment(team):
+    team.anna.tag(team.name, 1, "gatehouse", "deployed (eu)")
+    team.anna.tag(team.name, 1, "gatehouse.url", build_version_link(0))
+    request = team.request(1)
+    assert team.write_statuses()[0] == "deployed (eu)"
+    turn(request)
+    assert team.write_statuses()[0] == DEPLOYED
