@@ -2,18 +2,20 @@
 
 import os
 import re
+import socket
+import subprocess
 import time
-from contextlib import closing
+from contextlib import suppress
 from pathlib import Path
 
+import httpx
 import pytest
 
 from tests.journeys.team import sign_in_first
-from tests.mlflow.conftest import PYTHON, serve_mlflow
 from tests.support.manual_reader import DOCS
-from tests.support.mlflow_writer import MlflowWriter
 from tests.support.wait import wait_for
 
+PYTHON = os.environ.get("MLFLOW_PYTHON", "")
 pytestmark = pytest.mark.skipif(
     not PYTHON, reason="Needs a real MLflow server:  make test-journeys"
 )
@@ -24,13 +26,37 @@ TRUE_EXCEPTIONS = {"models-monitored", "policies-activated-by-others"}
 
 @pytest.fixture
 def mlflow(tmp_path):
-    with serve_mlflow(tmp_path) as server, closing(MlflowWriter(server.url)) as client:
-        yield client
+    """Start a server with the default stores, as the tutorial does, and return its URL."""
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        port = listener.getsockname()[1]
+    url = f"http://127.0.0.1:{port}"
+    command = [PYTHON, "-m", "mlflow", "server", "--port", str(port), "--workers", "1"]
+    variables = {
+        "PATH": os.environ["PATH"],
+        "MLFLOW_DISABLE_TELEMETRY": "true",
+        "MLFLOW_SERVER_ENABLE_JOB_EXECUTION": "false",
+    }
+
+    def is_ready():
+        with suppress(httpx.TransportError):
+            return httpx.get(f"{url}/health", trust_env=False).is_success
+        return False
+
+    with subprocess.Popen(command, cwd=tmp_path, env=variables) as server:
+        try:
+            wait_for(is_ready, seconds=180, every=0.5)
+            yield url
+        finally:
+            server.terminate()
 
 
 def wait_for_status(mlflow, number, status):
     def get_tags():
-        response = mlflow.call("GET", "model-versions/get", name="Credit Risk", version=number)
+        response = httpx.get(
+            f"{mlflow}/api/2.0/mlflow/model-versions/get",
+            params={"name": "Credit Risk", "version": number},
+            trust_env=False,
+        ).json()
         return {tag["key"]: tag["value"] for tag in response["model_version"].get("tags", [])}
 
     wait_for(lambda: get_tags().get("gatehouse") == status, seconds=90, every=0.5)
@@ -40,9 +66,7 @@ def wait_for_status(mlflow, number, status):
 def test_weak_model_is_blocked_and_good_model_reaches_production(mlflow, reader):
     reader.environment["PATH"] = f"{Path(PYTHON).parent}:{os.environ['PATH']}"
     reader.environment["MLFLOW_DISABLE_TELEMETRY"] = "true"
-    text = (
-        (DOCS / "guides/model-tutorial.md").read_text().replace("http://127.0.0.1:5000", mlflow.url)
-    )
+    text = (DOCS / "guides/model-tutorial.md").read_text().replace("http://127.0.0.1:5000", mlflow)
     text = text.replace("2030-12-31", f"{time.gmtime().tm_year + 1}-12-31")
     users, request, approval = re.split(r"## (?:Set up the project|Approve)\n", text)
 

@@ -44,7 +44,9 @@ TABLES_WITH_DELETES = {
 }  # fmt: skip
 """The previous release deletes rows from these, without knowing of newer tables that refer to them."""
 
-REVIEWED: dict[str, str] = {}
+REVIEWED: dict[str, str] = {
+    "models_registry_workspace_needs_an_event": "It fires only on a column that 0.4.0 does not know."
+}
 """New rules on old tables, each with the reason why the previous release's writes satisfy it."""
 
 

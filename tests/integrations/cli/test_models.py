@@ -5,7 +5,6 @@ import sys
 
 import pytest
 
-from deployments.runner.dry_run import dry_run
 from deployments.runner.model_metrics import refresh_due_metrics
 from models_registry.models import Hint
 from releases.models import ChangeRequest, Release
@@ -120,14 +119,13 @@ def test_release_includes_only_the_named_models(run):
     assert get_items("fraud-1") == {"fraud 1"}
 
 
-def test_ship_can_be_repeated_after_another_model_was_deployed(run, environments):
+def test_ship_can_be_repeated_after_another_model_was_deployed(run, scenario, environments):
+    scenario.sync()
     environments.set_executor("alias", environments.staging)
     for name in (NAME, "fraud"):
         run("ship", "staging", "--model", f"{name}/1")
         request = ChangeRequest.objects.latest("pk")
-        dry_run(request.number)
         deployment = turn(request)
-        assert deployment, request.blocking
         assert deployment.steps.filter(sentence__startswith=f"{name}@staging was set").exists()
     assert "already deployed" in run("ship", "staging", "--model", f"{NAME}/1")[1]
     assert ChangeRequest.objects.count() == 2
