@@ -156,5 +156,14 @@ class GateVerdict(TextChoices):
         return self in {GateVerdict.PASS, GateVerdict.WARN, GateVerdict.WAIVED}
 
 
+class TestingStatus(TextChoices):
+    """What the tests of a change showed."""
+
+    PASSED = "passed", "Passed"
+    FAILED = "failed", "Failed"
+    WAIVED = "waived", "Waived"
+    NOT_CHECKED = "not_checked", "Not checked"
+
+
 NOT_APPLICABLE: Final = "not_applicable"
 """The status of a gate that checked nothing."""

@@ -75,6 +75,11 @@ def get_scanner_kinds() -> tuple[Kind, ...]:
     return tuple(kind for kind in get_uploadable_kinds() if kind.names_flaws)
 
 
+def get_test_kinds() -> list[str]:
+    """Return the names of the kinds that hold test results or a model's evaluation."""
+    return sorted(kind.kind for kind in get_uploadable_kinds() if kind.is_test)
+
+
 def get_uploadable_kind(name: str) -> Kind:
     """Return an uploadable kind. Raise EvidenceRejected if the name is unknown."""
     return _load_kind(name, get_parser_paths().get(name))

@@ -60,6 +60,7 @@ class Kind:
         facts_for_rules: facts that gates can read but pages hide. Use dots for nested facts.
         lists_failures: whether the `failures` fact lists entries with `name` and `message`.
         names_flaws: whether ``flaws`` returns individual findings.
+        is_test: whether its reports count as tests in the change report.
         columns: column headings for the table of `rows`.
         reads_runs: whether combining reports requires each report's `Parsed.ran`.
         comes_in_parts: whether the files in a directory form one report, regardless of their names.
@@ -89,6 +90,7 @@ class Kind:
     facts_for_rules: ClassVar[Collection[str]] = ()
     lists_failures: ClassVar[bool] = False
     names_flaws: ClassVar[bool] = False
+    is_test: ClassVar[bool] = False
     columns: ClassVar[tuple[str, str]] = ("Test", "Message")
     reads_runs: ClassVar[bool] = False
     comes_in_parts: ClassVar[bool] = False

@@ -125,6 +125,7 @@ class Deployment(models.Model):
             ),
         ]
         indexes = [
+            models.Index(fields=["started_at", "id"], name="deployments_by_start"),
             models.Index(fields=["environment", "replaced_by", "id"], name="deployments_in_effect"),
             models.Index(
                 fields=["environment", "-id"],

@@ -3,7 +3,7 @@
 from typing import Any, Final
 
 from catalog.models import ArtifactKind
-from integrations.tickets.keys import build_ticket_url, find_ticket_keys
+from common.ticket_keys import build_ticket_url, find_ticket_keys
 from models_registry.models import ModelVersion
 from portal.change_requests.detail import ChangeRequestDetail
 from portal.change_requests.gates_and_approvals import ReportLine, get_report_url

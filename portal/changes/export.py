@@ -24,7 +24,9 @@ def iter_csv_lines(requests: "QuerySet[ChangeRequest]", sorting: Sorting) -> Ite
     rows = requests.select_related(*LIST_RELATED_FIELDS).prefetch_related(
         Prefetch("approvals", decisions)
     )
-    rows = rows.defer("blocking", "rules", "running", "notices", "risks", "dry_run")
+    rows = rows.defer(
+        "blocking", "rules", "running", "notices", "risks", "dry_run", "summary", "code_review"
+    )
     for batch in sorting.iter_batches(rows):
         yield "".join(format_csv_row(_get_cells(request)) for request in batch)
 

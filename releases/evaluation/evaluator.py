@@ -6,7 +6,7 @@ Read-only. ``releases.workflow.apply_evaluation`` applies the result.
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
-from functools import partial
+from functools import cached_property, partial
 from typing import Any, Final
 
 from django.db.models import QuerySet
@@ -36,6 +36,7 @@ from releases.evaluation.approval_free import (
     find_location_problems,
     select_approval_rules,
 )
+from releases.evaluation.failed_reports import FailedReport, find_failed_reports
 from releases.evaluation.gate_finding import GateFinding
 from releases.evaluation.gate_results import (
     evaluate_gates,
@@ -146,6 +147,11 @@ class ChangeRequestEvaluation:
     start: DeploymentStartCheck
     """Whether the deployment may start now, regardless of gates and approvals."""
     next_check_at: datetime
+
+    @cached_property
+    def failed_reports(self) -> list[FailedReport]:
+        """The failed reports about the content, whether or not a gate reads them."""
+        return list(find_failed_reports(self.steps, self.gates))
 
     @property
     def blocking(self) -> list[str]:

@@ -4,8 +4,10 @@ from collections.abc import Sequence
 from datetime import datetime
 from typing import Any, Final, NamedTuple
 
+from catalog.models import ArtifactVersion
 from releases.evidence.current_reports import NO_REPORTS, CurrentReports
 from releases.gates import GateOutcome
+from releases.gates.gate import Gate
 from releases.gates.measurements import ReplacedFailure
 from releases.gates.violations import UNLISTED_FINDINGS_MARKER, Violations, fingerprint
 from releases.models import Evidence, ReleaseItem, Waiver
@@ -66,6 +68,15 @@ class GateFinding(NamedTuple):
         """Whether the gate had nothing to read about its item."""
         is_inconclusive = self.outcome.outcome == GateVerdict.INCONCLUSIVE
         return self.item is not None and is_inconclusive and not self.sources
+
+    def covers(self, version: ArtifactVersion, gate: Gate) -> bool:
+        """Return whether this result of the gate is about the version."""
+        if self.item:
+            return self.item.artifact_version_id == version.pk
+        artifact = version.artifact
+        return gate.applies_to.covers(
+            artifact.name, artifact.kind, version.file_name, *artifact.registry_names
+        )
 
     @property
     def blocker(self) -> str:

@@ -8,7 +8,6 @@ from collections.abc import Iterator
 from typing import Final
 
 from releases.evaluation.evaluator import ASSIGN_ROLE_HINT, ChangeRequestEvaluation
-from releases.evaluation.failed_reports import find_failed_reports
 from releases.quarantine.lookup import get_active_quarantines
 from report_formats.kinds.skipped_reports import SkippedReports
 
@@ -48,7 +47,7 @@ def _find_pipeline_blockers(evaluation: ChangeRequestEvaluation) -> Iterator[tup
         if blocker.name not in _APPROVAL_BLOCKERS:
             cause = _START_CAUSES.get(blocker.name) or blocker.name.replace("_", " ").capitalize()
             yield cause, blocker.message.partition(": ")[0].rstrip(".") + "."
-    for failure in find_failed_reports(evaluation.steps, evaluation.gates):
+    for failure in evaluation.failed_reports:
         if failure.report.kind == SkippedReports.kind and failure.is_changed:
             yield (
                 "Unreadable report",

@@ -24,6 +24,7 @@ from releases.states import (
     ChangeRequestState,
     ChangeRequestTransition,
     GateVerdict,
+    TestingStatus,
 )
 
 if TYPE_CHECKING:
@@ -219,6 +220,14 @@ class ChangeRequest(Confirmable):
         default=list, db_default=models.Value([], models.JSONField()), editable=False
     )
     """If it is report-only, what enforcement would have stopped it for, each with `cause` and `message`."""
+    summary = models.JSONField(null=True, blank=True, editable=False)
+    """Its commits, tickets and authors at the last evaluation. Null before 0.5.0."""
+    tests = models.CharField(
+        max_length=12, choices=TestingStatus, blank=True, default="", db_default="", editable=False
+    )
+    """Empty before 0.5.0."""
+    code_review = models.JSONField(null=True, blank=True, editable=False)
+    """The pull request reviews at the last evaluation. Null if the policy has no code review gate."""
 
     objects = ChangeRequestQuerySet.as_manager()
 

@@ -15,7 +15,7 @@ from releases.contents.claims import find_unseen_claims
 from releases.contents.diffs import load_diff
 from releases.contents.locations import changes_repository
 from releases.evaluation.evaluator import ChangeRequestEvaluation
-from releases.evaluation.failed_reports import Replacement, find_failed_reports
+from releases.evaluation.failed_reports import Replacement
 from releases.evaluation.manifest_gates import reads_manifest_diff
 from releases.evaluation.regrouping import find_regrouped_releases
 from releases.gates.comparison import format_decimal
@@ -77,7 +77,7 @@ def _find_refused_commits(
 def _find_failed_reports(evaluation: ChangeRequestEvaluation) -> Iterator[Risk]:
     """A gate that reads a failed report and still passes must not hide it."""
     risks = []
-    for failure in find_failed_reports(evaluation.steps, evaluation.gates):
+    for failure in evaluation.failed_reports:
         report, verdicts = failure.report, {gate.outcome.outcome for gate in failure.gates}
         # The findings of an item's own scan are risks by name, with their own severity.
         is_named = failure.is_own and _has_only_findings(report)
@@ -170,11 +170,7 @@ def _find_unchecked_items(evaluation: ChangeRequestEvaluation) -> Iterator[Risk]
     def is_checked(version: ArtifactVersion) -> bool:
         artifact = version.artifact
         return any(
-            result.item.artifact_version_id == version.pk
-            if result.item
-            else gates[result.gate].applies_to.covers(
-                artifact.name, artifact.kind, version.file_name, *artifact.registry_names
-            )
+            result.covers(version, gates[result.gate])
             for result in results
             if artifact.kind == ArtifactKind.CHART or not reads_manifest_diff(gates[result.gate])
         )

@@ -21,6 +21,7 @@ from releases.blockers.start_check import DeploymentStartCheck
 from releases.changes.queue import enqueue_deployment, enqueue_dry_run
 from releases.contents.version_changes import serialize_for_display
 from releases.evaluation.approval_progress import serialize_rule_progress
+from releases.evaluation.change_summary import get_test_status, summarize_change
 from releases.evaluation.evaluator import ChangeRequestEvaluation, evaluate
 from releases.evaluation.would_block import find_would_block
 from releases.models import Approval, ChangeRequest, GateResult, Statement
@@ -35,7 +36,8 @@ WORDING_VERSION = 4
 
 _EVALUATION_FIELDS = [
     "blocking", "blocking_wording", "rules", "waiting_for", "running", "notices", "dry_run", "dry_run_due_at",
-    "held_by", "held_until", "check_again_at", "unknown_authors", "would_block",
+    "held_by", "held_until", "check_again_at", "unknown_authors", "would_block", "summary", "tests",
+    "code_review",
 ]  # fmt: skip
 """The fields that may change while the state, the statement and the policy stay the same."""
 
@@ -75,7 +77,7 @@ def apply_evaluation(
             statement_digest=evaluation.digest,
         )
     was_downgrade, previous_approvers = change_request.goes_back, set(change_request.waiting_for)
-    _store_evaluation(change_request, evaluation)
+    _store_evaluation(change_request, evaluation, reads_reports=may_change_risks or not is_current)
     is_awaited = is_current and change_request.state == ChangeRequestState.AWAITING_APPROVAL
     if is_awaited and set(change_request.waiting_for) - previous_approvers:
         # Notifies a new delegate or member of a request that was already waiting.
@@ -160,7 +162,9 @@ def _get_approver_names(invalidated: Sequence[Approval]) -> PersonalText:
     return PersonalText(names, *(approval.person.pseudonym for approval in invalidated))
 
 
-def _store_evaluation(change_request: ChangeRequest, evaluation: ChangeRequestEvaluation) -> None:
+def _store_evaluation(
+    change_request: ChangeRequest, evaluation: ChangeRequestEvaluation, *, reads_reports: bool
+) -> None:
     """Store the gate results, statement, rule progress and needed approvers for pages and clients."""
     _store_gate_results(change_request, evaluation)
     sync_contributors(change_request, evaluation)
@@ -174,6 +178,9 @@ def _store_evaluation(change_request: ChangeRequest, evaluation: ChangeRequestEv
     change_request.unknown_authors = (
         [] if evaluation.restored else list(evaluation.authors.unmatched)
     )
+    change_request.summary = summarize_change(evaluation)
+    if reads_reports:
+        change_request.tests = get_test_status(evaluation)
     change_request.running = serialize_for_display(evaluation.steps)
     change_request.notices = collect_warnings(evaluation, change_request.expires_at)
     change_request.held_by = evaluation.start.reasons

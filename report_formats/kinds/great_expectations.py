@@ -59,6 +59,7 @@ class GreatExpectationsParser(Kind):
     """The `great_expectations` evidence kind: data validation results."""
 
     kind = "great_expectations"
+    is_test = True
     version = "3"
     title = "Great Expectations"
     report = "Great Expectations result"

@@ -67,6 +67,7 @@ class JUnitParser(Kind):
     """The `junit` evidence kind: test counts and failures."""
 
     kind = "junit"
+    is_test = True
     version = "3"
     title = "Test results"
     report = "JUnit report"

@@ -22,6 +22,7 @@ class LlmEvaluation(Kind):
     """The `llm_eval` evidence kind: a language model's benchmark scores."""
 
     kind = "llm_eval"
+    is_test = True
     version = "2"
     title = "LLM benchmarks"
     report = "benchmark report"

@@ -27,6 +27,7 @@ class MetricsParser(Kind):
     """The `metrics` evidence kind. The facts are the uploaded object with normalized names."""
 
     kind = "metrics"
+    is_test = True
     version = "2"
     title = "Metrics"
     report = "metrics report"

@@ -100,6 +100,7 @@ class ModelTests(Kind):
     """The `model_tests` evidence kind: pass/fail checks of a model."""
 
     kind = "model_tests"
+    is_test = True
     version = "1"
     title = "Model tests"
     report = "model test report"

@@ -26,6 +26,7 @@ class TfmaValidation(Kind):
     """The `tfma` evidence kind: whether a model met the thresholds of TFX's Evaluator."""
 
     kind = "tfma"
+    is_test = True
     version = "1"
     title = "TFMA validation"
     report = "TFMA validation"

@@ -2,9 +2,9 @@
 
 import pytest
 
+from common.ticket_keys import build_ticket_url
 from integrations.cli.src.git import get_pull_request_title
 from integrations.notifications.models import Subscription
-from integrations.tickets.keys import build_ticket_url
 from releases.actions.create_release import create_release
 from releases.contents.notes import render_notes
 from tests import factories

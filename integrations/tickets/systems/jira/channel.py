@@ -7,13 +7,13 @@ from typing import Any, Final
 
 from catalog.errors import InvalidInput
 from common.http.guard import OutboundRequestBlocked, check_url
+from common.ticket_keys import ISSUE_KEY, LOOKALIKES, PROJECT_KEY
 from integrations.notifications.channel import Channel
 from integrations.notifications.message import Message
 from integrations.notifications.models import Subscription
 from integrations.outbound.client import PermanentError
 from integrations.outbound.text import build_absolute_url, truncate_text
 from integrations.tickets.correlation import get_correlation_id, get_message_change_request
-from integrations.tickets.keys import ISSUE_KEY, LOOKALIKES, PROJECT_KEY
 from integrations.tickets.systems.jira.client import JiraClient
 from releases.changes.list_rows import get_change_request_url
 from releases.models import ChangeKind, ChangeRequest

@@ -1,0 +1,76 @@
+"""The facts that the change report shows. Later registrations and uploads must not alter them."""
+
+from collections.abc import Sequence
+from itertools import islice
+from typing import Any, Final
+
+from catalog.models import ArtifactKind, ArtifactVersion
+from common.ticket_keys import find_ticket_keys
+from releases.evaluation.evaluator import ChangeRequestEvaluation
+from releases.evaluation.failed_reports import FailedReport, Replacement
+from releases.evaluation.gate_finding import GateFinding
+from releases.states import GateVerdict, TestingStatus
+from report_formats.discovery import get_test_kinds
+from report_formats.outcomes import EvidenceOutcome
+
+MAX_COMMITS: Final = 250
+MAX_TICKETS: Final = 100
+SUPPORTING_KINDS: Final = (ArtifactKind.CHART, ArtifactKind.DATASET)
+"""These need no tests of their own if the release has other items."""
+
+
+def summarize_change(evaluation: ChangeRequestEvaluation) -> dict[str, Any]:
+    """Return the value of ``ChangeRequest.summary``."""
+    commits = evaluation.history.commits
+    return {
+        "commits": list(islice(commits, MAX_COMMITS)),
+        "commit_count": len(commits),
+        "tickets": find_ticket_keys("\n".join(commits.values()))[:MAX_TICKETS],
+        "authors": sorted(evaluation.authors.known),
+    }
+
+
+def get_test_status(evaluation: ChangeRequestEvaluation) -> TestingStatus:
+    """Return the worst status among the changed items. A failure counts even if no gate reads it."""
+    kinds = get_test_kinds()
+    policy_gates = evaluation.policy.gates if evaluation.policy else ()
+    gates = {gate.name: gate for gate in policy_gates if gate.compare or gate.evidence in kinds}
+    results = [row for row in evaluation.gates if row.gate in gates and row.outcome.applicable]
+    verdicts = {row.outcome.outcome for row in results}
+    failures = [row for row in evaluation.failed_reports if row.report.kind in kinds]
+    if GateVerdict.FAIL in verdicts or any(map(_is_unexcused, failures)):
+        return TestingStatus.FAILED
+    if GateVerdict.WAIVED in verdicts:
+        return TestingStatus.WAIVED
+    passed = [row for row in results if _has_passed(row, is_rollback=bool(evaluation.restored))]
+    is_tested = all(
+        any(row.covers(version, gates[row.gate]) for row in passed)
+        for version in _get_subjects(evaluation)
+    )
+    is_complete = all(verdict.is_passing for verdict in verdicts)
+    return (
+        TestingStatus.PASSED if passed and is_tested and is_complete else TestingStatus.NOT_CHECKED
+    )
+
+
+def _is_unexcused(failure: FailedReport) -> bool:
+    """A model's evaluation passes at the policy's threshold. A test suite has no such threshold."""
+    verdicts = {gate.outcome.outcome for gate in failure.gates}
+    meets_threshold = verdicts == {GateVerdict.PASS} and failure.report.kind != "junit"
+    is_rerun = failure.replacement == Replacement.OTHER_PATH
+    return failure.is_changed and not (
+        is_rerun or meets_threshold or GateVerdict.WAIVED in verdicts
+    )
+
+
+def _has_passed(result: GateFinding, *, is_rollback: bool) -> bool:
+    outcomes = {report.outcome for report in result.sources}
+    if result.outcome.outcome == GateVerdict.PASS:
+        return outcomes != {EvidenceOutcome.INCONCLUSIVE}
+    # In a rollback, a report that has since expired only warns.
+    return is_rollback and outcomes == {EvidenceOutcome.PASS}
+
+
+def _get_subjects(evaluation: ChangeRequestEvaluation) -> Sequence[ArtifactVersion]:
+    steps = [row for row in evaluation.steps if row.to.artifact.kind not in SUPPORTING_KINDS]
+    return [step.to for step in steps or evaluation.steps if step.changes_content]
