@@ -21,6 +21,7 @@ from assurance.controls.evaluation import (
 from assurance.controls.scope import ControlScope, build_control_scope
 from audit.models import Event
 from catalog.access.audit_log_readers import AuditScope
+from catalog.models.project import Tier
 
 
 class QuestionSerializer(serializers.Serializer[Any]):
@@ -32,6 +33,7 @@ class QuestionSerializer(serializers.Serializer[Any]):
     environment = serializers.CharField(
         required=False, max_length=63, help_text="An environment name in the project."
     )
+    tier = serializers.ChoiceField(Tier.choices, required=False, help_text="An environment tier.")
     since = serializers.DateTimeField(required=False, help_text="Inclusive.")
     until = serializers.DateTimeField(required=False, help_text="Exclusive.")
 
@@ -58,6 +60,10 @@ class CheckResultSerializer(serializers.Serializer[Any]):
     cases = serializers.IntegerField()
     exceptions = serializers.IntegerField()
     shown = ExceptionSerializer(many=True, help_text="The newest exceptions.")
+    not_shown_count = serializers.IntegerField(
+        help_text="How many records neither pass nor fail, because evidence is missing."
+    )
+    not_shown = ExceptionSerializer(many=True, help_text="The newest of those records.")
     withheld = serializers.BooleanField(
         help_text="True if the exceptions are hidden because you cannot read the whole audit log."
     )
@@ -85,6 +91,11 @@ class ControlSerializer(serializers.Serializer[Any]):
     standing = serializers.ChoiceField([str(status) for status in ControlStatus])
     cases = serializers.IntegerField()
     exceptions = serializers.IntegerField()
+    not_shown_count = serializers.IntegerField()
+    missing = serializers.ListField(
+        child=serializers.CharField(),
+        help_text="What is missing to show the control. Without exceptions, it is then `nothing` (Not shown).",
+    )
     checks = CheckResultSerializer(many=True, source="results")
 
 

@@ -87,7 +87,8 @@ def run_queued_evaluation(pk: int) -> None:
     available = get_all_checks()
     checks = [available[name] for name in count.checks if name in available]
     at = timezone.now()
-    rows = query_check_rows(checks, count.parameters, shown=count.shown, within="15min")
+    parameters = {"tier": None, **count.parameters}  # 0.4.0 queues evaluations without a tier
+    rows = query_check_rows(checks, parameters, shown=count.shown, within="15min")
     ControlCount.objects.filter(pk=pk).update(
         found=rows, counted_at=at, wanted_at=None, begun_at=None
     )

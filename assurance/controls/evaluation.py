@@ -27,14 +27,14 @@ class ControlStatus(StrEnum):
     MET = "met"
     EXCEPTIONS = "exceptions"
     NOTHING = "nothing"
-    """There are no records to check yet."""
+    """Not shown: there are no records, or evidence is missing for some."""
     NOT_COVERED = "not_covered"
     """Gatehouse has no checks for this control."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class CheckException:
-    """A record that fails a check.
+    """A record that a check reports.
 
     Attributes:
         about: The object type, as used in the audit log.
@@ -59,7 +59,9 @@ class CheckResult:
         cases: The number of records checked.
         exceptions: The number of records that failed.
         shown: The latest exceptions. Empty if the user cannot read them.
-        withheld: Whether exceptions are hidden from the user.
+        not_shown_count: The number of records for which evidence is missing.
+        not_shown: The latest of those records.
+        withheld: Whether records are hidden from the user.
         listed_count: The number of records that an informational check lists.
         listed: The latest of those records.
     """
@@ -68,6 +70,8 @@ class CheckResult:
     cases: int
     exceptions: int
     shown: Sequence[CheckException] = ()
+    not_shown_count: int = 0
+    not_shown: Sequence[CheckException] = ()
     withheld: bool = False
     listed_count: int = 0
     listed: Sequence[CheckException] = ()
@@ -76,7 +80,9 @@ class CheckResult:
     def standing(self) -> ControlStatus:
         if self.exceptions:
             return ControlStatus.EXCEPTIONS
-        return ControlStatus.MET if self.cases else ControlStatus.NOTHING
+        return (
+            ControlStatus.MET if self.cases and not self.not_shown_count else ControlStatus.NOTHING
+        )
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -94,7 +100,25 @@ class ControlResult:
             return ControlStatus.NOT_COVERED
         if ControlStatus.EXCEPTIONS in states:
             return ControlStatus.EXCEPTIONS
-        return ControlStatus.MET if ControlStatus.MET in states else ControlStatus.NOTHING
+        return ControlStatus.NOTHING if self.missing else ControlStatus.MET
+
+    @property
+    def missing(self) -> list[str]:
+        """What is missing to show the control, as sentences."""
+        empty = [] if self.cases else [result.check for result in self.results]
+        nouns = dict.fromkeys(check.cases for check in empty if not check.informational)
+        return [
+            *(f"No {noun} in this period." for noun in nouns),
+            *(
+                f"{result.check.title}: not shown for {result.not_shown_count} of {result.cases}."
+                for result in self.results
+                if result.not_shown_count
+            ),
+        ]
+
+    @property
+    def not_shown_count(self) -> int:
+        return sum(result.not_shown_count for result in self.results)
 
     @property
     def cases(self) -> int:
@@ -182,13 +206,12 @@ def parse_check_rows(
 ) -> dict[str, CheckResult]:
     """Convert raw rows into results by check name."""
     return {
-        checks[index].name: _build_result(checks[index], cases, exceptions, listed, whole=whole)
-        for index, cases, exceptions, listed in rows
+        checks[index].name: _build_result(checks[index], row, whole=whole) for index, *row in rows
     }
 
 
 def build_checks_sql(checks: Sequence[ControlCheck]) -> str:
-    """Build SQL that returns each check's index, case count, exception count and latest exceptions."""
+    """Build SQL that returns each check's index, counts and latest reported records."""
     cases = [f"cases_{n} AS MATERIALIZED ({check.sql})" for n, check in enumerate(checks)]
     counts = [
         _COUNT_SQL.format(n=n, **(_LISTED if check.informational else _EXCEPTIONS))
@@ -199,24 +222,34 @@ def build_checks_sql(checks: Sequence[ControlCheck]) -> str:
 
 _EXCEPTIONS: Final = {"total": "sum(cases)", "reported": "NOT holds"}
 _LISTED: Final = {"total": "count(*)", "reported": "true"}
-_COUNT_SQL: Final = """
-SELECT {n}, coalesce({total}, 0)::bigint, coalesce(sum(cases) FILTER (WHERE NOT holds), 0)::bigint,
-    (SELECT coalesce(json_agg(e), '[]') FROM (
-        SELECT about, id, label, coalesce(to_char(at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS"Z"'), '')
-            AS at, why
-        FROM (SELECT * FROM cases_{n} WHERE {reported} ORDER BY at DESC NULLS LAST, id LIMIT %(shown)s) latest
-        ORDER BY latest.at DESC NULLS LAST, id) e)::text
-FROM cases_{n}
+_LATEST_SQL: Final = """(SELECT coalesce(json_agg(e), '[]') FROM (
+    SELECT about, id, label, coalesce(to_char(at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS"Z"'), '')
+        AS at, why
+    FROM (SELECT * FROM cases_{{n}} WHERE {0} ORDER BY at DESC NULLS LAST, id LIMIT %(shown)s) latest
+    ORDER BY latest.at DESC NULLS LAST, id) e)::text"""
+_COUNT_SQL: Final = f"""
+SELECT {{n}}, coalesce({{total}}, 0)::bigint, coalesce(sum(cases) FILTER (WHERE NOT holds), 0)::bigint,
+    {_LATEST_SQL.format("{reported}")}, coalesce(sum(cases) FILTER (WHERE holds IS NULL), 0)::bigint,
+    CASE WHEN bool_or(holds IS NULL) THEN {_LATEST_SQL.format("holds IS NULL")} ELSE '[]' END
+FROM cases_{{n}}
 """
 
 
-def _build_result(
-    check: ControlCheck, cases: int, exceptions: int, listed: Any, *, whole: bool
-) -> CheckResult:
-    withheld = check.is_global and not whole and exceptions > 0
-    records = [] if withheld else [CheckException(**row) for row in orjson.loads(listed)]
+def _build_result(check: ControlCheck, row: Sequence[Any], *, whole: bool) -> CheckResult:
+    cases, exceptions, reported, not_shown_count, unproven = row
+    withheld = check.is_global and not whole and exceptions + not_shown_count > 0
+    records, not_shown = (
+        [] if withheld else [CheckException(**record) for record in orjson.loads(text)]
+        for text in (reported, unproven)
+    )
     if check.informational:
         return CheckResult(check=check, cases=0, exceptions=0, listed_count=cases, listed=records)
     return CheckResult(
-        check=check, cases=cases, exceptions=exceptions, shown=records, withheld=withheld
+        check=check,
+        cases=cases,
+        exceptions=exceptions,
+        shown=records,
+        not_shown_count=not_shown_count,
+        not_shown=not_shown,
+        withheld=withheld,
     )

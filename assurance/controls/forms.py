@@ -9,12 +9,14 @@ from assurance.controls.errors import InvalidControlScope
 from assurance.controls.scope import ControlScope, build_control_scope
 from audit.days import DayField, end_of_day, start_of_day
 from catalog.access.audit_log_readers import AuditScope
+from catalog.models.project import Tier
 
 
 class ControlScopeForm(forms.Form):
-    """Selects the project, environment and period to evaluate."""
+    """Selects the project, tier, environment and period to evaluate."""
 
     project = forms.ChoiceField(label="Project", required=False)
+    tier = forms.ChoiceField(label="Tier", required=False, choices=[("", "All"), *Tier.choices])
     environment = forms.CharField(
         label="Environment",
         required=False,
@@ -43,6 +45,7 @@ class ControlScopeForm(forms.Form):
                 self._reach,
                 project=cleaned.get("project") or None,
                 environment=cleaned.get("environment") or None,
+                tier=cleaned.get("tier"),
                 since=start_of_day(since) if since else None,
                 until=end_of_day(until) if until else None,
             )

@@ -30,10 +30,10 @@ from catalog.access.audit_log_readers import AuditScope, get_request_audit_scope
 CONTROL_BADGES: Final = {
     ControlStatus.MET: ("Met", "good", "circle-check"),
     ControlStatus.EXCEPTIONS: ("Exceptions", "bad", "alert-octagon"),
-    ControlStatus.NOTHING: ("No data", "neutral", "circle-dashed"),
+    ControlStatus.NOTHING: ("Not shown", "neutral", "circle-dashed"),
     ControlStatus.NOT_COVERED: ("Not covered", "unknown", "circle-off"),
 }
-FILTER_FIELDS: Final = ("project", "environment", "since", "until")
+FILTER_FIELDS: Final = ("project", "tier", "environment", "since", "until")
 
 
 @dataclass(frozen=True)
@@ -159,14 +159,17 @@ def _build_check_row(result: CheckResult) -> dict[str, Any]:
     label, tone, icon = CONTROL_BADGES[result.standing]
     if result.check.informational:
         label, tone, icon = "For review", "warn" if result.listed else "neutral", "info-circle"
-    records = [*result.shown, *result.listed]
+    records = [*result.shown, *result.not_shown, *result.listed]
     return {
         "result": result,
         "label": label,
         "tone": tone,
         "icon": icon,
-        "exceptions": [_build_exception_row(record) for record in records],
-        "more": result.exceptions + result.listed_count - len(records),
+        "exceptions": [
+            {**_build_exception_row(record), "is_not_shown": record in result.not_shown}
+            for record in records
+        ],
+        "more": result.exceptions + result.not_shown_count + result.listed_count - len(records),
     }
 
 

@@ -1,4 +1,4 @@
-"""The scope of a control evaluation: projects, environment and period."""
+"""The scope of a control evaluation: projects, environment, tier and period."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -19,12 +19,14 @@ class ControlScope:
     Attributes:
         projects: Project slugs, or None for all.
         environment: An environment name, or None for all.
+        tier: An environment tier, or None for all.
         since: The start of the period, inclusive.
         until: The end of the period, exclusive. None means now.
     """
 
     projects: tuple[str, ...] | None
     environment: str | None = None
+    tier: str | None = None
     since: datetime | None = None
     until: datetime | None = None
 
@@ -39,6 +41,7 @@ class ControlScope:
         return {
             "projects": None if self.projects is None else list(self.projects),
             "environment": self.environment,
+            "tier": self.tier,
             "since": self.since,
             "until": self.until,
         }
@@ -48,6 +51,7 @@ class ControlScope:
         return {
             "projects": None if self.projects is None else list(self.projects),
             "environment": self.environment,
+            "tier": self.tier,
             "since": format_utc(self.since),
             "until": format_utc(self.until),
         }
@@ -58,6 +62,7 @@ def build_control_scope(
     *,
     project: str | None = None,
     environment: str | None = None,
+    tier: str | None = None,
     since: datetime | None = None,
     until: datetime | None = None,
 ) -> ControlScope:
@@ -77,6 +82,7 @@ def build_control_scope(
     return ControlScope(
         projects=_resolve_projects(reach, project),
         environment=environment or None,
+        tier=tier or None,
         since=since,
         until=until,
     )

@@ -19,9 +19,9 @@ _COLUMNS: Final = {
     "id": "Key of the record",
     "label": "Display name of the record",
     "at": "Time of the record (UTC); empty if it has none",
-    "holds": "Y if the record passes the check, N if it is an exception",
+    "holds": "Y if the record passes the check, N if it is an exception, empty if it is not shown",
     "why": (
-        "Reason for the exception; applies only to rows marked N. In an informational list: "
+        "Reason for the exception, or what is missing; empty if it passes. In an informational list: "
         "details of the record"
     ),
     "cases": (
@@ -81,6 +81,7 @@ def _serialize_control(control_result: ControlResult) -> dict[str, Any]:
         "asks": control.asks,
         "left_to": control.left_to,
         "standing": str(control_result.standing),
+        "missing": control_result.missing,
         "checks": [
             {
                 "name": result.check.name,
@@ -88,6 +89,7 @@ def _serialize_control(control_result: ControlResult) -> dict[str, Any]:
                 "counted": result.check.cases,
                 "cases": result.cases,
                 "exceptions": result.exceptions,
+                "not_shown_count": result.not_shown_count,
                 "standing": str(result.standing),
                 **({"listed_count": result.listed_count} if result.check.informational else {}),
             }

@@ -12,6 +12,7 @@ POPULATION_SQL_PARAMETERS: Final = (
     "project",
     "projects",
     "environment",
+    "tier",
     "numbers",
     "model",
     "since",
@@ -20,8 +21,9 @@ POPULATION_SQL_PARAMETERS: Final = (
 )
 """The SQL parameters that lists can use.
 
-They are the project slug, the same as text[], the environment name, change numbers as bigint[], the
-ID of an inventory record, the period, and the checkpoint size. All but the size can be NULL.
+They are the project slug, the same as text[], the environment name, the tier, change numbers as
+bigint[], the ID of an inventory record, the period, and the checkpoint size. All but the size
+can be NULL.
 """
 
 

@@ -33,6 +33,7 @@ class PackScope:
     Attributes:
         project: A project slug, or None for all.
         environment: An environment name. Requires a project.
+        tier: An environment tier, in one project or across all.
         change_requests: Change request numbers, or None for all with an event in the period.
         model: The name of the one model whose record to export. Requires a project.
         inventory_model: The ID of its inventory record. The request sets this and ``change_requests``.
@@ -46,6 +47,7 @@ class PackScope:
 
     project: str | None = None
     environment: str | None = None
+    tier: str | None = None
     change_requests: tuple[int, ...] | None = None
     model: str | None = None
     inventory_model: int | None = None
@@ -64,6 +66,7 @@ class PackScope:
         return cls(
             project=document["project"],
             environment=document["environment"],
+            tier=document.get("tier"),
             change_requests=_to_tuple(document["change_requests"]),
             model=document.get("model"),
             inventory_model=document.get("inventory_model"),
@@ -91,6 +94,7 @@ class PackScope:
             "mode": str(self.mode),
             "samples": {"drawn": self.samples} if selected is None else {"named": selected},
             "purpose": self.purpose,
+            **({"tier": self.tier} if self.tier else {}),
             **(
                 {"model": self.model, "inventory_model": self.inventory_model} if self.model else {}
             ),
@@ -103,6 +107,7 @@ class PackScope:
             "project": self.project,
             "projects": [self.project] if self.project else None,
             "environment": self.environment,
+            "tier": self.tier,
             "numbers": None if self.change_requests is None else list(self.change_requests),
             "model": self.inventory_model,
             "since": self.since,

@@ -1,8 +1,9 @@
 """Compliance checks: SQL queries that test one rule over a period.
 
-A check returns one row per record, with a flag for whether the record passes. The counts give the
-status, failing rows are the exceptions, and evidence packs include the rows unchanged. Its
-parameters are ``projects`` (slugs), ``environment`` (a name), ``since`` and ``until``. Each can be NULL.
+A check returns one row per record. ``holds`` is true if the record passes, false for an exception, and
+NULL if the records show neither ("not shown"). ``why`` gives the reason, or says what is missing. The
+parameters are ``projects`` (slugs), ``environment`` (a name), ``tier``, ``since`` and ``until``. Each can
+be NULL.
 
 A check over many records finds its exceptions as a set and attaches them with FULL JOIN. They are a
 subset of the records, so this equals a LEFT JOIN. However, PostgreSQL never runs it as a nested loop,

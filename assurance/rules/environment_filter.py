@@ -1,10 +1,27 @@
-"""The SQL condition that limits lists and checks to one environment."""
+"""The SQL conditions that limit lists and checks to an environment or a tier."""
 
 from typing import Final
 
 from catalog.models.project import environment_name_matches_sql
 
-IN_ENVIRONMENT_SQL: Final = (
+_HAS_NAME_SQL: Final = (
     f"(%(environment)s::text IS NULL OR {environment_name_matches_sql('en', '%(environment)s')})"
 )
-"""Matches ``catalog_environment en`` by its current or a former name."""
+
+
+def build_change_in_tier_sql(tier: str) -> str:
+    """Return the condition that the change request ``cr`` to the environment ``en`` is in a tier.
+
+    Editing the environment before or after a deployment must not take the change out of its tier.
+    """
+    return f"""(en.tier = {tier} OR EXISTS (SELECT FROM releases_statement recorded
+        WHERE recorded.id = cr.statement_id AND recorded.document #>> '{{environment,tier}}' = {tier}))"""
+
+
+IN_ENVIRONMENT_SQL: Final = f"({_HAS_NAME_SQL} AND (%(tier)s::text IS NULL OR en.tier = %(tier)s))"
+"""Matches ``catalog_environment en`` by its current or a former name, and by its current tier."""
+
+CHANGE_IN_ENVIRONMENT_SQL: Final = (
+    f"({_HAS_NAME_SQL} AND (%(tier)s::text IS NULL OR {build_change_in_tier_sql('%(tier)s')}))"
+)
+"""The same for ``releases_changerequest cr``, which also has the tier in its approval statement."""

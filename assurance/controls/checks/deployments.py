@@ -15,7 +15,11 @@ from assurance.rules import (
     production_approved,
 )
 from assurance.rules.check import CHANGE_COLUMNS_SQL, ControlCheck, ControlCheckGroup
-from assurance.rules.environment_filter import IN_ENVIRONMENT_SQL
+from assurance.rules.environment_filter import (
+    CHANGE_IN_ENVIRONMENT_SQL,
+    IN_ENVIRONMENT_SQL,
+    build_change_in_tier_sql,
+)
 from deployments.audit_events import DeploymentEvent
 from deployments.live_state.verification import MODEL_VERIFICATION_SQL
 from releases.evaluation.gate_finding import KNOWN_AUTHORS_GATE
@@ -23,20 +27,17 @@ from releases.models.evidence import build_labels_sql
 from releases.states import GateVerdict
 from report_formats.kinds.skipped_reports import SkippedReports
 
-# Editing the tier before or after a deployment must not take it out of the production checks.
 _DEPLOYMENTS_SQL: Final = f"""
 SELECT d.id AS deployment, d.state, d.started_at AS at, cr.number, cr.kind, cr.release_id, cr.requested_by_id,
     cr.policy_version_id, cr.statement_id, cr.report_only,
-    en.tier = 'production' OR EXISTS (SELECT FROM releases_statement st
-        WHERE st.id = cr.statement_id
-            AND st.document #>> '{{environment,tier}}' = 'production') AS is_production,
+    {build_change_in_tier_sql("'production'")} AS is_production,
     en.position, cr.project_id
 FROM deployments_deployment d
     JOIN releases_changerequest cr ON cr.number = d.change_request_id
     JOIN catalog_environment en ON en.id = d.environment_id
     LEFT JOIN catalog_project p ON p.id = cr.project_id
 WHERE {IN_PERIOD_SQL.format("d.started_at")} AND {IN_PROJECTS_SQL.format("p.slug")}
-    AND {IN_ENVIRONMENT_SQL}
+    AND {CHANGE_IN_ENVIRONMENT_SQL}
 """
 
 # Report-only deployments of a version without a release have only an event.

@@ -5,7 +5,7 @@ from typing import Final
 
 from assurance.controls.checks.log import IN_PERIOD_SQL, IN_PROJECTS_SQL
 from assurance.rules.check import ControlCheck, ControlCheckGroup
-from assurance.rules.environment_filter import IN_ENVIRONMENT_SQL
+from assurance.rules.environment_filter import CHANGE_IN_ENVIRONMENT_SQL, IN_ENVIRONMENT_SQL
 from releases.policy_presets import get_policy_presets
 from releases.policy_presets.updates import get_former_document
 
@@ -88,7 +88,7 @@ FROM releases_approval a
     LEFT JOIN catalog_project p ON p.id = cr.project_id
 WHERE a.decision <> 'confirmed'
     AND {IN_PERIOD_SQL.format("a.given_at")} AND {IN_PROJECTS_SQL.format("p.slug")}
-    AND {IN_ENVIRONMENT_SQL}
+    AND {CHANGE_IN_ENVIRONMENT_SQL}
 """
 
 _APPROVAL_RECORDED_SQL: Final = """
@@ -118,7 +118,7 @@ FROM releases_changerequest cr
     LEFT JOIN catalog_project p ON p.id = cr.project_id
     LEFT JOIN catalog_environment en ON en.id = cr.environment_id
 WHERE {IN_PERIOD_SQL.format("cr.requested_at")} AND {IN_PROJECTS_SQL.format("p.slug")}
-    AND {IN_ENVIRONMENT_SQL}
+    AND {CHANGE_IN_ENVIRONMENT_SQL}
 """
 
 _ACCESS_REVIEWED_SQL: Final = f"""

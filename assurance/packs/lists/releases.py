@@ -9,7 +9,7 @@ from typing import Final
 from assurance.packs.lists.log import SEALED_INDEX_SQL
 from assurance.packs.population import AuditPopulation, PopulationReconciliation, PopulationSource
 from assurance.rules import approved_before_deployment, no_self_approval
-from assurance.rules.environment_filter import IN_ENVIRONMENT_SQL
+from assurance.rules.environment_filter import CHANGE_IN_ENVIRONMENT_SQL, IN_ENVIRONMENT_SQL
 from releases.models.evidence import build_labels_sql
 
 # A change keeps the environment name that its approvers saw.
@@ -26,7 +26,7 @@ chosen AS MATERIALIZED (
         JOIN catalog_project p ON p.id = cr.project_id
         JOIN catalog_environment en ON en.id = cr.environment_id
     WHERE (%(project)s::text IS NULL OR p.slug = %(project)s)
-        AND {IN_ENVIRONMENT_SQL}
+        AND {CHANGE_IN_ENVIRONMENT_SQL}
         AND (%(numbers)s::bigint[] IS NULL OR cr.number = ANY(%(numbers)s::bigint[]))
         AND (
             'change-request/' || cr.number IN (
@@ -435,7 +435,7 @@ SOURCE: Final = PopulationSource(
                 JOIN catalog_project p ON p.id = cr.project_id
                 JOIN catalog_environment en ON en.id = cr.environment_id
                 WHERE {_IN_PROJECT.format("p.slug")}
-                AND {IN_ENVIRONMENT_SQL}
+                AND {CHANGE_IN_ENVIRONMENT_SQL}
                 AND (%(numbers)s::bigint[] IS NULL OR cr.number = ANY(%(numbers)s::bigint[]))""",
         ),
         PopulationReconciliation(
