@@ -3,6 +3,7 @@
 from django.urls import URLPattern, URLResolver, path, register_converter
 
 from assurance.access import pages as access
+from assurance.change_report.pages import ChangeReportExport, ChangeReportPage
 from assurance.controls import pages as controls
 from assurance.converters import ExportFormatConverter, StreamConverter
 from assurance.destinations import pages as streaming
@@ -52,6 +53,10 @@ urlpatterns: list[URLPattern | URLResolver] = [
         "projects/<slug:slug>/environments/<slug:name>/at/",
         moment.PointInTimePage.as_view(),
         name="moment",
+    ),
+    path("audit/change-report/", ChangeReportPage.as_view(), name="change-report"),
+    path(
+        "audit/change-report/export.csv", ChangeReportExport.as_view(), name="change-report-export"
     ),
     path("audit/at/", moment.PointInTimeSelectPage.as_view(), name="moments"),
     path("delivery/", DoraMetricsPage.as_view(), name="delivery"),

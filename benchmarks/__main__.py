@@ -33,7 +33,14 @@ _AUDIT_LOG_BENCHMARKS = (
     "exports",
 )
 """Audit log benchmarks, which need no web server. ``packs`` must run before the log is filled."""
-_PORTFOLIO_BENCHMARKS = ("dashboard", "search", "inventory", "model_inventory", "controls")
+_PORTFOLIO_BENCHMARKS = (
+    "dashboard",
+    "search",
+    "inventory",
+    "model_inventory",
+    "controls",
+    "change_report",
+)
 """Benchmarks of pages that span all projects. They work with any number of projects."""
 _CAPACITY_BENCHMARKS = ("company", "waiters")
 """Benchmarks that add users to every project and start their own servers. They run only by name."""

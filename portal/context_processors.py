@@ -120,6 +120,7 @@ MAIN_MENU: Final = (
         "history",
         tabs=(
             MenuEntry("audit:events", "Events", is_shown=_reads_audit_log),
+            MenuEntry("audit:change-report", "Change report", is_shown=_reads_audit_log),
             MenuEntry("audit:compliance", "Compliance", is_shown=_reads_audit_log),
             MenuEntry("audit:moments", "Point-in-time view", is_shown=_reads_audit_log),
             MenuEntry("audit:packs", "Evidence packs", is_shown=_reads_audit_log),

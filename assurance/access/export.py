@@ -6,7 +6,7 @@ from typing import Any, Final
 from assurance.access.grants import AccessGrant
 from assurance.access.models import AccessDecision, AccessReview
 from assurance.access.project_access import ProjectAccess, ReviewProgress
-from assurance.packs.csv_text import build_csv
+from assurance.csv_text import build_csv
 
 CSV_HEADER: Final = (
     "account", "name", "kind", "right", "how", "team", "environments", "may", "counts_for", "given_at",

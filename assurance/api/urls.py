@@ -10,6 +10,7 @@ from assurance.api.access import (
     ReviewsView,
     ReviewView,
 )
+from assurance.api.change_report import ChangeReportCsvView, ChangeReportView
 from assurance.api.controls import ControlsView, ControlView
 from assurance.api.destinations.actions import (
     DestinationPauseView,
@@ -48,6 +49,8 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path("audit/log/checkpoint", CheckpointView.as_view()),
     path("audit/log/consistency", ConsistencyView.as_view()),
     path("audit/log/tile/<path:tile>", TileView.as_view()),
+    path("audit/change-report/", ChangeReportView.as_view()),
+    path("audit/change-report/csv/", ChangeReportCsvView.as_view()),
     path("audit/controls/", ControlsView.as_view()),
     path("audit/controls/<slug:framework>/<str:name>/", ControlView.as_view()),
     path("audit/views/", SavedViewsView.as_view()),

@@ -5,11 +5,11 @@ from typing import Any, Final
 
 from django.http import HttpRequest, HttpResponse, HttpResponseBadRequest
 
+from assurance.csv_text import build_csv
 from assurance.dora_metrics.calculation import compute_dora_report
 from assurance.dora_metrics.forms import ReportFilterForm
 from assurance.dora_metrics.outcomes import list_outcomes
 from assurance.dora_metrics.pages import DeploymentListPage, ReportPage
-from assurance.packs.csv_text import build_csv
 
 _METRIC_COLUMNS: Final = (
     "deployments", "per_day", "lead_seconds", "attempts", "failures", "failure_rate", "restore_seconds",

@@ -3,7 +3,7 @@
 import re
 from typing import Final
 
-from assurance.packs.csv_text import FORMULA_PREFIX_CHARACTERS, WHITESPACE_CHARACTERS
+from assurance.csv_text import FORMULA_PREFIX_CHARACTERS, WHITESPACE_CHARACTERS
 
 # Canonical JSON escapes control characters, so neither of these can occur in a line.
 _RAW_COPY_OPTIONS: Final = r"FORMAT csv, DELIMITER E'\x02', QUOTE E'\x01'"
@@ -71,7 +71,7 @@ _FROM_RANGE_SQL: Final = """
 
 
 def _escape_formula_sql(name: str) -> str:
-    """Return SQL that escapes formulas in a cell the same way as ``assurance.packs.csv_text``."""
+    """Return SQL that escapes formulas in a cell the same way as ``assurance.csv_text``."""
     if name in _SAFE_COLUMNS:
         return name
     first, last = _SAFE_RANGE

@@ -6,8 +6,8 @@ from typing import Any, Final
 
 import orjson
 
+from assurance import csv_text
 from assurance.log.search import EventMatches
-from assurance.packs import csv_text
 from audit.entries.timestamps import format_utc
 from audit.models import Event
 from audit.parts import get_facts_section

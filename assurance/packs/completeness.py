@@ -9,7 +9,7 @@ from typing import Any, Final
 
 import orjson
 
-from assurance.packs.csv_text import build_csv, format_csv_row
+from assurance.csv_text import build_csv, format_csv_row
 from assurance.packs.lists import get_column_descriptions
 from assurance.packs.population import POPULATION_SQL_PARAMETERS, AuditPopulation, PopulationSource
 from assurance.packs.samples import TIMELINE_COLUMNS

@@ -8,8 +8,8 @@ from typing import Any, Final
 
 import orjson
 
+from assurance.csv_text import format_csv_row
 from assurance.packs.completeness import CompletenessStatement, PackFile
-from assurance.packs.csv_text import format_csv_row
 from assurance.packs.entries import iter_sealed_entries
 from assurance.packs.formats.in_toto import (
     build_approval_attestation,

@@ -8,8 +8,8 @@ from typing import Any, Final
 
 import orjson
 
+from assurance.csv_text import build_csv
 from assurance.packs.checkpointed_log import CheckpointedLog
-from assurance.packs.csv_text import build_csv
 from assurance.packs.entries import iter_sealed_entries
 from assurance.packs.errors import PackBuildError
 from assurance.packs.omissions import EXPLANATIONS, OmissionReason, find_omission_reason

@@ -25,6 +25,15 @@ CHANGE_COLUMNS_SQL: Final = (
 )
 """The first three result columns for the change request with alias ``c``."""
 
+IN_PERIOD_SQL: Final = (
+    "{0} IS NOT NULL AND (%(since)s::timestamptz IS NULL OR {0} >= %(since)s::timestamptz)"
+    " AND (%(until)s::timestamptz IS NULL OR {0} < %(until)s::timestamptz)"
+)
+"""SQL condition for the period. Format it with a timestamp column. The planner drops open bounds."""
+
+IN_PROJECTS_SQL: Final = "(%(projects)s::text[] IS NULL OR {0} = ANY(%(projects)s::text[]))"
+"""SQL condition for the projects. Format it with a slug column."""
+
 
 @dataclass(frozen=True, kw_only=True)
 class ControlCheck:

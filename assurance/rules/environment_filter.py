@@ -4,7 +4,7 @@ from typing import Final
 
 from catalog.models.project import environment_name_matches_sql
 
-_HAS_NAME_SQL: Final = (
+HAS_NAME_SQL: Final = (
     f"(%(environment)s::text IS NULL OR {environment_name_matches_sql('en', '%(environment)s')})"
 )
 
@@ -18,10 +18,15 @@ def build_change_in_tier_sql(tier: str) -> str:
         WHERE recorded.id = cr.statement_id AND recorded.document #>> '{{environment,tier}}' = {tier}))"""
 
 
-IN_ENVIRONMENT_SQL: Final = f"({_HAS_NAME_SQL} AND (%(tier)s::text IS NULL OR en.tier = %(tier)s))"
+IN_ENVIRONMENT_SQL: Final = f"({HAS_NAME_SQL} AND (%(tier)s::text IS NULL OR en.tier = %(tier)s))"
 """Matches ``catalog_environment en`` by its current or a former name, and by its current tier."""
 
 CHANGE_IN_ENVIRONMENT_SQL: Final = (
-    f"({_HAS_NAME_SQL} AND (%(tier)s::text IS NULL OR {build_change_in_tier_sql('%(tier)s')}))"
+    f"({HAS_NAME_SQL} AND (%(tier)s::text IS NULL OR {build_change_in_tier_sql('%(tier)s')}))"
 )
 """The same for ``releases_changerequest cr``, which also has the tier in its approval statement."""
+
+IS_AUDITED_SQL: Final = (
+    "(is_production OR coalesce(%(environment)s::text, %(tier)s::text) IS NOT NULL)"
+)
+"""For rules that only production must follow, unless the scope names an environment or a tier."""

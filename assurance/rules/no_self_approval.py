@@ -55,26 +55,19 @@ FROM approved_changes c
 """,
 )
 
-# The contributors are the users that the approval gate excluded, so the report cannot miss a kind
-# of author that the gate knows. The rest of the query finds authors whose email or login was linked
-# to their account after the deployment. As in the gate, each author maps to one account: the first
-# matching name decides, and a linked identity takes precedence over an account's own email.
-# Requests from 0.4.0 and earlier did not record their unknown authors, so all of the release's count.
-# So do those of a changed version to which a person or a registry may have added authors since.
-CONTRIBUTOR_CHECK: Final = ControlCheck(
-    name="makers-did-not-sign",
-    title="No approver created or registered the release, or approved their own commits alone",
-    cases="deployed changes",
-    source=(*_TABLES, "releases_contributor", "catalog_artifactversion", "catalog_identity"),
-    needs=("carried", "changes", "standing", "approved_changes"),
-    sql=f"""
+# An email or login can be linked to its account after the deployment. As in the gate, each author maps
+# to one account: the first matching name decides, and a linked identity takes precedence over an
+# account's own email. Requests from 0.4.0 and earlier did not record their unknown authors, so all of
+# the release's count. So do those of a changed version to which a person or a registry may have added
+# authors since.
+UNMATCHED_AUTHORS_SQL: Final = f"""
 WITH names AS (
     SELECT id AS person_id, 'email' AS kind, lower(email) AS name, false AS linked
     FROM catalog_user WHERE email <> ''
     UNION SELECT user_id, kind, lower(value), true FROM catalog_identity
 ), requests AS MATERIALIZED (
     SELECT c.number, cr.release_id, cr.unknown_authors, cr.running
-    FROM approved_changes c JOIN releases_changerequest cr USING (number) WHERE cr.kind <> 'rollback'
+    FROM changes c JOIN releases_changerequest cr USING (number) WHERE cr.kind <> 'rollback'
 ), lists AS MATERIALIZED (
     SELECT number, unknown_authors AS authors FROM requests WHERE unknown_authors <> '[]'
     UNION ALL
@@ -85,7 +78,7 @@ WITH names AS (
         (v.authors_named_by <> '{{}}' OR v.authors @? '$[*].mlflow')
         AND NOT q.running @> jsonb_build_array(jsonb_build_object('digest', v.digest)))
 ), authors AS MATERIALIZED (
-    SELECT DISTINCT ON (list.authors, author) list.authors, n.person_id
+    SELECT DISTINCT ON (list.authors, author) list.authors, author, n.person_id
     FROM (SELECT DISTINCT authors FROM lists) list
         CROSS JOIN LATERAL jsonb_array_elements(list.authors) author
         CROSS JOIN LATERAL (VALUES ('email', author ->> 'email', 1), ('scm_login', author ->> 'login', 2),
@@ -94,6 +87,41 @@ WITH names AS (
     WHERE coalesce(substring(lower(author ->> 'email') FROM '([^+]+)@users.noreply.github.com$'),
         lower(author ->> 'email'), '') NOT IN ({_PROVIDERS})
     ORDER BY list.authors, author, n.person_id IS NULL, a.rank, n.linked DESC
+)
+SELECT * FROM (
+    SELECT DISTINCT number, author, person_id FROM lists JOIN authors USING (authors)
+) a WHERE person_id IS NOT NULL OR EXISTS (SELECT FROM releases_gateresult g
+    WHERE g.change_request_id = number AND g.name = '{KNOWN_AUTHORS_GATE}' AND g.outcome <> 'pass' OFFSET 0)
+"""
+"""The authors that a request may not have matched, with their account today, or NULL if still unknown."""
+
+KNOWN_AUTHORS_CHECK: Final = ControlCheck(
+    name="authors-known",
+    title="Every author of a change has an account",
+    cases="deployed changes",
+    source=("releases_changerequest", "catalog_artifactversion", "catalog_identity"),
+    needs=("carried", "changes", "audited_changes", "unmatched_authors"),
+    sql=f"""
+SELECT {CHANGE_COLUMNS_SQL}, c.at,
+    CASE WHEN number NOT IN (SELECT number FROM unmatched_authors WHERE person_id IS NULL) THEN true END
+        AS holds,
+    'An author is unknown, and could be an approver. Link the author to an account.' AS why,
+    1::bigint AS cases
+FROM audited_changes c
+""",
+)
+
+# The contributors are the users that the approval gate excluded, so the check cannot miss a kind
+# of author that the gate knows.
+CONTRIBUTOR_CHECK: Final = ControlCheck(
+    name="makers-did-not-sign",
+    title="No approver created or registered the release, or approved their own commits alone",
+    cases="deployed changes",
+    source=(*_TABLES, "releases_contributor", "catalog_artifactversion", "catalog_identity"),
+    needs=("carried", "changes", "standing", "approved_changes", "unmatched_authors"),
+    sql=f"""
+WITH requests AS MATERIALIZED (
+    SELECT number FROM changes WHERE kind <> 'rollback'
 ), doubts AS MATERIALIZED (
     SELECT s.number, CASE WHEN k.may_approve THEN 'cross review' ELSE 'excluded' END AS cause FROM standing s
         JOIN releases_contributor k ON k.change_request_id = s.number AND k.person_id = s.person_id
@@ -103,13 +131,11 @@ WITH names AS (
         JOIN releases_releaseitem i ON i.release_id = s.release_id
         JOIN catalog_artifactversion v ON v.id = i.artifact_version_id AND v.registered_by_id = s.person_id
         JOIN catalog_artifact a ON a.id = v.artifact_id AND a.kind = 'model'
-    UNION SELECT number, 'linked later' FROM lists JOIN authors USING (authors)
-        JOIN standing s USING (number, person_id)
+    UNION SELECT number, 'linked later' FROM unmatched_authors JOIN standing s USING (number, person_id)
     WHERE NOT EXISTS (SELECT FROM releases_contributor k
         WHERE k.change_request_id = s.number AND k.person_id = s.person_id)
-    UNION SELECT number, 'unknown' FROM lists JOIN authors a USING (authors)
-        JOIN releases_gateresult g ON g.change_request_id = number
-    WHERE a.person_id IS NULL AND g.name = '{KNOWN_AUTHORS_GATE}' AND g.outcome = 'warn'
+    UNION SELECT number, 'unknown' FROM unmatched_authors JOIN approved_changes USING (number)
+    WHERE person_id IS NULL
 ), conflicts AS MATERIALIZED (
     SELECT d.number, bool_and(d.cause = 'unknown') AS is_unproven
     FROM doubts d JOIN releases_changerequest cr USING (number), LATERAL (
@@ -124,7 +150,8 @@ WITH names AS (
         ELSE true END
     GROUP BY d.number
 )
-SELECT {CHANGE_COLUMNS_SQL}, c.at, conflicts.number IS NULL AS holds,
+SELECT {CHANGE_COLUMNS_SQL}, c.at,
+    CASE WHEN is_unproven THEN NULL ELSE conflicts.number IS NULL END AS holds,
     CASE WHEN is_unproven THEN 'Independence is unproven: an unknown author could be the only approver.'
     ELSE 'An approver also contributed to the change, for example as an author or the release creator.'
     END AS why,
@@ -132,6 +159,12 @@ SELECT {CHANGE_COLUMNS_SQL}, c.at, conflicts.number IS NULL AS holds,
 FROM approved_changes c FULL JOIN conflicts ON conflicts.number = c.number
 """,
 )
+
+ISSUER_NOTE: Final = "An approver had issued the CI token that built it, and could have used it."
+ISSUER_APPROVAL_SQL: Final = (
+    "type = 'releases.approved' AND facts #> '{data,issued_ci_token}' = 'true'"
+)
+"""SQL condition for the audit event of such an approval."""
 
 TOKEN_ISSUER_CHECK: Final = ControlCheck(
     name="token-issuers-approved",
@@ -142,9 +175,8 @@ TOKEN_ISSUER_CHECK: Final = ControlCheck(
     informational=True,
     sql=f"""
 SELECT {CHANGE_COLUMNS_SQL}, c.at, true AS holds,
-    'An approver had issued the CI token that built it, and could have used it.' AS why, 0::bigint AS cases
+    '{ISSUER_NOTE}' AS why, 0::bigint AS cases
 FROM changes c WHERE 'change-request/' || c.number IN (
-    SELECT stream FROM audit_event
-    WHERE type = 'releases.approved' AND facts #> '{{data,issued_ci_token}}' = 'true')
+    SELECT stream FROM audit_event WHERE {ISSUER_APPROVAL_SQL})
 """,
 )

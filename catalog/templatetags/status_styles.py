@@ -52,6 +52,8 @@ STATUS_STYLES: Final[dict[str, StatusStyle]] = {
     "fail": StatusStyle("bad", "x", "Fail"),
     "error": StatusStyle("unknown", "alert-circle", "Error"),
     "inconclusive": StatusStyle("unknown", "help-circle", "Inconclusive"),
+    "passed": StatusStyle("good", "check", "Passed"),
+    "not_checked": StatusStyle("neutral", "circle-dashed", "Not checked"),
     "waived": StatusStyle("warn", "certificate", "Waived"),
     "not_applicable": StatusStyle("neutral", "circle-minus", "Not applicable"),
     # Post-deploy checks.

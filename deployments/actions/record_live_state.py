@@ -4,6 +4,7 @@ from collections.abc import Collection, Mapping
 from datetime import datetime
 
 from django.db import transaction
+from django.utils import timezone
 
 from audit.recording.record import record
 from catalog.db.locking import lock_row
@@ -19,6 +20,7 @@ from deployments.models import Deployment, Snapshot, Target
 from deployments.observation.cache import NamespaceObservation, ObservationResult
 from deployments.observation.location import get_watched_location
 from deployments.observation.objects import ObservedImage
+from deployments.observation.polling import MAX_READING_AGE, POLLING_GAP_MESSAGE
 
 MAX_LISTED_CHANGES = 3
 """The number of changes that an audit event lists. Further changes are only counted."""
@@ -74,6 +76,9 @@ def record_polled_state(
     )
     if not unchanged.update(polled_at=started_at):
         return
+    if target.polled_at and started_at - target.polled_at > MAX_READING_AGE:
+        last = Snapshot.objects.filter(environment=environment).first()
+        _record_unknown_state(environment, last, POLLING_GAP_MESSAGE, since=target.polled_at)
     if states is None:
         _take_snapshot(environment, ObservationResult(None, error))
         return
@@ -106,13 +111,17 @@ def _take_snapshot(environment: Environment, result: ObservationResult) -> Snaps
 
 
 def _record_unknown_state(
-    environment: Environment, last: Snapshot | None, reason: str
+    environment: Environment, last: Snapshot | None, reason: str, *, since: datetime | None = None
 ) -> Snapshot | None:
     if last is not None and not last.is_known:
         return None
     images = last.images if last else []
     snapshot = Snapshot.objects.create(
-        environment=environment, images=images, is_known=False, why_not=reason
+        environment=environment,
+        seen_at=max(since, last.seen_at) if since and last else timezone.now(),
+        images=images,
+        is_known=False,
+        why_not=reason,
     )
     record(
         DeploymentEvent.LIVE_STATE_UNKNOWN,

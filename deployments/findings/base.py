@@ -42,6 +42,7 @@ class FindingKind:
         skips_reported_locations: whether to skip locations that an earlier kind has reported.
         grace_period: how long the problem must persist, so that rollouts do not open findings.
         is_watched: whether the watcher opens and resolves it.
+        is_outside_change: whether it reports a change made without a change request.
         can_restore: whether redeploying the approved version would resolve it.
         can_adopt: whether the live state can be submitted for approval.
         has_diff: whether its problems have ``changes``.
@@ -54,6 +55,7 @@ class FindingKind:
     skips_reported_locations: bool = True
     grace_period: timedelta = timedelta(0)
     is_watched: bool = True
+    is_outside_change: bool = False
     can_restore: bool = False
     can_adopt: bool = False
     has_diff: bool = False

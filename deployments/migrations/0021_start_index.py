@@ -14,4 +14,8 @@ class Migration(migrations.Migration):
             model_name='deployment',
             index=models.Index(fields=['started_at', 'id'], name='deployments_by_start'),
         ),
+        migrations.AddIndex(
+            model_name='snapshot',
+            index=models.Index(condition=models.Q(('is_known', False)), fields=['environment'], name='observation_gaps'),
+        ),
     ]

@@ -40,6 +40,9 @@ class Snapshot(models.Model):
         ordering = ["-seen_at", "-id"]
         indexes = [
             models.Index(fields=["environment", "-seen_at", "-id"], name="what_ran_at_a_moment"),
+            models.Index(
+                fields=["environment"], condition=models.Q(is_known=False), name="observation_gaps"
+            ),
         ]
 
     def __str__(self) -> str:

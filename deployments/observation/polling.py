@@ -14,6 +14,7 @@ MAX_READING_AGE: Final = timedelta(minutes=5)
 STALE_READING_MESSAGE: Final = (
     "The target has not been read for more than 5 minutes. Check that the workers are running."
 )
+POLLING_GAP_MESSAGE: Final = "The workers did not read the target."
 NOT_READ_SINCE_DEPLOYMENT_MESSAGE: Final = (
     "The target has not been read since the last deployment. Reload the page in a few seconds."
 )

@@ -181,6 +181,18 @@ def expand_file_patterns(
     return list(dict.fromkeys(paths))
 
 
+def write_output(path: str, content: bytes) -> None:
+    """Write a file, or standard output if the path is empty or ``-``."""
+    if path in ("", "-"):
+        sys.stdout.buffer.write(content)
+        return
+    try:
+        with open(path, "wb") as file:
+            file.write(content)
+    except OSError as error:
+        raise CommandError(EXIT_USAGE, f"Cannot write {path}: {error}.") from error
+
+
 # ── process.py ────────────────────────────────────────────────────────────────────────────────────
 # Running external programs.
 
@@ -634,6 +646,7 @@ class ApiClient:
         key: str = "",
         etag: str = "",
         anonymous: bool = False,
+        is_csv: bool = False,
     ) -> HttpResponse:
         """Send a request with retries, and raise ``CommandError`` unless it succeeds.
 
@@ -641,6 +654,7 @@ class ApiClient:
             key: the idempotency key; generated if empty.
             etag: the ETag of the cached response.
             anonymous: send the request without a token.
+            is_csv: expect CSV instead of JSON.
         """
         headers = {"Content-Type": content_type} if body is not None else {}
         if method == "POST":
@@ -652,7 +666,12 @@ class ApiClient:
         response: HttpResponse = self.wait(
             lambda: self._send_with_retries(method, path, body, headers)
         )
-        if response.status == 304 or (response.status < 300 and response.json() is not None):
+        is_expected = (
+            response.headers.get("content-type", "").startswith("text/csv")
+            if is_csv
+            else response.json() is not None
+        )
+        if response.status == 304 or (response.status < 300 and is_expected):
             return response
         error = build_api_error(response, self.url)
         # A proxy without a backend may answer 404 or redirect; only Gatehouse sends a code.
@@ -1128,6 +1147,38 @@ def add_withdraw_arguments(parser: argparse.ArgumentParser) -> None:
 def add_environment_argument(parser: argparse.ArgumentParser) -> None:
     """Add the positional environment argument."""
     parser.add_argument("environment", type=require_non_empty)
+
+
+# ── change_report.py ──────────────────────────────────────────────────────────────────────────────
+# The ``change-report`` command.
+
+
+def add_change_report_arguments(parser: argparse.ArgumentParser) -> None:
+    """Add the arguments of ``change-report``."""
+    help_text = "CSV file to write (default: standard output)"
+    parser.add_argument("file", type=require_non_empty, nargs="?", metavar="FILE", help=help_text)
+    parser.add_argument("--since", help="first day or timestamp, such as 2027-01-01")
+    parser.add_argument("--until", help="last day, or a timestamp that is excluded")
+    parser.add_argument("--tier", help="environment tier, such as production (default: all)")
+
+
+def handle_change_report(client: ApiClient, args: argparse.Namespace) -> int:
+    """Export the change report: all projects that you can audit, or those in --project A,B."""
+    query = {name: getattr(args, name) for name in ("since", "until", "tier", "project")}
+    path, is_file = "audit/change-report/", args.file not in ("", "-")
+    if client.console.as_json and not is_file:
+        client.console.result = {
+            "results": list(client.paginate(path, **query, page_size="200")),
+            "unwatched": client.get(path, **query, page_size="1")["unwatched"],
+        }
+        return EXIT_SUCCESS
+    write_output(
+        args.file, client.request("GET", with_query(f"{path}csv/", query), is_csv=True).body
+    )
+    if is_file:
+        projects = args.project or "all projects that you can audit"
+        client.console.info(f"Exported the changes of {projects} to {args.file}.")
+    return EXIT_SUCCESS
 
 
 # ── ci.py ─────────────────────────────────────────────────────────────────────────────────────────
@@ -3202,14 +3253,10 @@ def handle_config_export(client: ApiClient, args: argparse.Namespace) -> int:
     client.console.result = result
     content = result["content"].encode()
     if args.file and args.file != "-":
-        try:
-            with open(args.file, "wb") as file:
-                file.write(content)
-        except OSError as error:
-            raise CommandError(EXIT_USAGE, f"Cannot write {args.file}: {error}.") from error
+        write_output(args.file, content)
         client.console.info(f"Exported {args.project or 'all visible projects'} to {args.file}.")
     elif not client.console.as_json:
-        sys.stdout.buffer.write(content)
+        write_output("-", content)
     return EXIT_SUCCESS
 
 
@@ -3759,6 +3806,7 @@ COMMANDS: dict[str, tuple[Callable[[ApiClient, argparse.Namespace], int], Any]] 
     "verify": (handle_verify, add_verify_arguments),
     "status": (handle_status, add_environment_argument),
     "withdraw": (handle_withdraw, add_withdraw_arguments),
+    "change-report": (handle_change_report, add_change_report_arguments),
     "doctor": (handle_doctor, None),
     "config export": (handle_config_export, add_config_export_arguments),
     "config plan": (handle_config_plan, add_config_plan_arguments),

@@ -5,7 +5,7 @@ from typing import Any, Final
 
 from django.db.models import Prefetch, QuerySet
 
-from assurance.packs.csv_text import format_csv_row
+from assurance.csv_text import format_csv_row
 from catalog.views.sorting import Sorting
 from releases.changes.list_rows import LIST_RELATED_FIELDS
 from releases.models import Approval, ChangeRequest

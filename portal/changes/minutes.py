@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
 
-from assurance.packs.csv_text import format_csv_row
+from assurance.csv_text import format_csv_row
 from portal.changes.agenda import Agenda
 from releases.changes.list_rows import LIST_RELATED_FIELDS
 from releases.models import Approval, ApprovalDecision, ChangeRequest, Comment

@@ -102,6 +102,7 @@ HELP_TOPICS: Final = {
     "models_registry:project-trigger": "integrations/retraining",
     "audit:": "guides/audit-log",
     "audit:access": "guides/access-reviews",
+    "audit:change-report": "guides/change-report",
     "audit:compliance": "guides/compliance",
     "audit:control": "guides/compliance",
     "audit:delivery": "guides/dora-metrics",

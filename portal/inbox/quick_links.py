@@ -29,6 +29,12 @@ _ADMIN_LINKS: Final = (
 )
 _AUDITOR_LINKS: Final = (
     QuickLink(
+        "audit:change-report",
+        "Change report",
+        "Last month's production changes, with tests and approvers.",
+        "rocket",
+    ),
+    QuickLink(
         "audit:events",
         "Audit log",
         "Search and verify the record of who did what, and when.",

@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from django.utils.text import Truncator
 
-from assurance.packs.csv_text import format_csv_row, unescape_csv_cell
+from assurance.csv_text import format_csv_row, unescape_csv_cell
 from catalog.errors import InvalidInput
 from catalog.models import RiskTier
 from models_registry.inventory.actions.import_records import ImportRow

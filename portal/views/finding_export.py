@@ -5,7 +5,7 @@ from typing import Any, Final
 
 from django.http import HttpRequest
 
-from assurance.packs.csv_text import format_csv_row
+from assurance.csv_text import format_csv_row
 from catalog.views.csv_download import reject_invalid_query, stream_csv
 from deployments.findings.display import get_finding_title
 from deployments.views.finding_list import FindingsPage

@@ -5,7 +5,7 @@ from typing import Any
 
 from django.http import HttpRequest, HttpResponse
 
-from assurance.packs.csv_text import build_csv
+from assurance.csv_text import build_csv
 from deployments.inventory.export import CSV_COLUMNS, iter_csv_rows
 from deployments.inventory.query_form import MISSING_QUERY_MESSAGE
 from deployments.views.inventory import InventoryPage

@@ -410,6 +410,8 @@ GLOBAL = """
 access-reviews/
 after-restore/
 after-restore/confirm/
+api/v1/audit/change-report/
+api/v1/audit/change-report/csv/
 api/v1/audit/controls/
 api/v1/audit/controls/<slug:framework>/<str:name>/
 api/v1/audit/destinations/
@@ -476,6 +478,8 @@ api/v1/privacy/retention/<slug:name>/
 api/v1/teams/<slug:slug>/members/<api_name:username>/
 audit/
 audit/at/
+audit/change-report/
+audit/change-report/export.csv
 audit/compliance/
 audit/compliance/<slug:framework>/<str:name>/
 audit/destinations/

@@ -4,7 +4,15 @@ from collections.abc import Mapping, Sequence
 from functools import cache
 from typing import Final
 
-from assurance.controls.checks import catalog, deployments, log, models, monitoring, releases
+from assurance.controls.checks import (
+    catalog,
+    changes,
+    deployments,
+    log,
+    models,
+    monitoring,
+    releases,
+)
 from assurance.rules.check import CHECK_RESULT_COLUMNS, ControlCheck, ControlCheckGroup
 
 SOURCES: Final[Sequence[ControlCheckGroup]] = (
@@ -12,6 +20,7 @@ SOURCES: Final[Sequence[ControlCheckGroup]] = (
     catalog.SOURCE,
     releases.SOURCE,
     deployments.SOURCE,
+    changes.SOURCE,
     models.SOURCE,
     monitoring.SOURCE,
 )

@@ -2,8 +2,7 @@
 
 from typing import Final
 
-from assurance.controls.checks.log import IN_PERIOD_SQL, IN_PROJECTS_SQL
-from assurance.rules.check import ControlCheck, ControlCheckGroup
+from assurance.rules.check import IN_PERIOD_SQL, IN_PROJECTS_SQL, ControlCheck, ControlCheckGroup
 from assurance.rules.environment_filter import IN_ENVIRONMENT_SQL
 
 _MAX_TOKEN_DAYS: Final = 366

@@ -6,7 +6,6 @@ changes rather than requested ones.
 
 from typing import Final
 
-from assurance.controls.checks.log import IN_PERIOD_SQL, IN_PROJECTS_SQL
 from assurance.controls.checks.models import build_has_registry_metrics_sql
 from assurance.rules import (
     approved_before_deployment,
@@ -14,7 +13,13 @@ from assurance.rules import (
     no_self_approval,
     production_approved,
 )
-from assurance.rules.check import CHANGE_COLUMNS_SQL, ControlCheck, ControlCheckGroup
+from assurance.rules.check import (
+    CHANGE_COLUMNS_SQL,
+    IN_PERIOD_SQL,
+    IN_PROJECTS_SQL,
+    ControlCheck,
+    ControlCheckGroup,
+)
 from assurance.rules.environment_filter import (
     CHANGE_IN_ENVIRONMENT_SQL,
     IN_ENVIRONMENT_SQL,
@@ -42,7 +47,8 @@ WHERE {IN_PERIOD_SQL.format("d.started_at")} AND {IN_PROJECTS_SQL.format("p.slug
 
 # Report-only deployments of a version without a release have only an event.
 _UNREGISTERED_SQL: Final = f"""
-SELECT p.slug || '/' || en.name AS environment, e.recorded_at AS at, e.facts #>> '{{data,version}}' AS version
+SELECT p.slug || '/' || en.name AS environment, e.recorded_at AS at, e.id AS event,
+    e.facts #>> '{{data,version}}' AS version
 FROM catalog_environment en JOIN catalog_project p ON p.id = en.project_id
     JOIN audit_event e ON e.stream = 'environment/' || en.id
 WHERE e.type = '{DeploymentEvent.REPORT_ONLY_UNREGISTERED}' AND {IN_PERIOD_SQL.format("e.recorded_at")}

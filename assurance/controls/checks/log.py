@@ -2,16 +2,7 @@
 
 from typing import Final
 
-from assurance.rules.check import ControlCheck, ControlCheckGroup
-
-IN_PERIOD_SQL: Final = (
-    "{0} IS NOT NULL AND (%(since)s::timestamptz IS NULL OR {0} >= %(since)s::timestamptz)"
-    " AND (%(until)s::timestamptz IS NULL OR {0} < %(until)s::timestamptz)"
-)
-"""SQL condition for the period. Format it with a timestamp column. The planner drops open bounds."""
-
-IN_PROJECTS_SQL: Final = "(%(projects)s::text[] IS NULL OR {0} = ANY(%(projects)s::text[]))"
-"""SQL condition for the projects. Format it with a slug column."""
+from assurance.rules.check import IN_PERIOD_SQL, IN_PROJECTS_SQL, ControlCheck, ControlCheckGroup
 
 _SEALED_SQL: Final = f"""
 WITH pending AS MATERIALIZED (

@@ -2,8 +2,12 @@
 
 from typing import Final
 
-from assurance.controls.checks.log import IN_PROJECTS_SQL
-from assurance.rules.check import CHANGE_COLUMNS_SQL, ControlCheck, ControlCheckGroup
+from assurance.rules.check import (
+    CHANGE_COLUMNS_SQL,
+    IN_PROJECTS_SQL,
+    ControlCheck,
+    ControlCheckGroup,
+)
 from assurance.rules.environment_filter import IN_ENVIRONMENT_SQL
 from assurance.rules.model_findings import MODEL_FINDINGS_SQL
 from catalog.models import UserKind

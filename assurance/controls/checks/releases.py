@@ -3,8 +3,7 @@
 import json
 from typing import Final
 
-from assurance.controls.checks.log import IN_PERIOD_SQL, IN_PROJECTS_SQL
-from assurance.rules.check import ControlCheck, ControlCheckGroup
+from assurance.rules.check import IN_PERIOD_SQL, IN_PROJECTS_SQL, ControlCheck, ControlCheckGroup
 from assurance.rules.environment_filter import CHANGE_IN_ENVIRONMENT_SQL, IN_ENVIRONMENT_SQL
 from releases.policy_presets import get_policy_presets
 from releases.policy_presets.updates import get_former_document

@@ -12,6 +12,7 @@ class AllowlistTamperedFinding(FindingKind):
     title = "Allowlist changed outside Gatehouse"
     resolution = "Resolved when Gatehouse has restored the allowlist and 24 hours have passed."
     position = 17
+    is_outside_change = True
     is_watched = False
 
 

@@ -15,6 +15,7 @@ class BreakGlassFinding(FindingKind):
         "environment's admission enforcement page."
     )
     position = 16
+    is_outside_change = True
     is_watched = False
 
 

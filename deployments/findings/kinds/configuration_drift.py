@@ -19,6 +19,7 @@ class ConfigurationDriftFinding(FindingKind):
         "for approval."
     )
     position = 25
+    is_outside_change = True
     skips_reported_locations = False
     has_diff = True
 

@@ -19,6 +19,7 @@ class DebugContainerFinding(FindingKind):
         "Resolved when the pod is deleted. Kubernetes cannot remove a debug container from a pod."
     )
     position = 26
+    is_outside_change = True
     skips_reported_locations = False
     has_diff = True
 

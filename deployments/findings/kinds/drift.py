@@ -17,6 +17,7 @@ class DriftFinding(FindingKind):
     title = "Drift detected"
     resolution = "Resolved when the approved version is set again."
     position = 20
+    is_outside_change = True
     can_restore = True
     can_adopt = True
 

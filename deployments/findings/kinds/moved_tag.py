@@ -16,6 +16,7 @@ class MovedImageTagFinding(FindingKind):
     title = "Image tag moved"
     resolution = "Resolved when the approved digest is running again."
     position = 10
+    is_outside_change = True
     can_restore = True
 
     def detect(self, context: DetectionContext) -> Iterator[DetectedProblem]:

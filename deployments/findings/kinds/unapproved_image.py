@@ -17,6 +17,7 @@ class UnapprovedImageFinding(FindingKind):
         "Resolved when the approved digest is running, or a change request deploys this one."
     )
     position = 30
+    is_outside_change = True
     grace_period = timedelta(seconds=10)
     can_restore = True
     can_adopt = True

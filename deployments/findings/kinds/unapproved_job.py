@@ -12,6 +12,7 @@ class UnapprovedJobFinding(FindingKind):
     title = "Unapproved Job ran"
     resolution = "Resolved when it is recorded, because the Job has already ended."
     position = 55
+    is_outside_change = True
     is_watched = False
 
 

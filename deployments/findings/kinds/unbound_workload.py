@@ -24,6 +24,7 @@ class UnboundWorkloadFinding(FindingKind):
         "it is removed."
     )
     position = 50
+    is_outside_change = True
     grace_period = timedelta(seconds=10)
 
     def severity(self, context: DetectionContext) -> Severity:

@@ -107,6 +107,7 @@ class ApiClient:
         key: str = "",
         etag: str = "",
         anonymous: bool = False,
+        is_csv: bool = False,
     ) -> HttpResponse:
         """Send a request with retries, and raise ``CommandError`` unless it succeeds.
 
@@ -114,6 +115,7 @@ class ApiClient:
             key: the idempotency key; generated if empty.
             etag: the ETag of the cached response.
             anonymous: send the request without a token.
+            is_csv: expect CSV instead of JSON.
         """
         headers = {"Content-Type": content_type} if body is not None else {}
         if method == "POST":
@@ -125,7 +127,12 @@ class ApiClient:
         response: HttpResponse = self.wait(
             lambda: self._send_with_retries(method, path, body, headers)
         )
-        if response.status == 304 or (response.status < 300 and response.json() is not None):
+        is_expected = (
+            response.headers.get("content-type", "").startswith("text/csv")
+            if is_csv
+            else response.json() is not None
+        )
+        if response.status == 304 or (response.status < 300 and is_expected):
             return response
         error = build_api_error(response, self.url)
         # A proxy without a backend may answer 404 or redirect; only Gatehouse sends a code.

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 from integrations.cli.src.api_client import ApiClient
 from integrations.cli.src.arguments import require_non_empty
 from integrations.cli.src.errors import EXIT_PENDING, EXIT_SUCCESS, EXIT_USAGE, CommandError
-from integrations.cli.src.files import expand_file_patterns, read_bytes
+from integrations.cli.src.files import expand_file_patterns, read_bytes, write_output
 from integrations.cli.src.output import Console, sanitize_log_line
 
 if TYPE_CHECKING:
@@ -50,14 +50,10 @@ def handle_config_export(client: ApiClient, args: argparse.Namespace) -> int:
     client.console.result = result
     content = result["content"].encode()
     if args.file and args.file != "-":
-        try:
-            with open(args.file, "wb") as file:
-                file.write(content)
-        except OSError as error:
-            raise CommandError(EXIT_USAGE, f"Cannot write {args.file}: {error}.") from error
+        write_output(args.file, content)
         client.console.info(f"Exported {args.project or 'all visible projects'} to {args.file}.")
     elif not client.console.as_json:
-        sys.stdout.buffer.write(content)
+        write_output("-", content)
     return EXIT_SUCCESS
 
 

@@ -46,3 +46,15 @@ def expand_file_patterns(
             raise CommandError(EXIT_USAGE, f"No file matches {pattern}. {hint}")
         paths += matches
     return list(dict.fromkeys(paths))
+
+
+def write_output(path: str, content: bytes) -> None:
+    """Write a file, or standard output if the path is empty or ``-``."""
+    if path in ("", "-"):
+        sys.stdout.buffer.write(content)
+        return
+    try:
+        with open(path, "wb") as file:
+            file.write(content)
+    except OSError as error:
+        raise CommandError(EXIT_USAGE, f"Cannot write {path}: {error}.") from error

@@ -41,6 +41,7 @@ from integrations.cli.src.arguments import (
     add_withdraw_arguments,
     build_common_parser,
 )
+from integrations.cli.src.change_report import add_change_report_arguments, handle_change_report
 from integrations.cli.src.commands import (
     handle_check,
     handle_doctor,
@@ -135,6 +136,7 @@ COMMANDS: dict[str, tuple[Callable[[ApiClient, argparse.Namespace], int], Any]] 
     "verify": (handle_verify, add_verify_arguments),
     "status": (handle_status, add_environment_argument),
     "withdraw": (handle_withdraw, add_withdraw_arguments),
+    "change-report": (handle_change_report, add_change_report_arguments),
     "doctor": (handle_doctor, None),
     "config export": (handle_config_export, add_config_export_arguments),
     "config plan": (handle_config_plan, add_config_plan_arguments),

@@ -10,10 +10,10 @@ import pytest
 from django.core.management import call_command
 from psycopg.errors import DivisionByZero
 
+from assurance.csv_text import format_csv_cell
 from assurance.exports import bulk_export as exporting
 from assurance.exports.bulk_export import BulkExportFormat, BulkExportOptions, export_audit_log
 from assurance.exports.bulk_export_sql import COLUMNS
-from assurance.packs.csv_text import format_csv_cell
 from assurance.packs.entries import iter_sealed_entries
 from assurance.packs.errors import PackPermissionDenied
 from assurance.packs.snapshot import open_snapshot

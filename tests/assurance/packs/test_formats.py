@@ -12,9 +12,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 from trestle.oscal.assessment_results import AssessmentResults, Model
 
+from assurance.csv_text import format_csv_cell, format_csv_row
 from assurance.packs import zip_file
 from assurance.packs.completeness import CompletenessStatement, CountComparison
-from assurance.packs.csv_text import format_csv_cell, format_csv_row
 from assurance.packs.formats.cyclonedx import build_cyclonedx_declarations
 from assurance.packs.formats.oscal import OscalFinding, OscalInputs, build_assessment_results
 from assurance.packs.recorded_change import ReconstructedChangeRequest, RecordedApproval

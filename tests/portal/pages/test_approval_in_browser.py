@@ -57,6 +57,7 @@ def test_auditor_pages_are_accessible(shared_world, waiting, sign_in):
     )
     page = sign_in("oskar")
     urls = [
+        "/audit/change-report/?filtered=1",
         "/audit/compliance/",
         "/audit/compliance/soc2/CC8.1/",
         "/audit/compliance/soc2/CC6.4/",

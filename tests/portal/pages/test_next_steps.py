@@ -31,7 +31,12 @@ def get_quick_links(client):
 
 
 def test_empty_inbox_shows_quick_links_for_the_users_permissions(world, as_):
-    assert get_quick_links(as_("audrey"))[:3] == ["audit:events", "audit:compliance", "audit:packs"]
+    assert get_quick_links(as_("audrey"))[:4] == [
+        "audit:change-report",
+        "audit:events",
+        "audit:compliance",
+        "audit:packs",
+    ]
     assert "audit:events" not in get_quick_links(as_("vera"))
     assert get_quick_links(as_("vera"))[0] == "portal:dashboard"
 

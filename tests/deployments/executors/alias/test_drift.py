@@ -7,6 +7,8 @@ from django.db import connection
 from django.test.utils import CaptureQueriesContext
 from django.utils import timezone
 
+from assurance.change_report.scope import ReportScope
+from assurance.change_report.unwatched import find_unwatched
 from deployments.actions.accept_finding import accept_finding
 from deployments.actions.record_live_state import record_polled_state
 from deployments.findings.remediation import adopt_live_state, revert_drift
@@ -14,6 +16,7 @@ from deployments.models import Target
 from deployments.observation.polling import find_due_polls
 from deployments.runner.polling import poll_target
 from tests import factories
+from tests.assurance.change_report.report import read_rows
 from tests.deployments.executors.gitops.scenario import turn
 from tests.models_registry.scenario import register_trained_version
 from tests.support.api_clients import create_api_client
@@ -33,6 +36,23 @@ def test_moved_alias_is_one_critical_finding_until_remedied(team, remedy, expect
     request = remedy(finding, reason="Checked.", by=factories.person("priya"))
     assert turn(request).state == "succeeded"
     assert (team.champion, team.poll(), team.health) == (expected, [], "in_sync")
+    assert [(row.finding, row.result) for row in read_rows() if row.finding] == [
+        (finding.pk, "resolved")
+    ]
+
+
+def test_time_without_readings_is_reported_as_not_watched(team):
+    team.poll()
+    scope, earlier = (
+        ReportScope(projects=None, tier="production"),
+        timezone.now() - timedelta(hours=1),
+    )
+    assert find_unwatched(scope) == []
+    Target.objects.update(polled_at=earlier)
+
+    assert "did not read" in find_unwatched(scope)[0].reason
+    team.poll()
+    assert "did not read" in find_unwatched(scope)[0].reason
 
 
 def test_api_does_not_report_a_replaced_version_as_running(team):

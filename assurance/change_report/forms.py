@@ -1,0 +1,59 @@
+"""The filters that the change report's page, CSV file and API share."""
+
+from typing import Any
+
+from django import forms
+
+from assurance.change_report.scope import ReportScope
+from audit.days import PeriodBoundField, check_period
+from catalog.access.audit_log_readers import AuditScope
+from catalog.models import Tier
+from common.filter_form import FilterForm
+
+
+class ProjectsField(forms.CharField):
+    """Slugs, in repeated parameters or separated by commas."""
+
+    widget = forms.CheckboxSelectMultiple
+
+    def clean(self, value: Any) -> tuple[str, ...]:
+        text = super().clean(",".join(value or ()))
+        return tuple(sorted({slug.strip() for slug in text.split(",")} - {""}))
+
+
+class ChangeReportForm(FilterForm):
+    """Selects the period, tier and projects."""
+
+    since = PeriodBoundField(label="From", subject="Deployed")
+    until = PeriodBoundField(label="To", subject="Deployed", is_end=True)
+    tier = forms.ChoiceField(label="Tier", required=False, choices=[("", "All"), *Tier.choices])
+    project = ProjectsField(
+        label="Projects",
+        required=False,
+        help_text="Slugs, separated by commas. Defaults to all projects that you can audit.",
+    )
+
+    def __init__(self, audit_scope: AuditScope, data: Any) -> None:
+        super().__init__(data)
+        self.audit_scope = audit_scope
+        self.fields["project"].widget.choices = [(slug, slug) for slug in audit_scope.projects]
+
+    def clean_project(self) -> tuple[str, ...]:
+        slugs: tuple[str, ...] = self.cleaned_data["project"]
+        if others := set(slugs) - set(self.audit_scope.projects):
+            message = f"Project {min(others)!r:.80} does not exist, or you cannot audit it."
+            raise forms.ValidationError(message, code="not_found")
+        return slugs
+
+    def clean(self) -> None:
+        check_period(self)
+
+    def get_scope(self) -> ReportScope:
+        """Return the scope of a valid form."""
+        data, allowed = self.cleaned_data, self.audit_scope
+        return ReportScope(
+            projects=data["project"] or (None if allowed.is_global else tuple(allowed.projects)),
+            tier=data["tier"] or None,
+            since=data["since"],
+            until=data["until"],
+        )

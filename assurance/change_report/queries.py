@@ -1,0 +1,95 @@
+"""The SQL of the change report. It is built from the compliance checks, so that both always agree."""
+
+from typing import Final
+
+from assurance.change_report.row import ExceptionCode
+from assurance.controls.checks import changes, deployments
+from assurance.rules import no_self_approval, production_approved, tested_and_reviewed
+from assurance.rules.exceptions_used import EXCEPTIONS_USED_SQL
+from assurance.rules.outside_changes import OUTSIDE_CHANGES_SQL
+
+_SHARED: Final = {**deployments.SOURCE.shared, **changes.SOURCE.shared}
+
+DEPLOYMENT, OUTSIDE, UNREGISTERED = range(3)
+SOURCES: Final = (
+    f"""SELECT at, deployment AS id, NULL AS data FROM ({_SHARED["carried"]}) c
+        WHERE %(numbers)s::bigint[] IS NULL OR number = ANY(%(numbers)s::bigint[])""",
+    f"""SELECT at, finding AS id, to_json(c)::text AS data FROM ({OUTSIDE_CHANGES_SQL}) c
+        WHERE %(numbers)s::bigint[] IS NULL""",
+    f"""SELECT at, event AS id, to_json(c)::text AS data FROM ({_SHARED["unregistered"]}) c
+        WHERE %(numbers)s::bigint[] IS NULL""",
+)
+"""The parts of the population. A row's key is its ID times their number, plus its part's index."""
+
+
+def build_population_sql(*, is_ascending: bool) -> str:
+    """Return SQL for the time, key and data of the ``limit`` rows that follow ``at`` and ``key``."""
+    order, follows = ("ASC", ">") if is_ascending else ("DESC", "<")
+    parts = (
+        f"""(SELECT at, id * {len(SOURCES)} + {index} AS key, data FROM ({sql}) part
+        WHERE %(at)s::timestamptz IS NULL
+            OR at {follows}= %(at)s AND (at <> %(at)s OR id * {len(SOURCES)} + {index} {follows} %(key)s)
+        ORDER BY at {order}, id {order} LIMIT %(limit)s)"""
+        for index, sql in enumerate(SOURCES)
+    )
+    return f"{' UNION ALL '.join(parts)} ORDER BY at {order}, key {order} LIMIT %(limit)s"
+
+
+_CHECKS: Final = (
+    (ExceptionCode.NOT_APPROVED, production_approved.PRODUCTION_APPROVED_CHECK, "NOT holds"),
+    (ExceptionCode.SELF_APPROVED, no_self_approval.REQUESTER_CHECK, "NOT holds"),
+    (ExceptionCode.SELF_APPROVED, no_self_approval.CONTRIBUTOR_CHECK, "NOT holds"),
+    (ExceptionCode.UNKNOWN_AUTHOR, no_self_approval.KNOWN_AUTHORS_CHECK, "holds IS NULL"),
+    (ExceptionCode.CODE_REVIEW, tested_and_reviewed.CODE_REVIEW_CHECK, "holds IS NOT TRUE"),
+)
+_NEEDED: Final = {name for _, check, _ in _CHECKS for name in check.needs}
+_CTES: Final = {name: sql for name, sql in _SHARED.items() if name in _NEEDED} | {
+    "carried": f"SELECT * FROM ({_SHARED['carried']}) c WHERE deployment = ANY(%(ids)s::bigint[])",
+    "audited_changes": "SELECT * FROM changes",
+    "exceptions": f"SELECT number, code, why, person_id, comment FROM ({EXCEPTIONS_USED_SQL}) c"
+    + "".join(
+        f" UNION SELECT id::bigint, '{code}', why, NULL, NULL FROM ({check.sql}) c WHERE {condition}"
+        for code, check, condition in _CHECKS
+    ),
+}
+
+DEPLOYMENTS_SQL: Final = f"""
+WITH {", ".join(f"{name} AS MATERIALIZED ({sql})" for name, sql in _CTES.items())}
+SELECT to_json(row)::text FROM (
+    SELECT c.deployment, c.state, number, c.kind, c.report_only, c.requested_by_id, details.*,
+        exceptions.list AS exceptions, authors.list AS unmatched_authors
+    FROM carried c
+        FULL JOIN (SELECT number, json_agg(json_build_array(code, why, person_id, comment)) AS list
+            FROM exceptions GROUP BY number) exceptions USING (number)
+        FULL JOIN (SELECT number, json_agg(json_build_array(person_id, author)) AS list
+            FROM unmatched_authors GROUP BY number) authors USING (number),
+        LATERAL (
+            SELECT (SELECT slug FROM catalog_project WHERE id = cr.project_id) AS project,
+                (SELECT name FROM catalog_environment WHERE id = cr.environment_id) AS environment,
+                r.version, r.notes, cr.reason, cr.ticket, cr.incident, cr.summary, cr.code_review,
+                cr.imported IS NOT NULL AS is_import, {tested_and_reviewed.TEST_STATUS_SQL} AS tests,
+                CASE WHEN approvals.list IS NULL THEN (SELECT document #> '{{standard,result}}' = 'true'
+                    FROM releases_statement WHERE id = cr.statement_id) END AS is_standard,
+                approvals.list AS approvals,
+                (SELECT bool_or({no_self_approval.ISSUER_APPROVAL_SQL}) FROM audit_event
+                    WHERE stream = 'change-request/' || cr.number) AS has_token_issuer,
+                ARRAY(SELECT t.number FROM tickets_ticket t WHERE t.change_request_id = cr.number) AS tickets,
+                ARRAY(SELECT (
+                        SELECT json_build_array((SELECT coalesce(nullif(registry_name, ''), name)
+                            FROM catalog_artifact WHERE id = v.artifact_id), v.commit)
+                        FROM catalog_artifactversion v WHERE v.id = i.artifact_version_id)
+                    FROM releases_releaseitem i WHERE i.release_id = r.id ORDER BY i.id) AS items
+            FROM releases_changerequest cr JOIN releases_release r ON r.id = cr.release_id, LATERAL (
+                SELECT json_agg(json_build_array(person_id, decision, given_at) ORDER BY id) AS list
+                FROM releases_approval WHERE change_request_id = cr.number AND voided_at IS NULL
+            ) approvals
+            WHERE cr.number = c.number OFFSET 0
+        ) details
+) row
+"""
+"""One JSON object for each deployment in ``ids``."""
+
+PEOPLE_SQL: Final = """
+SELECT id, pseudonym, username, full_name, first_name, last_name FROM catalog_user
+WHERE id = ANY(%(ids)s::bigint[])
+"""

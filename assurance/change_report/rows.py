@@ -1,0 +1,75 @@
+"""Read the rows of a change report, a page at a time."""
+
+from collections.abc import Iterator
+from datetime import datetime
+from typing import Any, Final
+
+import orjson
+
+from assurance.change_report import queries
+from assurance.change_report.row import Person, ReportRow
+from assurance.change_report.row_builders import ROW_BUILDERS, get_user_ids
+from assurance.change_report.scope import Fetch, ReportScope, fetch_all
+from catalog.errors import NotFound
+from catalog.models.user import get_display_name
+
+BATCH_SIZE: Final = 250
+
+
+def iter_rows(scope: ReportScope, fetch: Fetch = fetch_all) -> Iterator[ReportRow]:
+    """Yield every row, newest first, in constant memory."""
+    position = None
+    while rows := _load_rows(scope, position, BATCH_SIZE, fetch):
+        yield from rows
+        position = (rows[-1].deployed_at, rows[-1].pk)
+
+
+def load_page(scope: ReportScope, direction: str, key: int | None, limit: int) -> list[ReportRow]:
+    """Return the rows before (``b``) or after (``a``) the row with this key, nearest first.
+
+    Raises:
+        NotFound: the report has no row with this key.
+    """
+    position = None
+    if key is not None:
+        pk, source = divmod(key, len(queries.SOURCES))
+        sql = f"SELECT at FROM ({queries.SOURCES[source]}) part WHERE id = %(id)s"
+        if not (times := fetch_all(sql, {**scope.parameters, "id": pk})):
+            raise NotFound("This page does not exist. Start again from the report's first page.")
+        position = (times[0][0], key)
+    return _load_rows(scope, position, limit, fetch_all, is_ascending=direction == "a")
+
+
+def _load_rows(
+    scope: ReportScope,
+    position: tuple[datetime, int] | None,
+    limit: int,
+    fetch: Fetch,
+    *,
+    is_ascending: bool = False,
+) -> list[ReportRow]:
+    at, key = position or (None, None)
+    population = fetch(
+        queries.build_population_sql(is_ascending=is_ascending),
+        {**scope.parameters, "at": at, "key": key, "limit": limit},
+    )
+    if not population:
+        return []
+    parts = len(queries.SOURCES)
+    records = {key: orjson.loads(data) for _, key, data in population if data}
+    ids = [key // parts for _, key, _ in population if key % parts == queries.DEPLOYMENT]
+    unfiltered = ReportScope(projects=None).parameters
+    for (data,) in fetch(queries.DEPLOYMENTS_SQL, {**unfiltered, "ids": ids}):
+        record = orjson.loads(data)
+        records[record["deployment"] * parts + queries.DEPLOYMENT] = record
+    people = _load_people({pk for row in records.values() for pk in get_user_ids(row)}, fetch)
+    return [ROW_BUILDERS[key % parts](key, at, records[key], people) for at, key, _ in population]
+
+
+def _load_people(ids: set[Any], fetch: Fetch) -> dict[int, Person]:
+    return {
+        pk: Person(get_display_name(username, *names), username, pseudonym)
+        for pk, pseudonym, username, *names in fetch(
+            queries.PEOPLE_SQL, {"ids": list(ids - {None})}
+        )
+    }

@@ -1,0 +1,22 @@
+"""Compliance checks that the change report shares: tests, authors, reviews and outside changes."""
+
+from typing import Final
+
+from assurance.rules import exceptions_used, no_self_approval, outside_changes, tested_and_reviewed
+from assurance.rules.check import ControlCheckGroup
+from assurance.rules.environment_filter import IS_AUDITED_SQL
+
+SOURCE: Final = ControlCheckGroup(
+    shared={
+        "audited_changes": f"SELECT number, at, kind FROM changes WHERE {IS_AUDITED_SQL}",
+        "unmatched_authors": no_self_approval.UNMATCHED_AUTHORS_SQL,
+    },
+    checks=(
+        tested_and_reviewed.TESTS_CHECK,
+        tested_and_reviewed.CODE_REVIEW_CHECK,
+        no_self_approval.KNOWN_AUTHORS_CHECK,
+        exceptions_used.EXCEPTIONS_USED_CHECK,
+        outside_changes.OUTSIDE_CHANGES_CHECK,
+        outside_changes.WATCHED_CHECK,
+    ),
+)

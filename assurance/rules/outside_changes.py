@@ -1,0 +1,131 @@
+"""Rule: nothing changes an environment without a change request, and Gatehouse would have seen it."""
+
+from typing import Final
+
+from assurance.rules.check import IN_PERIOD_SQL, IN_PROJECTS_SQL, ControlCheck
+from assurance.rules.environment_filter import HAS_NAME_SQL, IS_AUDITED_SQL
+from deployments.actions.record_observation_gap import OBSERVATION_GAP_MESSAGE
+from deployments.findings.registry import get_finding_kinds
+from deployments.observation.polling import MAX_READING_AGE, POLLING_GAP_MESSAGE, get_polled_kinds
+from models_registry.models import FindingKind
+from models_registry.models.finding import PRODUCTION_STAGE
+
+BRIEF_GAP_MINUTES: Final = 15
+"""Allows for restarts and upgrades. A change that outlasts a gap is found when the gap ends."""
+
+_KINDS: Final = (
+    *(kind.name for kind in get_finding_kinds().values() if kind.is_outside_change),
+    FindingKind.ALIAS_SET.value,
+    FindingKind.ALIAS_MOVED.value,
+    FindingKind.ALIAS_REMOVED.value,
+    FindingKind.VERSION_CHANGED.value,
+    FindingKind.FILES_CHANGED.value,
+)
+
+
+def _build_had_tier_sql(tier: str, at: str) -> str:
+    """Editing an environment must not take its past out of a tier, so the last statement counts too."""
+    return f"""(coalesce(en.tier, 'production') = {tier} OR coalesce((
+        SELECT st.document #>> '{{environment,tier}}' = {tier} FROM releases_changerequest cr
+            JOIN releases_statement st ON st.id = cr.statement_id
+        WHERE cr.number = (SELECT d.change_request_id FROM deployments_deployment d
+            WHERE d.environment_id = en.id AND d.state = 'succeeded' AND d.started_at < {at}
+            ORDER BY d.id DESC LIMIT 1)), false))"""
+
+
+def _build_in_scope_sql(at: str) -> str:
+    return f"""{IN_PROJECTS_SQL.format("p.slug")} AND {HAS_NAME_SQL}
+    AND (%(tier)s::text IS NULL OR {_build_had_tier_sql("%(tier)s", at)})"""
+
+
+# A workload that crashes was not changed, unlike one that was deleted or scaled to zero.
+# MLflow's Production stage needs no environment.
+OUTSIDE_CHANGES_SQL: Final = f"""
+SELECT f.id AS finding, f.found_at AS at, p.slug AS project, en.name AS environment, f.kind,
+    coalesce(m.name, f.facts ->> 'artifact', f.place) AS service, f.sentence, f.state,
+    f.settled_at, f.settled_by_id, f.comment, f.model_id,
+    {_build_had_tier_sql("'production'", "f.found_at")} AS is_production
+FROM models_registry_finding f
+    LEFT JOIN catalog_environment en ON en.id = f.environment_id
+    LEFT JOIN models_registry_registeredmodel m ON m.id = f.model_id
+    JOIN catalog_project p ON p.id = coalesce(en.project_id, f.project_id)
+WHERE (f.kind IN {_KINDS} AND f.environment_id IS NOT NULL
+        OR f.kind = '{FindingKind.STAGE_CHANGED}'
+            AND '{PRODUCTION_STAGE}' IN (f.facts ->> 'before', f.facts ->> 'after')
+        OR f.kind = 'not_running' AND (f.facts @> '{{"is_there": false}}' OR f.facts @> '{{"value": ""}}'
+            OR strpos(f.sentence, 'is scaled to zero') > 0))
+    AND {IN_PERIOD_SQL.format("f.found_at")} AND {_build_in_scope_sql("f.found_at")}
+"""
+"""The changes made outside Gatehouse that were detected in the period."""
+
+_END: Final = "least(%(until)s::timestamptz, en.retired_at, statement_timestamp())"
+_BRIEF: Final = f"interval '{BRIEF_GAP_MINUTES} minutes'"
+
+# The three parts are the time before the first observation (except for a quick setup), the recorded
+# gaps, and a gap that is not recorded yet because the watcher or the workers are still down.
+UNWATCHED_SQL: Final = f"""
+SELECT p.slug AS project, en.name AS environment, greatest(gap.since, %(since)s::timestamptz) AS since,
+    least(gap.until, {_END}) AS until, gap.reason,
+    coalesce(gap.until - gap.since < {_BRIEF}, false) AS is_brief,
+    {_build_had_tier_sql("'production'", f"least(gap.until, {_END})")} AS is_production
+FROM catalog_environment en JOIN catalog_project p ON p.id = en.project_id, LATERAL (
+    SELECT en.created_at AS since, first.at AS until,
+        'The environment had no deployment target that Gatehouse watches.' AS reason
+    FROM (SELECT min(seen_at) AS at FROM deployments_snapshot WHERE environment_id = en.id) first
+    WHERE first.at IS NULL OR first.at >= en.created_at + {_BRIEF}
+    UNION ALL
+    SELECT s.seen_at, (SELECT min(later.seen_at) FROM deployments_snapshot later
+        WHERE later.environment_id = en.id AND later.seen_at >= s.seen_at AND later.id > s.id), s.why_not
+    FROM deployments_snapshot s WHERE s.environment_id = en.id AND NOT s.is_known
+    UNION ALL
+    SELECT greatest(last.seen_at, CASE WHEN is_polled THEN t.polled_at ELSE lease_until END), NULL,
+        CASE WHEN is_polled THEN '{POLLING_GAP_MESSAGE}' ELSE '{OBSERVATION_GAP_MESSAGE}' END
+    FROM (SELECT seen_at, is_known FROM deployments_snapshot WHERE environment_id = en.id
+            ORDER BY seen_at DESC, id DESC LIMIT 1) last,
+        (SELECT polled_at, executor = ANY(ARRAY{get_polled_kinds()}) AS is_polled FROM deployments_target
+            WHERE environment_id = en.id) t,
+        (SELECT max(lease_until) AS lease_until FROM deployments_watcher) watcher
+    WHERE last.is_known AND statement_timestamp() >
+        CASE WHEN is_polled THEN t.polled_at + interval '{MAX_READING_AGE}' ELSE lease_until END
+) gap
+WHERE greatest(gap.since, %(since)s::timestamptz) < least(gap.until, {_END})
+    AND {_build_in_scope_sql(f"least(gap.until, {_END})")}
+"""
+"""The parts of the period in which Gatehouse could not have seen a change to an environment."""
+
+OUTSIDE_CHANGES_CHECK: Final = ControlCheck(
+    name="outside-changes",
+    title="No change was made outside Gatehouse",
+    cases="changes made outside Gatehouse",
+    source=("models_registry_finding",),
+    sql=f"""
+SELECT CASE WHEN model_id IS NULL THEN 'finding' ELSE 'model' END AS about,
+    coalesce(model_id, finding)::text AS id, concat_ws('/', project, environment) AS label, at,
+    false AS holds, sentence || CASE state WHEN 'open' THEN ' Not resolved.'
+        ELSE CASE state WHEN 'accepted' THEN ' Risk accepted on ' ELSE ' Resolved on ' END
+            || to_char(settled_at AT TIME ZONE 'UTC', 'YYYY-MM-DD') || '.' END AS why, 1::bigint AS cases
+FROM ({OUTSIDE_CHANGES_SQL}) outside WHERE {IS_AUDITED_SQL}
+""",
+)
+
+WATCHED_CHECK: Final = ControlCheck(
+    name="environments-watched",
+    title="Environments were watched for changes made outside Gatehouse",
+    cases="environments",
+    source=("catalog_environment", "deployments_snapshot"),
+    sql=f"""
+SELECT 'environment' AS about, project || '/' || environment AS id, project || '/' || environment AS label,
+    gap.since AS at, CASE WHEN gap.since IS NULL THEN true END AS holds,
+    'Changes made outside Gatehouse could be missing. ' || coalesce(gap.reason, '') AS why, 1::bigint AS cases
+FROM (
+    SELECT p.slug AS project, en.name AS environment,
+        {_build_had_tier_sql("'production'", _END)} AS is_production
+    FROM catalog_environment en JOIN catalog_project p ON p.id = en.project_id
+    WHERE greatest(en.created_at, %(since)s::timestamptz) < {_END} AND {_build_in_scope_sql(_END)}
+) environments LEFT JOIN (
+    SELECT DISTINCT ON (project, environment) project, environment, since, reason
+    FROM ({UNWATCHED_SQL}) gaps WHERE NOT is_brief ORDER BY project, environment, until - since DESC
+) gap USING (project, environment)
+WHERE {IS_AUDITED_SQL}
+""",
+)
