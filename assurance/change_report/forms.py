@@ -3,6 +3,8 @@
 from typing import Any
 
 from django import forms
+from django.utils.html import format_html_join
+from django.utils.safestring import SafeString
 
 from assurance.change_report.scope import ReportScope
 from audit.days import PeriodBoundField, check_period
@@ -11,10 +13,22 @@ from catalog.models import Tier
 from common.filter_form import FilterForm
 
 
+class ProjectCheckboxes(forms.CheckboxSelectMultiple):
+    """Django renders three templates for each option, which is slow with hundreds of projects."""
+
+    def render(self, name: str, value: Any, attrs: Any = None, renderer: Any = None) -> SafeString:
+        selected = set(",".join(value or ()).split(","))
+        return format_html_join(
+            "",
+            '<label><input type="checkbox" name="{0}" value="{1}"{2}> {1}</label>',
+            ((name, slug, " checked" if slug in selected else "") for slug, _ in self.choices),
+        )
+
+
 class ProjectsField(forms.CharField):
     """Slugs, in repeated parameters or separated by commas."""
 
-    widget = forms.CheckboxSelectMultiple
+    widget = ProjectCheckboxes
 
     def clean(self, value: Any) -> tuple[str, ...]:
         text = super().clean(",".join(value or ()))

@@ -1,5 +1,6 @@
 """The SQL of the change report. It is built from the compliance checks, so that both always agree."""
 
+import re
 from typing import Final
 
 from assurance.change_report.row import ExceptionCode
@@ -42,9 +43,10 @@ _CHECKS: Final = (
     (ExceptionCode.UNKNOWN_AUTHOR, no_self_approval.KNOWN_AUTHORS_CHECK, "holds IS NULL"),
     (ExceptionCode.CODE_REVIEW, tested_and_reviewed.CODE_REVIEW_CHECK, "holds IS NOT TRUE"),
 )
+_ALL_DEPLOYMENTS: Final = re.sub(r"%\(\w+\)s", "NULL", _SHARED["carried"])
 _NEEDED: Final = {name for _, check, _ in _CHECKS for name in check.needs}
 _CTES: Final = {name: sql for name, sql in _SHARED.items() if name in _NEEDED} | {
-    "carried": f"SELECT * FROM ({_SHARED['carried']}) c WHERE deployment = ANY(%(ids)s::bigint[])",
+    "carried": f"SELECT * FROM ({_ALL_DEPLOYMENTS}) c WHERE deployment = ANY(%(ids)s::bigint[])",
     "audited_changes": "SELECT * FROM changes",
     "exceptions": f"SELECT number, code, why, person_id, comment FROM ({EXCEPTIONS_USED_SQL}) c"
     + "".join(

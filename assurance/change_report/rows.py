@@ -12,6 +12,7 @@ from assurance.change_report.row_builders import ROW_BUILDERS, get_user_ids
 from assurance.change_report.scope import Fetch, ReportScope, fetch_all
 from catalog.errors import NotFound
 from catalog.models.user import get_display_name
+from common.db.prepared_statements import run_prepared_statement
 
 BATCH_SIZE: Final = 250
 
@@ -58,8 +59,9 @@ def _load_rows(
     parts = len(queries.SOURCES)
     records = {key: orjson.loads(data) for _, key, data in population if data}
     ids = [key // parts for _, key, _ in population if key % parts == queries.DEPLOYMENT]
-    unfiltered = ReportScope(projects=None).parameters
-    for (data,) in fetch(queries.DEPLOYMENTS_SQL, {**unfiltered, "ids": ids}):
+    # Planning this query takes longer than running it.
+    fetch_details = run_prepared_statement if fetch is fetch_all else fetch
+    for (data,) in fetch_details(queries.DEPLOYMENTS_SQL, {"ids": ids}):
         record = orjson.loads(data)
         records[record["deployment"] * parts + queries.DEPLOYMENT] = record
     people = _load_people({pk for row in records.values() for pk in get_user_ids(row)}, fetch)

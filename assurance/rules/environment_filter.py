@@ -13,9 +13,11 @@ def build_change_in_tier_sql(tier: str) -> str:
     """Return the condition that the change request ``cr`` to the environment ``en`` is in a tier.
 
     Editing the environment before or after a deployment must not take the change out of its tier.
+    OFFSET 0 keeps PostgreSQL from reading every statement into a hash table.
     """
     return f"""(en.tier = {tier} OR EXISTS (SELECT FROM releases_statement recorded
-        WHERE recorded.id = cr.statement_id AND recorded.document #>> '{{environment,tier}}' = {tier}))"""
+        WHERE recorded.id = cr.statement_id AND recorded.document #>> '{{environment,tier}}' = {tier}
+        OFFSET 0))"""
 
 
 IN_ENVIRONMENT_SQL: Final = f"({HAS_NAME_SQL} AND (%(tier)s::text IS NULL OR en.tier = %(tier)s))"

@@ -84,7 +84,7 @@ def test_tests_that_did_not_pass(gates, report, tests, status):
 
 
 def test_waiver_and_rollback_are_listed_without_failing_a_check():
-    team = Team(roles=[("sam", "security-approver")])
+    team = Team(roles=[("sam", "security")])
     first = team.ship(team.request(team.build("ben")))
     waived = team.request(team.build("ben", report=FAILED))
     team.waive(waived, by=team.sam)
