@@ -18,7 +18,8 @@ FORMULA_PREFIX_CHARACTERS: Final = "=+-@\uff1d\uff0b\uff0d\uff20"
 _FORMULA: Final = re.compile(
     rf"'*(?:[{WHITESPACE_CHARACTERS}]*[{re.escape(FORMULA_PREFIX_CHARACTERS)}]|[\t\r\n])"
 )
-_QUOTED: Final = re.compile(r'[",\r\n]')
+_QUOTED: Final = re.compile(r'[",;\t\r\n]')
+"""LibreOffice also splits at semicolons and tabs, after which a formula could start."""
 _SUSPECT: Final = frozenset(f"'{WHITESPACE_CHARACTERS}{FORMULA_PREFIX_CHARACTERS}")
 """Leading characters that may need escaping. Other cells take the fast path."""
 

@@ -19,7 +19,8 @@ COLUMNS: Final = (
 )  # fmt: skip
 
 _CONVERTIBLE: Final = re.compile(
-    r"0\d+|\d{12,}|\d*[.,]\d*|\d+(\.\d*)?e[+-]?\d+|\d+([-/:]\d+){1,2}|true|false", re.IGNORECASE
+    r"0\d+(\.\d+)?|\d{12,}|\d*\.(\d*0|\d{8,})|\d+(\.\d*)?e[+-]?\d+|\d+([-/:]\d+){1,2}|true|false",
+    re.IGNORECASE,
 )
 """What a spreadsheet would alter, such as the version 1.10 or the commit 1234e56."""
 

@@ -9,6 +9,7 @@ from django.utils import timezone
 
 from assurance.change_report.pages import PAGE_SIZE, get_periods
 from assurance.change_report.rows import BATCH_SIZE
+from assurance.csv_text import format_csv_row
 from deployments.models import Deployment
 from models_registry.models import Finding
 from releases.actions.create_release import create_release
@@ -112,3 +113,4 @@ def test_user_text_stays_text_and_queries_are_constant(team):
     assert len(queries) == count <= 8
     line = read_csv(browser.get(f"{PAGE}export.csv?tier="))[0]
     assert (line["reason"], line["tickets"], line["version"]) == ('\'=1+1,"<b>"', "'@A1", "'1.10")
+    assert format_csv_row(["a;=1", "b\t=1"]) == '"a;=1","b\t=1"\r\n'
