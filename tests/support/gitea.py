@@ -1,9 +1,10 @@
-"""A real Gitea on loopback, with one user who is not an administrator."""
+"""A real Gitea on loopback, with users who are not administrators."""
 
 import base64
 import os
 import subprocess
 import tempfile
+from collections.abc import Callable
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
@@ -46,6 +47,8 @@ LEVEL = Warn
 class Gitea:
     url: str
     token: str
+    create_user: Callable[[str], "Gitea"]
+    """Creates a user with the address NAME@example.com, and returns their client."""
 
     def request(self, method: str, path: str, **fields) -> httpx.Response:
         return httpx.request(
@@ -60,7 +63,7 @@ class Gitea:
     def call(self, method: str, path: str, **fields):
         response = self.request(method, path, **fields)
         assert response.is_success, response.text
-        return response.json()
+        return response.json() if response.content else None
 
     def create_repository(self, name: str, files=FILES) -> str:
         """Create a private repository with the files on main, and return its clone URL."""
@@ -76,12 +79,14 @@ class Gitea:
         self.call("POST", f"/repos/acme/{name}/contents", files=created)
         return f"{self.url}/acme/{name}.git"
 
-    def merge(self, name: str, number: int) -> httpx.Response:
-        """Try to squash a pull request, once Gitea has finished checking it."""
+    def merge(self, name: str, number: int, style="squash", **fields) -> httpx.Response:
+        """Try to merge a pull request, once Gitea has finished checking it."""
 
         def try_merge():
             path = f"/repos/acme/{name}/pulls/{number}/merge"
-            response = self.request("POST", path, Do="squash", delete_branch_after_merge=True)
+            response = self.request(
+                "POST", path, Do=style, delete_branch_after_merge=True, **fields
+            )
             return "try again later" not in response.text and response
 
         return wait_for(try_merge, every=0.2)
@@ -101,11 +106,15 @@ def run_gitea():
         command = [*prefix, "env", f"--chdir={home}", GITEA, "--work-path", home]
         command += ["--config", home / "app.ini"]
         environment = {"PATH": os.environ["PATH"], "HOME": directory}
-        with run_server([*command, "web"], port, home / "gitea.log", environment):
-            user = ["--username=acme", "--email=acme@example.com", "--random-password"]
+
+        def create_user(name: str) -> Gitea:
+            user = [f"--username={name}", f"--email={name}@example.com", "--random-password"]
             user += ["--access-token", "--must-change-password=false"]
             output = subprocess.check_output(
                 [*command, "admin", "user", "create", *user], env=environment, text=True
             )
             token = output.partition("Access token was successfully created... ")[2].split()[0]
-            yield Gitea(f"http://127.0.0.1:{port}", token)
+            return Gitea(f"http://127.0.0.1:{port}", token, create_user)
+
+        with run_server([*command, "web"], port, home / "gitea.log", environment):
+            yield create_user("acme")
