@@ -1,13 +1,16 @@
-"""What ``releases`` needs from higher apps: deployment targets and monitoring rules."""
+"""What ``releases`` needs from higher apps: deployment targets, monitoring rules and code reviews."""
 
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from datetime import datetime
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from django.db.models import Exists
 
-from catalog.models import ArtifactVersion, Environment
+from catalog.models import ArtifactVersion, Environment, Project
 from common.hooks import Hook
+
+if TYPE_CHECKING:
+    from releases.gates.code_review import ReviewedRange
 
 TargetDescriber = Callable[[Environment], dict[str, Any]]
 ObstacleFinder = Callable[[Sequence[ArtifactVersion], Environment], tuple[Sequence[str], bool]]
@@ -43,3 +46,10 @@ MonitoredReportsFinder = Callable[[int, Collection[int]], Sequence[MonitoredRepo
 
 MONITORED_REPORTS: Final = Hook[MonitoredReportsFinder]("monitored reports")
 """Returns what is monitored for an artifact ID in the environments with these IDs."""
+
+ReviewedRangeLoader = Callable[
+    [Project, Sequence[tuple[ArtifactVersion, ArtifactVersion | None]]], Iterable["ReviewedRange"]
+]
+
+REVIEWED_RANGES: Final = Hook[ReviewedRangeLoader]("reviewed ranges")
+"""Returns the stored reviews for each pair of a requested and a deployed version."""

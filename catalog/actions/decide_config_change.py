@@ -10,7 +10,7 @@ from catalog.errors import Conflict, InvalidInput, InvalidState, NotFound, NotPe
 from catalog.models import ConfigChange, ConfigChangeState, User, get_system_user
 from catalog.protection.closing import close_config_change
 from catalog.protection.confirmations import (
-    CONFIRM_ACTION,
+    CONFIRM_ACTIONS,
     apply_confirmation,
     lock_pending,
     reevaluate_affected_requests,
@@ -55,7 +55,7 @@ def _approve(change: ConfigChange, comment: str, by: User) -> ConfigChange:
     if denial := get_approval_denial(change, by):
         raise NotPermitted(f"{denial} {describe_missing_reviewer(change, by)}".strip())
     _validate(change, comment)
-    if change.action == CONFIRM_ACTION:
+    if change.action in CONFIRM_ACTIONS:
         return _confirm(change, comment, by)
     if any(not group.contains(by) for group in find_missing_groups(change)):
         return _approve_partly(change, comment.strip(), by)
@@ -83,7 +83,7 @@ def reject_config_change(change: ConfigChange, *, comment: str = "", by: User) -
     if not can_reject(change, by):
         raise NotPermitted(f"Only the proposer or a reviewer can reject {change}.")
     _validate(change, comment)
-    if change.action == CONFIRM_ACTION:
+    if change.action in CONFIRM_ACTIONS:
         reevaluate_affected_requests(change)
     return close_config_change(change, ConfigChangeState.REJECTED, comment, by=by)
 

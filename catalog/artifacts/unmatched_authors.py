@@ -1,8 +1,8 @@
 """List the authors who match no account, each with the accounts that they probably belong to."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
-from typing import Final
+from typing import Final, NamedTuple
 
 from django.db.models import Max, Q, QuerySet, TextField
 from django.db.models.functions import Cast
@@ -17,9 +17,23 @@ from catalog.artifacts.author_accounts import (
 )
 from catalog.artifacts.authors import BEFORE_STARTING_COMMIT_KEY, has_own_name, normalize_author
 from catalog.models import ArtifactVersion, IdentityClaim, Project, User, UserKind
+from common.hooks import Hook
 
 MAX_AUTHOR_LISTS: Final = 5000
 """Only this many of the newest distinct author lists are read."""
+
+
+class ProviderAuthors(NamedTuple):
+    """The authors and reviewers of a pull request in a version."""
+
+    project_id: int
+    version_id: int
+    authors: list[dict[str, str]]
+
+
+ProviderAuthorFinder = Callable[[Project | None, str, int | None], Iterable[ProviderAuthors]]
+PROVIDER_AUTHORS: Final = Hook[ProviderAuthorFinder]("provider authors")
+"""Takes an optional project, search text and limit."""
 
 
 @dataclass
@@ -50,7 +64,11 @@ def find_unmatched_authors(project: Project) -> list[UnmatchedAuthor]:
         .annotate(newest=Max("pk"))
     )
     seen: dict[tuple[IdentityKey, ...], tuple[Mapping[str, str], int]] = {}
-    for authors, newest in lists.order_by("-newest")[:MAX_AUTHOR_LISTS]:
+    pulls = PROVIDER_AUTHORS.load()(project, "", MAX_AUTHOR_LISTS)
+    for authors, newest in (
+        *lists.order_by("-newest")[:MAX_AUTHOR_LISTS],
+        *((row.authors, row.version_id) for row in pulls),
+    ):
         for author in authors:
             # Linking the address of GitOps commits would also clear anyone who imitates it.
             if BEFORE_STARTING_COMMIT_KEY not in author and not has_own_name(author):
@@ -88,11 +106,12 @@ def get_claims(project: Project) -> QuerySet[IdentityClaim]:
 
 
 def find_projects_of_author(key: IdentityKey) -> QuerySet[Project]:
-    """Return the projects with a version whose author has this identity."""
+    """Return the projects with a version whose author or reviewer has this identity."""
     versions = ArtifactVersion.objects.alias(text=Cast("authors", TextField())).filter(
         text__icontains=key[1]
     )
-    rows = versions.values_list("artifact__project", "authors").order_by().distinct()
+    rows = list(versions.values_list("artifact__project", "authors").order_by().distinct())
+    rows += [(row.project_id, row.authors) for row in PROVIDER_AUTHORS.load()(None, key[1], None)]
     return Project.objects.filter(
         pk__in={pk for pk, authors in rows if any(key in get_identity_keys(row) for row in authors)}
     )

@@ -7,7 +7,18 @@ from django.db.models import Q
 
 from audit.entries.timestamps import format_utc
 from catalog.db.locking import lock_projects
-from catalog.models import Deputy, Environment, Membership, Project, Role, Team, User
+from catalog.models import (
+    Deputy,
+    Environment,
+    Identity,
+    IdentityKind,
+    Membership,
+    Project,
+    Role,
+    Team,
+    User,
+    UserKind,
+)
 from catalog.permissions import (
     ENVIRONMENT_PERMISSIONS,
     PROJECT_PERMISSIONS,
@@ -215,15 +226,24 @@ def review_new_superuser(person: User, summary: str, *, by: User) -> bool:
     return True
 
 
-def review_identity_addition(person: User, value: str, *, by: User) -> None:
+def review_identity_addition(identity: Identity, *, by: User) -> None:
     """Require a second person if an approver attributes an author name to another account.
 
     The name could be the approver's own, which would let them approve their own commits. For any other
-    administrator, that already takes two people.
+    administrator, that already takes two people, unless a pull request review can replace an approval.
     """
+    person, value, reviewed = identity.user, identity.value, []
+    if identity.kind == IdentityKind.SCM_LOGIN and by.kind != UserKind.SYSTEM:
+        protected = list(Environment.objects.protected().select_related("project"))
+        reviewed = load_rule_source().filter_by_code_review(protected)
     if person.pk != by.pk:
         _review_identity(
-            by, person, "Add an author identity to an account", before={}, after={"identity": value}
+            by,
+            person,
+            "Add an author identity to an account",
+            before={},
+            after={"identity": value},
+            also_affects=reviewed,
         )
 
 
@@ -234,10 +254,16 @@ def review_identity_removal(person: User, value: str) -> None:
 
 
 def _review_identity(
-    approver: User, person: User, summary: str, *, before: dict[str, str], after: dict[str, str]
+    approver: User,
+    person: User,
+    summary: str,
+    *,
+    before: dict[str, str],
+    after: dict[str, str],
+    also_affects: Iterable[Environment] = (),
 ) -> None:
     approves_in = get_permitted_environment_ids(approver, Permission.APPROVE_CHANGE)
-    if affected := list(Environment.objects.protected().filter(pk__in=approves_in)):
+    if affected := [*Environment.objects.protected().filter(pk__in=approves_in), *also_affects]:
         require_second_approver(
             summary=summary,
             before={person.username: before} if before else {},

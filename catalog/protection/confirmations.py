@@ -32,6 +32,9 @@ from catalog.protection.review import save_proposal
 from catalog.workers.enqueue import REEVALUATE_PROJECT_TASK, enqueue_task
 
 CONFIRM_ACTION: Final = "confirm_credential"
+CONFIRM_SOURCE_ACTION: Final = "confirm_source"
+"""For a system that Gatehouse reads. Unlike a credential, it does not count at all until it is confirmed."""
+CONFIRM_ACTIONS: Final = (CONFIRM_ACTION, CONFIRM_SOURCE_ACTION)
 
 
 def request_confirmation(
@@ -42,6 +45,7 @@ def request_confirmation(
     project: Project | None,
     environments: Iterable[Environment],
     includes: Iterable[int] = (),
+    action: str = CONFIRM_ACTION,
     by: User,
 ) -> list[int]:
     """Return the ``confirmation_ids`` of a new credential; empty if it reaches no protected environment.
@@ -61,7 +65,7 @@ def request_confirmation(
         project=project,
         summary=summary,
         diff=build_diff({}, details),
-        action=CONFIRM_ACTION,
+        action=action,
         arguments=sorted(includes),
         permission=permission.value,
         proposed_by=get_responsible_user(by),
@@ -118,7 +122,11 @@ def reevaluate_affected_requests(change: ConfigChange) -> None:
 
 def cancel_confirmation(credential: Confirmable) -> None:
     """Close the confirmation of a credential that has ended. What it did stays its issuer's work."""
-    for change in lock_pending(credential.confirmation_ids):
+    cancel_confirmations(credential.confirmation_ids)
+
+
+def cancel_confirmations(confirmation_ids: Iterable[int]) -> None:
+    for change in lock_pending(confirmation_ids):
         reason = "The credential was revoked or changed before it was confirmed."
         close_config_change(change, ConfigChangeState.OUTDATED, reason, by=get_system_user())
         reevaluate_affected_requests(change)

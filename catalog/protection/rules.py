@@ -47,6 +47,9 @@ class RuleSource(Protocol):
     def find_rules(self, environment: Environment) -> list[ScopedRule]:
         """Return the rules that apply to the saved environment."""
 
+    def filter_by_code_review(self, environments: Sequence[Environment]) -> list[Environment]:
+        """Return the environments with a code review gate."""
+
     def filter_by_approver_group(
         self, environments: Sequence[Environment], *, role: str = "", team: str = ""
     ) -> list[Environment]:

@@ -69,11 +69,16 @@ def _find_agent_commits(repository: Repository) -> Iterator[AgentCommit]:
                 yield commit
 
 
+def find_requesters(description: str) -> list[str]:
+    """Return the logins that a pull request's description names as directing an agent."""
+    return _REQUESTER.findall(description)[:10]
+
+
 def _get_people(pull_requests: Iterable[MergedPullRequest]) -> list[dict[str, str]]:
     logins = dict.fromkeys(
         login[:254]
         for merged in pull_requests
-        for login in (merged.author, *_REQUESTER.findall(merged.text)[:10])
+        for login in (merged.author, *find_requesters(merged.text))
     )
     authors = [{"login": login} for login in logins if login and not login.endswith("[bot]")]
     return [author for author in authors if not is_coding_agent(author)]

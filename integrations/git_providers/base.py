@@ -21,11 +21,14 @@ class ProviderCommit:
     Attributes:
         message: the full commit message.
         committed_at: the timestamp in the provider's format.
+        people: the ``email`` and, if the provider knows it, the ``login`` of its author and committer.
     """
 
     id: str
     message: str
     committed_at: str
+    parents: tuple[str, ...] = ()
+    people: tuple[dict[str, str], ...] = ()
 
 
 @dataclass(frozen=True)

@@ -47,7 +47,16 @@ class RepositoryClient:
     has_moved: bool = field(default=False, init=False)
 
     def get(self, path: str = "", /, **params: str | int) -> Any:
-        """Send a GET request and return the JSON response.
+        """Like ``get_content``, for a JSON response."""
+        try:
+            return orjson.loads(self.get_content(path, **params))
+        except orjson.JSONDecodeError as error:
+            raise TransientError(
+                f"The response is not JSON. Check that the URL belongs to {self.provider_title}."
+            ) from error
+
+    def get_content(self, path: str, /, **params: str | int) -> bytes:
+        """Send a GET request and return the response body.
 
         Raises:
             ResourceNotFound: the resource does not exist or is hidden.
@@ -82,7 +91,7 @@ class RepositoryClient:
             )
         return target._replace(scheme=source.scheme, netloc=source.netloc).geturl()
 
-    def _parse_response(self, response: OutboundResponse) -> Any:
+    def _parse_response(self, response: OutboundResponse) -> bytes:
         if response.status in _NOT_FOUND_STATUSES:
             raise ResourceNotFound(f"{self.provider_title} returned HTTP {response.status}.")
         wait = get_rate_limit_delay(
@@ -113,12 +122,7 @@ class RepositoryClient:
             raise ResourceNotFound(
                 f"The response from {self.provider_title} is larger than {MAX_RESPONSE_BYTES // 1024**2} MiB."
             )
-        try:
-            return orjson.loads(response.content)
-        except orjson.JSONDecodeError as error:
-            raise TransientError(
-                f"The response is not JSON. Check that the URL belongs to {self.provider_title}."
-            ) from error
+        return response.content
 
     @property
     def _has_token(self) -> bool:

@@ -1,11 +1,20 @@
-"""A project's repositories, and the commit comparisons fetched from their Git providers."""
+"""A project's repositories, and the comparisons and reviews fetched from their Git providers."""
 
+from functools import cached_property
 from typing import Any
 
 from django.conf import settings
 from django.db import models
 
-from catalog.models import Project, User
+from catalog.models import (
+    ArtifactVersion,
+    ConfigChange,
+    ConfigChangeState,
+    Environment,
+    Project,
+    User,
+    UserKind,
+)
 from integrations.outbound.connection_lease import LeasedConnection
 
 
@@ -15,6 +24,13 @@ class RepositoryQuerySet(models.QuerySet["Repository"]):
     def active(self) -> "RepositoryQuerySet":
         """Return the repositories that have not been removed."""
         return self.filter(ended_at=None)
+
+    def with_confirmation(self) -> "RepositoryQuerySet":
+        """Load what ``is_confirmed`` reads."""
+        protected = Environment.objects.protected().filter(project=models.OuterRef("project"))
+        return self.select_related("confirmation", "created_by").annotate(
+            is_protected=models.Exists(protected)
+        )
 
     def visible_to(self, user: User) -> "RepositoryQuerySet":
         """Return the repositories of projects that the user can view."""
@@ -30,6 +46,7 @@ class Repository(LeasedConnection):
         secret: the file in NOTIFICATION_SECRETS_DIR with a read token; empty if public.
         tickets: the URL prefix of an external tracker; empty to use the provider's issues.
         looked_at: when the provider last responded.
+        confirmation: the configuration change in which a second person accepts its reviews.
     """
 
     project = models.ForeignKey(Project, models.PROTECT, related_name="repositories")
@@ -41,6 +58,15 @@ class Repository(LeasedConnection):
     created_at = models.DateTimeField(auto_now_add=True)
     ended_at = models.DateTimeField(null=True, blank=True)
     looked_at = models.DateTimeField(null=True, blank=True)
+    confirmation = models.ForeignKey(
+        ConfigChange,
+        models.DO_NOTHING,
+        null=True,
+        blank=True,
+        related_name="+",
+        db_constraint=False,
+        db_index=False,
+    )
 
     objects = RepositoryQuerySet.as_manager()
 
@@ -56,6 +82,23 @@ class Repository(LeasedConnection):
 
     def __str__(self) -> str:
         return self.address.partition("://")[2]
+
+    @cached_property
+    def is_protected(self) -> bool:
+        return self.project.environments.protected().exists()
+
+    @property
+    def is_confirmed(self) -> bool:
+        """Whether its reviews count. Adding it before the project was protected confirms nothing."""
+        if not self.is_protected or self.created_by.kind == UserKind.SYSTEM:
+            return True
+        return (
+            self.confirmation is not None and self.confirmation.state == ConfigChangeState.APPLIED
+        )
+
+    @property
+    def missing_confirmation_id(self) -> int | None:
+        return None if self.is_confirmed else self.confirmation_id
 
     @property
     def audit_stream(self) -> str:
@@ -99,6 +142,60 @@ class Comparison(models.Model):
         constraints = [
             models.UniqueConstraint(
                 fields=["repository", "base", "head"], name="a_step_is_compared_once"
+            )
+        ]
+
+    def __str__(self) -> str:
+        return f"{self.base[:8]}…{self.head[:8]}"
+
+
+class MergeRecord(models.Model):
+    """How a commit reached its branch, according to the Git provider.
+
+    Attributes:
+        version: a version that includes the commit.
+        data: the fields of a ``releases.gates.code_review.Merge``.
+        is_final: whether it is never read again.
+    """
+
+    repository = models.ForeignKey(Repository, models.CASCADE, related_name="merges")
+    commit = models.CharField(max_length=64)
+    version = models.ForeignKey(ArtifactVersion, models.CASCADE, related_name="+")
+    data = models.JSONField()
+    is_final = models.BooleanField(default=False)
+    read_at = models.DateTimeField(auto_now=True)
+
+    class Meta:
+        constraints = [
+            models.UniqueConstraint(
+                fields=["repository", "commit"], name="merge_record_unique_commit"
+            )
+        ]
+
+    def __str__(self) -> str:
+        return self.commit[:8]
+
+
+class ReviewLookup(models.Model):
+    """The merges that lead from one commit to another.
+
+    Attributes:
+        commits: the commit of each ``MergeRecord``, newest first.
+        problem: a ``ReviewProblem``, if they do not explain the whole range.
+    """
+
+    repository = models.ForeignKey(Repository, models.CASCADE, related_name="+")
+    base = models.CharField(max_length=64)
+    head = models.CharField(max_length=64)
+    commits = models.JSONField(default=list)
+    problem = models.CharField(max_length=30, blank=True)
+    is_final = models.BooleanField(default=False)
+    read_at = models.DateTimeField(auto_now=True)
+
+    class Meta:
+        constraints = [
+            models.UniqueConstraint(
+                fields=["repository", "head", "base"], name="review_lookup_unique_range"
             )
         ]
 

@@ -1,4 +1,4 @@
-"""Fetch a repository's comparisons for the open change requests."""
+"""Fetch a repository's comparisons and reviews for the open change requests."""
 
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, nullcontext
@@ -15,6 +15,7 @@ from integrations.git_providers.commit_ranges import ArtifactCommitRange, get_co
 from integrations.git_providers.comparison import compare_commits
 from integrations.git_providers.models import Comparison, Repository
 from integrations.git_providers.registry import get_git_providers
+from integrations.git_providers.reviews.sync import reevaluate_waiting_requests, sync_reviews
 from integrations.git_providers.secrets import get_token_secret_ref
 from integrations.github_app.access import find_assignment, use_repository_token
 from integrations.outbound.client import TransientError, load_secret
@@ -35,13 +36,17 @@ def sync_repository(pk: int) -> None:
     failure: TransientError | None = None
     try:
         with _use_app_token(repository) as token:
-            _fetch_comparisons(repository, build_repository_client(repository, app_token=token))
+            client = build_repository_client(repository, app_token=token)
+            # Comparisons come first: a reviewed change can deploy at once, and is then no longer open.
+            _fetch_comparisons(repository, client)
+            sync_reviews(repository, client)
         repository.looked_at = timezone.now()
         repository.save(update_fields=["looked_at"])
     except TransientError as error:
         failure = error
         log.warning("forge_waits", repository=str(repository), why=error.message)
     repository.release_lease(failure)
+    reevaluate_waiting_requests(repository)
 
 
 def _use_app_token(repository: Repository) -> AbstractContextManager[str]:

@@ -10,6 +10,7 @@ from models_registry.sync.identity import NEW_RELEASE_HINT
 from portal.change_requests.detail import ChangeRequestDetail
 from releases.evaluation.evaluator import ASSIGN_ROLE_HINT
 from releases.evaluation.gate_finding import BUILD_LABEL, KNOWN_AUTHORS_GATE
+from releases.gates.code_review import MATCH_USERS_HINT, REPOSITORY_HINT
 from releases.models import ChangeRequest, GateResult
 from releases.quarantine.lookup import IS_QUARANTINED
 from releases.states import GateVerdict
@@ -62,9 +63,24 @@ def _get_authors_link(request: ChangeRequest) -> tuple[str, str]:
     return "#authors-title", "View authors"
 
 
+def is_code_review(result: GateResult, detail: ChangeRequestDetail) -> bool:
+    gates = detail.policy.gates if detail.policy else ()
+    return any(gate.code_review and gate.name == result.name for gate in gates)
+
+
+def _get_review_link(gate: GateResult, slug: str) -> tuple[str, str]:
+    if gate.satisfied_by == MATCH_USERS_HINT:
+        return reverse("catalog:unmatched-authors", args=[slug]), "Match usernames"
+    if gate.satisfied_by == REPOSITORY_HINT:
+        return reverse("forges:repositories", args=[slug]), "View repositories"
+    return "#gates-title", "View gate"
+
+
 def _get_gate_link(gate: GateResult, detail: ChangeRequestDetail) -> tuple[str, str]:
     if gate.name == KNOWN_AUTHORS_GATE:
         return _get_authors_link(detail.change_request)
+    if is_code_review(gate, detail):
+        return _get_review_link(gate, detail.change_request.project.slug)
     if gate.item is None:
         return "#gates-title", "View gate"
     page = reverse("releases:artifact-version", args=[gate.item.artifact_version_id])

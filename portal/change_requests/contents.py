@@ -2,7 +2,7 @@
 
 from typing import Any, Final
 
-from catalog.models import ArtifactKind
+from catalog.models import ArtifactKind, User
 from common.ticket_keys import build_ticket_url, find_ticket_keys
 from models_registry.models import ModelVersion
 from portal.change_requests.detail import ChangeRequestDetail
@@ -17,13 +17,14 @@ MAX_TICKETS: Final = 20
 
 
 def build_contents(detail: ChangeRequestDetail) -> dict[str, Any]:
-    """Return the context of ``contents.html``. Runs one query if the release has models or prompts."""
+    """Return the context of ``contents.html``. Models or prompts, and reviewers, take one query each."""
     commits, tickets = detail.commits, _find_tickets(detail)
     notes = detail.change_request.release.notes
     limit = MAX_COMMITS_WITH_SUMMARY if notes or commits.merged else MAX_COMMITS
     return {
         "notes": "" if notes.strip() == detail.change_request.reason else notes,
         "commits": (commits.descriptive or commits.new)[:limit],
+        "code_review": _build_code_review(detail.change_request.code_review),
         "models": _find_imported_versions(detail),
         "tickets": tickets[:MAX_TICKETS],
         "more_tickets": len(tickets[MAX_TICKETS:]),
@@ -35,6 +36,13 @@ def build_contents(detail: ChangeRequestDetail) -> dict[str, Any]:
 def get_ticket_url(ticket: str, detail: ChangeRequestDetail) -> str:
     prefixes = [repository.tickets for repository in detail.data.repositories]
     return build_ticket_url(ticket, prefixes, detail.data.jira_site)
+
+
+def _build_code_review(result: dict[str, Any] | None) -> dict[str, Any] | None:
+    if not result or not (result["reviewers"] or result["problems"]):
+        return None
+    reviewers = User.objects.filter(pk__in=result["reviewers"])
+    return {**result, "reviewers": sorted(user.display_name for user in reviewers)}
 
 
 def _find_imported_versions(detail: ChangeRequestDetail) -> list[ModelVersion]:

@@ -9,7 +9,7 @@ from django.urls import reverse
 
 from catalog.accounts.authentication_methods import describe_method
 from catalog.zones import format_local_time
-from portal.change_requests.blockers import link_gate
+from portal.change_requests.blockers import is_code_review, link_gate
 from portal.change_requests.detail import ChangeRequestDetail
 from portal.change_requests.gate_metrics import GateMetric, split_metrics
 from portal.change_requests.tabs import PageTabs
@@ -104,7 +104,9 @@ def get_gate_rows(detail: ChangeRequestDetail, tabs: PageTabs) -> list[GateRow]:
     rows = build_gate_rows(results, detail.policy, detail.change_request.release)
     for index, result in enumerate(results):
         has_unknown = result.name == KNOWN_AUTHORS_GATE and detail.change_request.unknown_authors
-        if GateVerdict(result.outcome).is_passing and not has_unknown:
+        if GateVerdict(result.outcome).is_passing and not (
+            has_unknown or is_code_review(result, detail)
+        ):
             continue
         link = link_gate(result, result.satisfied_by, detail)
         if link.url != "#gates-title":

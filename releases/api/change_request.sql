@@ -10,6 +10,16 @@ SELECT json_build_object(
     'state', cr.state,
     'report_only', cr.report_only,
     'would_block', cr.would_block,
+    'code_review', CASE WHEN cr.code_review IS NOT NULL THEN json_build_object(
+        'status', cr.code_review -> 'status',
+        'reviewers', ARRAY(
+            SELECT username FROM catalog_user
+            WHERE id = ANY(ARRAY(SELECT jsonb_array_elements_text(cr.code_review -> 'reviewers')::bigint))
+            ORDER BY username
+        ),
+        'pull_requests', cr.code_review -> 'pull_requests',
+        'problems', cr.code_review -> 'problems'
+    ) END,
     'state_since', {state_since},
     'requested_by', u.username,
     'requested_at', {requested_at},

@@ -397,6 +397,32 @@ class WouldBlockSerializer(serializers.Serializer[Any]):
     message = serializers.CharField()
 
 
+class ReviewedPullRequestSerializer(serializers.Serializer[Any]):
+    """A pull request that the change includes."""
+
+    number = serializers.IntegerField()
+    url = serializers.CharField()
+
+
+class CodeReviewProblemSerializer(serializers.Serializer[Any]):
+    """Why a commit, or the whole change, does not count as reviewed."""
+
+    commit = serializers.CharField(help_text="Empty if the problem is not about one commit.")
+    code = serializers.CharField()
+    message = serializers.CharField()
+
+
+class CodeReviewResultSerializer(serializers.Serializer[Any]):
+    """The result over all changed items, also if the gate only warns or was waived."""
+
+    status = serializers.CharField(help_text="`passed`, `failed`, `inconclusive` or `not_checked`.")
+    reviewers = serializers.ListField(
+        child=serializers.CharField(), help_text="The usernames of those whose review counted."
+    )
+    pull_requests = ReviewedPullRequestSerializer(many=True)
+    problems = CodeReviewProblemSerializer(many=True)
+
+
 class ChangeRequestSerializer(serializers.Serializer[Any]):
     """A change request with its gates, approvals and deployment status."""
 
@@ -435,6 +461,9 @@ class ChangeRequestSerializer(serializers.Serializer[Any]):
         help_text="Worst first. Empty once the request has ended, except for an emergency change.",
     )
     running = DeployedArtifactSerializer(many=True)
+    code_review = CodeReviewResultSerializer(
+        allow_null=True, help_text="Null if the policy has no code review gate."
+    )
     would_block = WouldBlockSerializer(many=True)
     goes_back = serializers.BooleanField(help_text="Whether the change is a downgrade.")
     dry_run = DryRunSerializer(

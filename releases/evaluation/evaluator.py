@@ -36,6 +36,7 @@ from releases.evaluation.approval_free import (
     find_location_problems,
     select_approval_rules,
 )
+from releases.evaluation.code_review import evaluate_code_review
 from releases.evaluation.failed_reports import FailedReport, find_failed_reports
 from releases.evaluation.gate_finding import GateFinding
 from releases.evaluation.gate_results import (
@@ -111,6 +112,7 @@ class ChangeRequestEvaluation:
     policy_version: PolicyVersion | None
     policy: Policy | None
     gates: tuple[GateFinding, ...]
+    code_review: dict[str, Any] | None
     authors: ReleaseAuthors
     history: ChangeHistory
     involvement: ChangeInvolvement
@@ -179,7 +181,7 @@ class ChangeRequestEvaluation:
 
     @property
     def is_pending(self) -> bool:
-        """Whether a model's metrics or the target's dry run must arrive before the request moves on."""
+        """Whether metrics, code reviews or the target's dry run must arrive before the request moves on."""
         awaits_dry_run = self.dry_run is not None and self.dry_run.result == DryRunResult.WAITING
         return any(gate.is_pending for gate in self.gates) or (awaits_dry_run and not self.blocking)
 
@@ -236,7 +238,7 @@ def evaluate(
         legacy_approvers or set(),
         cross_review=bool(policy and policy.cross_review),
     )
-    given, needs_two_people = load_decisions(change_request.pk), False
+    given, needs_two_people, code_review = load_decisions(change_request.pk), False, None
     target = STATEMENT_TARGET.load()(change_request.environment)
     target_blockers, supports_dry_run = _check_target(change_request, versions)
     dry_run = get_target_dry_run(change_request, target) if supports_dry_run else None
@@ -256,8 +258,18 @@ def evaluate(
         involvement = involvement.with_uploaders(
             user_id for gate in findings for user_id in gate.uploaders
         )
+        reviews, code_review = evaluate_code_review(
+            change_request,
+            policy,
+            items,
+            () if restored else steps,
+            history=history,
+            delegations=involvement.delegations,
+            approved=change_request.statement if given else None,
+            at=at,
+        )
         findings = exempt_imported_content(
-            findings, change_request, policy, steps, is_rollback=restored is not None
+            [*reviews, *findings], change_request, policy, steps, is_rollback=restored is not None
         )
         past = partial(evaluate_gates_in_past, change_request, policy, items)
         findings = apply_waivers(findings, change_request, involvement, at, past)
@@ -274,8 +286,7 @@ def evaluate(
             else inherit_prior_verification(findings, policy, restored)
         )
     bars = find_release_quarantines(change_request.release, versions)
-    all_rules = policy.approvals if policy else ()
-    standard, self_service = None, []
+    all_rules, standard, self_service = policy.approvals if policy else (), None, []
     location_problems = tuple(find_location_problems(change_request, steps, restored))
     # Every reason why this change has no approval-free path, one sentence each.
     approval_reasons = [
@@ -335,6 +346,7 @@ def evaluate(
         policy_version=effective.version,
         policy=policy,
         gates=gates,
+        code_review=code_review,
         authors=authors,
         involvement=involvement,
         history=history,

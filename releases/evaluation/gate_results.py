@@ -105,6 +105,7 @@ def evaluate_gates(  # noqa: PLR0913 -- optional context
         return [
             require_current_metrics(finding, gate, evaluator)
             for gate in policy.gates
+            if not gate.code_review  # see releases.evaluation.code_review
             for finding in evaluate_on_items(gate, pairs, inputs)
         ]
 
@@ -161,7 +162,7 @@ def evaluate_gates_in_past(
     gates = [
         gate
         for gate in policy.gates
-        if not (gate.compare or gate.reproducibility or reads_validation(gate))
+        if not (gate.compare or gate.reproducibility or gate.code_review or reads_validation(gate))
     ]
     return [finding for gate in gates for finding in evaluate_on_items(gate, pairs, gate_inputs)]
 

@@ -93,6 +93,20 @@ def _check_conditions(
         yield f"These gates did not pass cleanly: {', '.join(dict.fromkeys(unclean))}."
     for step in changed:
         yield from _check_version_change(standard, step)
+    yield from _check_skipped_items(standard, changed, gates)
+
+
+def _check_skipped_items(
+    standard: StandardChangeRules, changed: Sequence[VersionChange], gates: Sequence[GateFinding]
+) -> Iterator[str]:
+    checked = {
+        (gate.gate, gate.item.artifact_version_id)
+        for gate in gates
+        if gate.item and gate.outcome.applicable and not gate.uploaders
+    }
+    for name in standard.checked_by:
+        if skipped := [str(step.to) for step in changed if (name, step.to.pk) not in checked]:
+            yield f"The gate {name} did not check {', '.join(skipped)} on evidence from CI."
 
 
 def _get_imported_name(artifact: Artifact) -> str:

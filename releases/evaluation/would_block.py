@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from releases.evaluation.evaluator import ASSIGN_ROLE_HINT, ChangeRequestEvaluation
+from releases.gates.code_review import ReviewProblem
 from releases.quarantine.lookup import get_active_quarantines
 from report_formats.kinds.skipped_reports import SkippedReports
 
@@ -33,7 +34,9 @@ def _find_request_blockers(evaluation: ChangeRequestEvaluation) -> Iterator[tupl
         yield "Quarantine", f"{match.log_message}."
     for finding in evaluation.gates:
         if not finding.is_passing:
-            cause = "Metrics not read yet" if finding.is_pending else f"Gate: {finding.gate}"
+            is_review = finding.outcome.message.endswith(ReviewProblem.PENDING.label)
+            unread = "Reviews" if is_review else "Metrics"
+            cause = f"{unread} not read yet" if finding.is_pending else f"Gate: {finding.gate}"
             yield cause, finding.blocker
     for message in evaluation.obstacles:
         if evaluation.policy_version is None:

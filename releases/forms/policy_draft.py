@@ -34,7 +34,7 @@ APPROVAL_SCOPES: Final = {
 }
 """The document fields that contain approval rules, and the changes that each applies to."""
 
-_CONDITION_FIELDS: Final = ("compare", "licenses", "fairness", "reproducibility")
+_CONDITION_FIELDS: Final = ("compare", "licenses", "fairness", "reproducibility", "code_review")
 """Gate fields that can be used instead of an expression."""
 
 

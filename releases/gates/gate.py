@@ -17,7 +17,7 @@ METRICS_KIND: Final = "metrics"
 
 
 class GateFailureAction(StrEnum):
-    """The effect of a failed rule. It never softens `error` or `inconclusive`."""
+    """The effect of a failed rule. Only a code review gate also softens `inconclusive`."""
 
     BLOCK = "block"
     WARN = "warn"
@@ -161,6 +161,7 @@ class Gate:
     reproducibility: ReproducibilityCheck | None = None
     fairness: FairnessCheck | None = None
     licenses: LicenseCheck | None = None
+    code_review: bool = False
     excused_by: str | None = None
     require_ci: bool = False
     per_release: bool = False

@@ -176,6 +176,7 @@ _GATE_FIELDS: Final[Mapping[str, StrictnessComparator]] = {
 _STANDARD_FIELDS: Final[Mapping[str, StrictnessComparator]] = {
     "risk_tiers": _narrower,
     "touches": _nested({"kinds": _narrower, "artifacts": _narrower}),
+    "checked_by": lambda new, old: set(new) >= set(old),
     "max_artifacts": _smaller,
     "largest_jump": _smaller_jump,
 }

@@ -30,6 +30,16 @@ def find_rules(environment: Environment) -> list[ScopedRule]:
     return [replace(rule, is_enforced=not environment.report_only) for rule in rules]
 
 
+def filter_by_code_review(environments: Sequence[Environment]) -> list[Environment]:
+    """Return the environments with a code review gate."""
+    policies = get_effective_policies(environments)
+    return [
+        row
+        for row in environments
+        if (policy := policies[row.pk].policy) and policy.reads_code_reviews
+    ]
+
+
 def filter_by_approver_group(
     environments: Sequence[Environment], *, role: str = "", team: str = ""
 ) -> list[Environment]:

@@ -25,12 +25,12 @@ from releases.approvals.duties.manual_evidence import block_manual_evidence
 from releases.approvals.eligibility import find_rule_members
 from releases.contents.deployed_versions import DeployedVersion
 from releases.contents.version_changes import VersionChange
-from releases.evaluation.gate_finding import KNOWN_AUTHORS_GATE
+from releases.evaluation.gate_finding import KNOWN_AUTHORS_GATE, GateFinding
 from releases.evaluation.gate_results import build_gate_items
 from releases.evaluation.manifest_gates import evaluate_on_diff, reads_manifest_diff
 from releases.evaluation.standard_changes import classify_standard_change
 from releases.evidence.current_reports import CurrentReports, group_by_version
-from releases.gates import Gate, GateContext, evaluate_on_reports
+from releases.gates import Gate, GateContext, GateOutcome, evaluate_on_reports
 from releases.gates.references import reads_variable
 from releases.history import VersionOutcomes
 from releases.models import (
@@ -320,7 +320,14 @@ class _Replayer:
             steps.append(
                 VersionChange(to, tuple(_rebuild_deployed_version(entry, to) for entry in deployed))
             )
-        return classify_standard_change(section, request, steps, (), past.outcomes)
+        passed = [
+            GateFinding(gate.name, item, GateOutcome(GateVerdict.PASS, ""), None)
+            for gate in self.policy.gates
+            if gate.name in section.checked_by
+            for item, data in build_gate_items(self.policy, past.items[request.release_id])
+            if gate.applies_to.includes(data)
+        ]
+        return classify_standard_change(section, request, steps, passed, past.outcomes)
 
     def _count_approvals(
         self,
@@ -467,7 +474,7 @@ def _has_no_input_history(gate: Gate) -> bool:
     reads_reviews = bool(gate.expression) and any(
         reads_variable(gate.expression, name) for name in ("card", "validation")
     )
-    return bool(gate.compare or gate.reproducibility or reads_reviews)
+    return bool(gate.compare or gate.reproducibility or gate.code_review or reads_reviews)
 
 
 def _get_reports_at(past: _History, gate: Gate, item: ReleaseItem, at: datetime) -> list[Evidence]:

@@ -36,7 +36,8 @@ WORDING_VERSION = 4
 
 _EVALUATION_FIELDS = [
     "blocking", "blocking_wording", "rules", "waiting_for", "running", "notices", "dry_run", "dry_run_due_at",
-    "held_by", "held_until", "check_again_at", "unknown_authors", "would_block", "summary", "tests",
+    "held_by", "held_until", "check_again_at", "unknown_authors", "would_block",
+    "code_review", "summary", "tests",
     "code_review",
 ]  # fmt: skip
 """The fields that may change while the state, the statement and the policy stay the same."""
@@ -181,6 +182,7 @@ def _store_evaluation(
     change_request.summary = summarize_change(evaluation)
     if reads_reports:
         change_request.tests = get_test_status(evaluation)
+    change_request.code_review = evaluation.code_review
     change_request.running = serialize_for_display(evaluation.steps)
     change_request.notices = collect_warnings(evaluation, change_request.expires_at)
     change_request.held_by = evaluation.start.reasons

@@ -58,7 +58,7 @@ from integrations.ci_gates.actions.connect import connect_ci_system
 from integrations.ci_gates.models import GateRequest
 from integrations.ci_identity.actions.create_trust import create_oidc_trust
 from integrations.git_providers.actions.add_repository import add_repository
-from integrations.git_providers.models import Comparison
+from integrations.git_providers.models import Comparison, ReviewLookup
 from integrations.github_app.models import GitHubApp
 from integrations.monitoring.actions.rules import create_rule
 from integrations.monitoring.spec import RuleSpec
@@ -372,6 +372,13 @@ def plant_integrations(world):
         project=project, repository_id=1, installation_id=1, name=f"acme/{MARKER}", connection=gate
     )
     Comparison.objects.create(repository=repository, base="a" * 40, head="b" * 40, missing=TEXT)
+    ReviewLookup.objects.create(
+        repository=repository, base="a" * 40, head="b" * 40, commits=[MARKER]
+    )
+    people = {"authors": [{"login": MARKER}], "reviews": []}
+    repository.merges.create(
+        commit="b" * 40, version=request.release.artifact_versions.first(), data=people
+    )
     system = DecidingSystem.objects.create(subscription=subscription, trouble=TEXT)
     Ticket.objects.create(system=system, change_request=request, number=MARKER, state=MARKER)
 

@@ -1,6 +1,7 @@
 """Add a repository to a project, so that change requests show its commits and pull requests."""
 
 from django.db import transaction
+from django.db.models import Q
 
 from audit.recording.record import record
 from catalog.errors import AlreadyExists, InvalidInput
@@ -10,14 +11,16 @@ from catalog.secrets.binding import bind_secret
 from common.governance import Safeguard, governed
 from common.http.guard import OutboundRequestBlocked, check_url
 from common.http.webhook_signing import SECRET_NAME_PATTERN
+from integrations.git_providers.actions.request_confirmation import request_missing_confirmation
 from integrations.git_providers.audit_events import RepositoryEvent
 from integrations.git_providers.models import Repository
 from integrations.git_providers.registry import detect_git_provider, get_git_providers
 from integrations.git_providers.secrets import get_token_secret_ref
+from releases.changes.reevaluation import mark_for_evaluation
 from releases.contents.commits import build_repository_url
 
 
-@governed(Safeguard.ONLY_TIGHTENS)
+@governed(Safeguard.SECOND_PERSON)
 @transaction.atomic(durable=True)
 def add_repository(
     project: Project,
@@ -53,6 +56,7 @@ def add_repository(
     _validate(url, forge, secret, tickets)
     if project.repositories.active().filter(address__iexact=url).exists():
         raise AlreadyExists(f"{url} is already a repository of this project.")
+    mark_for_evaluation(Q(project=project, code_review__isnull=False))
     repository = Repository.objects.create(
         project=project,
         forge=forge or detect_git_provider(url),
@@ -64,6 +68,7 @@ def add_repository(
     bind_secret(get_token_secret_ref(repository), field="secret", by=by)
     title = get_git_providers()[repository.forge].title
     record(RepositoryEvent.ADDED, subject=repository, by=by, place=str(repository), forge=title)
+    request_missing_confirmation(repository)
     return repository
 
 

@@ -30,6 +30,14 @@ class RepositorySerializer(serializers.Serializer[Any]):
     looked_at = serializers.DateTimeField(
         allow_null=True, help_text="When the Git provider last responded."
     )
+    confirmed = serializers.BooleanField(
+        source="is_confirmed", help_text="Whether its reviews count for code review gates."
+    )
+    config_change = serializers.IntegerField(
+        source="missing_confirmation_id",
+        allow_null=True,
+        help_text="The configuration change that confirms it. Null once it is confirmed.",
+    )
     created_at = serializers.DateTimeField()
 
 
@@ -69,7 +77,7 @@ class RepositoriesView(BaseApiView):
     )
     def get(self, request: Request, slug: str) -> Response:
         """Includes the connection status of each repository."""
-        rows = self.get_project(slug).repositories.active()
+        rows = self.get_project(slug).repositories.active().with_confirmation()
         return self.list_response(rows.select_related("project"), RepositorySerializer)
 
     @api_operation(

@@ -97,7 +97,17 @@ def parse_commit(payload: dict[str, Any]) -> ProviderCommit:
     commit = get_facts_section(payload, "commit")
     committed_at = get_text_field(get_facts_section(commit, "committer"), "date")
     return ProviderCommit(
-        get_text_field(payload, "sha"), get_text_field(commit, "message"), committed_at
+        get_text_field(payload, "sha"),
+        get_text_field(commit, "message"),
+        committed_at,
+        tuple(get_text_field(parent, "sha") for parent in payload.get("parents") or ()),
+        tuple(
+            {
+                "email": get_text_field(commit.get(role), "email"),
+                "login": get_text_field(payload.get(role), "login"),
+            }
+            for role in ("author", "committer")
+        ),
     )
 
 

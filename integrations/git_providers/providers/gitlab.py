@@ -47,14 +47,7 @@ class GitLab(GitProvider):
 
     def fetch_commit_range(self, client: RepositoryClient, base: str, head: str) -> CommitRange:
         payload = client.get("/repository/compare", **{"from": base, "to": head})
-        commits = [
-            ProviderCommit(
-                get_text_field(item, "id"),
-                get_text_field(item, "message"),
-                get_text_field(item, "committed_date"),
-            )
-            for item in payload.get("commits") or ()
-        ]
+        commits = [parse_commit(item) for item in payload.get("commits") or ()]
         return CommitRange(commits[::-1][:MAX_COMMITS], len(commits))
 
     def fetch_commit(self, client: RepositoryClient, commit: str) -> Any:
@@ -89,6 +82,18 @@ class GitLab(GitProvider):
             yield from map(_parse_merge_request, payload)
             if len(payload) < PAGE_SIZE:
                 return
+
+
+def parse_commit(payload: dict[str, Any]) -> ProviderCommit:
+    return ProviderCommit(
+        get_text_field(payload, "id"),
+        get_text_field(payload, "message"),
+        get_text_field(payload, "committed_date"),
+        tuple(payload.get("parent_ids") or ()),
+        tuple(
+            {"email": get_text_field(payload, name)} for name in ("author_email", "committer_email")
+        ),
+    )
 
 
 def _parse_merge_request(payload: dict[str, Any]) -> MergedPullRequest:

@@ -30,7 +30,7 @@ class RepositoriesPage(FormPage, ProjectPage):
     def get_context(self) -> dict[str, Any]:
         """List the repositories with their connection status."""
         providers = get_git_providers()
-        repositories = list(self.project.repositories.active())
+        repositories = list(self.project.repositories.active().with_confirmation())
         return {
             **super().get_context(),
             "repositories": [

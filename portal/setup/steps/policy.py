@@ -6,6 +6,7 @@ from itertools import pairwise
 from typing import Any, Final
 
 from django import forms
+from django.urls import reverse
 
 from catalog.models import ArtifactKind, Environment, Tier
 from catalog.permissions import GlobalPermission, Permission, has_global_permission
@@ -78,7 +79,9 @@ class PolicyStep(SetupStep):
                 "No policy is published yet. Ask a user who can edit policies to create one."
             ]
             return StepProgress(messages=messages)
-        return StepProgress(0 < len(state.environments) == len(messages), messages)
+        return StepProgress(
+            0 < len(state.environments) == len(messages), messages, links=_link_repositories(state)
+        )
 
     def get_form(self, state: SetupState, data: Any = None) -> forms.Form | None:
         """Preselect the policies used in other environments of the same tier."""
@@ -101,6 +104,23 @@ class PolicyStep(SetupStep):
                 )
             activate_policy(environment, version, by=state.caller)
         return "Policies saved."
+
+
+def _link_repositories(state: SetupState) -> list[tuple[str, str]]:
+    policies = (
+        Policy.from_document(row.policy_version.document) for row in state.policies.values()
+    )
+    if (
+        not any(policy.reads_code_reviews for policy in policies)
+        or state.project.repositories.active()
+    ):
+        return []
+    return [
+        (
+            reverse("forges:repositories", args=[state.project.slug]),
+            "Connect repository for code review",
+        )
+    ]
 
 
 def _describe(

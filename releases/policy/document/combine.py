@@ -46,6 +46,10 @@ def prefix_with_baseline_name(name: str, policy: Policy) -> Policy:
             policy.emergency, approvals=rules(policy.for_change_kind("emergency").approvals)
         ),
         rollback=rules(policy.for_change_kind("rollback").approvals),
+        standard=policy.standard
+        and replace(
+            policy.standard, checked_by=tuple(prefix + gate for gate in policy.standard.checked_by)
+        ),
         requires=PromotionRequirement(),
         baseline_requires=(replace(policy.requires, prefix=prefix),),
     )

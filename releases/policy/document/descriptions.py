@@ -57,9 +57,10 @@ _FIELD_ORDER: Final = (
     "separation_of_duties", "reauthentication",
     "approval_ttl_hours", "request_ttl_hours", "review_within_hours",
     "missed_start_hours", "newer_supersedes", "risk_tiers", "touches", "max_artifacts", "largest_jump",
+    "checked_by",
     "name", "title", "applies_to", "kinds", "artifacts", "model_risk_tiers",
     "evidence", "per_release", "require_ci",
-    "excused_by", "expression", "compare",
+    "excused_by", "expression", "code_review", "compare",
     "reproducibility", "fairness", "metrics", "no_champion", "metric", "dataset", "slice",
     "greater_is_better",
     "threshold", "min_absolute_change", "min_relative_change", "checks", "dataset_strength", "preset",
@@ -118,6 +119,8 @@ def summarize_requirements(policy: Policy, kind: str) -> str:
         requirements.append(f"{len(reports)} reports" if reports[1:] else f"1 {reports[0]}")
     if approvers := sum(rule.required for rule in policy.approvals):
         requirements.append("1 approval" if approvers == 1 else f"{approvers} approvals")
+        if policy.standard and policy.reads_code_reviews:
+            requirements[-1] += " or a code review"
     return " and ".join(requirements) or "nothing"
 
 
@@ -185,6 +188,9 @@ def describe_standard_changes(policy: Policy) -> list[str]:
         sentences.append(
             f"Changes are limited to: {_describe_applies_to(standard.touches).removeprefix('every ')}."
         )
+    if standard.checked_by:
+        gates = _join_words(standard.checked_by, "and")
+        sentences.append(f"Every changed item was checked by {gates}, without manual reports.")
     if standard.largest_jump is not None:
         sentences.append(f"No version changes by more than a {standard.largest_jump} step.")
     return sentences
@@ -274,7 +280,7 @@ def _describe_gate(gate: Gate) -> PolicySection:
 def _describe_inputs(gate: Gate) -> list[str]:
     if gate.compare and gate.evidence:
         return [f"Reads the newest {format_report_name(gate.evidence)} of each check."]
-    if gate.compare or gate.reproducibility:
+    if gate.compare or gate.reproducibility or gate.code_review:
         return []
     if not gate.evidence and reads_variable(gate.expression, "validation"):
         return ["Reads the model's latest validation from the model inventory."]
@@ -300,6 +306,8 @@ def _describe_inputs(gate: Gate) -> list[str]:
 
 
 def _describe_check(gate: Gate) -> list[str]:
+    if gate.code_review:
+        return ["Checks that every commit came through an independently approved pull request."]
     if gate.compare:
         return _describe_comparison(gate.compare)
     if gate.reproducibility:
@@ -382,6 +390,8 @@ def _describe_licenses(rule: LicenseCheck) -> list[str]:
 
 
 def _describe_default_fix(gate: Gate) -> str:
+    if gate.code_review:
+        return "Connect the repository, and have a colleague approve each pull request."
     if gate.compare:
         return "Use a version that meets the thresholds."
     if gate.reproducibility:

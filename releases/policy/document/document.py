@@ -96,12 +96,14 @@ class StandardChangeRules:
         touches: the artifacts that may change.
         max_artifacts: how many artifacts may change at once.
         largest_jump: the largest allowed change from the deployed version.
+        checked_by: the gates that must have checked every changed item, on evidence from CI.
     """
 
     risk_tiers: tuple[str, ...] = ()
     touches: GateArtifactSelector = field(default_factory=GateArtifactSelector)
     max_artifacts: int | None = None
     largest_jump: SemverBump | None = None
+    checked_by: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -159,6 +161,10 @@ class Policy:
     def promotion_requirements(self) -> tuple[PromotionRequirement, ...]:
         """Every `requires` section that applies."""
         return (self.requires, *self.baseline_requires)
+
+    @property
+    def reads_code_reviews(self) -> bool:
+        return any(gate.code_review for gate in self.gates)
 
     @property
     def accepts_confirmations(self) -> bool:
@@ -282,6 +288,7 @@ def _parse_gate(gate: Mapping[str, Any]) -> Gate:
         ),
         fairness=_parse_fairness(gate["fairness"]) if "fairness" in gate else None,
         licenses=_parse_licenses(gate["licenses"]) if "licenses" in gate else None,
+        code_review="code_review" in gate,
     )
 
 
@@ -363,6 +370,7 @@ def _parse_standard(standard: Mapping[str, Any]) -> StandardChangeRules:
         touches=GateArtifactSelector(
             kinds=tuple(touches.get("kinds", ())), artifacts=tuple(touches.get("artifacts", ()))
         ),
+        checked_by=tuple(standard.get("checked_by", ())),
         max_artifacts=standard.get("max_artifacts"),
         largest_jump=SemverBump(standard["largest_jump"]) if "largest_jump" in standard else None,
     )

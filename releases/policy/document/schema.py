@@ -63,7 +63,8 @@ def _describe_unknown_fields(error: ValidationError) -> Iterator[PolicyProblem]:
     for name in sorted(set(_instance(error)) - set(known)):
         more = _SELF_APPROVAL_NOTE if parent == "separation_of_duties" else ""
         short_name = name[:_MAX_QUOTE_LENGTH]
-        message = f"Unknown field {short_name}; {suggest_similar_name(name, known)}{more}"
+        hint = suggest_similar_name(name, known) if known else f"{parent} has no settings."
+        message = f"Unknown field {short_name}; {hint}{more}"
         yield PolicyProblem(f"{error.json_path}.{short_name}", message)
 
 

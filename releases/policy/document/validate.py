@@ -46,6 +46,7 @@ def validate(
         *_check_duplicate_names("approvals", [rule.name for rule in policy.approvals]),
         *find_gate_problems(policy.gates, known_evidence_kinds),
         *_check_soak(policy),
+        *_check_standard_gates(policy),
         *_check_second_approver(document.get("separation_of_duties", {})),
         *_rule_problems("$.approvals", policy.approvals, known_roles),
         *_problems_by_kind(policy, known_roles),
@@ -79,6 +80,14 @@ def _check_second_approver(separation: Mapping[str, Any]) -> Iterator[PolicyProb
             "$.separation_of_duties.second_approver",
             'A second approver replaces the block on unknown authors. Set unknown_authors to "block".',
         )
+
+
+def _check_standard_gates(policy: Policy) -> Iterator[PolicyProblem]:
+    names = {gate.name for gate in policy.gates if not gate.per_release}
+    for index, name in enumerate(policy.standard.checked_by if policy.standard else ()):
+        if name not in names:
+            message = f"The policy has no gate named {name} that checks individual items."
+            yield PolicyProblem(f"$.standard.checked_by[{index}]", message)
 
 
 def _check_soak(policy: Policy) -> Iterator[PolicyProblem]:

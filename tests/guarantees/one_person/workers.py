@@ -9,6 +9,7 @@ from catalog.models import get_system_user
 from deployments.actions.report import report_result
 from deployments.executors.callback import build_callback_token
 from deployments.runner.dry_run import dry_run
+from integrations.git_providers.sync import sync_repository
 from releases.actions.auto_promote import auto_promote
 from releases.actions.reevaluate import reevaluate
 from releases.models import AutoPromotion, ChangeRequest
@@ -40,6 +41,10 @@ def run_workers(
         states = set()
         while request.state not in states:
             states.add(request.state)
+            if lookups := (request.code_review or {}).get("lookups"):
+                sync_repository(lookups[0]["repository"])
+                reevaluate(request.number, by=get_system_user())
+                request.refresh_from_db()
             if request.state == "checking":
                 dry_run(request.number)
             else:

@@ -1,0 +1,18 @@
+"""What this app provides to lower layers. See ``common.hooks``."""
+
+from catalog.artifacts.unmatched_authors import PROVIDER_AUTHORS, ProviderAuthorFinder
+from releases.hooks import REVIEWED_RANGES, ReviewedRangeLoader
+
+
+@REVIEWED_RANGES.register
+def _load_reviewed_ranges() -> ReviewedRangeLoader:
+    from integrations.git_providers.reviews.stored import load_reviewed_ranges
+
+    return load_reviewed_ranges
+
+
+@PROVIDER_AUTHORS.register
+def _load_provider_authors() -> ProviderAuthorFinder:
+    from integrations.git_providers.reviews.stored import find_provider_authors
+
+    return find_provider_authors

@@ -1,0 +1,73 @@
+"""Reviews at Gitea and Forgejo, whose API resembles GitHub's.
+
+Sources: their ``/api/swagger`` and ``routers/api/v1/repo/collaborators.go``. ``repoGetCommitPullRequest``
+finds a pull request by its merge commit only. Only administrators may query another user's permission.
+Otherwise a writer is recognized by two signs: an ``official`` review, which a reader on the branch's
+approval list has too, and being a possible assignee, which a reader in an organization is too.
+"""
+
+from functools import cached_property
+from typing import Any
+
+from integrations.git_providers.base import ProviderCommit, get_text_field
+from integrations.git_providers.client import AccessDenied, ResourceNotFound
+from integrations.git_providers.providers.gitea import PAGE_SIZE
+from integrations.git_providers.providers.github import parse_commit
+from integrations.git_providers.reviews.github import GitHubReader, parse_merged_pull, parse_reviews
+from integrations.git_providers.reviews.patches import Patch, parse_git_diff
+from integrations.git_providers.reviews.reader import PullRequest, ReviewActivity
+from releases.gates.code_review import ReviewProblem
+
+
+class GiteaReader(GitHubReader):
+    """Needs the scopes ``read:repository`` and ``read:issue``."""
+
+    page_parameter = "limit"
+    page_size = PAGE_SIZE
+    _official: frozenset[str] = frozenset()
+
+    def is_last_page(self, page: list[Any]) -> bool:
+        """A server can have a lower page limit, and removes hidden items after paginating."""
+        return not page
+
+    def fetch_pull_requests(self, commit: str) -> list[PullRequest]:
+        try:
+            item = self.client.get(f"/commits/{commit}/pull")
+        except ResourceNotFound:
+            return []
+        return [parse_merged_pull(item)] if item["merged"] else []
+
+    def fetch_commits(self, pull: PullRequest) -> list[ProviderCommit]:
+        """Unlike ``head.sha``, the list does not follow the branch after the merge."""
+        return [parse_commit(item) for item in self.fetch_all(f"/pulls/{pull.number}/commits")]
+
+    def fetch_activity(self, pull: PullRequest, head: str) -> ReviewActivity:
+        # Without a page, the whole timeline is returned. A page of only code comments would be empty.
+        events = self.client.get(f"/issues/{pull.number}/timeline") or ()
+        changes = [row["created_at"] for row in events if row["type"] == "change_target_branch"]
+        reviews = self.fetch_all(f"/pulls/{pull.number}/reviews")
+        self._official = frozenset(
+            get_text_field(row["user"], "login") for row in reviews if row["official"]
+        )
+        return ReviewActivity(
+            parse_reviews(reviews, head, changes),
+            [get_text_field(row["user"], "login") for row in events if row["type"] == "pull_push"],
+        )
+
+    def check_reviewer(self, login: str) -> ReviewProblem | None:
+        if login in self._official and login in self._assignees:
+            return None
+        try:
+            return super().check_reviewer(login)
+        except AccessDenied:
+            return ReviewProblem.NO_WRITE_ACCESS
+
+    @cached_property
+    def _assignees(self) -> set[str]:
+        return {user["login"] for user in self.client.get("/assignees")}
+
+    def fetch_pull_patch(self, pull: PullRequest) -> Patch:
+        return parse_git_diff(self.client.get_content(f"/pulls/{pull.number}.diff"))
+
+    def fetch_commit_patch(self, commit: str) -> Patch:
+        return parse_git_diff(self.client.get_content(f"/git/commits/{commit}.diff"))

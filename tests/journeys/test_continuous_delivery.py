@@ -1,0 +1,85 @@
+"""Bob and Carol review each other's pull requests on a real Gitea, and their commits are the versions."""
+
+import pytest
+
+from tests.journeys.repository import Repository
+from tests.journeys.team import (
+    ORDERS,
+    TESTS,
+    accept_invitation,
+    create_first_account,
+    open_from_inbox,
+    read_emailed_link,
+    set_up_project,
+)
+from tests.support.gitea import GITEA, run_gitea
+from tests.support.gitea_repository import GiteaRepository
+from tests.support.suites import require
+
+POLICY = "New: Continuous delivery (requires 1 test report and 1 approval or a code review)"
+
+
+@pytest.fixture
+def remote():
+    require(GITEA, reason="gitea is not installed")
+    with run_gitea() as gitea:
+        remote = GiteaRepository(gitea, "orders")
+        for name in ("bob", "carol"):
+            remote.add_user(name)
+        yield remote
+
+
+def test_a_reviewed_pull_request_deploys_without_approval(reader, remote):
+    repository = Repository(reader, "orders", author="carol")
+    repository.commit("carol", "Add up an order", {"orders.py": ORDERS, "test_orders.py": TESTS})
+    remote.git(repository.path, "remote", "set-url", "origin", f"{remote.url}.git")
+    remote.git(repository.path, "push", "--force", "origin", "main")
+
+    def release() -> str:
+        remote.git(repository.path, "pull", "origin", "main")
+        reader.run("sh ~/release.sh &\n")
+        return f"Orders {remote.get_head()[:7]}"
+
+    create_first_account(reader)
+    set_up_project(reader, "carol", policy=POLICY)
+    reader.follow(f"""
+        Open <http://localhost:8123/projects/orders/secrets/>.
+        Enter `gitea` in **Name**, enter `{remote.gitea.token}` in **Value**,
+        enter `127.0.0.1` in **Allowed hosts**, and select **Add secret**.
+        Open <http://localhost:8123/projects/orders/set-up/>, and select **Connect repository**.
+        Enter `{remote.url}` in **Repository URL**, enter `gitea` in **Access token**,
+        choose `Gitea or Forgejo` in **Git provider**, and select **Add repository**.
+    """)
+    for name in ("carol", "bob"):
+        accept_invitation(reader, name, read_emailed_link(reader, name))
+    open_from_inbox(reader, release())
+    reader.select("Approve")
+    reader.run("wait $!\n")
+
+    remote.merge_reviewed("carol", "bob", "Round up")
+    open_from_inbox(reader, release())
+    request = reader.page.url
+    reader.follow("""
+        Select **View repositories**, select **a second person confirms it**, and select **Approve**.
+    """)
+    reader.page.goto(request)
+    reader.select("Match usernames")
+    for name in ("bob", "carol"):
+        reader.sign_in(name)
+        reader.page.goto(request)
+        reader.select("Match usernames")
+        row = reader.page.get_by_role("listitem").filter(
+            has=reader.page.get_by_text(name, exact=True)
+        )
+        row.get_by_role("button", name="This is me").click()
+    reader.select("Confirm")
+    authors = reader.page.url
+    reader.sign_in("bob")
+    reader.page.goto(authors)
+    reader.select("Confirm")
+    reader.run("wait $!\n")
+
+    remote.merge_reviewed("bob", "carol", "Round down")
+    release()
+    reader.run("wait $!\n")
+    assert repository.read_deployments()[1:] == ["Round up (#1)", "Round down (#2)"]
