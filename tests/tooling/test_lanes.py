@@ -94,7 +94,13 @@ def test_with_helm(): assert 0
 
 
 def test_journeys_use_no_code_of_gatehouse():
-    allowed = ("tests.journeys", "tests.support.manual_reader", "tests.support.wait")
+    allowed = (
+        "tests.journeys",
+        "tests.support.manual_reader",
+        "tests.support.wait",
+        "tests.support.gitea",
+        "tests.support.programs",
+    )
     for path in (ROOT / "tests/journeys").rglob("*.py"):
         for module in re.findall(r"^\s*(?:from|import) ([\w.]+)", path.read_text(), re.MULTILINE):
             package = module.partition(".")[0]

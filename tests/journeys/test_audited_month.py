@@ -1,0 +1,251 @@
+"""A month with known answers, on a real Gitea and Kubernetes API server, as its auditor sees it."""
+
+import csv
+import io
+import json
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from tests.journeys.repository import SCRIPTS, Repository
+from tests.journeys.team import (
+    ORDERS,
+    TESTS,
+    accept_invitation,
+    create_first_account,
+    open_from_inbox,
+    read_emailed_link,
+    set_up_project,
+)
+from tests.support.gitea import GITEA, run_gitea
+from tests.support.gitea_repository import GiteaRepository
+from tests.support.programs import find_program
+
+KUBECTL = find_program("kubectl")
+IMAGE = "registry.example.com/orders-api"
+DEPLOY = f"""\
+#!/bin/sh -e
+[ "${{1:-production}}" = production ] || exit 0
+image={IMAGE}@$(grep -o 'sha256:[0-9a-f]*' image.json)
+{KUBECTL} set image deployment/orders orders-api=$image || {KUBECTL} create deployment orders --image $image
+"""
+
+pytestmark = pytest.mark.requires(GITEA and KUBECTL, reason="Gitea or Kubernetes is not installed")
+
+
+@pytest.fixture
+def kubeconfig():
+    command = [sys.executable, "-m", "devkit.control_plane"]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
+        try:
+            yield process.stdout.readline().partition("KUBECONFIG=")[2].strip()
+        finally:
+            process.terminate()
+
+
+@pytest.fixture
+def repository():
+    with run_gitea() as gitea:
+        repository = GiteaRepository(
+            gitea, "orders", {"orders.py": ORDERS, "test_orders.py": TESTS}
+        )
+        for name in ("bob", "carol"):
+            repository.add_user(name)
+        yield repository
+
+
+class Orders:
+    """The service's checkout and pipeline."""
+
+    def __init__(self, reader, repository) -> None:
+        self.reader, self.repository, self.path = reader, repository, reader.directory / "orders"
+        repository.git(reader.directory, "clone", "--quiet", repository.url)
+        for name, text in (SCRIPTS | {"deploy.sh": DEPLOY}).items():
+            (self.path / name).write_text(text)
+            (self.path / name).chmod(0o755)
+        reader.run(f"cd {self.path}\n")
+
+    def pull(self) -> None:
+        self.repository.git(self.path, "pull", "--quiet")
+
+    def approve(self, *names: str) -> None:
+        for name in names:
+            self.reader.sign_in(name)
+            open_from_inbox(self.reader, "→ production")
+            self.reader.select("Approve")
+
+    def release(self, *approvers: str, pipeline="sh ~/release.sh") -> tuple[str, str]:
+        self.pull()
+        self.reader.run(f"{pipeline} &\n")
+        self.approve(*approvers)
+        return self.wait()
+
+    def wait(self) -> tuple[str, str]:
+        """Wait until the cluster is verified. Return the request's label and its version."""
+        self.reader.run("wait $!\n")
+        log = (self.reader.directory / "client.log").read_text()
+        label = re.findall(r"CR-\d+", log)[-1]
+        self.reader.run(f"python3 gatehouse wait {label} --for deployed --timeout 2m\n")
+        self.reader.run("python3 gatehouse status production --quiet --output json\n")
+        return label, json.loads(self.reader.output.splitlines()[0])["release"]
+
+
+def set_up(reader, repository, kubeconfig) -> Orders:
+    orders = Orders(reader, repository)
+    create_first_account(reader)
+    set_up_project(
+        reader, "carol", preset="continuous-delivery", running_version=repository.get_head()
+    )
+    reader.follow(f"""
+        ```sh
+        export KUBECONFIG={kubeconfig} GATEHOUSE_URL=http://localhost:8123 GATEHOUSE_PROJECT=orders
+        {KUBECTL} config view --flatten > {reader.layout.clusters}/main
+        echo {repository.gitea.token} > {reader.layout.secrets}/orders-gitea
+        ```
+
+        Open <http://localhost:8123/clusters/>, enter `main` in **Name**,
+        enter `main` in **Credentials file**, and select **Add cluster**.
+        Open <http://localhost:8123/projects/orders/environments/production/target/>,
+        choose `main` in **Cluster**, enter `default` in **Namespace**, and select **Save**.
+        Open <http://localhost:8123/projects/orders/repositories/>,
+        enter `{repository.url}` in **Repository URL**, enter `orders-gitea` in **Access token**,
+        choose `Gitea or Forgejo` in **Git provider**, and select **Add repository**. **Connected**
+    """)
+    for name, role in (("sam", "Security"), ("aud", "Auditor")):
+        reader.follow(f"""
+            Open <http://localhost:8123/projects/orders/members/>, and select **Invite people**.
+            Enter `{name}@example.com` in **Email addresses**, choose `{role}` in **Role**,
+            and select **Send invitations**.
+        """)
+    for name in ("aud", "sam", "carol", "bob"):
+        accept_invitation(reader, name, read_emailed_link(reader, name))
+    return orders
+
+
+def play_exceptions(orders) -> dict[str, str]:
+    """Return the expected exception of each change request."""
+    reader, repository, expected = orders.reader, orders.repository, {}
+
+    repository.commit("carol", "Push to main")
+    expected[orders.release("bob")[0]] = "code_review"
+
+    repository.merge_reviewed(
+        "carol", "bob", style="merge", author={"name": "X", "email": "x@example.org"}
+    )
+    expected[orders.release("bob", "carol")[0]] = "unknown_author"
+
+    repository.merge_reviewed("carol", "bob")
+    orders.pull()
+    reader.run("""\
+echo 'def test_flaky(): assert False' > test_flaky.py
+! sh ~/release.sh
+rm test_flaky.py
+python3 gatehouse deploy production --through-blocks -- ./deploy.sh &
+""")
+    label = re.findall(r"CR-\d+", reader.output)[-1]
+    reader.follow(f"""
+        Open <http://localhost:8123/change-requests/{label}/>, sign in as `sam`, select **Waive gate**,
+        enter `=1+1 is flaky` in **Reason**, and select **Waive**.
+    """)
+    orders.approve("bob")
+    expected[orders.wait()[0]] = "waiver"
+
+    repository.merge_reviewed("bob", "carol")
+    clean, version = orders.release()
+    expected[clean] = ""
+    reader.run("cp image.json ~/good.json\n")
+
+    repository.merge_reviewed("carol", "bob")
+    urgent = (
+        "sed 's/request production/& --change-kind emergency --incident INC-7/' ~/release.sh | sh"
+    )
+    expected[orders.release("bob", pipeline=urgent)[0]] = "emergency"
+
+    reader.run(f"""\
+cp ~/good.json image.json
+python3 gatehouse request production --version {version} --change-kind rollback --reason Errors
+python3 gatehouse deploy production --version {version} -- ./deploy.sh &
+""")
+    orders.approve("bob")
+    expected[orders.wait()[0]] = "rollback"
+
+    reader.run(f"{KUBECTL} set image deployment/orders orders-api={IMAGE}@sha256:{'f' * 64}\n")
+    expected["outside"] = "outside_change"
+
+    reader.sign_in("alice")
+    billing = Repository(reader, "billing", author="bob")
+    set_up_project(reader, name="Billing", report_only=True)
+    billing.commit("bob", "Add totals", {"orders.py": ORDERS, "test_orders.py": TESTS})
+    reader.run("unset GATEHOUSE_PROJECT\nsh ~/release.sh\n")
+    return expected | {re.findall(r"CR-\d+", reader.output)[-1]: "report_only"}
+
+
+def download(reader, label: str) -> Path:
+    with reader.page.expect_download() as started:
+        reader.select(label)
+    return Path(started.value.path())
+
+
+def read_exceptions(path: Path) -> tuple[dict[str, str], list[str]]:
+    """Return the exceptions in a CSV file, and the projects that were not watched."""
+    rows = list(csv.DictReader(io.StringIO(path.read_text("utf-8-sig"))))
+    changes = [row for row in rows if row["kind"] != "not_watched"]
+    exceptions = {
+        f"CR-{row['change_request']}" if row["change_request"] else row["kind"]: row["exceptions"]
+        for row in changes
+    }
+    assert len(exceptions) == len(changes), changes
+    return exceptions, [row["project"] for row in rows if row not in changes]
+
+
+def check_audit(reader, expected: dict[str, str], unwatched: list[str], status: str) -> None:
+    page = reader.page
+    reader.follow(
+        "Select **Inbox**, select **Audit**, select **Change report**, and select **This month**."
+    )
+    assert read_exceptions(download(reader, "Export CSV")) == (expected, unwatched)
+    shown = {
+        re.sub(r"Finding \d+", "outside", row.locator("th a").inner_text()): " ".join(
+            item.get_attribute("data-code") for item in row.locator("details").all()
+        )
+        for row in page.locator("main tbody tr").all()
+    }
+    assert shown == expected
+
+    reader.select("Create evidence pack")
+    page.get_by_role("button", name="Create evidence pack").click()
+    pack = reader.directory / f"pack-{status}"
+    reader.run(f"python3 -m zipfile -e {download(reader, 'Download')} {pack}\n")
+    [report] = pack.rglob("change_report.csv")
+    assert read_exceptions(report) == (expected, unwatched)
+
+    reader.follow(
+        "Open <http://localhost:8123/audit/compliance/soc2/CC8.1/?tier=production>. **Checks**"
+    )
+    text = page.inner_text("main")
+    checks = page.locator("#counted li").filter(
+        has_not_text=re.compile("Standard changes dep|static CI|checked nothing")
+    )
+    listed = set(checks.locator("tbody th").all_inner_texts())
+    flagged = {
+        key.replace("outside", "orders/production") for key, codes in expected.items() if codes
+    }
+    assert listed == flagged | {f"{project}/production" for project in unwatched}, text
+    assert page.locator("main .gh-badge").first.inner_text() == status, text
+
+
+@pytest.mark.timeout(900)
+def test_auditor_sees_exactly_the_exceptions(kubeconfig, repository, reader):
+    orders, expected = set_up(reader, repository, kubeconfig), {}
+    for author, reviewer, style in (("carol", "bob", "squash"), ("bob", "carol", "rebase")):
+        repository.merge_reviewed(author, reviewer, style=style)
+        expected[orders.release()[0]] = ""
+    reader.sign_in("aud")
+    check_audit(reader, expected, [], "Met")
+
+    expected |= play_exceptions(orders)
+
+    check_audit(reader, expected, ["billing"], "Exceptions")
