@@ -94,7 +94,7 @@ class ControlSerializer(serializers.Serializer[Any]):
     not_shown_count = serializers.IntegerField()
     missing = serializers.ListField(
         child=serializers.CharField(),
-        help_text="What is missing to show the control. Without exceptions, it is then `nothing` (Not shown).",
+        help_text="What is missing to show the control. The status `nothing` means Not shown.",
     )
     checks = CheckResultSerializer(many=True, source="results")
 

@@ -29,6 +29,7 @@ class ComplianceControl:
         title: A paraphrased title.
         asks: A summary of the requirement.
         checks: The checks that provide evidence. Empty if Gatehouse has none.
+        population: The names of the checks that must have records for the control to be met.
         left_to: The evidence needed from outside Gatehouse, if any.
     """
 
@@ -37,6 +38,7 @@ class ComplianceControl:
     title: str
     asks: str
     checks: tuple[ControlCheck, ...]
+    population: tuple[str, ...]
     left_to: str
 
     @property
@@ -131,12 +133,21 @@ def _build_framework(file: str, document: Mapping[str, Any]) -> ComplianceFramew
 
 
 def _build_control(file: str, framework: str, definition: Mapping[str, Any]) -> ComplianceControl:
+    checks = tuple(_resolve_checks(file, definition))
+    counted = [check.name for check in checks if not check.informational]
+    population = tuple(definition.get("population", counted[:1]))
+    if unknown := set(population) - set(counted):
+        raise InvalidControlCatalog(
+            f"{file}, {definition['id']}: the population {min(unknown)!r} must be in shown_by, "
+            "and cannot be an informational check."
+        )
     return ComplianceControl(
         framework=framework,
         id=definition["id"],
         title=definition["title"],
         asks=definition["asks"],
-        checks=tuple(_resolve_checks(file, definition)),
+        checks=checks,
+        population=population,
         left_to=definition.get("left_to", ""),
     )
 

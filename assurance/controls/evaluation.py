@@ -100,13 +100,16 @@ class ControlResult:
             return ControlStatus.NOT_COVERED
         if ControlStatus.EXCEPTIONS in states:
             return ControlStatus.EXCEPTIONS
-        return ControlStatus.NOTHING if self.missing else ControlStatus.MET
+        return ControlStatus.NOTHING if self.missing or not self.cases else ControlStatus.MET
 
     @property
     def missing(self) -> list[str]:
         """What is missing to show the control, as sentences."""
-        empty = [] if self.cases else [result.check for result in self.results]
-        nouns = dict.fromkeys(check.cases for check in empty if not check.informational)
+        nouns = dict.fromkeys(
+            result.check.cases
+            for result in self.results
+            if result.check.name in self.control.population and not result.cases
+        )
         return [
             *(f"No {noun} in this period." for noun in nouns),
             *(
@@ -232,7 +235,7 @@ SELECT {{n}}, coalesce({{total}}, 0)::bigint, coalesce(sum(cases) FILTER (WHERE 
     {_LATEST_SQL.format("{reported}")}, coalesce(sum(cases) FILTER (WHERE holds IS NULL), 0)::bigint,
     CASE WHEN bool_or(holds IS NULL) THEN {_LATEST_SQL.format("holds IS NULL")} ELSE '[]' END
 FROM cases_{{n}}
-"""
+"""  # noqa: S608 -- constants
 
 
 def _build_result(check: ControlCheck, row: Sequence[Any], *, whole: bool) -> CheckResult:

@@ -31,6 +31,15 @@ IN_PERIOD_SQL: Final = (
 )
 """SQL condition for the period. Format it with a timestamp column. The planner drops open bounds."""
 
+PERIOD_START_SQL: Final = "coalesce(%(since)s::timestamptz, '-infinity')"
+PERIOD_END_SQL: Final = "coalesce(%(until)s::timestamptz, 'infinity')"
+
+IN_USE_SQL: Final = (
+    f"en.created_at < {PERIOD_END_SQL}"
+    f" AND coalesce(least(en.retired_at, p.archived_at), 'infinity') >= {PERIOD_END_SQL}"
+)
+"""SQL condition that the environment ``en`` of the project ``p`` is in use at the end of the period."""
+
 IN_PROJECTS_SQL: Final = "(%(projects)s::text[] IS NULL OR {0} = ANY(%(projects)s::text[]))"
 """SQL condition for the projects. Format it with a slug column."""
 

@@ -19,9 +19,14 @@ EMERGENCY_REVIEWED_CHECK: Final = ControlCheck(
     needs=("carried", "changes"),
     sql=f"""
 SELECT {CHANGE_COLUMNS_SQL}, c.at,
-    coalesce(r.reviewed_at IS NOT NULL OR r.due_at > clock_timestamp(), c.deployment_runs) AS holds,
-    CASE WHEN r.id IS NULL THEN 'No review was opened for this emergency change.'
-        ELSE 'The review of this emergency change is overdue.' END AS why, 1::bigint AS cases
+    CASE WHEN r.reviewed_at IS NOT NULL THEN r.reviewed_at <= r.due_at
+        WHEN coalesce(r.due_at <= statement_timestamp(), NOT (c.deployment_runs OR c.report_only)) THEN false
+    END AS holds,
+    CASE WHEN r.reviewed_at IS NOT NULL THEN 'This emergency change was reviewed after the deadline.'
+        WHEN r.due_at <= statement_timestamp() THEN 'The review of this emergency change is overdue.'
+        WHEN c.report_only THEN 'Gatehouse opens no review for an emergency change in report-only mode.'
+        WHEN r.id IS NOT NULL OR c.deployment_runs THEN 'The review of this emergency change is not due yet.'
+        ELSE 'No review was opened for this emergency change.' END AS why, 1::bigint AS cases
 FROM (SELECT *, state IN ('running', 'waiting') AS deployment_runs FROM changes) c
     LEFT JOIN releases_review r ON r.change_request_id = c.number
 WHERE c.kind = '{EMERGENCY_CHANGE_KIND}'

@@ -23,6 +23,11 @@ def build_change_in_tier_sql(tier: str) -> str:
 IN_ENVIRONMENT_SQL: Final = f"({HAS_NAME_SQL} AND (%(tier)s::text IS NULL OR en.tier = %(tier)s))"
 """Matches ``catalog_environment en`` by its current or a former name, and by its current tier."""
 
+FINDING_IN_ENVIRONMENT_SQL: Final = (
+    f"({HAS_NAME_SQL} AND (%(tier)s::text IS NULL OR coalesce(en.tier, 'production') = %(tier)s))"
+)
+"""The same for a model finding. One without an environment may affect production."""
+
 CHANGE_IN_ENVIRONMENT_SQL: Final = (
     f"({HAS_NAME_SQL} AND (%(tier)s::text IS NULL OR {build_change_in_tier_sql('%(tier)s')}))"
 )

@@ -1,5 +1,6 @@
 """A production change needs an approval, unless its policy classified it as a standard change.
 
+A rollback needs none if it restores content that was deployed there in one of these ways.
 `approved_first` is not enough: a policy without approval rules has all of its rules met.
 """
 
@@ -7,6 +8,7 @@ from typing import Final
 
 from assurance.rules.approved_before_deployment import REPORT_ONLY_EXCEPTION
 from assurance.rules.check import CHANGE_COLUMNS_SQL, ControlCheck
+from assurance.rules.no_self_approval import VALID_APPROVAL_SQL
 
 _TABLES: Final = ("deployments_deployment", "releases_changerequest", "releases_statement")
 
@@ -25,17 +27,30 @@ FROM (
 ) st ON true
 """
 
+_RESTORES_APPROVED_CONTENT_SQL: Final = f"""c.kind = 'rollback' AND NOT c.report_only AND NOT EXISTS (
+    SELECT FROM releases_changerequest cr JOIN releases_releaseitem i USING (release_id)
+        JOIN catalog_artifactversion v ON v.id = i.artifact_version_id
+    WHERE cr.number = c.number AND NOT EXISTS (
+        SELECT FROM catalog_artifactversion same
+            JOIN releases_releaseitem item ON item.artifact_version_id = same.id
+            JOIN releases_changerequest earlier ON earlier.release_id = item.release_id
+            JOIN releases_statement st ON st.id = earlier.statement_id
+        WHERE same.artifact_id = v.artifact_id AND same.digest = v.digest AND NOT earlier.report_only
+            AND earlier.environment_id = cr.environment_id AND earlier.deployed_at < c.at
+            AND (st.document #> '{{standard,result}}' = 'true' OR EXISTS (SELECT FROM releases_approval a
+                WHERE a.change_request_id = earlier.number AND {VALID_APPROVAL_SQL.format("a")}))))"""
+
 SHARED_CTES: Final = {"production_changes": _PRODUCTION_CHANGES}
 _NEEDS: Final = ("carried", "changes", "standing", *SHARED_CTES)
 
 PRODUCTION_APPROVED_CHECK: Final = ControlCheck(
     name="production-changes-approved",
-    title="Every production change was approved by a person or was a standard change",
+    title="Every production change was approved, was a standard change or restored an approved one",
     cases="production changes",
     source=(*_TABLES, "releases_approval"),
     needs=_NEEDS,
     sql=f"""
-SELECT {CHANGE_COLUMNS_SQL}, at, approved OR standard AS holds,
+SELECT {CHANGE_COLUMNS_SQL}, at, approved OR standard OR ({_RESTORES_APPROVED_CONTENT_SQL}) AS holds,
     CASE WHEN report_only THEN '{REPORT_ONLY_EXCEPTION}'
     ELSE 'This ' || kind || ' was deployed without approval under the policy ' || policy
         || ' and was not a standard change.' END AS why, 1::bigint AS cases

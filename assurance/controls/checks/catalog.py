@@ -2,8 +2,17 @@
 
 from typing import Final
 
-from assurance.rules.check import IN_PERIOD_SQL, IN_PROJECTS_SQL, ControlCheck, ControlCheckGroup
+from assurance.rules.check import (
+    IN_PERIOD_SQL,
+    IN_PROJECTS_SQL,
+    IN_USE_SQL,
+    PERIOD_END_SQL,
+    PERIOD_START_SQL,
+    ControlCheck,
+    ControlCheckGroup,
+)
 from assurance.rules.environment_filter import IN_ENVIRONMENT_SQL
+from assurance.rules.second_person import build_second_person_sql
 
 _MAX_TOKEN_DAYS: Final = 366
 """Tokens with a longer lifetime are exceptions."""
@@ -42,12 +51,28 @@ SELECT 'project', r.project, r.role || ' of ' || r.member || ' in ' || r.project
 FROM roles r WHERE r.ended_at IS NOT NULL AND {IN_PERIOD_SQL.format("r.ended_at")}
 """
 
+_ROLE_APPROVED_SQL: Final = build_second_person_sql(
+    summary="'Grant the role ' || r.role || ' in '",
+    project_id="r.project_id",
+    user_id="r.created_by_id",
+    at="r.created_at",
+)
+
+# Whoever sets up a project has nobody to ask yet. The setup ends with the first change request.
+_IS_SETUP_ROLE_SQL: Final = """
+EXISTS (SELECT FROM catalog_project p
+    WHERE p.id = r.project_id AND p.created_by_id = r.user_id AND r.created_by_id = r.user_id
+        AND NOT EXISTS (SELECT FROM releases_changerequest cr
+            WHERE cr.project_id = p.id AND cr.requested_at < r.created_at))
+"""
+
 _SELF_ASSIGNED_SQL: Final = f"""
 SELECT 'project' AS about, r.project AS id, r.role || ' of ' || r.member || ' in ' || r.project AS label,
     r.created_at AS at,
-    r.user_id IS DISTINCT FROM r.created_by_id AS holds,
+    r.user_id IS DISTINCT FROM r.created_by_id OR {_ROLE_APPROVED_SQL} AS holds,
     'The user assigned this role to themselves.' AS why, 1::bigint AS cases
 FROM roles r WHERE {IN_PERIOD_SQL.format("r.created_at")} AND NOT ({_IS_CREATOR_ROLE_SQL})
+    AND NOT {_IS_SETUP_ROLE_SQL}
 """
 
 _DEACTIVATED_ACCOUNTS_SQL: Final = f"""
@@ -83,7 +108,7 @@ SELECT 'project' AS about, p.slug AS id, u.username AS label, s.created_at AS at
 FROM catalog_serviceaccount s
     JOIN catalog_user u ON u.id = s.user_id
     JOIN catalog_project p ON p.id = s.project_id
-WHERE u.is_active AND {IN_PROJECTS_SQL.format("p.slug")}
+WHERE u.is_active AND s.created_at < {PERIOD_END_SQL} AND {IN_PROJECTS_SQL.format("p.slug")}
 """
 
 _TOKEN_LIFETIME_SQL: Final = f"""
@@ -92,8 +117,7 @@ SELECT 'account' AS about, u.pseudonym AS id, 'Token ' || t.prefix || '…' AS l
     'The token is valid for more than a year.' AS why, 1::bigint AS cases
 FROM catalog_apitoken t
     JOIN catalog_user u ON u.id = t.user_id
-WHERE (t.revoked_at IS NULL OR {IN_PERIOD_SQL.format("t.revoked_at")})
-    AND {IN_PERIOD_SQL.format("t.created_at")}
+WHERE t.created_at < {PERIOD_END_SQL} AND least(t.revoked_at, t.expires_at) >= {PERIOD_START_SQL}
     AND EXISTS (SELECT FROM roles r LEFT JOIN catalog_team_members tm ON tm.team_id = r.team_id
         WHERE coalesce(r.user_id, tm.user_id) = u.id)
 """
@@ -101,12 +125,14 @@ WHERE (t.revoked_at IS NULL OR {IN_PERIOD_SQL.format("t.revoked_at")})
 _PRODUCTION_SEPARATE_SQL: Final = f"""
 SELECT 'environment' AS about, p.slug || '/' || en.name AS id, p.slug || '/' || en.name AS label,
     en.created_at AS at,
-    EXISTS (SELECT FROM catalog_environment other WHERE other.project_id = en.project_id
-        AND other.tier <> 'production' AND other.position < en.position) AS holds,
-    'No environment precedes this one, so releases cannot be tested before production.' AS why,
+    nullif(EXISTS (SELECT FROM catalog_environment other WHERE other.project_id = en.project_id
+        AND other.tier <> 'production' AND other.position < en.position
+        AND other.created_at < {PERIOD_END_SQL}
+        AND coalesce(other.retired_at, 'infinity') >= {PERIOD_END_SQL}), false) AS holds,
+    'Gatehouse knows no environment in which releases are tested before this one.' AS why,
     1::bigint AS cases
 FROM catalog_environment en JOIN catalog_project p ON p.id = en.project_id
-WHERE en.tier = 'production' AND {IN_PROJECTS_SQL.format("p.slug")}
+WHERE en.tier = 'production' AND {IN_USE_SQL} AND {IN_PROJECTS_SQL.format("p.slug")}
     AND {IN_ENVIRONMENT_SQL}
 """
 

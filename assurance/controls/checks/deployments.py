@@ -76,14 +76,24 @@ _PASSING_OUTCOMES: Final = ", ".join(
     f"'{verdict}'" for verdict in GateVerdict if verdict.is_passing
 )
 
-# A change is a case only if a gate of its policy checked something. Every policy has the authors gate.
+# An import approves what already runs, so there is nothing to test first.
+_IS_IMPORT_SQL: Final = """EXISTS (SELECT FROM releases_changerequest own
+    WHERE own.number = c.number AND own.imported IS NOT NULL)"""
+
+# Every policy has the authors gate, and a warning without a report checked nothing either.
 _GATES_PASSED_SQL: Final = f"""
-SELECT {CHANGE_COLUMNS_SQL}, c.at, failed.gate IS NULL AS holds,
-    'A gate did not pass: ' || coalesce(failed.gate, '') AS why, 1::bigint AS cases
+WITH gated AS MATERIALIZED (
+    SELECT number, at, is_production, EXISTS (SELECT FROM releases_gateresult g
+        WHERE g.change_request_id = number AND g.applicable AND (g.outcome NOT IN ({_PASSING_OUTCOMES})
+            OR g.name <> '{KNOWN_AUTHORS_GATE}' AND (g.outcome <> 'warn' OR g.evidence_id IS NOT NULL))
+    ) AS is_checked FROM changes
+)
+SELECT {CHANGE_COLUMNS_SQL}, c.at,
+    CASE WHEN failed.gate IS NOT NULL THEN false WHEN c.is_checked THEN true END AS holds,
+    coalesce('A gate did not pass: ' || failed.gate, 'No gate checked anything in this change.') AS why,
+    1::bigint AS cases
 FROM (
-    SELECT * FROM changes WHERE EXISTS (SELECT FROM releases_gateresult g
-        WHERE g.change_request_id = number AND g.applicable
-            AND (g.name <> '{KNOWN_AUTHORS_GATE}' OR g.outcome NOT IN ({_PASSING_OUTCOMES})))
+    SELECT * FROM gated c WHERE is_checked OR is_production AND NOT {_IS_IMPORT_SQL}
 ) c FULL JOIN (
     SELECT g.change_request_id AS number, min(g.name) AS gate FROM releases_gateresult g
     WHERE g.outcome NOT IN ({_PASSING_OUTCOMES}) AND g.change_request_id IN (SELECT number FROM changes)
@@ -100,14 +110,17 @@ WHERE NOT g.applicable GROUP BY c.number, c.at
 
 # Looking up the other labels of a digest is slow, so only versions without their own evidence need it.
 # Few reports are about a release, and IS NOT NULL lets PostgreSQL find them by index.
+# Charts and datasets have no reports of their own, and neither does imported content.
+# They are excused if something else in the release has evidence.
 _HAS_EVIDENCE_SQL: Final = f"""
 WITH gated AS MATERIALIZED (
     SELECT c.at, c.number, c.release_id FROM changes c
     WHERE EXISTS (SELECT FROM releases_releaseitem i WHERE i.release_id = c.release_id)
+        AND NOT {_IS_IMPORT_SQL}
         AND (c.is_production OR EXISTS (SELECT FROM releases_gateresult g
-            WHERE g.change_request_id = c.number AND g.name <> '{KNOWN_AUTHORS_GATE}'))
+            WHERE g.change_request_id = c.number AND g.applicable AND g.name <> '{KNOWN_AUTHORS_GATE}'))
 ), unmatched AS MATERIALIZED (
-    SELECT c.number, c.at, i.artifact_version_id
+    SELECT c.number, c.at, c.release_id, i.artifact_version_id
     FROM gated c JOIN releases_releaseitem i ON i.release_id = c.release_id
     WHERE NOT EXISTS (SELECT FROM releases_evidence r
             WHERE r.artifact_version_id = i.artifact_version_id AND r.added_at <= c.at
@@ -115,8 +128,15 @@ WITH gated AS MATERIALIZED (
         AND NOT EXISTS (SELECT FROM releases_evidence r
             WHERE r.release_id = c.release_id AND r.release_id IS NOT NULL AND r.added_at <= c.at
                 AND r.kind <> '{SkippedReports.kind}')
+), imports AS MATERIALIZED (
+    SELECT environment_id, deployed_at, imported -> 'exempt' AS exempt
+    FROM releases_changerequest WHERE imported IS NOT NULL
 ), missing AS MATERIALIZED (
-    SELECT u.number, min(coalesce(nullif(a.registry_name, ''), a.name)) AS artifact
+    SELECT u.number, min(coalesce(nullif(a.registry_name, ''), a.name))
+            FILTER (WHERE a.kind NOT IN ('chart', 'dataset') AND NOT EXISTS (
+                SELECT FROM imports JOIN releases_changerequest cr USING (environment_id)
+                WHERE cr.number = u.number AND imports.deployed_at < u.at AND exempt ? v.digest)) AS artifact,
+        count(*) = (SELECT count(*) FROM releases_releaseitem WHERE release_id = u.release_id) AS has_none
     FROM unmatched u
         JOIN catalog_artifactversion v ON v.id = u.artifact_version_id
         JOIN catalog_artifact a ON a.id = v.artifact_id
@@ -124,10 +144,12 @@ WITH gated AS MATERIALIZED (
         WHERE r.artifact_version_id = ANY ({build_labels_sql("v.id")}) AND r.added_at <= u.at
                 AND r.kind <> '{SkippedReports.kind}')
         AND NOT {build_has_registry_metrics_sql("v.id", "u.at")}
-    GROUP BY u.number
+    GROUP BY u.number, u.release_id
 )
-SELECT {CHANGE_COLUMNS_SQL}, c.at, m.artifact IS NULL AS holds,
-    'No evidence was uploaded for ' || coalesce(m.artifact, '') AS why, 1::bigint AS cases
+SELECT {CHANGE_COLUMNS_SQL}, c.at,
+    CASE WHEN m.artifact IS NOT NULL THEN false WHEN m.has_none IS NOT TRUE THEN true END AS holds,
+    'No evidence was uploaded for ' || coalesce(m.artifact, 'anything in this release.') AS why,
+    1::bigint AS cases
 FROM gated c FULL JOIN missing m ON m.number = c.number
 """
 
@@ -138,6 +160,7 @@ SELECT {CHANGE_COLUMNS_SQL}, c.at,
 FROM changes c
 """
 
+# A project with only production environments is reported once, by ``production-apart``.
 _TESTED_EARLIER_SQL: Final = f"""
 SELECT {CHANGE_COLUMNS_SQL}, c.at,
     EXISTS (SELECT FROM deployments_deployment d
@@ -147,7 +170,10 @@ SELECT {CHANGE_COLUMNS_SQL}, c.at,
             AND (c.report_only OR NOT cr.report_only)
             AND en.position < c.position AND d.state = 'succeeded' AND d.finished_at <= c.at) AS holds,
     'The release was not deployed to an earlier environment first.' AS why, 1::bigint AS cases
-FROM changes c WHERE c.is_production AND c.kind = 'promotion'
+FROM changes c WHERE c.is_production AND c.kind = 'promotion' AND NOT {_IS_IMPORT_SQL}
+    AND EXISTS (SELECT FROM catalog_environment en
+        WHERE en.project_id = c.project_id AND en.tier <> 'production' AND en.position <> c.position
+            AND en.created_at < c.at AND coalesce(en.retired_at, 'infinity') > c.at)
 """
 
 _OUTCOME_RECORDED_SQL: Final = f"""
@@ -162,8 +188,7 @@ FROM carried c WHERE c.state IN ('succeeded', 'failed', 'errored')
 
 _DIGESTS_VERIFIED_SQL: Final = f"""
 SELECT {CHANGE_COLUMNS_SQL}, c.at,
-    bool_or(s.state = 'done') AND NOT bool_or(s.record @> '{{"live_state": true}}'
-        AND s.record -> 'artifacts' = '[]') AND NOT EXISTS (
+    CASE WHEN bool_or(s.state = 'failed') OR EXISTS (
         SELECT FROM deployments_deployment d
         JOIN deployments_deploymentstep step ON step.deployment_id = d.id AND step.verb = 'verify'
         JOIN releases_changerequest cr ON cr.number = d.change_request_id
@@ -171,10 +196,11 @@ SELECT {CHANGE_COLUMNS_SQL}, c.at,
         JOIN catalog_artifactversion v ON v.id = i.artifact_version_id
         JOIN catalog_artifact a ON a.id = v.artifact_id AND step.record -> 'artifacts' ? a.name
         WHERE d.id = c.deployment AND {MODEL_VERIFICATION_SQL} = 'digest_unverified'
-    ) AS holds,
+    ) THEN false WHEN bool_or(s.state = 'done') AND NOT bool_or(s.record @> '{{"live_state": true}}'
+        AND s.record -> 'artifacts' IS NOT DISTINCT FROM '[]') THEN true END AS holds,
     'The live state was not verified against the approved release.' AS why, 1::bigint AS cases
-FROM carried c JOIN deployments_deploymentstep s ON s.deployment_id = c.deployment AND s.verb = 'verify'
-WHERE c.state = 'succeeded'
+FROM carried c LEFT JOIN deployments_deploymentstep s ON s.deployment_id = c.deployment AND s.verb = 'verify'
+WHERE c.state = 'succeeded' AND (c.is_production OR s.id IS NOT NULL)
 GROUP BY c.deployment, c.number, c.at
 """
 
@@ -207,7 +233,7 @@ SOURCE: Final = ControlCheckGroup(
         ControlCheck(
             name="gates-let-through",
             title="Every policy gate passed or was waived",
-            cases="deployed changes with an applicable gate",
+            cases="production or gated changes",
             source=(*_TABLES, "releases_gateresult"),
             sql=_GATES_PASSED_SQL,
             needs=("carried", "changes"),
@@ -240,7 +266,7 @@ SOURCE: Final = ControlCheckGroup(
         ControlCheck(
             name="tried-before-production",
             title="Releases were deployed to an earlier environment before production",
-            cases="promotions to production",
+            cases="production promotions with an earlier environment",
             source=_TABLES,
             sql=_TESTED_EARLIER_SQL,
             needs=("carried", "changes"),
@@ -256,7 +282,7 @@ SOURCE: Final = ControlCheckGroup(
         ControlCheck(
             name="digests-compared",
             title="Deployed digests were verified against the approved release",
-            cases="cluster deployments",
+            cases="production or verified deployments",
             source=("deployments_deployment", "deployments_deploymentstep"),
             sql=_DIGESTS_VERIFIED_SQL,
             needs=("carried",),

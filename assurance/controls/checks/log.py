@@ -2,7 +2,14 @@
 
 from typing import Final
 
-from assurance.rules.check import IN_PERIOD_SQL, IN_PROJECTS_SQL, ControlCheck, ControlCheckGroup
+from assurance.rules.check import (
+    IN_PERIOD_SQL,
+    IN_PROJECTS_SQL,
+    PERIOD_END_SQL,
+    PERIOD_START_SQL,
+    ControlCheck,
+    ControlCheckGroup,
+)
 
 _SEALED_SQL: Final = f"""
 WITH pending AS MATERIALIZED (
@@ -33,7 +40,7 @@ SELECT d.day FROM generate_series(
 ) d (day) WHERE {IN_PERIOD_SQL.format("d.day")}
 """
 
-_VERIFIED_SQL: Final = """
+_VERIFIED_SQL: Final = f"""
 SELECT 'log' AS about, '' AS id, to_char(d.day AT TIME ZONE 'UTC', 'YYYY-MM-DD') AS label, d.day AS at,
     r.good IS NOT NULL AND r.good AS holds,
     CASE WHEN r.good IS NULL THEN 'The log was not verified on that day.'
@@ -46,7 +53,7 @@ UNION ALL
 SELECT 'log', '', 'Verification ' || v.id, v.finished_at, v.ok,
     'Verification failed. See the Log integrity page.', 1
 FROM audit_verificationrun v
-WHERE v.finished_at >= date_trunc('day', clock_timestamp(), 'UTC')
+WHERE v.finished_at >= date_trunc('day', clock_timestamp(), 'UTC') AND {IN_PERIOD_SQL.format("v.finished_at")}
 """
 
 _WITNESSED_SQL: Final = """
@@ -65,7 +72,8 @@ WHERE EXISTS (SELECT FROM audit_quorum)
 _ALERTS_SQL: Final = f"""
 SELECT 'log' AS about, '' AS id, a.sentence AS label, a.raised_at AS at, a.lifted_at IS NOT NULL AS holds,
     'The alert is open. See the Log integrity page.' AS why, 1::bigint AS cases
-FROM audit_alarm a WHERE {IN_PERIOD_SQL.format("a.raised_at")}
+FROM audit_alarm a
+WHERE a.raised_at < {PERIOD_END_SQL} AND coalesce(a.lifted_at, 'infinity') >= {PERIOD_START_SQL}
 """
 
 # The outcome is compared as JSON, so that the index audit_by_bad_outcome applies.
@@ -91,7 +99,7 @@ SOURCE: Final = ControlCheckGroup(
         ControlCheck(
             name="log-verified",
             title="The whole audit log passed verification every day",
-            cases="days",
+            cases="daily log verifications",
             source=("audit_verificationrun", "audit_checkpoint"),
             sql=_VERIFIED_SQL,
             needs=("days",),
@@ -100,7 +108,7 @@ SOURCE: Final = ControlCheckGroup(
         ControlCheck(
             name="log-witnessed",
             title="Checkpoints are cosigned by independent witnesses",
-            cases="days",
+            cases="days with witnesses",
             source=("audit_checkpoint", "audit_quorum"),
             sql=_WITNESSED_SQL,
             needs=("days",),

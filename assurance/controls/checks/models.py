@@ -5,10 +5,11 @@ from typing import Final
 from assurance.rules.check import (
     CHANGE_COLUMNS_SQL,
     IN_PROJECTS_SQL,
+    PERIOD_END_SQL,
     ControlCheck,
     ControlCheckGroup,
 )
-from assurance.rules.environment_filter import IN_ENVIRONMENT_SQL
+from assurance.rules.environment_filter import FINDING_IN_ENVIRONMENT_SQL
 from assurance.rules.model_findings import MODEL_FINDINGS_SQL
 from catalog.models import UserKind
 from models_registry.models.finding import PRODUCTION_STAGE, FindingKind
@@ -18,8 +19,6 @@ from releases.models.review_sql import (
     build_reviewed_sql,
     build_validation_state_sql,
 )
-
-_END: Final = "coalesce(%(until)s::timestamptz, 'infinity')"
 
 
 def build_has_registry_metrics_sql(version_id: str, at: str) -> str:
@@ -107,7 +106,7 @@ FROM model_inventory_inventorymodel m
         CASE WHEN concat(m.purpose, r.description) = '' AND NOT EXISTS (
             SELECT FROM releases_modelcard c JOIN catalog_artifactversion v ON v.id = c.artifact_version_id
             WHERE v.artifact_id = m.artifact_id AND c.is_complete) THEN 'no purpose' END) gaps
-WHERE m.merged_into_id IS NULL AND m.created_at < {_END} AND {IN_PROJECTS_SQL.format("p.slug")}
+WHERE m.merged_into_id IS NULL AND m.created_at < {PERIOD_END_SQL} AND {IN_PROJECTS_SQL.format("p.slug")}
     AND (m.artifact_id IN (SELECT artifact_id FROM models)
         OR %(environment)s::text IS NULL AND m.lifecycle IN ('active', 'deprecated')
             AND p.archived_at IS NULL)
@@ -115,8 +114,11 @@ WHERE m.merged_into_id IS NULL AND m.created_at < {_END} AND {IN_PROJECTS_SQL.fo
 
 # Resolving a finding does not undo the time during which clients loaded an unapproved version.
 _CHANGED_OUTSIDE_SQL: Final = f"""
-SELECT about, id, label, at, true AS holds, '' AS why, 1::bigint AS cases FROM models
-WHERE artifact_id IN (SELECT artifact_id FROM models_registry_registeredmodel)
+SELECT about, id, label, at,
+    (SELECT true FROM models_registry_registeredmodel r WHERE r.artifact_id = m.artifact_id LIMIT 1) AS holds,
+    model || ' is in no connected registry, so changes made there cannot be detected.' AS why,
+    1::bigint AS cases
+FROM models m
 UNION ALL
 SELECT 'model', m.id::text, m.name, f.found_at, false, f.sentence, 1
 FROM {MODEL_FINDINGS_SQL} f
@@ -129,9 +131,9 @@ WHERE CASE f.kind
         WHEN 'not_running' THEN f.facts ->> 'value' = ''
         ELSE f.model_id IS NULL OR starts_with(f.kind, 'alias_') AND en.id IS NOT NULL
     END
-    AND f.found_at < {_END}
+    AND f.found_at < {PERIOD_END_SQL}
     AND (f.state <> 'settled' OR f.settled_at >= coalesce(%(since)s::timestamptz, '-infinity'))
-    AND {IN_PROJECTS_SQL.format("p.slug")} AND {IN_ENVIRONMENT_SQL}
+    AND {IN_PROJECTS_SQL.format("p.slug")} AND {FINDING_IN_ENVIRONMENT_SQL}
 """
 
 _TRAINING_DATA_SQL: Final = f"""

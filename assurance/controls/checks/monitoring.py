@@ -5,14 +5,13 @@ from typing import Final
 from assurance.rules.check import (
     CHANGE_COLUMNS_SQL,
     IN_PROJECTS_SQL,
+    PERIOD_END_SQL,
+    PERIOD_START_SQL,
     ControlCheck,
     ControlCheckGroup,
 )
 from assurance.rules.environment_filter import IN_ENVIRONMENT_SQL
 from deployments.findings.kinds.monitoring import KIND
-
-_END: Final = "coalesce(%(until)s::timestamptz, 'infinity')"
-_START: Final = "coalesce(%(since)s::timestamptz, '-infinity')"
 
 # A model that was deployed before the period still needs monitoring during it.
 _MODELS_MONITORED_SQL: Final = f"""
@@ -26,30 +25,30 @@ FROM (
     FROM catalog_artifact a
         JOIN catalog_artifactversion v ON v.artifact_id = a.id
         JOIN releases_releaseitem i ON i.artifact_version_id = v.id
-        JOIN releases_changerequest cr ON cr.release_id = i.release_id AND cr.deployed_at < {_END}
+        JOIN releases_changerequest cr ON cr.release_id = i.release_id AND cr.deployed_at < {PERIOD_END_SQL}
         JOIN catalog_environment en ON en.id = cr.environment_id
         LEFT JOIN catalog_project p ON p.id = cr.project_id
     WHERE a.kind = 'model' AND en.tier = 'production'
-        AND (en.retired_at IS NULL OR en.retired_at > {_END})
+        AND (en.retired_at IS NULL OR en.retired_at > {PERIOD_END_SQL})
         AND {IN_PROJECTS_SQL.format("p.slug")} AND {IN_ENVIRONMENT_SQL}
     ORDER BY en.id, a.id, cr.deployed_at DESC
 ) c LEFT JOIN (
     SELECT environment_id, artifact_id,
         bool_or(metric <> '') AND bool_or(max_silence_hours IS NOT NULL) AS is_complete
     FROM monitoring_monitoringrule
-    WHERE created_at < {_END} AND (removed_at IS NULL OR removed_at >= {_END})
+    WHERE created_at < {PERIOD_END_SQL} AND (removed_at IS NULL OR removed_at >= {PERIOD_END_SQL})
     GROUP BY environment_id, artifact_id
 ) rules USING (environment_id, artifact_id)
 """
 
 _FINDINGS_HANDLED_SQL: Final = f"""
 SELECT 'finding' AS about, f.id::text AS id, 'Finding ' || f.id AS label, f.found_at AS at,
-    coalesce(f.settled_at < {_END}, false) AS holds, f.sentence AS why, 1::bigint AS cases
+    coalesce(f.settled_at < {PERIOD_END_SQL}, false) AS holds, f.sentence AS why, 1::bigint AS cases
 FROM models_registry_finding f
     JOIN catalog_environment en ON en.id = f.environment_id
     LEFT JOIN catalog_project p ON p.id = en.project_id
-WHERE f.kind = '{KIND.name}' AND f.found_at < {_END}
-    AND (f.state <> 'settled' OR f.settled_at >= {_START})
+WHERE f.kind = '{KIND.name}' AND f.found_at < {PERIOD_END_SQL}
+    AND (f.state <> 'settled' OR f.settled_at >= {PERIOD_START_SQL})
     AND {IN_PROJECTS_SQL.format("p.slug")} AND {IN_ENVIRONMENT_SQL}
 """
 

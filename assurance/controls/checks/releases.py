@@ -3,8 +3,17 @@
 import json
 from typing import Final
 
-from assurance.rules.check import IN_PERIOD_SQL, IN_PROJECTS_SQL, ControlCheck, ControlCheckGroup
+from assurance.rules.check import (
+    IN_PERIOD_SQL,
+    IN_PROJECTS_SQL,
+    IN_USE_SQL,
+    PERIOD_END_SQL,
+    PERIOD_START_SQL,
+    ControlCheck,
+    ControlCheckGroup,
+)
 from assurance.rules.environment_filter import CHANGE_IN_ENVIRONMENT_SQL, IN_ENVIRONMENT_SQL
+from assurance.rules.second_person import build_second_person_sql
 from releases.policy_presets import get_policy_presets
 from releases.policy_presets.updates import get_former_document
 
@@ -14,7 +23,7 @@ MAX_ACCESS_REVIEW_AGE_DAYS: Final = 92
 _ACTIVATIONS_SQL: Final = f"""
 SELECT a.id, a.activated_at, a.activated_by_id, p.slug || '/' || en.name AS place,
     'environment/' || en.id AS stream, pol.name || ' v' || pv.number AS policy,
-    pv.created_by_id, pv.published_by_id, pv.digest, a.policy_version_id
+    pv.created_by_id, pv.published_by_id, pv.digest, a.policy_version_id, en.project_id
 FROM releases_policyactivation a
     JOIN releases_policyversion pv ON pv.id = a.policy_version_id
     JOIN releases_policy pol ON pol.id = pv.policy_id
@@ -42,6 +51,13 @@ _WITHOUT_WORDING: Final = (
     """regexp_replace(({})::text, '"(title|description)": "[^"]*"', '', 'g')"""
 )
 
+_ACTIVATION_APPROVED_SQL: Final = build_second_person_sql(
+    summary="'Activate the policy ' || a.policy || ' in '",
+    project_id="a.project_id",
+    user_id="a.activated_by_id",
+    at="a.activated_at",
+)
+
 _ACTIVATED_BY_OTHERS_SQL: Final = f"""
 WITH versions AS MATERIALIZED (
     SELECT id, document FROM releases_policyversion
@@ -52,7 +68,8 @@ WITH versions AS MATERIALIZED (
         FROM jsonb_array_elements(convert_from(decode('{_PRESETS}', 'hex'), 'UTF8')::jsonb) preset)
 )
 SELECT 'environment' AS about, a.place AS id, a.policy || ' in ' || a.place AS label, a.activated_at AS at,
-    a.activated_by_id <> a.created_by_id OR a.policy_version_id IN (SELECT id FROM presets) AS holds,
+    a.activated_by_id <> a.created_by_id OR a.policy_version_id IN (SELECT id FROM presets)
+        OR {_ACTIVATION_APPROVED_SQL} AS holds,
     'The author of this policy version also activated it.' AS why, 1::bigint AS cases
 FROM activations a
 """
@@ -60,11 +77,14 @@ FROM activations a
 _HAS_POLICY_SQL: Final = f"""
 SELECT 'environment' AS about, p.slug || '/' || en.name AS id, p.slug || '/' || en.name AS label,
     en.created_at AS at,
-    EXISTS (SELECT FROM releases_policyactivation a
-        WHERE a.environment_id = en.id AND a.ended_at IS NULL) AS holds,
-    'The environment has no active policy, so nothing can be deployed to it.' AS why, 1::bigint AS cases
+    CASE WHEN NOT en.report_only THEN EXISTS (SELECT FROM releases_policyactivation a
+        WHERE a.environment_id = en.id AND a.activated_at < {PERIOD_END_SQL}
+            AND coalesce(a.ended_at, 'infinity') >= {PERIOD_END_SQL}) END AS holds,
+    CASE WHEN en.report_only THEN 'The environment is in report-only mode, so no policy is enforced.'
+        ELSE 'The environment has no active policy, so nothing can be deployed to it.' END AS why,
+    1::bigint AS cases
 FROM catalog_environment en JOIN catalog_project p ON p.id = en.project_id
-WHERE {IN_PROJECTS_SQL.format("p.slug")} AND {IN_ENVIRONMENT_SQL}
+WHERE {IN_USE_SQL} AND {IN_PROJECTS_SQL.format("p.slug")} AND {IN_ENVIRONMENT_SQL}
 """
 
 _UNPROTECTED_SQL: Final = f"""
@@ -122,16 +142,17 @@ WHERE {IN_PERIOD_SQL.format("cr.requested_at")} AND {IN_PROJECTS_SQL.format("p.s
 
 _ACCESS_REVIEWED_SQL: Final = f"""
 SELECT 'project' AS about, p.slug AS id, p.slug AS label, p.created_at AS at,
-    p.created_at > least(coalesce(%(until)s::timestamptz, 'infinity'), clock_timestamp())
-        - interval '{MAX_ACCESS_REVIEW_AGE_DAYS} days'
-    OR EXISTS (SELECT FROM audit_event e WHERE e.project = p.slug
+    CASE WHEN EXISTS (SELECT FROM audit_event e WHERE e.project = p.slug
         AND e.type = 'releases.access_review_signed'
-        AND e.recorded_at < coalesce(%(until)s::timestamptz, 'infinity')
-        AND e.recorded_at > least(coalesce(%(until)s::timestamptz, 'infinity'), clock_timestamp())
-            - interval '{MAX_ACCESS_REVIEW_AGE_DAYS} days') AS holds,
-    'No access review was signed in the last {MAX_ACCESS_REVIEW_AGE_DAYS} days.' AS why,
+        AND e.recorded_at < {PERIOD_END_SQL} AND e.recorded_at > oldest) THEN true
+        WHEN p.created_at <= oldest THEN false END AS holds,
+    CASE WHEN p.created_at > oldest THEN 'The first access review has not been signed. It is not overdue.'
+        ELSE 'No access review was signed in the last {MAX_ACCESS_REVIEW_AGE_DAYS} days.' END AS why,
     1::bigint AS cases
-FROM catalog_project p WHERE {IN_PROJECTS_SQL.format("p.slug")}
+FROM catalog_project p, LATERAL (SELECT least({PERIOD_END_SQL}, p.archived_at, statement_timestamp())
+    - interval '{MAX_ACCESS_REVIEW_AGE_DAYS} days' AS oldest) review
+WHERE {IN_PROJECTS_SQL.format("p.slug")} AND p.created_at < {PERIOD_END_SQL}
+    AND coalesce(p.archived_at, 'infinity') >= {PERIOD_START_SQL}
 """
 
 SOURCE: Final = ControlCheckGroup(

@@ -16,7 +16,8 @@ controls:
   - id: CC6.3
     title: Role-based access and separation of duties
     asks: Access is role-based, follows least privilege, separates conflicting duties and is reviewed regularly.
-    shown_by: [access-reviewed, roles-given-by-others, requester-did-not-sign, makers-did-not-sign, token-issuers-approved, policies-activated-by-others]
+    population: [production-changes-approved]
+    shown_by: [access-reviewed, roles-given-by-others, requester-did-not-sign, makers-did-not-sign, token-issuers-approved, policies-activated-by-others, production-changes-approved]
   - id: CC6.4
     title: Physical access
     asks: Only authorized personnel can enter the facilities that host the systems.
@@ -29,6 +30,7 @@ controls:
   - id: CC7.2
     title: Anomaly monitoring
     asks: Failures and unauthorized attempts are recorded and reviewed.
+    population: [log-verified]
     shown_by: [refusals-recorded, log-verified, alarms-answered]
   - id: CC7.3
     title: Evaluation of security events
@@ -47,6 +49,7 @@ controls:
   - id: CC8.1
     title: Change management
     asks: Every change to software, models or configuration is requested, tested, independently approved before deployment, and recorded in a complete list of changes.
+    population: [production-changes-approved]
     shown_by:
       - reasons-given
       - approved-before-deployment
@@ -67,3 +70,4 @@ controls:
       - policies-activated-by-event
       - log-sealed
       - log-verified
+    left_to: The owners of systems that Gatehouse neither deploys to nor watches, such as databases and feature flags, must list their changes. The Git administrator must provide the branch protection settings.

@@ -7,6 +7,7 @@ controls:
   - id: 6.5.1
     title: Production change procedures
     asks: Each change has a reason, a security impact assessment, an approval, tests and a rollback procedure.
+    population: [production-changes-approved]
     shown_by: [reasons-given, approved-before-deployment, production-changes-approved, standard-changes, unprotected-production, makers-did-not-sign, token-issuers-approved, gates-let-through, gates-not-applicable, evidence-attached, outcomes-recorded]
   - id: 6.5.2
     title: Compliance confirmation after significant changes
@@ -20,7 +21,8 @@ controls:
   - id: 6.5.4
     title: Only reviewed and approved changes are deployed
     asks: Duties are separated between pre-production and production, so that no one can deploy a change alone.
-    shown_by: [requester-did-not-sign, makers-did-not-sign, token-issuers-approved, tried-before-production, digests-compared]
+    population: [production-changes-approved]
+    shown_by: [requester-did-not-sign, makers-did-not-sign, token-issuers-approved, tried-before-production, digests-compared, production-changes-approved]
   - id: 6.5.5
     title: No live card numbers in pre-production
     asks: Live account numbers are not used in test environments unless those are protected like production.
@@ -36,14 +38,17 @@ controls:
   - id: 10.2.1
     title: Audit logging
     asks: User and administrator actions, denied attempts, and changes to accounts and privileges are logged.
-    shown_by: [roles-recorded, refusals-recorded, signatures-complete, policies-activated-by-event]
+    population: [log-sealed]
+    shown_by: [roles-recorded, refusals-recorded, signatures-complete, policies-activated-by-event, log-sealed]
   - id: 10.2.2
     title: Audit log details
     asks: Each entry records the actor, event type, time, outcome, source and affected object.
+    population: [signatures-complete]
     shown_by: [refusals-recorded, signatures-complete]
   - id: "10.3"
     title: Audit log protection
     asks: The log cannot be changed or destroyed without detection, and the data needed for detection is stored elsewhere.
+    population: [log-verified, log-witnessed]
     shown_by: [log-sealed, log-verified, log-witnessed]
   - id: "10.4"
     title: Audit log review
@@ -57,5 +62,6 @@ controls:
   - id: "10.6"
     title: Clock synchronization
     asks: All clocks use the same time source.
-    shown_by: [alarms-answered]
+    population: [log-witnessed]
+    shown_by: [alarms-answered, log-witnessed]
     left_to: The infrastructure operator must provide evidence for time synchronization.

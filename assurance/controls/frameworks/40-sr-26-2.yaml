@@ -12,7 +12,8 @@ controls:
   - id: materiality
     title: Oversight based on materiality
     asks: A model's potential impact determines how closely it is reviewed.
-    shown_by: [environments-governed, bound-to-what-was-signed]
+    population: [models-inventoried, bound-to-what-was-signed]
+    shown_by: [environments-governed, bound-to-what-was-signed, models-inventoried]
     left_to: Your model risk function must assess materiality. Gatehouse applies the resulting policy.
   - id: testing
     title: Model testing before use
@@ -25,6 +26,7 @@ controls:
   - id: change
     title: Model change control
     asks: A new model version is approved before use, and the deployed version matches the approved one.
+    population: [models-changed-by-request]
     shown_by: [approved-before-deployment, production-changes-approved, standard-changes, unprotected-production, bound-to-what-was-signed, outcomes-recorded, models-changed-by-request]
   - id: monitoring
     title: Ongoing monitoring
@@ -34,4 +36,5 @@ controls:
   - id: governance
     title: Governance and documentation
     asks: Policies exist, have accountable owners, and decisions are documented so that others can review them.
-    shown_by: [policies-activated-by-event, policies-activated-by-others, access-reviewed, log-verified]
+    population: [environments-governed]
+    shown_by: [policies-activated-by-event, policies-activated-by-others, access-reviewed, log-verified, environments-governed]

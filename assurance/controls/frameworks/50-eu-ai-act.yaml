@@ -7,6 +7,7 @@ controls:
   - id: Art.9
     title: Lifecycle risk management
     asks: Risks are identified, assessed and mitigated, and the system is tested against predefined metrics.
+    population: [models-measured]
     shown_by: [gates-let-through, gates-not-applicable, models-measured, bound-to-what-was-signed]
     left_to: The provider must maintain the risk register, including residual risks.
   - id: Art.10
@@ -32,6 +33,7 @@ controls:
   - id: Art.14
     title: Human oversight
     asks: Competent people can understand, override and stop the system.
+    population: [models-validated]
     shown_by: [signed-by-people, models-validated]
     left_to: The deployer must provide evidence for oversight during operation.
   - id: Art.15
@@ -45,6 +47,7 @@ controls:
   - id: Art.17
     title: Quality management system
     asks: Written procedures cover changes, accountability, and testing before, during and after development.
+    population: [models-changed-by-request]
     shown_by: [environments-governed, policies-activated-by-event, approved-before-deployment, production-changes-approved, standard-changes, unprotected-production, evidence-attached, models-changed-by-request]
     left_to: The provider must supply the rest of the quality management system.
   - id: Art.18
@@ -54,5 +57,6 @@ controls:
   - id: Art.19
     title: Six-month log retention
     asks: Automatically generated logs are retained as long as their purpose requires, and for at least six months.
+    population: [log-verified]
     shown_by: [log-sealed, log-verified]
     left_to: The system's own logs are stored where the system runs, outside Gatehouse.

@@ -25,14 +25,17 @@ controls:
   - id: 11.10(e)
     title: Audit trail
     asks: User actions are recorded automatically with a timestamp, without obscuring earlier records.
+    population: [log-verified]
     shown_by: [log-sealed, log-verified, outcomes-recorded]
   - id: 11.10(f)
     title: Enforced sequence of steps
     asks: The system enforces the permitted sequence of steps.
+    population: [production-changes-approved]
     shown_by: [approved-before-deployment, production-changes-approved, standard-changes, unprotected-production, signed-before-deployment]
   - id: 11.10(g)
     title: Authority checks
     asks: Only authorized individuals can sign, change records or perform operations.
+    population: [signed-by-people]
     shown_by: [refusals-recorded, signed-by-people, access-reviewed]
   - id: 11.10(i)
     title: Training
@@ -63,5 +66,6 @@ controls:
   - id: "11.300"
     title: Username and password controls
     asks: Credentials are unique, checked periodically, and disabled if they are lost.
+    population: [tokens-run-out]
     shown_by: [leavers-hold-nothing, tokens-run-out]
     left_to: The identity provider's administrator must provide evidence for its password rules.

@@ -16,14 +16,17 @@ controls:
   - id: Art.9(4)(c)
     title: Least privilege
     asks: Access is limited to what legitimate functions require, and is managed and reviewed.
+    population: [access-reviewed]
     shown_by: [roles-recorded, roles-given-by-others, leavers-hold-nothing, machines-sign-nothing, access-reviewed]
   - id: Art.9(4)(e)
     title: Change management
     asks: Changes are recorded, tested, assessed, approved, implemented and verified in a controlled manner.
+    population: [production-changes-approved]
     shown_by: [reasons-given, approved-before-deployment, production-changes-approved, standard-changes, unprotected-production, makers-did-not-sign, token-issuers-approved, gates-let-through, gates-not-applicable, evidence-attached, tried-before-production, outcomes-recorded, digests-compared]
   - id: Art.10
     title: Anomaly detection
     asks: Mechanisms to detect anomalies are in place and are tested.
+    population: [log-verified]
     shown_by: [refusals-recorded, alarms-answered, log-verified]
     left_to: The infrastructure operator must provide evidence for detection on networks and hosts.
   - id: Art.12
@@ -41,11 +44,13 @@ controls:
   - id: RTS-12
     title: Logging
     asks: Events are logged in sufficient detail, and logs are protected against tampering, deletion and unauthorized access.
+    population: [log-verified]
     shown_by: [log-sealed, log-verified, log-witnessed, refusals-recorded]
   - id: RTS-17
     title: Change management procedures
     asks: Approvers are independent of requesters and implementers. Procedures cover testing, rollback and emergency changes.
-    shown_by: [requester-did-not-sign, makers-did-not-sign, token-issuers-approved, policies-activated-by-others, gates-let-through, gates-not-applicable, emergencies-reviewed]
+    population: [production-changes-approved]
+    shown_by: [requester-did-not-sign, makers-did-not-sign, token-issuers-approved, policies-activated-by-others, gates-let-through, gates-not-applicable, emergencies-reviewed, production-changes-approved]
   - id: RTS-21
     title: Access control procedures
     asks: Access is based on need, duties are separated, and access is reviewed at least yearly, or every six months for critical systems.

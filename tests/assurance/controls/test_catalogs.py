@@ -27,7 +27,16 @@ def write_catalog(tmp_path, document):
 
 def test_built_in_catalogs_load():
     keys = [framework.key for framework in get_frameworks()]
-    assert keys == ["soc2", "iso27001", "pci-dss", "sr-26-2", "eu-ai-act", "21-cfr-11", "dora"]
+    assert keys == [
+        "soc2",
+        "iso27001",
+        "pci-dss",
+        "sr-26-2",
+        "eu-ai-act",
+        "21-cfr-11",
+        "dora",
+        "sox-itgc",
+    ]
     assert find_control("soc2/CC8.1").checks
     assert find_control("iso27001/A.8.32")
     assert find_control("eu-ai-act/Art.19")
@@ -69,8 +78,12 @@ def test_custom_catalog_loads(tmp_path):
         ),
         ({"controls": [VALID_CATALOG["controls"][0]] * 2}, "H1 more than once"),
         ({"controls": [{**VALID_CATALOG["controls"][0], "id": "a/b"}]}, "does not match"),
+        (
+            {"controls": [{**VALID_CATALOG["controls"][0], "population": ["log-sealed"]}]},
+            "must be in shown_by",
+        ),
     ],
-    ids=["schema", "empty", "unknown", "key", "bare", "check", "twice", "slash"],
+    ids=["schema", "empty", "unknown", "key", "bare", "check", "twice", "slash", "population"],
 )
 def test_invalid_catalog_error_names_the_problem(tmp_path, change, message):
     with pytest.raises(InvalidControlCatalog, match=message):
