@@ -26,6 +26,7 @@ from assurance.packs.scope import (
     PackScope,
 )
 from catalog.access.audit_log_readers import get_audit_scope
+from catalog.models import Tier
 
 _MAX_BIGINT: Final = 2**63 - 1
 
@@ -60,6 +61,12 @@ class NewPackSerializer(RejectUnknownFieldsSerializer):
         max_length=63,
         help_text="An environment name in the project.",
     )
+    tier = serializers.ChoiceField(
+        Tier.choices,
+        required=False,
+        allow_null=True,
+        help_text="An environment tier, in the project or across all projects.",
+    )
     change_requests = serializers.ListField(
         child=_ChangeNumberField(),
         required=False,
@@ -68,7 +75,9 @@ class NewPackSerializer(RejectUnknownFieldsSerializer):
         max_length=MAX_CHANGE_REQUESTS,
     )
     since = serializers.DateTimeField(required=False, allow_null=True, help_text="Inclusive.")
-    until = serializers.DateTimeField(required=False, allow_null=True, help_text="Exclusive.")
+    until = serializers.DateTimeField(
+        required=False, allow_null=True, help_text="Exclusive. A date means the start of that day."
+    )
     control = serializers.CharField(
         required=False,
         allow_null=True,
@@ -241,6 +250,7 @@ def _build_scope(payload: Mapping[str, Any]) -> PackScope:
 
     return PackScope(
         project=payload.get("project"),
+        tier=payload.get("tier"),
         model=payload.get("model"),
         environment=payload.get("environment"),
         change_requests=numbers("change_requests"),

@@ -31,6 +31,10 @@ class ControlStatus(StrEnum):
     NOT_COVERED = "not_covered"
     """Gatehouse has no checks for this control."""
 
+    @property
+    def label(self) -> str:
+        return "Not shown" if self is ControlStatus.NOTHING else self.replace("_", " ").capitalize()
+
 
 @dataclass(frozen=True, kw_only=True)
 class CheckException:

@@ -28,10 +28,10 @@ from assurance.log.subject_urls import get_object_url
 from catalog.access.audit_log_readers import AuditScope, get_request_audit_scope
 
 CONTROL_BADGES: Final = {
-    ControlStatus.MET: ("Met", "good", "circle-check"),
-    ControlStatus.EXCEPTIONS: ("Exceptions", "bad", "alert-octagon"),
-    ControlStatus.NOTHING: ("Not shown", "neutral", "circle-dashed"),
-    ControlStatus.NOT_COVERED: ("Not covered", "unknown", "circle-off"),
+    ControlStatus.MET: (ControlStatus.MET.label, "good", "circle-check"),
+    ControlStatus.EXCEPTIONS: (ControlStatus.EXCEPTIONS.label, "bad", "alert-octagon"),
+    ControlStatus.NOTHING: (ControlStatus.NOTHING.label, "neutral", "circle-dashed"),
+    ControlStatus.NOT_COVERED: (ControlStatus.NOT_COVERED.label, "unknown", "circle-off"),
 }
 FILTER_FIELDS: Final = ("project", "tier", "environment", "since", "until")
 

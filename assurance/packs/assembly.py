@@ -9,6 +9,7 @@ from typing import IO, Any, Final
 import orjson
 from django.conf import settings
 
+from assurance.packs.change_report import add_change_report, load_sample_rows
 from assurance.packs.checkpointed_log import CheckpointedLog, load_checkpointed_log
 from assurance.packs.completeness import CompletenessStatement
 from assurance.packs.control import add_control_to_pack
@@ -18,6 +19,7 @@ from assurance.packs.formats.cyclonedx import build_cyclonedx_declarations
 from assurance.packs.formats.oscal import OscalFinding, OscalInputs, build_assessment_results
 from assurance.packs.html_viewer import render_pack_viewer
 from assurance.packs.lists import SOURCES
+from assurance.packs.lists.people import PEOPLE_POPULATION
 from assurance.packs.manifest_diffs import add_manifest_diffs
 from assurance.packs.model_record.files import ModelRecord, add_model_record
 from assurance.packs.models import Pack
@@ -28,6 +30,7 @@ from assurance.packs.readme import render_pack_readme
 from assurance.packs.report import render_pack_report
 from assurance.packs.samples import SampledChange, add_sample, get_sample_streams, select_samples
 from assurance.packs.scope import PackMode, PackScope
+from assurance.packs.scope_changes import list_scope_changes
 from assurance.packs.signing_key import PackSigningKey
 from assurance.packs.snapshot import DatabaseSnapshot
 from assurance.packs.timestamps import (
@@ -98,8 +101,9 @@ class PackAssembler:
     def _fill(
         self, archive: PackZipArchive, log: CheckpointedLog
     ) -> tuple[int, list[SampledChange]]:
-        scope, sources = self.pack.parsed_scope, SOURCES
-        parameters = {**scope.parameters, "size": log.size}
+        scope, sources = list_scope_changes(self.pack.parsed_scope, self.snapshot), SOURCES
+        at = self.snapshot.one(_REQUEST_TIME_SQL, {"event": self._request})
+        parameters = {**scope.parameters, "size": log.size, "at": at}
         self.progress.step("Find entries", 1)
         indexes = find_indexes_in_scope(self.snapshot, scope, sources, log.size)
         log.add_checkpoint(archive)
@@ -113,11 +117,13 @@ class PackAssembler:
         statement = CompletenessStatement()
         self._add_entries(archive, log, indexes, statement)
         self._add_lists(archive, sources, parameters, statement, scope)
-        samples = self._add_samples(archive, sources, log, scope)
+        samples = self._add_samples(archive, sources, log, scope, statement)
+        statement.add_population(
+            archive, self.snapshot, PEOPLE_POPULATION, {"people": list(statement.people)}
+        )
         if scope.model:
             self.progress.step("Export model record", 1)
-            at = self.snapshot.one(_REQUEST_TIME_SQL, {"event": self._request})
-            self.model = add_model_record(archive, self.snapshot, {**parameters, "at": at})
+            self.model = add_model_record(archive, self.snapshot, parameters)
         self._add_reports(archive, log, scope, statement, samples, stamped)
         return len(indexes), samples
 
@@ -142,6 +148,9 @@ class PackAssembler:
     ) -> None:
         populations = [population for source in sources for population in source.populations]
         self.progress.step("Export lists", len(populations))
+        add_change_report(
+            archive, self.snapshot, statement, scope, parameters["at"], lambda: self.progress.at(0)
+        )
         for number, population in enumerate(populations, 1):
             statement.add_population(archive, self.snapshot, population, parameters)
             self.progress.at(number)
@@ -156,12 +165,14 @@ class PackAssembler:
         sources: Sequence[PopulationSource],
         log: CheckpointedLog,
         scope: PackScope,
+        statement: CompletenessStatement,
     ) -> list[SampledChange]:
         numbers = self._find_sealed_changes(sources, scope, log.size)
         chosen = select_samples(numbers, scope, log.checkpoint.root)
         self.progress.step("Add samples", len(chosen))
         streams = get_sample_streams(self.snapshot, sources, chosen, scope)
         diffs = add_manifest_diffs(archive, self.snapshot, chosen, log.size)
+        rows = load_sample_rows(self.snapshot, statement, chosen)
         samples = []
         for at, number in enumerate(chosen, 1):
             samples.append(
@@ -169,7 +180,7 @@ class PackAssembler:
                     archive,
                     self.snapshot,
                     log,
-                    number,
+                    rows[number],
                     streams[number],
                     diffs=diffs.get(number, {}),
                 )
@@ -208,7 +219,10 @@ class PackAssembler:
         self._add_standard_formats(archive, metadata, seed, statement, samples)
         self.progress.at(1)
         archive.add(
-            "README.txt", render_pack_readme(scope, log, self.key, metadata["time_stamps"]).encode()
+            "README.txt",
+            render_pack_readme(
+                scope, log, self.key, statement.changes, metadata["time_stamps"]
+            ).encode(),
         )
         archive.add(
             "report.pdf", render_pack_report(metadata, scope, statement, samples, self.model)

@@ -10,7 +10,9 @@ from typing import Any, Final
 import orjson
 
 from assurance.csv_text import build_csv, format_csv_row
+from assurance.packs.change_summary import CHANGE_REPORT_PATH, ChangeSummary
 from assurance.packs.lists import get_column_descriptions
+from assurance.packs.lists.references import PEOPLE, get_references
 from assurance.packs.population import POPULATION_SQL_PARAMETERS, AuditPopulation, PopulationSource
 from assurance.packs.samples import TIMELINE_COLUMNS
 from assurance.packs.scope import PackScope
@@ -21,7 +23,7 @@ from audit.entries.timestamps import format_utc
 VERSION: Final = "gatehouse.ipe/v1"
 _CHUNK: Final = 500
 _COMPARED: Final = ("check", "expected", "actual", "result")
-_COLUMNS: Final = ("file", "place", "column", "meaning")
+_COLUMNS: Final = ("file", "place", "column", "meaning", "references")
 
 
 @dataclass(frozen=True)
@@ -80,6 +82,9 @@ class CompletenessStatement:
     compared: list[CountComparison] = field(default_factory=list)
     control: Mapping[str, Any] | None = None
     """The content of ``control.json``, if the pack covers a control."""
+    changes: ChangeSummary = field(default_factory=ChangeSummary)
+    people: set[str] = field(default_factory=set)
+    """The pseudonyms that the files refer to."""
     _meanings: Mapping[str, str] = field(default_factory=get_column_descriptions)
 
     def describe_columns(
@@ -105,7 +110,10 @@ class CompletenessStatement:
         ):
             out.write(format_csv_row(columns).encode())
             batch: list[str] = []
+            people = [at for at, name in enumerate(columns) if get_references(path, name) == PEOPLE]
             for row in rows:
+                for at in people:
+                    self.people.update((row[at] or "").split())
                 batch.append(format_csv_row(row))
                 number += 1
                 if len(batch) == _CHUNK:
@@ -138,8 +146,14 @@ class CompletenessStatement:
 
     @property
     def in_reading_order(self) -> list[PackFile]:
-        """The files in display order: lists first, then event files."""
-        return sorted(self.files, key=lambda item: not item.path.startswith("population/"))
+        """The files in display order: the change report, the lists, the event files."""
+        return sorted(
+            self.files,
+            key=lambda item: (
+                item.path != CHANGE_REPORT_PATH,
+                not item.path.startswith("population/"),
+            ),
+        )
 
     @property
     def exceptions(self) -> list[CountComparison]:
@@ -160,7 +174,7 @@ class CompletenessStatement:
         tables["population/columns.csv"] = self.describe_columns(_COLUMNS)
         tables["samples/*/timeline.csv"] = self.describe_columns(TIMELINE_COLUMNS)
         column_rows = [
-            (path, number, name, meaning)
+            (path, number, name, meaning, get_references(path, name))
             for path in sorted(tables)
             for number, (name, meaning) in enumerate(tables[path].items(), 1)
         ]
@@ -173,7 +187,11 @@ class CompletenessStatement:
         content = {
             "statement": VERSION,
             **metadata,
-            "parameters": {**values, "size": metadata["log"]["size"]},
+            "parameters": {
+                **values,
+                "at": metadata["requested_at"],
+                "size": metadata["log"]["size"],
+            },
             "files": [file.document for file in sorted(self.files, key=lambda item: item.path)],
             "reconciliation": [item.document for item in self.compared],
         }

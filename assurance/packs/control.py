@@ -1,18 +1,25 @@
 """Add a control to a pack: its requirement, its check results and every checked record."""
 
+from collections.abc import Mapping
 from typing import Any, Final
 
 import orjson
 
 from assurance.controls.catalog import find_control, get_frameworks
 from assurance.controls.checks import build_check_rows_sql
-from assurance.controls.evaluation import ControlResult, build_checks_sql, parse_check_rows
+from assurance.controls.evaluation import (
+    ControlResult,
+    ControlStatus,
+    build_checks_sql,
+    parse_check_rows,
+)
 from assurance.packs.completeness import CompletenessStatement
 from assurance.packs.errors import PackBuildError
 from assurance.packs.population import AuditPopulation
 from assurance.packs.scope import PackScope
 from assurance.packs.snapshot import DatabaseSnapshot
 from assurance.packs.zip_file import PackZipArchive
+from assurance.rules.check import IN_PERIOD_SQL
 
 _COLUMNS: Final = {
     "about": "Type of the checked record",
@@ -28,7 +35,11 @@ _COLUMNS: Final = {
         "Number of cases that the row represents: usually 1, more in aggregated rows, 0 in an "
         "informational list"
     ),
+    "change_request": "The record's change request, if the pack lists it",
 }
+_CHANGE_REQUEST_SQL: Final = f"""CASE WHEN about = 'change-request' AND {IN_PERIOD_SQL.format("at")}
+    AND (%(numbers)s::bigint[] IS NULL OR id = ANY(%(numbers)s::bigint[]::text[]))
+    THEN label END AS change_request"""
 
 
 def add_control_to_pack(
@@ -62,7 +73,7 @@ def add_control_to_pack(
                 name=f"check-{check.name}",
                 title=check.title,
                 source=tuple(check.source),
-                sql=build_check_rows_sql(check),
+                sql=build_check_rows_sql(check, _CHANGE_REQUEST_SQL),
                 columns=_COLUMNS,
             )
             statement.add_population(archive, snapshot, population, parameters)
@@ -94,6 +105,30 @@ def _serialize_control(control_result: ControlResult) -> dict[str, Any]:
                 **({"listed_count": result.listed_count} if result.check.informational else {}),
             }
             for result in control_result.results
+        ],
+    }
+
+
+def describe_control(control: Mapping[str, Any] | None) -> dict[str, Any] | None:
+    """Return the content of ``control.json`` as text for the PDF and the viewer."""
+    if control is None:
+        return None
+    return {
+        "title": f"{control['framework']} {control['control'].partition('/')[2]}: {control['title']}",
+        "asks": control["asks"],
+        "status": " ".join(
+            [f"Status: {ControlStatus(control['standing']).label}.", *control["missing"]]
+        ),
+        "left_to": control["left_to"],
+        "header": ["Check", "Record type", "Cases", "Exceptions", "Not shown"],
+        "checks": [
+            [item["title"], item["counted"], str(item["listed_count"]), "for review", ""]
+            if "listed_count" in item
+            else [
+                str(item[name])
+                for name in ("title", "counted", "cases", "exceptions", "not_shown_count")
+            ]
+            for item in control["checks"]
         ],
     }
 

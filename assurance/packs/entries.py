@@ -10,6 +10,7 @@ import orjson
 from assurance.packs.errors import PackBuildError
 from assurance.packs.lists.log import IN_PERIOD_SQL
 from assurance.packs.lists.model_record import MODEL_STREAMS_SQL
+from assurance.packs.lists.releases import CONTENT_STREAMS_SQL
 from assurance.packs.population import PopulationSource
 from assurance.packs.scope import PackScope
 from assurance.packs.snapshot import DatabaseSnapshot
@@ -42,6 +43,7 @@ def find_indexes_in_scope(
         for source in sources
         if source.streams
     )
+    streams += f" UNION ALL {CONTENT_STREAMS_SQL}"
     if scope.model:
         streams += f" UNION ALL {MODEL_STREAMS_SQL}"
     other_events = (
@@ -50,7 +52,7 @@ def find_indexes_in_scope(
         else "false"
     )
     sql = f"""
-        WITH streams AS MATERIALIZED (SELECT DISTINCT stream FROM ({streams or "SELECT ''"}) s (stream))
+        WITH streams AS MATERIALIZED (SELECT DISTINCT stream FROM ({streams}) s (stream))
         SELECT l.idx FROM audit_event e JOIN audit_leaf l ON l.event_id = e.id
         WHERE l.idx < %(size)s AND (e.stream IN (SELECT stream FROM streams) OR {other_events})
         ORDER BY l.idx

@@ -15,9 +15,10 @@ from assurance.packs.scope import (
 )
 from audit.days import DayField, end_of_day, start_of_day
 from catalog.access.audit_log_readers import AuditScope
+from catalog.models import Tier
 
 _NUMBERS: Final = re.compile(r"\s*(?:CR-)?([0-9]{1,18})\s*", re.IGNORECASE)
-_MAIN_FIELDS: Final = ("project", "since", "until")
+_MAIN_FIELDS: Final = ("project", "tier", "since", "until")
 _MODES: Final = (
     (PackMode.PART, "Entries in scope, with proofs"),
     (PackMode.FULL, "Full audit log, so that the lists can be recomputed"),
@@ -59,6 +60,9 @@ class NewPackForm(forms.Form):
     """The scope of a pack."""
 
     project = forms.ChoiceField(label="Project", required=False)
+    tier = forms.ChoiceField(
+        label="Tier", required=False, choices=[("", "All tiers"), *Tier.choices]
+    )
     model = forms.CharField(
         label="Model",
         required=False,
@@ -137,6 +141,7 @@ class NewPackForm(forms.Form):
         until = cleaned["until"]
         return PackScope(
             project=cleaned["project"] or None,
+            tier=cleaned["tier"] or None,
             model=cleaned["model"] or None,
             environment=cleaned["environment"] or None,
             change_requests=cleaned["change_requests"],

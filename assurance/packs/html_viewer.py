@@ -10,6 +10,7 @@ import orjson
 
 from assurance.packs.checkpointed_log import CheckpointedLog
 from assurance.packs.completeness import CompletenessStatement
+from assurance.packs.control import describe_control
 from assurance.packs.samples import SampledChange
 from assurance.packs.scope import PackScope
 from assurance.packs.timestamps import describe_timestamp
@@ -35,7 +36,8 @@ def render_pack_viewer(
         "checkpoint": bytes(log.note).decode(),
         "keys": [str(key) for key in log.keys],
         "stamps": [describe_timestamp(item) for item in metadata["time_stamps"]],
-        "control": statement.control,
+        "control": describe_control(statement.control),
+        "changes": statement.changes.document,
         "files": [item.document for item in statement.in_reading_order],
         "compared": [item.document for item in statement.compared],
         "samples": [_serialize_sample(sample, log) for sample in samples[:_MAX_SAMPLES]],
@@ -86,6 +88,6 @@ def _serialize_sample(sample: SampledChange, log: CheckpointedLog) -> dict[str, 
         "title": f"{change.label}: {change.release} to {change.environment} in {change.project}",
         "state": change.state,
         "approvedFirst": change.approved_first,
-        "nobodyOwn": change.independently_approved,
+        "facts": sample.facts,
         "events": events,
     }

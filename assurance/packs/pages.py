@@ -24,7 +24,7 @@ MAX_PACKS_SHOWN: Final = 50
 HTMX_STOP_POLLING: Final = 286
 """This status code tells htmx to stop polling."""
 
-PREFILLED_FIELDS: Final = ("project", "model", "environment", "since", "until", "control")
+PREFILLED_FIELDS: Final = ("project", "tier", "model", "environment", "since", "until", "control")
 """The form fields that a link can prefill."""
 
 PACK_BADGES: Final = {

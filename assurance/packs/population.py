@@ -17,13 +17,14 @@ POPULATION_SQL_PARAMETERS: Final = (
     "model",
     "since",
     "until",
+    "at",
     "size",
 )
 """The SQL parameters that lists can use.
 
 They are the project slug, the same as text[], the environment name, the tier, change numbers as
-bigint[], the ID of an inventory record, the period, and the checkpoint size. All but the size
-can be NULL.
+bigint[], the ID of an inventory record, the period, the time of the request and the checkpoint size.
+All but the last two can be NULL.
 """
 
 

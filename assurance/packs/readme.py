@@ -1,8 +1,10 @@
 """The pack's README: its contents, and how to verify it with standard tools."""
 
 from collections.abc import Mapping, Sequence
+from textwrap import fill
 from typing import Any
 
+from assurance.packs.change_summary import ChangeSummary
 from assurance.packs.checkpointed_log import CheckpointedLog
 from assurance.packs.scope import PackMode, PackScope
 from assurance.packs.signing_key import NAMESPACE, PackSigningKey
@@ -18,10 +20,13 @@ EVIDENCE PACK
 
 {sentence}
 
+Start with change_report.csv: every change, with its authors, tests, reviews, approvers and exceptions.
+{changes}
+
 Audit log {origin}, {size} entries, root hash
 {root}
 
-Start with report.pdf, or open index.html to browse and verify the pack offline.
+report.pdf has a summary and the samples. Open index.html to browse and verify the pack offline.
 
 
 VERIFICATION
@@ -61,13 +66,15 @@ VERIFICATION
 CONTENTS
 --------
 
+  change_report.csv     the change report; environments that were not watched are in its last rows
   scope.json            the scope of the pack
   ipe_statement.json    the query and row count of each list, and the reconciliation results
   population/           the lists: change requests, approvals, deployments, releases, evidence, roles,
                         model validations, conditions, failed or denied actions, deployments without
-                        approval and approvals without deployment;
+                        approval and approvals without deployment, gate results, people,
+                        changes made outside Gatehouse and unwatched periods;
                         reconciliation.csv compares the database with the log
-  population/columns.csv   a description of every column
+  population/columns.csv   a description of every column, and the list that it refers to
   model/                only in a model's record: its data as JSON lines, and its validation reports
   samples/CR-…/         sampled changes: entries, proofs, timeline, names, attachments{drawn}
   samples/CR-…/manifest-diffs/   for Helm and GitOps changes, the masked diff that was approved
@@ -80,8 +87,9 @@ CONTENTS
 LIMITATIONS
 -----------
 
-  The pack does not cover activity outside Gatehouse. It proves that no entry was changed, removed
-  or inserted later, but not that each entry was accurate when it was recorded.{part}{unstamped}
+  Changes made outside Gatehouse are listed only where and while Gatehouse was watching.
+  The pack proves that no entry was changed, removed or inserted later, but not that each entry
+  was accurate when it was recorded.{part}{unstamped}
 """
 _TIMESTAMP_STEP = """
 {number}. Verify the trusted timestamp (RFC 3161) with OpenSSL. It states:
@@ -114,12 +122,14 @@ def render_pack_readme(
     scope: PackScope,
     log: CheckpointedLog,
     key: PackSigningKey,
+    changes: ChangeSummary,
     stamps: Sequence[Mapping[str, Any]] = (),
 ) -> str:
     """Render the README. ``stamps`` describes the timestamped checkpoints."""
     full = scope.mode == PackMode.FULL
     return _README_TEMPLATE.format(
         sentence=f"{scope.sentence[0].upper()}{scope.sentence[1:]}.",
+        changes=fill(changes.totals, 100),
         origin=log.checkpoint.origin,
         size=log.size,
         root=log.checkpoint.root.hex(),

@@ -10,6 +10,7 @@ from typing import Any, Final
 import orjson
 
 from assurance.packs.completeness import CompletenessStatement
+from assurance.packs.control import describe_control
 from assurance.packs.model_record.files import ModelRecord
 from assurance.packs.model_record.layout import iter_model_blocks
 from assurance.packs.samples import SampledChange
@@ -32,14 +33,14 @@ _FONT_RANGES: Final = (
 """Code points that the font covers. PDF/A rejects missing glyphs, so others are escaped."""
 
 REPORT_LIMITATIONS: Final = (
-    "The pack does not cover activity outside Gatehouse.",
+    "Changes made outside Gatehouse are listed only where and while Gatehouse was watching.",
     (
         "The log proves that no entry was changed, removed or inserted later, but not that "
         "each entry was accurate when it was recorded."
     ),
     (
-        "The pack does not prove that commit authors did not approve, because their names are "
-        "personal data and are not in the log."
+        "Authors, code reviews and independence come from the Gatehouse database. The log cannot "
+        "prove them, because names are personal data and are not in its entries."
     ),
 )
 PARTIAL_LOG_LIMITATION: Final = (
@@ -155,7 +156,8 @@ def _build_report_data(
             [item.check, str(item.expected), str(item.actual), item.result]
             for item in statement.compared
         ],
-        "control": _format_control(statement.control),
+        "changes": statement.changes.document,
+        "control": describe_control(statement.control),
         "files": [[item.path, item.title, str(item.rows)] for item in statement.in_reading_order],
         "samples_sentence": _describe_sampling(scope, len(samples)),
         "samples": [_format_sample(sample) for sample in samples[:_MAX_SAMPLES]],
@@ -171,22 +173,6 @@ def _build_report_data(
 def _build_timestamp_steps(stamps: Sequence[Mapping[str, Any]]) -> list[tuple[str, str]]:
     title, command = _STAMP_STEP
     return [(title, command.replace("%s", str(stamp["size"]))) for stamp in stamps]
-
-
-def _format_control(control: Mapping[str, Any] | None) -> dict[str, Any] | None:
-    if control is None:
-        return None
-    return {
-        "title": f"{control['framework']} {control['control'].partition('/')[2]}: {control['title']}",
-        "asks": control["asks"],
-        "left_to": control["left_to"],
-        "checks": [
-            [item["title"], item["counted"], str(item["listed_count"]), "for review"]
-            if "listed_count" in item
-            else [item["title"], item["counted"], str(item["cases"]), str(item["exceptions"])]
-            for item in control["checks"]
-        ],
-    }
 
 
 def _describe_sampling(scope: PackScope, number: int) -> str:
@@ -213,7 +199,7 @@ def _format_sample(sample: SampledChange) -> dict[str, Any]:
             ["Content digest", change.content_digest],
             ["Deployed", f"{_format_time(change.deployed_at)} UTC" if change.deployed_at else "no"],
             ["Approved in advance", _format_result(change.approved_first)],
-            ["Independent approval", _format_result(change.independently_approved)],
+            *sample.facts,
         ],
         "signatures": [
             [

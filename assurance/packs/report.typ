@@ -37,6 +37,25 @@
 
 #facts(data.facts)
 
+= Change report
+#data.changes.totals
+#data.changes.order `change_report.csv` has every row and column.
+#for gap in data.changes.unwatched [- #gap
+]
+#if data.changes.rows.len() > 0 {
+  set text(size: 8pt)
+  show regex("[^ ]{22,}"): it => it.text.clusters().chunks(8).map(part => box(part.join())).join()
+  table(
+    columns: (29mm, 1.6fr, 1fr, 1fr, 1fr, auto, auto), inset: 3.5pt,
+    stroke: (x, y) => (top: 0.4pt + luma(190)), fill: (_, y) => if y == 0 { grey },
+    table.header(..data.changes.header.map(strong)),
+    ..data.changes.rows.map(row => {
+      row.cells.map(lines => table.cell(breakable: false, lines.join(linebreak())))
+      if row.remarks != "" { (table.cell(colspan: 7, stroke: (top: none), strong(row.remarks)),) }
+    }).flatten(),
+  )
+}
+
 #if data.model.len() > 0 {
   [Times are in UTC. The folder `model/` has the complete data and the validation reports.]
   outline(title: none, depth: 1)
@@ -62,7 +81,9 @@
   *#data.control.title* #linebreak()
   #data.control.asks
 
-  #rows((1fr, auto, auto, auto), ("Check", "Record type", "Cases", "Exceptions"), data.control.checks)
+  *#data.control.status*
+
+  #text(size: 9pt, rows((2fr, 1fr, auto, auto, auto), data.control.header, data.control.checks))
   #if data.control.left_to != "" [ Not covered by Gatehouse: #data.control.left_to ]
 
   The checked records are in `population/check-….csv`. An auditor must determine whether the control is effective.
@@ -77,7 +98,7 @@
 #rows((1fr, auto, auto, auto), ("Comparison", "Expected", "Actual", "Result"), data.compared)
 
 = Contents
-#rows((auto, 1fr, auto), ("File", "Description", "Rows"), data.files)
+#text(size: 9pt, rows((auto, 1fr, auto), ("File", "Description", "Rows"), data.files))
 
 = Samples
 #data.samples_sentence

@@ -9,6 +9,8 @@ from typing import Any, Final
 import orjson
 
 from assurance.csv_text import build_csv
+from assurance.change_report.row import ReportRow
+from assurance.packs.change_summary import describe_sample
 from assurance.packs.checkpointed_log import CheckpointedLog
 from assurance.packs.entries import iter_sealed_entries
 from assurance.packs.errors import PackBuildError
@@ -50,6 +52,8 @@ class SampledChange:
     disclosed: Mapping[str, Mapping[str, Sequence[str]]]
     omitted: Mapping[str, OmissionReason]
     """The attachments that are not in the pack, by digest."""
+    facts: Sequence[tuple[str, str]] = ()
+    """Labeled values from the change report."""
 
 
 def select_samples(numbers: Sequence[int], scope: PackScope, root: bytes) -> list[int]:
@@ -93,13 +97,13 @@ def add_sample(
     archive: PackZipArchive,
     snapshot: DatabaseSnapshot,
     log: CheckpointedLog,
-    number: int,
+    report_row: ReportRow,
     streams: Sequence[str],
     *,
     diffs: Mapping[str, str],
 ) -> SampledChange:
     """Add a change's files. ``diffs`` has the paths of its manifest diffs by statement digest."""
-    label = f"CR-{number}"
+    label = f"CR-{report_row.change_request}"
     params = {"streams": list(streams), "size": log.size}
     indexes = [row[0] for row in snapshot.all(_OF_STREAMS, params)]
     entries = list(iter_sealed_entries(snapshot, indexes))
@@ -122,7 +126,7 @@ def add_sample(
     omitted = {digest: find_omission_reason(snapshot, digest) for digest in missing}
     if omitted:
         archive.add(f"{base}/omitted_attachments.json", orjson.dumps(omitted))
-    sample = SampledChange(change, entries, disclosed, omitted)
+    sample = SampledChange(change, entries, disclosed, omitted, describe_sample(report_row))
     archive.add(f"{base}/summary.txt", render_sample_summary(sample, diffs).encode())
     return sample
 
@@ -190,7 +194,7 @@ def render_sample_summary(sample: SampledChange, diffs: Mapping[str, str]) -> st
         f"State          {change.state}, {change.last_at}",
         f"Deployed       {change.deployed_at or 'no'}",
         f"Approved first {_format_result(change.approved_first)}",
-        f"Independent    {_format_result(change.independently_approved)}",
+        *(f"{label:<15}{value}" for label, value in sample.facts),
         (
             f"Entries        {change.events} for the change, {len(sample.entries)} including its "
             "release and artifacts"

@@ -9,6 +9,7 @@ from typing import Any, Final, Self
 from assurance.controls.catalog import find_control
 from assurance.packs.errors import PackRequestError
 from audit.entries.timestamps import format_utc
+from catalog.models import Tier
 
 VERSION: Final = "gatehouse.pack-scope/v1"
 MAX_CHANGE_REQUESTS: Final = 10_000
@@ -35,8 +36,9 @@ class PackScope:
         environment: An environment name. Requires a project.
         tier: An environment tier, in one project or across all.
         change_requests: Change request numbers, or None for all with an event in the period.
+            For a tier or a model, the build sets them.
         model: The name of the one model whose record to export. Requires a project.
-        inventory_model: The ID of its inventory record. The request sets this and ``change_requests``.
+        inventory_model: The ID of its inventory record. The request sets it.
         since: The start of the period, inclusive.
         until: The end of the period, exclusive.
         control: A control whose check results to include, such as ``soc2/CC8.1``.
@@ -108,27 +110,34 @@ class PackScope:
             "projects": [self.project] if self.project else None,
             "environment": self.environment,
             "tier": self.tier,
-            "numbers": None if self.change_requests is None else list(self.change_requests),
+            "numbers": None if self.selected_numbers is None else list(self.selected_numbers),
             "model": self.inventory_model,
             "since": self.since,
             "until": self.until,
         }
 
     @property
+    def selected_numbers(self) -> tuple[int, ...] | None:
+        """The change requests that limit the pack. A tier also covers changes without a request."""
+        return None if self.tier else self.change_requests
+
+    @property
     def is_everything(self) -> bool:
-        """Whether the scope is unrestricted by environment and change request."""
-        return self.environment is None and self.change_requests is None
+        """Whether the scope is unrestricted by tier, environment and change request."""
+        return self.tier is None and self.environment is None and self.change_requests is None
 
     @property
     def sentence(self) -> str:
         """A human-readable description of the scope."""
         parts = [f"project {self.project}" if self.project else "all projects"]
+        if self.tier:
+            parts.append(f"{self.tier} tier")
         if self.environment:
             parts.append(f"environment {self.environment}")
         if self.model:
             parts.append(f"model {self.model}")
-        elif self.change_requests is not None:
-            parts.append(_format_numbers(self.change_requests))
+        elif self.selected_numbers is not None:
+            parts.append(_format_numbers(self.selected_numbers))
         if self.since:
             parts.append(f"from {self.since:%Y-%m-%d %H:%M} UTC")
         if self.until:
@@ -146,8 +155,15 @@ class PackScope:
         """
         if self.environment and not self.project:
             raise PackRequestError(
-                "Select a project to filter by environment.", field="environment"
+                "Select a project to filter by environment. To cover all projects, select a tier instead.",
+                field="environment",
             )
+        if self.tier not in (None, *Tier.values):
+            raise PackRequestError(
+                f"The tier must be one of: {', '.join(Tier.values)}.", field="tier"
+            )
+        if self.tier and self.change_requests is not None:
+            raise PackRequestError("Select either a tier or change requests.", field="tier")
         if self.since and self.until and self.since >= self.until:
             raise PackRequestError("The end of the period must be after its start.", field="until")
         if self.control is not None and find_control(self.control) is None:

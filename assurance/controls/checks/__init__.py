@@ -42,10 +42,12 @@ def get_shared_ctes(checks: Sequence[ControlCheck]) -> list[str]:
     ]
 
 
-def build_check_rows_sql(check: ControlCheck) -> str:
+def build_check_rows_sql(check: ControlCheck, *extra_columns: str) -> str:
     """Return standalone SQL that lists all of the check's records in time order."""
     parts = get_shared_ctes([check])
     with_clause = f"WITH {', '.join(parts)}\n" if parts else ""
     reason = "why" if check.informational else "CASE WHEN holds THEN '' ELSE why END AS why"
-    columns = ", ".join(reason if name == "why" else name for name in CHECK_RESULT_COLUMNS)
+    columns = ", ".join(
+        reason if name == "why" else name for name in (*CHECK_RESULT_COLUMNS, *extra_columns)
+    )
     return f'{with_clause}SELECT {columns} FROM ({check.sql}) c ORDER BY at, id COLLATE "C"'

@@ -18,6 +18,7 @@ from assurance.packs.request import request_pack
 from assurance.packs.scope import DEFAULT_SAMPLE_SIZE, PackMode, PackScope
 from audit.recording.log_subject import get_system_actor
 from audit.recording.origin import RequestOrigin, use_request_origin
+from catalog.models import Tier
 
 _CHECKPOINT_TIMEOUT_SECONDS: Final = 60.0
 """Seconds to wait for a signed checkpoint that covers the request."""
@@ -34,6 +35,9 @@ class Command(BaseCommand):
         )
         parser.add_argument("--project", help="limit to this project slug")
         parser.add_argument("--model", help="export the record of this model in the project")
+        parser.add_argument(
+            "--tier", choices=Tier.values, help="limit to environments of this tier"
+        )
         parser.add_argument("--environment", help="limit to this environment")
         parser.add_argument(
             "--change-request", type=_parse_change_number, action="append", metavar="CR-12"
@@ -108,6 +112,7 @@ def _build_scope(options: dict[str, Any]) -> PackScope:
     selected, sampled = options["change_request"], options["sample"]
     return PackScope(
         project=options["project"],
+        tier=options["tier"],
         model=options["model"],
         environment=options["environment"],
         change_requests=tuple(selected) if selected else None,

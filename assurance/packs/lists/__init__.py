@@ -3,7 +3,15 @@
 from collections.abc import Sequence
 from typing import Final
 
-from assurance.packs.lists import catalog, deployments, log, models_registry, releases, validations
+from assurance.packs.lists import (
+    catalog,
+    deployments,
+    log,
+    models_registry,
+    outside_changes,
+    releases,
+    validations,
+)
 from assurance.packs.population import PopulationSource
 
 SOURCES: Final[Sequence[PopulationSource]] = (
@@ -13,6 +21,7 @@ SOURCES: Final[Sequence[PopulationSource]] = (
     releases.SOURCE,
     validations.SOURCE,
     deployments.SOURCE,
+    outside_changes.SOURCE,
 )
 
 

@@ -49,6 +49,10 @@ _COLUMNS: Final = {
     "outcome": "success, failure, denied or error (outcome unknown)",
     "place": "Position of the column, from the left",
     "project": "Project slug; empty if the record has no project",
+    "references": (
+        "Key that the column refers to, as list.column; if there are two, each value is in one of them. "
+        "Spaces separate several values in a cell"
+    ),
     "result": "equal or different",
     "sentence": "Description of the event",
     "stream": "Event stream of the affected object, such as change-request/12",

@@ -9,7 +9,7 @@ from typing import Final
 from assurance.packs.lists.log import SEALED_INDEX_SQL
 from assurance.packs.population import AuditPopulation, PopulationReconciliation, PopulationSource
 from assurance.rules import approved_before_deployment, no_self_approval
-from assurance.rules.environment_filter import CHANGE_IN_ENVIRONMENT_SQL, IN_ENVIRONMENT_SQL
+from assurance.rules.environment_filter import CHANGE_IN_ENVIRONMENT_SQL, HAS_NAME_SQL
 from releases.models.evidence import build_labels_sql
 
 # A change keeps the environment name that its approvers saw.
@@ -41,6 +41,22 @@ chosen AS MATERIALIZED (
         )
 )
 """
+
+# Reports follow the content, so a gate can read one that belongs to another release or label.
+_CONTENT_CTES: Final = f"""{CHANGES_IN_SCOPE_CTE},
+gate_reports AS MATERIALIZED (
+    SELECT v.release_id, v.artifact_version_id FROM releases_evidence v WHERE v.id IN (
+        SELECT g.evidence_id FROM chosen c JOIN releases_gateresult g ON g.change_request_id = c.number)
+), used_releases AS MATERIALIZED (
+    SELECT release_id FROM chosen UNION SELECT release_id FROM gate_reports WHERE release_id IS NOT NULL
+), items AS MATERIALIZED (
+    SELECT DISTINCT artifact_version_id FROM used_releases JOIN releases_releaseitem USING (release_id)
+), used_versions AS MATERIALIZED (
+    SELECT artifact_version_id FROM items
+    UNION SELECT artifact_version_id FROM gate_reports WHERE artifact_version_id IS NOT NULL
+    UNION SELECT artifact_version_id FROM releases_evidence
+    WHERE artifact_version_id IN (SELECT unnest({build_labels_sql("i.artifact_version_id")}) FROM items i)
+)"""
 
 DISPLAY_NAME_SQL: Final = (
     "coalesce(nullif({0}.full_name, ''), nullif(trim({0}.first_name || ' ' || {0}.last_name), ''),"
@@ -113,7 +129,7 @@ SELECT 'CR-' || c.number AS change_request, c.project, c.environment, en.tier,
     (SELECT coalesce(string_agg(u.pseudonym, ' ' ORDER BY u.pseudonym COLLATE "C"), '')
         FROM releases_approval a JOIN catalog_user u ON u.id = a.person_id
         WHERE a.change_request_id = c.number AND a.decision = 'confirmed' AND a.voided_at IS NULL
-    ) AS confirmed_by, cr.report_only
+    ) AS confirmed_by, cr.report_only, 'release/' || r.id AS release_id
 FROM chosen c
     JOIN releases_changerequest cr ON cr.number = c.number
     JOIN catalog_project p ON p.id = cr.project_id
@@ -152,13 +168,12 @@ ORDER BY a.id
 """
 
 _RELEASES: Final = f"""
-WITH {CHANGES_IN_SCOPE_CTE},
-used AS (SELECT DISTINCT release_id FROM chosen)
+WITH {_CONTENT_CTES}
 SELECT p.slug AS project, r.version AS release, r.content_digest, u.pseudonym AS sealed_by,
     {DISPLAY_NAME_SQL.format("u")} AS sealed_by_name, r.sealed_at,
     (SELECT count(*) FROM releases_releaseitem i WHERE i.release_id = r.id) AS items,
-    e.uid AS event, {SEALED_INDEX_SQL} AS leaf_index
-FROM used
+    e.uid AS event, {SEALED_INDEX_SQL} AS leaf_index, 'release/' || r.id AS release_id
+FROM used_releases used
     JOIN releases_release r ON r.id = used.release_id
     JOIN catalog_project p ON p.id = r.project_id
     JOIN catalog_user u ON u.id = r.sealed_by_id
@@ -167,16 +182,31 @@ FROM used
 ORDER BY r.id
 """
 
+_ITEMS: Final = f"""
+WITH {_CONTENT_CTES}
+SELECT 'release/' || i.release_id AS release_id,
+    'artifact-version/' || i.artifact_version_id AS artifact_version_id
+FROM used_releases JOIN releases_releaseitem i USING (release_id) ORDER BY i.id
+"""
+
+_GATE_RESULTS: Final = f"""
+WITH {CHANGES_IN_SCOPE_CTE}
+SELECT 'CR-' || c.number AS change_request, g.name AS gate,
+    'artifact-version/' || i.artifact_version_id AS artifact_version_id,
+    CASE WHEN g.applicable THEN g.outcome ELSE 'not_applicable' END AS outcome,
+    g.evidence_id AS evidence, g.waiver_id AS waiver
+FROM chosen c JOIN releases_gateresult g ON g.change_request_id = c.number
+    LEFT JOIN releases_releaseitem i ON i.id = g.item_id
+ORDER BY c.number, g.position, g.id
+"""
+
 _VERSIONS: Final = f"""
-WITH {CHANGES_IN_SCOPE_CTE},
-used AS (
-    SELECT DISTINCT i.artifact_version_id FROM chosen c
-        JOIN releases_releaseitem i ON i.release_id = c.release_id
-)
+WITH {_CONTENT_CTES}
 SELECT p.slug AS project, a.name AS artifact, a.kind, v.version, v.digest, v.uri, v.repository,
     v.commit, v.build_url, jsonb_array_length(v.authors) AS authors, u.pseudonym AS registered_by,
-    v.registered_at, e.uid AS event, {SEALED_INDEX_SQL} AS leaf_index
-FROM used
+    v.registered_at, e.uid AS event, {SEALED_INDEX_SQL} AS leaf_index,
+    'artifact-version/' || v.id AS artifact_version_id
+FROM used_versions used
     JOIN catalog_artifactversion v ON v.id = used.artifact_version_id
     JOIN catalog_artifact a ON a.id = v.artifact_id
     JOIN catalog_project p ON p.id = a.project_id
@@ -188,12 +218,10 @@ ORDER BY v.id
 """
 
 _EVIDENCE: Final = f"""
-WITH {CHANGES_IN_SCOPE_CTE},
+WITH {_CONTENT_CTES},
 about AS (
-    SELECT DISTINCT release_id, NULL::bigint AS version_id FROM chosen
-    UNION
-    SELECT NULL, unnest({build_labels_sql("i.artifact_version_id")}) FROM chosen c
-        JOIN releases_releaseitem i ON i.release_id = c.release_id
+    SELECT release_id, NULL::bigint AS version_id FROM used_releases
+    UNION ALL SELECT NULL, artifact_version_id FROM used_versions
 )
 SELECT v.id AS evidence, p.slug AS project, v.kind, v.sha256, v.size, v.outcome, v.summary,
     coalesce('release/' || v.release_id, 'artifact-version/' || v.artifact_version_id) AS about,
@@ -219,12 +247,14 @@ used AS (
     UNION
     SELECT g.waiver_id FROM chosen c JOIN releases_gateresult g ON g.change_request_id = c.number
 )
-SELECT w.id AS waiver, 'CR-' || w.change_request_id AS change_request, w.gate,
+SELECT w.id AS waiver, 'CR-' || c.number AS change_request, w.gate,
     a.name || ' ' || v.version AS version, en.name AS environment, w.outcome,
     w.compensating_control <> '' AS compensated, u.pseudonym AS waived_by, w.waived_at, w.expires_at,
-    w.ended_at, (SELECT pseudonym FROM catalog_user WHERE id = w.confirmed_by_id) AS confirmed_by
+    w.ended_at, (SELECT pseudonym FROM catalog_user WHERE id = w.confirmed_by_id) AS confirmed_by,
+    w.change_request_id AS granted_on
 FROM used
     JOIN releases_waiver w ON w.id = used.id
+    LEFT JOIN chosen c ON c.number = w.change_request_id
     JOIN catalog_environment en ON en.id = w.environment_id
     JOIN catalog_user u ON u.id = w.waived_by_id
     LEFT JOIN catalog_artifactversion v ON v.id = w.artifact_version_id
@@ -264,6 +294,11 @@ UNION ALL SELECT c.number, 'inventory-model/' || m.id, false
     WHERE m.id IN (SELECT inventory_model_id FROM releases_validation)
 """
 
+CONTENT_STREAMS_SQL: Final = f"""(WITH {_CONTENT_CTES}
+SELECT 'release/' || release_id FROM used_releases
+UNION ALL SELECT 'artifact-version/' || artifact_version_id FROM used_versions)"""
+"""The streams that prove the listed releases, versions and evidence."""
+
 _IN_PROJECT: Final = "(%(project)s::text IS NULL OR {} = %(project)s)"
 
 _COLUMNS: Final = {
@@ -282,7 +317,8 @@ _COLUMNS: Final = {
     "approver_is_requester": "Y if an approver also requested the change (a violation)",
     "approver_is_sealer": "Y if an approver also created the release (a violation, except in a rollback)",
     "artifact": "Name of the artifact",
-    "authors": "Number of known authors; packs do not include their identities",
+    "artifact_version_id": "Key of the artifact version, which is also its event stream",
+    "authors": "Number of recorded authors; change_report.csv has their names",
     "baselines": "Name, version and digest of each baseline policy that also applied",
     "build_url": "URL of the build",
     "change_request": "Change request number, such as CR-12",
@@ -320,6 +356,7 @@ _COLUMNS: Final = {
     "registered_at": "Time of registration (UTC)",
     "registered_by": "Pseudonym of the registering account",
     "release": "Version of the release",
+    "release_id": "Key of the release, which is also its event stream",
     "repository": "Source repository",
     "requested_at": "Time of the request (UTC)",
     "requested_by": "Pseudonym of the requester",
@@ -400,6 +437,22 @@ SOURCE: Final = PopulationSource(
             },
         ),
         AuditPopulation(
+            name="release_items",
+            title="The artifact versions of each release",
+            source=("releases_releaseitem",),
+            sql=_ITEMS,
+        ),
+        AuditPopulation(
+            name="gate_results",
+            title="Gate results of these change requests",
+            source=("releases_gateresult",),
+            sql=_GATE_RESULTS,
+            columns={
+                "evidence": "ID of the newest report that the gate read",
+                "outcome": "pass, warn, fail, error, inconclusive, waived or not_applicable",
+            },
+        ),
+        AuditPopulation(
             name="waivers",
             title="Gate waivers for these change requests",
             source=("releases_waiver", "releases_gateresult"),
@@ -409,6 +462,8 @@ SOURCE: Final = PopulationSource(
                     "Artifact version that the waiver covers in all requests; empty for this "
                     "request only"
                 ),
+                "change_request": "Change request on which it was granted; empty if that is not in the pack",
+                "granted_on": "Number of that change request, even if it is not in the pack",
                 "outcome": "Result of the gate when it was waived",
             },
         ),
@@ -428,14 +483,14 @@ SOURCE: Final = PopulationSource(
                 AND (%(environment)s::text IS NULL OR facts #>> '{{data,environment}}' IN (
                     SELECT unnest(en.former_names || en.name) FROM catalog_environment en
                     JOIN catalog_project p ON p.id = en.project_id
-                    WHERE p.slug = %(project)s AND {IN_ENVIRONMENT_SQL}))
+                    WHERE p.slug = %(project)s AND {HAS_NAME_SQL}))
                 AND (%(numbers)s::bigint[] IS NULL OR stream IN
                     (SELECT 'change-request/' || n FROM unnest(%(numbers)s::bigint[]) n))""",
             actual=f"""SELECT count(*) FROM releases_changerequest cr
                 JOIN catalog_project p ON p.id = cr.project_id
                 JOIN catalog_environment en ON en.id = cr.environment_id
                 WHERE {_IN_PROJECT.format("p.slug")}
-                AND {CHANGE_IN_ENVIRONMENT_SQL}
+                AND {HAS_NAME_SQL}
                 AND (%(numbers)s::bigint[] IS NULL OR cr.number = ANY(%(numbers)s::bigint[]))""",
         ),
         PopulationReconciliation(

@@ -21,7 +21,8 @@ validated AS (
     WHERE {_IN_PROJECT.format("p.slug")}
         AND v.validated_at < coalesce(%(until)s::timestamptz, 'infinity')
         AND CASE WHEN %(model)s::bigint IS NOT NULL THEN m.id IN ({RECORD_IDS_SQL})
-        ELSE (%(environment)s::text IS NULL AND %(numbers)s::bigint[] IS NULL OR m.artifact_id IN (
+        ELSE (coalesce(%(environment)s::text, %(tier)s::text) IS NULL
+            AND %(numbers)s::bigint[] IS NULL OR m.artifact_id IN (
             SELECT av.artifact_id FROM chosen c
                 JOIN releases_releaseitem i ON i.release_id = c.release_id
                 JOIN catalog_artifactversion av ON av.id = i.artifact_version_id)) END

@@ -1,15 +1,14 @@
-"""Turn a model's name into a scope. It lists the change requests, which every verifier understands."""
+"""Turn a model's name into a scope."""
 
 from dataclasses import replace
 
 from assurance.packs.errors import PackRequestError
-from assurance.packs.scope import MAX_CHANGE_REQUESTS, PackMode, PackScope
+from assurance.packs.scope import PackMode, PackScope
 from models_registry.inventory.models import InventoryModel
-from releases.models import ChangeRequest
 
 
 def resolve_model_scope(scope: PackScope) -> PackScope:
-    """Add the model's record and change requests, if the scope has a model. Check access first.
+    """Add the model's record, if the scope has a model. Check access first.
 
     Raises:
         PackRequestError: The model does not exist, or the scope has other filters.
@@ -18,7 +17,7 @@ def resolve_model_scope(scope: PackScope) -> PackScope:
         return scope
     if not scope.project:
         raise PackRequestError("Select the model's project.", field="project")
-    for name in ("environment", "change_requests", "since", "until", "control"):
+    for name in ("tier", "environment", "change_requests", "since", "until", "control"):
         if getattr(scope, name):
             raise PackRequestError(
                 "A model's record covers its whole history. Leave this field empty.", field=name
@@ -30,13 +29,4 @@ def resolve_model_scope(scope: PackScope) -> PackScope:
         raise PackRequestError(
             f"The inventory of {scope.project} has no model {scope.model!r:.80}.", field="model"
         )
-    changes = ChangeRequest.objects.filter(
-        release__artifact_versions__artifact__inventory_model=record
-    )
-    numbers = tuple(changes.order_by("number").values_list("number", flat=True))
-    if len(numbers) > MAX_CHANGE_REQUESTS:
-        raise PackRequestError(
-            f"The model has more than {MAX_CHANGE_REQUESTS:,} change requests. Export its project instead.",
-            field="model",
-        )
-    return replace(scope, model=record.name, inventory_model=record.pk, change_requests=numbers)
+    return replace(scope, model=record.name, inventory_model=record.pk)

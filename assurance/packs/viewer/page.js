@@ -195,8 +195,9 @@ function formatResult(holds) {
 function showSample(sample) {
   const box = element("details");
   box.append(element("summary", `${sample.title} (${sample.state.replaceAll("_", " ")})`));
-  box.append(element("p", `Approved before deployment: ${formatResult(sample.approvedFirst)}. ` +
-    `Approvers independent of the requester and release creator: ${formatResult(sample.nobodyOwn)}.`));
+  box.append(element("p", `Approved before deployment: ${formatResult(sample.approvedFirst)}.`));
+  const facts = box.appendChild(element("dl"));
+  for (const [name, value] of sample.facts) facts.append(element("dt", name), element("dd", value));
   const list = box.appendChild(element("ol", "", "events"));
   for (const event of sample.events) {
     const entry = JSON.parse(event.raw);
@@ -211,12 +212,18 @@ function showSample(sample) {
 
 function showControl(control) {
   document.getElementById("control").hidden = false;
-  const name = control.control.split("/")[1];
-  document.getElementById("control-title").textContent = `${control.framework} ${name}: ${control.title}`;
+  document.getElementById("control-title").textContent = control.title;
+  document.getElementById("control-status").textContent = control.status;
   document.getElementById("control-asks").textContent = control.asks;
   if (control.left_to) document.getElementById("control-left").textContent = `Not covered by Gatehouse: ${control.left_to}`;
-  table("checks", ["Check", "Record type", "Cases", "Exceptions"],
-    control.checks.map((item) => [item.title, item.counted, item.cases, item.exceptions]));
+  table("checks", control.header, control.checks);
+}
+
+function showChanges(changes) {
+  document.getElementById("changes-totals").textContent = `${changes.totals} ${changes.order}`;
+  document.getElementById("unwatched").append(...changes.unwatched.map((gap) => element("li", gap)));
+  table("changes", [...changes.header, "Exceptions"],
+    changes.rows.map((row) => [...row.cells.map((lines) => lines.join("\n")), row.remarks]));
 }
 
 function show() {
@@ -228,6 +235,7 @@ function show() {
   for (const key of pack.keys) addFact(facts, "Key", key);
   for (const stamp of pack.stamps) addFact(facts, "Timestamp", stamp);
   addFact(facts, "Requested", `${pack.about.requested_at} by ${pack.about.requested_by}`);
+  showChanges(pack.changes);
   if (pack.control) showControl(pack.control);
   table("compared", ["Comparison", "Expected", "Actual", "Result"],
     pack.compared.map((item) => [item.check, item.expected, item.actual, item.result]));

@@ -7,12 +7,19 @@ from audit.verify.src.pack_events import EventChecks
 from audit.verify.src.pack_log import LogChecks
 from audit.verify.src.pack_populations import PopulationChecks
 from audit.verify.src.pack_samples import SampleChecks
+from audit.verify.src.pack_scope import ScopeChecks
 from audit.verify.src.pack_timestamps import TimestampChecks
 from audit.verify.src.report import Check
 
 
 class PackVerifier(
-    LogChecks, TimestampChecks, EventChecks, PopulationChecks, CompletenessChecks, SampleChecks
+    LogChecks,
+    TimestampChecks,
+    EventChecks,
+    PopulationChecks,
+    CompletenessChecks,
+    ScopeChecks,
+    SampleChecks,
 ):
     """Verifies an evidence pack, from its manifest down to its samples."""
 
@@ -34,6 +41,7 @@ class PackVerifier(
             ("lists", self._check_lists),
             ("statement of completeness", self._check_statement),
             ("whole log", self._check_full_log),
+            ("scope list", self._check_scope_list),
             ("samples", self._check_samples),
             ("validation reports", self._check_validation_reports),
         ):

@@ -97,7 +97,7 @@ class CompletenessChecks(PackFiles):
             except CheckFailed as error:
                 self.report.fail("whole log", f"Entry {index}: {error}")
                 continue
-            if change is not None and self.history.is_in_scope(change, self.scope):
+            if change is not None and self.history.is_in_scope(change, self.filters):
                 in_scope.add(f"CR-{change.number}")
         for label in sorted(in_scope - listed):
             self.report.fail(

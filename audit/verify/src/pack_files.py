@@ -8,6 +8,7 @@ import re
 from collections.abc import Iterator
 from contextlib import closing
 from functools import partial
+from textwrap import shorten
 from typing import Any
 
 from audit.verify.src.checkpoints import TrustRoots
@@ -48,6 +49,8 @@ class PackFiles:
         self.stamps: dict[int, tuple[str, str]] = {}
         self.tree: Tree | None = None
         self.scope: dict[str, Any] = {}
+        self.filters: dict[str, Any] = {}
+        """The scope with its change requests as a set, because a tier can have many."""
         self.history = HistoryReplay(report)
         self.lines: dict[str, int] = {}
         self.cells: dict[tuple[str, str], str] = {}
@@ -115,10 +118,20 @@ class PackFiles:
         if not isinstance(scope, dict) or scope.get("scope") != "gatehouse.pack-scope/v1":
             raise CheckFailed("scope.json has an unsupported version.")
         self.scope = scope
+        numbers = scope.get("change_requests")
+        self.filters = {**scope, "change_requests": None if numbers is None else set(numbers)}
         self.history.period = self._period()
         parts = [
-            f"{name.replace('_', ' ')} {scope[name]}"
-            for name in ("project", "model", "environment", "change_requests", "since", "until")
+            f"{name.replace('_', ' ')} {shorten(str(scope[name]), 600)}"
+            for name in (
+                "project",
+                "model",
+                "tier",
+                "environment",
+                "change_requests",
+                "since",
+                "until",
+            )
             if scope.get(name)
         ]
         self.report.ok("scope", f"The pack's stated scope: {', '.join(parts) or 'everything'}.")

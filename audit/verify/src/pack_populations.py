@@ -24,6 +24,18 @@ FULLY_LOGGED_LISTS = frozenset(
     }
 )
 """Population files for which the pack contains every row's entry."""
+_UNLOGGED_LISTS = tuple(
+    f"population/{name}"
+    for name in (
+        "check-",
+        "gate_results",
+        "outside_changes",
+        "people",
+        "release_items",
+        "unwatched_periods",
+        "waivers",
+    )
+)
 _IMMUTABLE_COLUMNS = (
     "project", "environment", "kind", "release", "content_digest", "requested_by", "requested_at",
     "sealed_by", "first_leaf",
@@ -72,7 +84,7 @@ class PopulationChecks(PackFiles):
             if (
                 number not in listed
                 and change.active
-                and self.history.is_in_scope(change, self.scope)
+                and self.history.is_in_scope(change, self.filters)
             ):
                 self.report.fail(
                     "change requests", f"CR-{number} is in the log but is missing from the list."
@@ -221,7 +233,7 @@ class PopulationChecks(PackFiles):
             if name not in self.unverified_columns:
                 self._compare_list(name)
         for path in self.source.names():
-            if path.startswith("population/check-"):
+            if path.startswith(_UNLOGGED_LISTS):
                 self._note_unverified_columns(path[len("population/") : -len(".csv")], set())
         unverified = [
             f"{name} ({', '.join(columns)})"
@@ -235,7 +247,8 @@ class PopulationChecks(PackFiles):
             )
         self.report.limit(
             "lists",
-            "Derived files (report.pdf, index.html, sample timelines and summaries, and formats/ "
+            "Derived files (change_report.csv, report.pdf, index.html, sample timelines and "
+            "summaries, and formats/ "
             f"except {EVENTS}) are covered by the pack's signature but were not compared with the "
             "entries.",
         )

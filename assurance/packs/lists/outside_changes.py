@@ -1,0 +1,51 @@
+"""The evidence pack lists of changes made outside Gatehouse, and of the times nobody watched for them."""
+
+from typing import Final
+
+from assurance.packs.population import AuditPopulation, PopulationSource
+from assurance.rules.outside_changes import BRIEF_GAP_MINUTES, OUTSIDE_CHANGES_SQL, UNWATCHED_SQL
+
+_OUTSIDE_CHANGES: Final = f"""
+SELECT finding, project, environment, service, kind, sentence, at AS found_at, state, settled_at,
+    (SELECT pseudonym FROM catalog_user WHERE id = settled_by_id) AS settled_by, comment
+FROM ({OUTSIDE_CHANGES_SQL}) outside WHERE %(numbers)s::bigint[] IS NULL ORDER BY finding
+"""
+
+# An open gap ends at the time of the request, so that a rebuild gives the same file.
+_UNWATCHED: Final = f"""
+SELECT project, environment, since, least(until, %(at)s::timestamptz) AS until, reason, is_brief
+FROM ({UNWATCHED_SQL}) gaps WHERE %(numbers)s::bigint[] IS NULL AND since < %(at)s::timestamptz
+ORDER BY project, environment, since
+"""
+
+SOURCE: Final = PopulationSource(
+    populations=(
+        AuditPopulation(
+            name="outside_changes",
+            title="Changes made outside Gatehouse, with their resolutions",
+            source=("models_registry_finding",),
+            sql=_OUTSIDE_CHANGES,
+            columns={
+                "comment": "How the finding was resolved, or why its risk was accepted",
+                "environment": "Affected environment, if any",
+                "kind": "Type of finding",
+                "sentence": "Description of the change",
+                "service": "Affected artifact, workload or model",
+                "state": "open, accepted or settled (resolved)",
+            },
+        ),
+        AuditPopulation(
+            name="unwatched_periods",
+            title="Periods in which such changes could have gone unnoticed",
+            source=("catalog_environment", "deployments_snapshot"),
+            sql=_UNWATCHED,
+            columns={
+                "environment": "Environment that was not watched",
+                "is_brief": f"Y if it ended within {BRIEF_GAP_MINUTES} minutes, so that it affects no control",
+                "reason": "Why the environment was not watched",
+                "since": "Start (UTC)",
+                "until": "End (UTC), at most the time the pack was requested",
+            },
+        ),
+    ),
+)
