@@ -91,6 +91,16 @@ SELECT to_json(row)::text FROM (
 """
 """One JSON object for each deployment in ``ids``."""
 
+REQUESTS_SQL: Final = DEPLOYMENTS_SQL.replace(
+    _CTES["carried"],
+    f"""SELECT d.id AS deployment, cr.state, coalesce(d.started_at, 'infinity') AS at,
+        {deployments.REQUEST_COLUMNS_SQL}
+    FROM releases_changerequest cr JOIN catalog_environment en ON en.id = cr.environment_id
+        LEFT JOIN deployments_deployment d ON d.change_request_id = cr.number
+    WHERE cr.number = ANY(%(ids)s::bigint[])""",
+)
+"""The same for the change requests in ``ids``, whether or not they were deployed."""
+
 PEOPLE_SQL: Final = """
 SELECT id, pseudonym, username, full_name, first_name, last_name FROM catalog_user
 WHERE id = ANY(%(ids)s::bigint[])

@@ -1,7 +1,7 @@
 """Read the rows of a change report, a page at a time."""
 
-from collections.abc import Iterator
-from datetime import datetime
+from collections.abc import Iterator, Sequence
+from datetime import UTC, datetime
 from typing import Any, Final
 
 import orjson
@@ -39,6 +39,16 @@ def load_page(scope: ReportScope, direction: str, key: int | None, limit: int) -
             raise NotFound("This page does not exist. Start again from the report's first page.")
         position = (times[0][0], key)
     return _load_rows(scope, position, limit, fetch_all, is_ascending=direction == "a")
+
+
+def load_request_rows(numbers: Sequence[int], fetch: Fetch) -> list[ReportRow]:
+    """Return rows without a key or time for these change requests, also for those never deployed."""
+    records = [
+        orjson.loads(data) for (data,) in fetch(queries.REQUESTS_SQL, {"ids": list(numbers)})
+    ]
+    people = _load_people({pk for row in records for pk in get_user_ids(row)}, fetch)
+    never = datetime.max.replace(tzinfo=UTC)
+    return [ROW_BUILDERS[queries.DEPLOYMENT](0, never, record, people) for record in records]
 
 
 def _load_rows(

@@ -50,7 +50,7 @@ class ChangeSummary:
     def totals(self) -> str:
         totals = f"Changes: {self.count:,}. With exceptions: {self.exception_count:,}."
         if self.is_selection:
-            return f"{totals} This report covers only the selected change requests, not changes made outside Gatehouse."
+            return f"{totals} Only selected change requests are covered, not changes made outside Gatehouse."
         return (
             f"{totals} Made outside Gatehouse: {self.outside_count:,}. "
             f"Environments that were not always watched: {len(self.unwatched):,}."

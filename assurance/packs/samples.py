@@ -8,8 +8,8 @@ from typing import Any, Final
 
 import orjson
 
-from assurance.csv_text import build_csv
 from assurance.change_report.row import ReportRow
+from assurance.csv_text import build_csv
 from assurance.packs.change_summary import describe_sample
 from assurance.packs.checkpointed_log import CheckpointedLog
 from assurance.packs.entries import iter_sealed_entries

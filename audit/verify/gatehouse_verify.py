@@ -49,6 +49,7 @@ from datetime import datetime, timedelta
 from functools import partial
 from multiprocessing import get_context
 from pathlib import Path
+from textwrap import shorten
 from typing import IO, Any
 
 # ── errors.py ─────────────────────────────────────────────────────────────────────────────────────
@@ -2371,6 +2372,8 @@ class PackFiles:
         self.stamps: dict[int, tuple[str, str]] = {}
         self.tree: Tree | None = None
         self.scope: dict[str, Any] = {}
+        self.filters: dict[str, Any] = {}
+        """The scope with its change requests as a set, because a tier can have many."""
         self.history = HistoryReplay(report)
         self.lines: dict[str, int] = {}
         self.cells: dict[tuple[str, str], str] = {}
@@ -2438,10 +2441,20 @@ class PackFiles:
         if not isinstance(scope, dict) or scope.get("scope") != "gatehouse.pack-scope/v1":
             raise CheckFailed("scope.json has an unsupported version.")
         self.scope = scope
+        numbers = scope.get("change_requests")
+        self.filters = {**scope, "change_requests": None if numbers is None else set(numbers)}
         self.history.period = self._period()
         parts = [
-            f"{name.replace('_', ' ')} {scope[name]}"
-            for name in ("project", "model", "environment", "change_requests", "since", "until")
+            f"{name.replace('_', ' ')} {shorten(str(scope[name]), 600)}"
+            for name in (
+                "project",
+                "model",
+                "tier",
+                "environment",
+                "change_requests",
+                "since",
+                "until",
+            )
             if scope.get(name)
         ]
         self.report.ok("scope", f"The pack's stated scope: {', '.join(parts) or 'everything'}.")
@@ -2546,7 +2559,7 @@ class CompletenessChecks(PackFiles):
             except CheckFailed as error:
                 self.report.fail("whole log", f"Entry {index}: {error}")
                 continue
-            if change is not None and self.history.is_in_scope(change, self.scope):
+            if change is not None and self.history.is_in_scope(change, self.filters):
                 in_scope.add(f"CR-{change.number}")
         for label in sorted(in_scope - listed):
             self.report.fail(
@@ -2730,6 +2743,18 @@ FULLY_LOGGED_LISTS = frozenset(
     }
 )
 """Population files for which the pack contains every row's entry."""
+_UNLOGGED_LISTS = tuple(
+    f"population/{name}"
+    for name in (
+        "check-",
+        "gate_results",
+        "outside_changes",
+        "people",
+        "release_items",
+        "unwatched_periods",
+        "waivers",
+    )
+)
 _IMMUTABLE_COLUMNS = (
     "project", "environment", "kind", "release", "content_digest", "requested_by", "requested_at",
     "sealed_by", "first_leaf",
@@ -2778,7 +2803,7 @@ class PopulationChecks(PackFiles):
             if (
                 number not in listed
                 and change.active
-                and self.history.is_in_scope(change, self.scope)
+                and self.history.is_in_scope(change, self.filters)
             ):
                 self.report.fail(
                     "change requests", f"CR-{number} is in the log but is missing from the list."
@@ -2927,7 +2952,7 @@ class PopulationChecks(PackFiles):
             if name not in self.unverified_columns:
                 self._compare_list(name)
         for path in self.source.names():
-            if path.startswith("population/check-"):
+            if path.startswith(_UNLOGGED_LISTS):
                 self._note_unverified_columns(path[len("population/") : -len(".csv")], set())
         unverified = [
             f"{name} ({', '.join(columns)})"
@@ -2941,7 +2966,8 @@ class PopulationChecks(PackFiles):
             )
         self.report.limit(
             "lists",
-            "Derived files (report.pdf, index.html, sample timelines and summaries, and formats/ "
+            "Derived files (change_report.csv, report.pdf, index.html, sample timelines and "
+            "summaries, and formats/ "
             f"except {EVENTS}) are covered by the pack's signature but were not compared with the "
             "entries.",
         )
@@ -3262,6 +3288,112 @@ class SampleChecks(PackFiles):
         return counts
 
 
+# ── pack_scope.py ─────────────────────────────────────────────────────────────────────────────────
+# Evidence pack checks: the change requests that the scope of a tier or a model lists.
+
+_SCOPE_LIST = "scope list"
+_TIER_EVENTS = re.compile(
+    rb'"type":"(?:catalog\.environment_(?:created|changed)|releases\.(?:submitted|deploying))"'
+)
+
+
+class TierReplay:
+    """Follows the tiers of environments, and of the changes to them, through the log."""
+
+    def __init__(self) -> None:
+        self._streams: dict[str, str] = {}
+        """Environment streams by current and former label."""
+        self._tiers: dict[str, str] = {}
+        self._changes: dict[str, tuple[Change, str, str]] = {}
+        """Each change with its environment's stream and its tier at submission."""
+        self._deployed_in: dict[str, str] = {}
+
+    def replay(self, entry: dict[str, Any]) -> None:
+        """Process the next entry."""
+        stream, body = entry["s"], entry["body"]
+        kind, data = body["type"], body["data"]
+        if kind == "releases.submitted":
+            change = Change(parse_decimal(stream.rpartition("/")[2]), 0, entry["at"], body)
+            environment = self._streams[f"{body['project']}/{data['environment']}"]
+            self._changes[stream] = (change, environment, self._tiers[environment])
+        elif kind == "releases.deploying":
+            _, environment, tier = self._changes[stream]
+            if tier == self._tiers[environment]:
+                self._deployed_in[stream] = tier
+        elif kind == "catalog.environment_created":
+            self._streams[body["object"]["label"]], self._tiers[stream] = stream, data["tier"]
+        elif kind == "catalog.environment_changed":
+            self._streams[body["object"]["label"]] = stream
+            if "tier" in data["changed"]:
+                self._tiers[stream] = data["changed"]["tier"][1]
+
+    def find_changes(self, tier: str) -> Iterator[Change]:
+        """Yield the changes whose environment has the tier, or had it at submission and deployment."""
+        for stream, (change, environment, _) in self._changes.items():
+            if tier in (self._tiers[environment], self._deployed_in.get(stream)):
+                yield change
+
+    def count_unknown(self, total: int) -> int:
+        """Return how many of the log's changes have no known tier."""
+        return total - len(self._changes)
+
+
+class ScopeChecks(PackFiles):
+    """Checks that the server left nothing out when it turned a tier or a model into a list."""
+
+    def _check_scope_list(self) -> None:
+        subject = next((name for name in ("model", "tier") if self.scope.get(name)), None)
+        if subject is None:
+            return
+        if self.scope["change_requests"] is None:
+            raise CheckFailed(f"scope.json does not list the change requests of the {subject}.")
+        listed = set(self.scope["change_requests"])
+        rows = {
+            parse_decimal(row["change_request"][3:]) for row in read_csv_rows(self.source, CHANGES)
+        }
+        for number in sorted(listed - rows):
+            self.report.fail(_SCOPE_LIST, f"CR-{number} is in scope.json but not in {CHANGES}.")
+        has_log = subject == "tier" and self.scope.get("mode") == "full"
+        expected = {*rows, *self.history.changes, *(self._find_tier_changes() if has_log else ())}
+        for number in sorted(expected - listed):
+            self.report.fail(
+                _SCOPE_LIST, f"CR-{number} belongs to the {subject} but is missing from scope.json."
+            )
+        if self.report.has_failed(_SCOPE_LIST):
+            return
+        if has_log:
+            self.report.ok(
+                _SCOPE_LIST,
+                f"The {len(listed)} listed changes include every change in the log whose environment "
+                "has the tier, or had it at submission and deployment.",
+            )
+            return
+        self.report.ok(
+            _SCOPE_LIST, f"The {len(listed)} listed changes match the pack's rows and entries."
+        )
+        self.report.limit(
+            _SCOPE_LIST,
+            f"A change of the {subject} that was omitted with all its entries cannot be detected. "
+            f"Compare with a pack of the {'project' if subject == 'model' else 'tier'} in full mode.",
+        )
+
+    def _find_tier_changes(self) -> Iterator[int]:
+        """Read the log itself, because the server chose the pack's events."""
+        tree, tiers = self._verified_tree(), TierReplay()
+        for index in range(tree.tiles.count(0)):
+            for raw in filter(_TIER_EVENTS.search, tree.tiles.bundle(index) or ()):
+                with suppress(CheckFailed, LookupError, TypeError):  # counted below
+                    tiers.replay(parse_entry(raw))
+        if unknown := tiers.count_unknown(len(tree.submitted)):
+            self.report.limit(_SCOPE_LIST, f"The log does not show the tier of {unknown} changes.")
+        for change in tiers.find_changes(self.scope["tier"]):
+            is_active = b"change-request/%d" % change.number in tree.active
+            if is_active and self.history.is_in_scope(
+                change, {**self.scope, "change_requests": None}
+            ):
+                yield change.number
+
+
 # ── consistency.py ────────────────────────────────────────────────────────────────────────────────
 # Consistency proofs between two checkpoints (RFC 6962).
 
@@ -3463,7 +3595,13 @@ class TimestampChecks(PackFiles):
 
 
 class PackVerifier(
-    LogChecks, TimestampChecks, EventChecks, PopulationChecks, CompletenessChecks, SampleChecks
+    LogChecks,
+    TimestampChecks,
+    EventChecks,
+    PopulationChecks,
+    CompletenessChecks,
+    ScopeChecks,
+    SampleChecks,
 ):
     """Verifies an evidence pack, from its manifest down to its samples."""
 
@@ -3485,6 +3623,7 @@ class PackVerifier(
             ("lists", self._check_lists),
             ("statement of completeness", self._check_statement),
             ("whole log", self._check_full_log),
+            ("scope list", self._check_scope_list),
             ("samples", self._check_samples),
             ("validation reports", self._check_validation_reports),
         ):

@@ -32,11 +32,12 @@ from releases.models.evidence import build_labels_sql
 from releases.states import GateVerdict
 from report_formats.kinds.skipped_reports import SkippedReports
 
-_DEPLOYMENTS_SQL: Final = f"""
-SELECT d.id AS deployment, d.state, d.started_at AS at, cr.number, cr.kind, cr.release_id, cr.requested_by_id,
+REQUEST_COLUMNS_SQL: Final = f"""cr.number, cr.kind, cr.release_id, cr.requested_by_id,
     cr.policy_version_id, cr.statement_id, cr.report_only,
-    {build_change_in_tier_sql("'production'")} AS is_production,
-    en.position, cr.project_id
+    {build_change_in_tier_sql("'production'")} AS is_production, en.position, cr.project_id"""
+
+_DEPLOYMENTS_SQL: Final = f"""
+SELECT d.id AS deployment, d.state, d.started_at AS at, {REQUEST_COLUMNS_SQL}
 FROM deployments_deployment d
     JOIN releases_changerequest cr ON cr.number = d.change_request_id
     JOIN catalog_environment en ON en.id = d.environment_id

@@ -17,7 +17,7 @@ controls:
     title: Role-based access and separation of duties
     asks: Access is role-based, follows least privilege, separates conflicting duties and is reviewed regularly.
     population: [production-changes-approved]
-    shown_by: [access-reviewed, roles-given-by-others, requester-did-not-sign, makers-did-not-sign, token-issuers-approved, policies-activated-by-others, production-changes-approved]
+    shown_by: [access-reviewed, roles-given-by-others, requester-did-not-sign, makers-did-not-sign, token-issuers-approved, policies-activated-by-others, production-changes-approved, authors-known]
   - id: CC6.4
     title: Physical access
     asks: Only authorized personnel can enter the facilities that host the systems.
@@ -25,7 +25,7 @@ controls:
   - id: CC7.1
     title: Detection of vulnerabilities and configuration changes
     asks: Configurations are monitored for unauthorized changes and new vulnerabilities.
-    shown_by: [digests-compared, evidence-attached, gates-let-through, gates-not-applicable]
+    shown_by: [digests-compared, evidence-attached, gates-let-through, gates-not-applicable, outside-changes, environments-watched]
     left_to: The team that scans hosts and networks must provide evidence for those scans.
   - id: CC7.2
     title: Anomaly monitoring
@@ -65,6 +65,12 @@ controls:
       - evidence-attached
       - bound-to-what-was-signed
       - tried-before-production
+      - authors-known
+      - tests-passed
+      - code-reviewed
+      - outside-changes
+      - environments-watched
+      - exceptions-used
       - outcomes-recorded
       - emergencies-reviewed
       - policies-activated-by-event

@@ -8,7 +8,7 @@ controls:
     title: Separation of duties
     asks: No single person can request a change, approve it and set the approval rules.
     population: [production-changes-approved]
-    shown_by: [requester-did-not-sign, makers-did-not-sign, token-issuers-approved, policies-activated-by-others, roles-given-by-others, access-reviewed, production-changes-approved]
+    shown_by: [requester-did-not-sign, makers-did-not-sign, token-issuers-approved, policies-activated-by-others, roles-given-by-others, access-reviewed, production-changes-approved, authors-known]
   - id: A.5.15
     title: Access control
     asks: Access for users and service accounts follows rules based on business requirements.
@@ -38,7 +38,7 @@ controls:
   - id: A.8.9
     title: Configuration management
     asks: The intended configuration is documented and compared with the live state.
-    shown_by: [digests-compared, bound-to-what-was-signed, policies-activated-by-event]
+    shown_by: [digests-compared, bound-to-what-was-signed, policies-activated-by-event, outside-changes, environments-watched]
   - id: A.8.15
     title: Logging
     asks: Actions, including denied ones, are logged with their actor, time and source. Log entries cannot be changed or deleted without detection.
@@ -54,7 +54,7 @@ controls:
     title: Separation of environments
     asks: Development and testing are separate from production, and changes reach production only through the defined process.
     population: [production-changes-approved]
-    shown_by: [production-apart, tried-before-production, approved-before-deployment, production-changes-approved, standard-changes, unprotected-production]
+    shown_by: [production-apart, tried-before-production, approved-before-deployment, production-changes-approved, standard-changes, unprotected-production, outside-changes, environments-watched]
   - id: A.8.32
     title: Change management
     asks: Changes, including emergency changes, are requested, assessed, tested, authorized and recorded, and can be rolled back.
@@ -72,5 +72,11 @@ controls:
       - gates-not-applicable
       - evidence-attached
       - tried-before-production
+      - authors-known
+      - tests-passed
+      - code-reviewed
+      - outside-changes
+      - environments-watched
+      - exceptions-used
       - outcomes-recorded
       - emergencies-reviewed

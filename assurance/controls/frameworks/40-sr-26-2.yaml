@@ -22,12 +22,12 @@ controls:
   - id: validation
     title: Independent validation
     asks: Qualified people who did not develop the model examine it and can block its use.
-    shown_by: [models-validated, makers-did-not-sign, token-issuers-approved, requester-did-not-sign]
+    shown_by: [models-validated, makers-did-not-sign, token-issuers-approved, requester-did-not-sign, authors-known]
   - id: change
     title: Model change control
     asks: A new model version is approved before use, and the deployed version matches the approved one.
     population: [models-changed-by-request]
-    shown_by: [approved-before-deployment, production-changes-approved, standard-changes, unprotected-production, bound-to-what-was-signed, outcomes-recorded, models-changed-by-request]
+    shown_by: [approved-before-deployment, production-changes-approved, standard-changes, unprotected-production, bound-to-what-was-signed, outcomes-recorded, models-changed-by-request, outside-changes, environments-watched, exceptions-used]
   - id: monitoring
     title: Ongoing monitoring
     asks: Performance, drift and outcomes are monitored at justified intervals.

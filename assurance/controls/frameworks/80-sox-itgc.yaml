@@ -7,26 +7,28 @@ controls:
   - id: CM-1
     title: Change authorization
     asks: Changes are documented and approved before they reach production.
-    shown_by: [production-changes-approved, reasons-given, approved-before-deployment, signed-before-deployment, bound-to-what-was-signed, standard-changes, unprotected-production]
+    shown_by: [production-changes-approved, reasons-given, approved-before-deployment, signed-before-deployment, bound-to-what-was-signed, standard-changes, unprotected-production, outside-changes, exceptions-used]
     left_to: Management must identify the systems that affect financial reporting.
   - id: CM-2
     title: Change testing
     asks: Changes are tested before they reach production, and the results are retained.
-    shown_by: [gates-let-through, gates-not-applicable, evidence-attached, tried-before-production]
+    population: [tests-passed]
+    shown_by: [gates-let-through, gates-not-applicable, evidence-attached, tried-before-production, tests-passed, exceptions-used]
     left_to: Business owners must provide evidence for user acceptance tests.
   - id: CM-3
     title: Separation of duties
     asks: Nobody develops, approves and deploys a change alone.
-    shown_by: [production-changes-approved, requester-did-not-sign, makers-did-not-sign, token-issuers-approved, policies-activated-by-others, unprotected-production]
+    shown_by: [production-changes-approved, requester-did-not-sign, makers-did-not-sign, token-issuers-approved, policies-activated-by-others, unprotected-production, authors-known, code-reviewed]
     left_to: The infrastructure operator must show who has direct access to production.
   - id: CM-4
     title: Emergency changes
     asks: Emergency changes are reviewed promptly after deployment.
-    shown_by: [production-changes-approved, emergencies-reviewed]
+    shown_by: [production-changes-approved, emergencies-reviewed, exceptions-used]
   - id: CM-5
     title: Complete list of changes
     asks: Every production change is recorded, and unauthorized changes are detected.
-    shown_by: [outcomes-recorded, digests-compared, log-sealed]
+    population: [outcomes-recorded, environments-watched]
+    shown_by: [outcomes-recorded, digests-compared, log-sealed, outside-changes, environments-watched]
     left_to: The owners of databases and other systems that Gatehouse does not watch must list their changes.
   - id: AC-1
     title: Access provisioning and removal

@@ -41,7 +41,7 @@ SOURCE: Final = PopulationSource(
             sql=_UNWATCHED,
             columns={
                 "environment": "Environment that was not watched",
-                "is_brief": f"Y if it ended within {BRIEF_GAP_MINUTES} minutes, so that it affects no control",
+                "is_brief": f"Y if it ended within {BRIEF_GAP_MINUTES} minutes and affects no control",
                 "reason": "Why the environment was not watched",
                 "since": "Start (UTC)",
                 "until": "End (UTC), at most the time the pack was requested",

@@ -56,6 +56,7 @@ def test_team_with_only_production_has_no_exceptions():
     assert {name for name, result in results.items() if result.not_shown} == {
         "access-reviewed",
         "digests-compared",
+        "environments-watched",
         "production-apart",
     }
     assert {evaluate(f"sox-itgc/CM-{number}").standing for number in range(1, 5)} == {"met"}

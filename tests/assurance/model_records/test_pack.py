@@ -1,9 +1,6 @@
 """An evidence pack with the record of one model."""
 
 import json
-import subprocess
-import sys
-import tarfile
 from pathlib import Path
 
 import pytest
@@ -25,7 +22,9 @@ from tests.assurance.model_records.scenario import (
     sign_in,
 )
 from tests.assurance.packs.pack_builder import (
+    assert_released_verifier_accepts,
     extract_pack,
+    join_references,
     read_pack_zip,
     resign_manifest,
     run_verifier,
@@ -75,12 +74,13 @@ def test_record_is_complete_isolated_and_verifiable(bank, ledger, tmp_path, sett
     status, output = run_verifier(folder, "--log-key", ledger.vkey)
     assert status == verifier.VERIFIED, output
 
-    with tarfile.open(settings.BASE_DIR / "tests/upgrades/b2e28b56/source.tar.xz") as source:
-        member = next(row for row in source if row.name.endswith("gatehouse_verify.py"))
-        (tmp_path / "released.py").write_bytes(source.extractfile(member).read())
-    subprocess.run(
-        [sys.executable, tmp_path / "released.py", folder, "--log-key", ledger.vkey], check=True
-    )
+    assert_released_verifier_accepts(folder)
+    assert "validations.validated_by" in join_references(folder)
+    assert "A change of the model that was omitted with all its entries cannot be" in output
+    scope = json.loads((folder / "scope.json").read_bytes())
+    number = scope["change_requests"].pop()
+    (folder / "scope.json").write_text(json.dumps(scope))
+    assert f"CR-{number} belongs to the model but is missing" in run_verifier(folder)[1]
 
     [report] = folder.glob("model/validation_reports/*.pdf")
     assert report.read_bytes() == REPORT
@@ -97,6 +97,7 @@ def test_vendor_model_with_a_lost_report(bank, ledger, tmp_path):
     ValidationDocument.objects.update(sha256="0" * 64)
     pack, folder = export(ledger, tmp_path, name)
     assert pack.omitted_attachments == {"missing": 1}
+    assert json.loads((folder / "scope.json").read_bytes())["change_requests"] == []
     assert "1 attachment is missing" in run_verifier(folder, "--log-key", ledger.vkey)[1]
 
 

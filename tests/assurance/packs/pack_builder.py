@@ -1,8 +1,16 @@
 """Helpers that seal the test database's audit log and build evidence packs from it."""
 
+# ruff: noqa: S608 -- table and column names come from our own packs
+
+import csv
 import hashlib
 import io
+import sqlite3
+import subprocess
+import sys
+import tarfile
 import zipfile
+from contextlib import closing
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -85,7 +93,7 @@ def read_pack_zip(pack: Pack) -> bytes:
 
 def extract_pack(data: bytes, folder: Path) -> Path:
     with zipfile.ZipFile(io.BytesIO(data)) as archive:
-        archive.extractall(folder)
+        archive.extractall(folder)  # noqa: S202 -- our own ZIP file
     return folder
 
 
@@ -95,6 +103,43 @@ def run_verifier(path, *options):
     report = verifier.verify(str(path), verifier._load_trust_roots(arguments), jobs=1)
     output = "\n".join(f"{kind} {check}: {text}" for kind, check, text in report.all_findings())
     return report.status(strict=False), output
+
+
+def assert_released_verifier_accepts(folder: Path):
+    script = folder.with_name("released.py")
+    with tarfile.open(settings.BASE_DIR / "tests/upgrades/b2e28b56/source.tar.xz") as source:
+        member = next(row for row in source if row.name.endswith("verify/gatehouse_verify.py"))
+        script.write_bytes(source.extractfile(member).read())
+    result = subprocess.run(
+        [sys.executable, script, folder], capture_output=True, text=True, check=False
+    )
+    assert result.returncode == 0, result.stdout
+
+
+def join_references(folder: Path) -> set[str]:
+    """Load the lists into SQLite, join every reference, and return the columns that had a value."""
+    joined = set()
+    with closing(sqlite3.connect(":memory:")) as database:
+        for path in [folder / "change_report.csv", *folder.glob("population/*.csv")]:
+            with path.open(encoding="utf-8-sig", newline="") as stream:
+                header, *rows = csv.reader(stream)
+            database.execute(f"CREATE TABLE [{path.stem}] {tuple(header)}")
+            database.executemany(
+                f"INSERT INTO [{path.stem}] VALUES ({','.join('?' * len(header))})", rows
+            )
+        references = "SELECT file, [column], [references] FROM columns WHERE [references] <> ''"
+        for file, column, targets in database.execute(references).fetchall():
+            table = Path(file).stem
+            keys = " UNION ALL ".join(
+                f"SELECT {key} AS key FROM {key.split('.')[0]}" for key in targets.split()
+            )
+            for value, matches in database.execute(f"""
+                SELECT value, (SELECT count(*) FROM ({keys}) target WHERE target.key = value)
+                FROM [{table}] source, json_each('["' || replace(source.[{column}], ' ', '","') || '"]')
+                WHERE value <> ''"""):
+                assert matches == 1, (table, column, value)
+                joined.add(f"{table}.{column}")
+    return joined
 
 
 @dataclass

@@ -1,10 +1,5 @@
 """Report-only deployments are exceptions in controls, and leave packs valid for released verifiers."""
 
-import subprocess
-import sys
-import tarfile
-from pathlib import Path
-
 import pytest
 from django.db import transaction
 
@@ -19,14 +14,14 @@ from audit.verify import gatehouse_verify as verifier
 from deployments.actions.start_report_only import start_report_only
 from tests.assurance.packs.pack_builder import (
     PackBuilder,
+    assert_released_verifier_accepts,
     extract_pack,
+    join_references,
     read_pack_zip,
     run_verifier,
 )
 from tests.deployments.report_only.team import TOKEN, ReportOnlyTeam
 from tests.portal.pages.sample_project import FAILED
-
-RELEASED_SOURCE = Path(__file__).parents[2] / "upgrades/b2e28b56/source.tar.xz"
 
 
 @pytest.mark.django_db(transaction=True)
@@ -64,13 +59,5 @@ def test_controls_reconciliation_and_pack(settings, tmp_path):
     assert status == 0, output
     assert "2 changes were deployed in report-only mode" in output
 
-    with tarfile.open(RELEASED_SOURCE) as source:
-        member = next(row for row in source if row.name.endswith("verify/gatehouse_verify.py"))
-        (tmp_path / "released.py").write_bytes(source.extractfile(member).read())
-    released = subprocess.run(
-        [sys.executable, tmp_path / "released.py", pack],
-        capture_output=True,
-        text=True,
-        check=False,
-    )
-    assert released.returncode == 0, released.stdout
+    assert_released_verifier_accepts(pack)
+    assert "change_report.deployment" in join_references(pack)
