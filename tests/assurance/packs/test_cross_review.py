@@ -85,7 +85,7 @@ def test_an_author_who_approved_alone_is_an_exception(db):
 def test_one_approval_is_unproven_until_the_author_is_known(db, owner, count):
     team = Team(separation_of_duties={"unknown_authors": "allow"})
     team.ship(team.request(team.build("7+octocat@users.noreply.github.com noreply@github.com")))
-    assert "unproven" in get_findings()[0]
+    assert "unproven" in run_check("makers-did-not-sign", projects=("orders",)).not_shown[0].why
     add_identity(getattr(team, owner), kind="scm_login", value="octocat", by=team.admin)
     assert ["also contributed" in why for why in get_findings()] == [True] * count
 

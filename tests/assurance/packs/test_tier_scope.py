@@ -5,13 +5,14 @@ import json
 from pathlib import Path
 
 import pytest
+from django.db import transaction
 
 from assurance.packs.erasure import find_packs_mentioning
 from assurance.packs.models import Pack
 from assurance.packs.scope import PackMode
 from assurance.packs.signing_key import load_or_create_pack_key
 from catalog.actions.update_environment import update_environment
-from models_registry.models import Finding
+from deployments.findings.transitions import open_finding
 from tests import factories
 from tests.assurance.packs.pack_builder import (
     assert_released_verifier_accepts,
@@ -27,7 +28,7 @@ from tests.support.api_clients import create_api_client
 
 
 def read_rows(path):
-    with path.open(encoding="utf-8-sig", newline="") as stream:
+    with path.open(encoding="utf-8", newline="") as stream:
         return list(csv.DictReader(stream))
 
 
@@ -42,13 +43,15 @@ def test_production_pack_across_projects(world, ledger, tmp_path):
     team.waive(waived, by=team.ann)
     team.ship(team.refresh(waived))
     pending = world.request(environment=world.production)
-    Finding.objects.create(
-        project=team.project,
-        environment=team.production,
-        kind="drift",
-        place="api",
-        sentence="The image of api was replaced.",
-    )
+    with transaction.atomic():
+        open_finding(
+            team.production,
+            "drift",
+            place="api",
+            sentence="The image was replaced.",
+            severity="high",
+            facts={},
+        )
     changes = [clean, unknown, waived, pending]
 
     pack = ledger.pack(team.admin, tier="production", control="soc2/CC8.1", mode=PackMode.FULL)

@@ -45,6 +45,8 @@ def test_viewer_shows_samples_and_counts(folder, opened):
     assert page.locator("#samples > details").count() == 3
     page.locator("#samples > details").first.locator("summary").first.click()
     assert "Priya Raman requested deployment of" in page.locator("#samples").inner_text()
+    assert page.locator("h2").first.inner_text() == "Change report"
+    assert "passed" in page.locator("#changes").inner_text()
     assert "equal" in page.locator("#compared").inner_text()
     assert "log entries existed by 20" in page.locator("#log").inner_text()
 
