@@ -3,6 +3,7 @@
 from typing import Final
 
 from assurance.rules.check import CHANGE_COLUMNS_SQL, ControlCheck
+from assurance.rules.no_self_approval import VALID_APPROVAL_SQL
 from report_formats.discovery import get_test_kinds
 
 TESTS_FAILED_EXCEPTION: Final = "The change was deployed with failed tests."
@@ -49,6 +50,7 @@ WHERE tests <> 'not_checked' OR kind <> 'rollback'
 """,
 )
 
+# An approval makes up for an inconclusive result, which every first deployment and rebuild has.
 CODE_REVIEW_CHECK: Final = ControlCheck(
     name="code-reviewed",
     title="Every commit came through a reviewed pull request",
@@ -61,6 +63,9 @@ SELECT {CHANGE_COLUMNS_SQL}, c.at, nullif(cr.code_review ->> 'status', 'inconclu
         ELSE 'Code review was inconclusive.' END, cr.code_review #>> '{{problems,0,message}}') AS why,
     1::bigint AS cases
 FROM audited_changes c JOIN releases_changerequest cr USING (number)
-WHERE cr.code_review ->> 'status' <> 'not_checked'
+WHERE cr.code_review ->> 'status' IN ('passed', 'failed')
+    OR cr.code_review ->> 'status' = 'inconclusive' AND NOT cr.report_only AND NOT EXISTS (
+        SELECT FROM releases_approval a
+        WHERE a.change_request_id = number AND {VALID_APPROVAL_SQL.format("a")} OFFSET 0)
 """,
 )

@@ -30,21 +30,24 @@ def create_first_account(reader) -> None:
 def set_up_project(
     reader,
     *members: str,
+    name="Orders",
     report_only=False,
     running_version="",
     build_output="image.json",
     policy="",
 ) -> dict[str, str]:
-    """Create Orders, follow the wizard and save `release.sh`. Return the copied invitation links by name."""
+    """Create a project, follow the wizard and save `release.sh`. Return the invitation links by name."""
     reader.follow(f"""
         1. Open <http://localhost:8123/projects/>, and select **New project**.
-        2. Enter `Orders` in **Name**, and select **Create project**.
+        2. Enter `{name}` in **Name**, and select **Create project**.
         3. {"Check **Start in report-only mode**." if report_only else ""} Select **Save environments**.
         4. {f"Choose `{policy}` in **production**." if policy else ""} Select **Save policies**.
         5. Enter `{format_addresses("bob", *members)}` in **Team members**,
            enter `bob@example.com` in **Reviewer**, and select **Add team**.
     """)
-    links = copy_links(reader, "bob", *members)
+    links = (
+        copy_links(reader, "bob", *members) if name == "Orders" else {}
+    )  # later, they have accounts
     reader.choose("`Shell script` in **CI system")
     reader.enter(f"`{running_version}` in **Version in production today")
     reader.enter(f"`{build_output}` in **Build output")

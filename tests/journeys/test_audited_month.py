@@ -20,9 +20,11 @@ from tests.journeys.team import (
     read_emailed_link,
     set_up_project,
 )
+from tests.journeys.test_continuous_delivery import POLICY
 from tests.support.gitea import GITEA, run_gitea
 from tests.support.gitea_repository import GiteaRepository
 from tests.support.programs import find_program
+from tests.support.suites import require
 
 KUBECTL = find_program("kubectl")
 IMAGE = "registry.example.com/orders-api"
@@ -33,11 +35,10 @@ image={IMAGE}@$(grep -o 'sha256:[0-9a-f]*' image.json)
 {KUBECTL} set image deployment/orders orders-api=$image || {KUBECTL} create deployment orders --image $image
 """
 
-pytestmark = pytest.mark.requires(GITEA and KUBECTL, reason="Gitea or Kubernetes is not installed")
-
 
 @pytest.fixture
 def kubeconfig():
+    require(GITEA and KUBECTL, reason="Gitea or Kubernetes is not installed")
     command = [sys.executable, "-m", "devkit.control_plane"]
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
         try:
@@ -96,9 +97,7 @@ class Orders:
 def set_up(reader, repository, kubeconfig) -> Orders:
     orders = Orders(reader, repository)
     create_first_account(reader)
-    set_up_project(
-        reader, "carol", preset="continuous-delivery", running_version=repository.get_head()
-    )
+    set_up_project(reader, "carol", policy=POLICY, running_version=repository.get_head())
     reader.follow(f"""
         ```sh
         export KUBECONFIG={kubeconfig} GATEHOUSE_URL=http://localhost:8123 GATEHOUSE_PROJECT=orders
@@ -122,7 +121,29 @@ def set_up(reader, repository, kubeconfig) -> Orders:
         """)
     for name in ("aud", "sam", "carol", "bob"):
         accept_invitation(reader, name, read_emailed_link(reader, name))
+    reader.sign_in("alice")
+    for name in ("bob", "carol"):
+        reader.follow(f"""
+            Open <http://localhost:8123/people/>, select **{name.title()}**,
+            choose `Git provider username` in **Identity type**,
+            enter `{name}` in **Email address or username**, and select ****.
+        """)
     return orders
+
+
+def play_clean_releases(orders) -> dict[str, str]:
+    """The first deployment needs an approver, and protects production."""
+    reader, repository = orders.reader, orders.repository
+    repository.merge_reviewed("carol", "bob")
+    first, _ = orders.release("bob")
+    repository.merge_reviewed("bob", "carol", style="rebase")
+    orders.pull()
+    reader.run("sh ~/release.sh &\n")
+    open_from_inbox(reader, "→ production")
+    reader.follow(
+        "Select **View repositories**, select **a second person confirms it**, and select **Approve**."
+    )
+    return {first: "", orders.wait()[0]: ""}
 
 
 def play_exceptions(orders) -> dict[str, str]:
@@ -239,10 +260,9 @@ def check_audit(reader, expected: dict[str, str], unwatched: list[str], status: 
 
 @pytest.mark.timeout(900)
 def test_auditor_sees_exactly_the_exceptions(kubeconfig, repository, reader):
-    orders, expected = set_up(reader, repository, kubeconfig), {}
-    for author, reviewer, style in (("carol", "bob", "squash"), ("bob", "carol", "rebase")):
-        repository.merge_reviewed(author, reviewer, style=style)
-        expected[orders.release()[0]] = ""
+    reader.page.set_default_timeout(40000)
+    orders = set_up(reader, repository, kubeconfig)
+    expected = play_clean_releases(orders)
     reader.sign_in("aud")
     check_audit(reader, expected, [], "Met")
 
