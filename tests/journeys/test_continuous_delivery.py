@@ -16,7 +16,7 @@ from tests.support.gitea import GITEA, run_gitea
 from tests.support.gitea_repository import GiteaRepository
 from tests.support.suites import require
 
-POLICY = "New: Continuous delivery (requires 1 test report and 1 approval or a code review)"
+POLICY = "New: Continuous delivery (requires 1 JUnit report and 1 approval or a code review)"
 
 
 @pytest.fixture

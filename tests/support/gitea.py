@@ -47,8 +47,17 @@ LEVEL = Warn
 class Gitea:
     url: str
     token: str
-    create_user: Callable[[str], "Gitea"]
-    """Creates a user with the address NAME@example.com, and returns their client."""
+    run: Callable[..., str]
+    """Runs a command of the gitea program."""
+
+    def create_user(self, name: str) -> "Gitea":
+        """Create a user with the address NAME@example.com, and return their client."""
+        user = [f"--username={name}", f"--email={name}@example.com", "--random-password"]
+        output = self.run(
+            "admin", "user", "create", *user, "--access-token", "--must-change-password=false"
+        )
+        token = output.partition("Access token was successfully created... ")[2].split()[0]
+        return Gitea(self.url, token, self.run)
 
     def request(self, method: str, path: str, **fields) -> httpx.Response:
         return httpx.request(
@@ -107,14 +116,8 @@ def run_gitea():
         command += ["--config", home / "app.ini"]
         environment = {"PATH": os.environ["PATH"], "HOME": directory}
 
-        def create_user(name: str) -> Gitea:
-            user = [f"--username={name}", f"--email={name}@example.com", "--random-password"]
-            user += ["--access-token", "--must-change-password=false"]
-            output = subprocess.check_output(
-                [*command, "admin", "user", "create", *user], env=environment, text=True
-            )
-            token = output.partition("Access token was successfully created... ")[2].split()[0]
-            return Gitea(f"http://127.0.0.1:{port}", token, create_user)
+        def run(*arguments: str) -> str:
+            return subprocess.check_output([*command, *arguments], env=environment, text=True)
 
         with run_server([*command, "web"], port, home / "gitea.log", environment):
-            yield create_user("acme")
+            yield Gitea(f"http://127.0.0.1:{port}", "", run).create_user("acme")

@@ -73,6 +73,9 @@ class GiteaRepository:
 
     def merge(self, user: str, number: int, style="squash", **fields) -> str:
         """The other styles are merge, rebase, rebase-merge, fast-forward-only and manually-merged."""
+        if style in {"merge", "fast-forward-only"}:
+            # Background work during the merge may leave the pull request empty (Gitea issue 10766).
+            self.gitea.run("manager", "flush-queues")
         response = self.users[user].merge(self.name, number, style, **fields)
         assert response.is_success, response.text
         return self.get_pull_request(number)["merge_commit_sha"]

@@ -173,7 +173,9 @@ def test_item_that_the_test_gate_skips_needs_an_approver(team, git):
 
 def test_blocking_gate_can_be_waived_and_keeps_its_status(db):
     team = DeliveryTeam(
-        gates=[{"name": "review", "code_review": {}}], standard={"checked_by": ["review"]}
+        roles=[("ben", "security")],
+        gates=[{"name": "review", "code_review": {}}],
+        standard={"checked_by": ["review"]},
     )
     request = team.request(team.register(BASE))
     assert request.state == "blocked"
