@@ -126,7 +126,7 @@ def set_up(reader, repository, kubeconfig) -> Orders:
         reader.follow(f"""
             Open <http://localhost:8123/people/>, select **{name.title()}**,
             choose `Git provider username` in **Identity type**,
-            enter `{name}` in **Email address or username**, and select ****.
+            enter `{name}` in **Email address or username**, and select **Add identity**.
         """)
     return orders
 
@@ -169,7 +169,7 @@ python3 gatehouse deploy production --through-blocks -- ./deploy.sh &
     label = re.findall(r"CR-\d+", reader.output)[-1]
     reader.follow(f"""
         Open <http://localhost:8123/change-requests/{label}/>, sign in as `sam`, select **Waive gate**,
-        enter `=1+1 is flaky` in **Reason**, and select **Waive**.
+        enter `=1+1 is flaky` in **Reason**, and select **Waive gate**.
     """)
     orders.approve("bob")
     expected[orders.wait()[0]] = "waiver"
@@ -258,6 +258,7 @@ def check_audit(reader, expected: dict[str, str], unwatched: list[str], status: 
     assert page.locator("main .gh-badge").first.inner_text() == status, text
 
 
+@pytest.mark.no_rerun
 @pytest.mark.timeout(900)
 def test_auditor_sees_exactly_the_exceptions(kubeconfig, repository, reader):
     reader.page.set_default_timeout(40000)
