@@ -25,12 +25,10 @@ _CONVERTIBLE: Final = re.compile(
 """What a spreadsheet would alter, such as the version 1.10 or the commit 1234e56."""
 
 
-def iter_csv(
-    rows: Iterable[ReportRow], unwatched: Iterable[UnwatchedEnvironment], prefix: str = ""
-) -> Iterator[str]:
+def iter_csv(rows: Iterable[ReportRow], unwatched: Iterable[UnwatchedEnvironment]) -> Iterator[str]:
     """Yield the file in chunks. The environments that were not watched follow the changes."""
     yield "\ufeff" + format_csv_row(COLUMNS)  # Excel needs the mark to read UTF-8
-    lines = (_format_cells(_get_cells(row, prefix)) for row in rows)
+    lines = (_format_cells(_get_cells(row)) for row in rows)
     while chunk := "".join(islice(lines, BATCH_SIZE)):
         yield chunk
     for gap in unwatched:
@@ -42,9 +40,9 @@ def _format_cells(cells: dict[str, Any]) -> str:
     return format_csv_row([cells.get(name) for name in COLUMNS])
 
 
-def _get_cells(row: ReportRow, prefix: str) -> dict[str, Any]:
+def _get_cells(row: ReportRow) -> dict[str, Any]:
     return {name: getattr(row, name, None) for name in COLUMNS} | {
-        "change_request": row.change_request and f"{prefix}{row.change_request}",
+        "change_request": row.change_request and f"CR-{row.change_request}",
         "version": _keep_as_text(row.version),
         "reason": _keep_as_text(row.reason),
         "tickets": _keep_as_text(", ".join(row.tickets)),

@@ -67,7 +67,7 @@ def add_change_report(
     )
     rows = summary.collect(_make_erasable(iter_rows(selection, snapshot.all), statement.people))
     with archive.open_member(CHANGE_REPORT_PATH) as out:
-        for chunk in iter_csv(rows, unwatched, prefix="CR-"):
+        for chunk in iter_csv(rows, unwatched):
             out.write(chunk.removeprefix("\ufeff").encode())  # no list has a byte order mark
             renew_lease()
     statement.files.append(

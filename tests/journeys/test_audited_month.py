@@ -214,10 +214,7 @@ def read_exceptions(path: Path) -> tuple[dict[str, str], list[str]]:
     """Return the exceptions in a CSV file, and the projects that were not watched."""
     rows = list(csv.DictReader(io.StringIO(path.read_text("utf-8-sig"))))
     changes = [row for row in rows if row["kind"] != "not_watched"]
-    exceptions = {
-        f"CR-{row['change_request']}" if row["change_request"] else row["kind"]: row["exceptions"]
-        for row in changes
-    }
+    exceptions = {row["change_request"] or row["kind"]: row["exceptions"] for row in changes}
     assert len(exceptions) == len(changes), changes
     return exceptions, [row["project"] for row in rows if row not in changes]
 
