@@ -72,11 +72,14 @@ class Orders:
     def pull(self) -> None:
         self.repository.git(self.path, "pull", "--quiet")
 
-    def approve(self, *names: str) -> None:
+    def open_request(self, version="") -> None:
+        open_from_inbox(self.reader, f"Orders {(version or self.repository.get_head())[:7]}")
+
+    def approve(self, *names: str, version="") -> None:
         for name in names:
             self.reader.sign_in(name)
-            open_from_inbox(self.reader, "→ production")
-            self.reader.select("Approve")
+            self.open_request(version)
+            self.reader.follow("Select **Approve**.")
 
     def release(self, *approvers: str, pipeline="sh ~/release.sh") -> tuple[str, str]:
         self.pull()
@@ -139,7 +142,7 @@ def play_clean_releases(orders) -> dict[str, str]:
     repository.merge_reviewed("bob", "carol", style="rebase")
     orders.pull()
     reader.run("sh ~/release.sh &\n")
-    open_from_inbox(reader, "→ production")
+    orders.open_request()
     reader.follow(
         "Select **View repositories**, select **a second person confirms it**, and select **Approve**."
     )
@@ -190,7 +193,7 @@ cp ~/good.json image.json
 python3 gatehouse request production --version {version} --change-kind rollback --reason Errors
 python3 gatehouse deploy production --version {version} -- ./deploy.sh &
 """)
-    orders.approve("bob")
+    orders.approve("bob", version=version)
     expected[orders.wait()[0]] = "rollback"
 
     reader.run(f"{KUBECTL} set image deployment/orders orders-api={IMAGE}@sha256:{'f' * 64}\n")
