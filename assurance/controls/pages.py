@@ -119,7 +119,9 @@ def control_detail(request: HttpRequest, framework: str, name: str) -> HttpRespo
         }
         for answer in evaluation.answers or ():
             context["shown"] = _build_control_row(request, answer)
-            context["results"] = [_build_check_row(result) for result in answer.results]
+            context["results"] = [
+                _build_check_row(result, selected.population) for result in answer.results
+            ]
     else:
         status = HTTPStatus.UNPROCESSABLE_ENTITY
     return render(request, "assurance/compliance/control.html", context, status=status)
@@ -155,10 +157,12 @@ def _build_control_row(request: HttpRequest, answer: ControlResult) -> ControlRo
     return ControlRow(answer, f"{url}?{query}" if query else url, *CONTROL_BADGES[answer.standing])
 
 
-def _build_check_row(result: CheckResult) -> dict[str, Any]:
+def _build_check_row(result: CheckResult, population: Sequence[str]) -> dict[str, Any]:
     label, tone, icon = CONTROL_BADGES[result.standing]
     if result.check.informational:
         label, tone, icon = "For review", "warn" if result.listed else "neutral", "info-circle"
+    elif not result.cases and result.check.name not in population:
+        label = "No records"
     records = [*result.shown, *result.not_shown, *result.listed]
     return {
         "result": result,

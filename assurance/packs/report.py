@@ -102,7 +102,7 @@ def render_pack_report(
     data = _build_report_data(metadata, scope, statement, samples)
     document = _escape_recursively(
         data | {"model": list(iter_model_blocks(model)) if model else []}
-    )
+    ) | {"steps": data["steps"]}  # commands keep their line breaks
     with tempfile.TemporaryDirectory(prefix="gatehouse-report-") as folder:
         directory = Path(folder)
         (directory / "report.json").write_bytes(orjson.dumps(document))

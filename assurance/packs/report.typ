@@ -26,7 +26,7 @@
   ..body.flatten(),
 )
 #let facts(pairs) = table(
-  columns: (34mm, 1fr), stroke: none, inset: (x: 0pt, y: 3pt),
+  columns: (37mm, 1fr), stroke: none, inset: (x: 0pt, y: 3pt),
   ..pairs.map(pair => (text(fill: luma(80), pair.at(0)), pair.at(1))).flatten(),
 )
 
@@ -44,7 +44,7 @@
 ]
 #if data.changes.rows.len() > 0 {
   set text(size: 8pt)
-  show regex("[^ ]{22,}"): it => it.text.clusters().chunks(8).map(part => box(part.join())).join()
+  show regex("\\S{22,}"): it => it.text.clusters().chunks(8).map(part => box(part.join())).join()
   table(
     columns: (29mm, 1.6fr, 1fr, 1fr, 1fr, auto, auto), inset: 3.5pt,
     stroke: (x, y) => (top: 0.4pt + luma(190)), fill: (_, y) => if y == 0 { grey },

@@ -58,6 +58,20 @@ FROM production_changes c
 """,
 )
 
+STANDARD_REVIEWED_CHECK: Final = ControlCheck(
+    name="standard-changes-reviewed",
+    title="A second person reviewed the code of every standard change",
+    cases="standard changes",
+    source=_TABLES,
+    needs=_NEEDS,
+    sql=f"""
+SELECT {CHANGE_COLUMNS_SQL}, at, nullif(cr.code_review ->> 'status' = 'passed', false) AS holds,
+    'This standard change has neither an approval nor a passed code review.' AS why, 1::bigint AS cases
+FROM production_changes c JOIN releases_changerequest cr USING (number)
+WHERE c.standard AND NOT c.approved AND c.kind <> 'rollback'
+""",
+)
+
 STANDARD_CHANGES_CHECK: Final = ControlCheck(
     name="standard-changes",
     title="Standard changes deployed to production without approval",

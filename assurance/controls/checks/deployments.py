@@ -220,6 +220,7 @@ SOURCE: Final = ControlCheckGroup(
         approved_before_deployment.APPROVED_BEFORE_DEPLOYMENT_CHECK,
         production_approved.PRODUCTION_APPROVED_CHECK,
         production_approved.STANDARD_CHANGES_CHECK,
+        production_approved.STANDARD_REVIEWED_CHECK,
         ControlCheck(
             name="signed-before-deployment",
             title="Every valid approval was given before deployment started",

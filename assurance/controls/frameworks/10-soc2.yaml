@@ -17,7 +17,7 @@ controls:
     title: Role-based access and separation of duties
     asks: Access is role-based, follows least privilege, separates conflicting duties and is reviewed regularly.
     population: [production-changes-approved]
-    shown_by: [access-reviewed, roles-given-by-others, requester-did-not-sign, makers-did-not-sign, token-issuers-approved, policies-activated-by-others, production-changes-approved, authors-known]
+    shown_by: [access-reviewed, roles-given-by-others, requester-did-not-sign, makers-did-not-sign, token-issuers-approved, policies-activated-by-others, production-changes-approved, authors-known, standard-changes-reviewed]
   - id: CC6.4
     title: Physical access
     asks: Only authorized personnel can enter the facilities that host the systems.

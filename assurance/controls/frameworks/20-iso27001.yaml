@@ -8,7 +8,7 @@ controls:
     title: Separation of duties
     asks: No single person can request a change, approve it and set the approval rules.
     population: [production-changes-approved]
-    shown_by: [requester-did-not-sign, makers-did-not-sign, token-issuers-approved, policies-activated-by-others, roles-given-by-others, access-reviewed, production-changes-approved, authors-known]
+    shown_by: [requester-did-not-sign, makers-did-not-sign, token-issuers-approved, policies-activated-by-others, roles-given-by-others, access-reviewed, production-changes-approved, authors-known, standard-changes-reviewed]
   - id: A.5.15
     title: Access control
     asks: Access for users and service accounts follows rules based on business requirements.

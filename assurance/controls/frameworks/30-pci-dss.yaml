@@ -22,7 +22,7 @@ controls:
     title: Only reviewed and approved changes are deployed
     asks: Duties are separated between pre-production and production, so that no one can deploy a change alone.
     population: [production-changes-approved]
-    shown_by: [requester-did-not-sign, makers-did-not-sign, token-issuers-approved, tried-before-production, digests-compared, production-changes-approved, authors-known, code-reviewed, outside-changes, environments-watched]
+    shown_by: [requester-did-not-sign, makers-did-not-sign, token-issuers-approved, tried-before-production, digests-compared, production-changes-approved, authors-known, standard-changes-reviewed, code-reviewed, outside-changes, environments-watched]
   - id: 6.5.5
     title: No live card numbers in pre-production
     asks: Live account numbers are not used in test environments unless those are protected like production.

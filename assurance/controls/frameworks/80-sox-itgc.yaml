@@ -18,7 +18,7 @@ controls:
   - id: CM-3
     title: Separation of duties
     asks: Nobody develops, approves and deploys a change alone.
-    shown_by: [production-changes-approved, requester-did-not-sign, makers-did-not-sign, token-issuers-approved, policies-activated-by-others, unprotected-production, authors-known, code-reviewed]
+    shown_by: [production-changes-approved, requester-did-not-sign, makers-did-not-sign, token-issuers-approved, policies-activated-by-others, unprotected-production, authors-known, standard-changes-reviewed, code-reviewed]
     left_to: The infrastructure operator must show who has direct access to production.
   - id: CM-4
     title: Emergency changes

@@ -33,8 +33,10 @@ def count(name, **filters):
     return result.cases, result.exceptions, result.not_shown_count
 
 
-def evaluate(name):
-    return evaluate_controls([find_control(name)], ControlScope(projects=None), whole=True)[0]
+def evaluate(name, **filters):
+    return evaluate_controls(
+        [find_control(name)], ControlScope(projects=None, **filters), whole=True
+    )[0]
 
 
 def test_team_with_only_production_has_no_exceptions():
@@ -91,6 +93,16 @@ def test_approval_free_rollback_passes_only_for_approved_content():
     assert count("production-changes-approved", since=since) == (1, 0, 0)
     ChangeRequest.objects.filter(pk=first.pk).update(report_only=True)
     assert count("production-changes-approved", since=since) == (1, 1, 0)
+
+
+def test_standard_changes_show_separation_of_duties_only_with_a_code_review():
+    team = Team(standard={"max_artifacts": 1})
+    team.ship(team.request(team.build("ben")))
+    since = timezone.now()
+    assert not team.ship(team.request(team.build("ben"))).approvals.exists()
+    assert evaluate("sox-itgc/CM-3", since=since).standing == "nothing"
+    ChangeRequest.objects.update(code_review={"status": "passed"})
+    assert evaluate("sox-itgc/CM-3", since=since).standing == "met"
 
 
 def test_imported_content_needs_no_reports():

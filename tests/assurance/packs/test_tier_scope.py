@@ -12,6 +12,7 @@ from assurance.packs.models import Pack
 from assurance.packs.scope import PackMode
 from assurance.packs.signing_key import load_or_create_pack_key
 from catalog.actions.update_environment import update_environment
+from deployments.findings.kinds.drift import KIND
 from deployments.findings.transitions import open_finding
 from tests import factories
 from tests.assurance.packs.pack_builder import (
@@ -46,7 +47,7 @@ def test_production_pack_across_projects(world, ledger, tmp_path):
     with transaction.atomic():
         open_finding(
             team.production,
-            "drift",
+            KIND.name,
             place="api",
             sentence="The image was replaced.",
             severity="high",
