@@ -33,6 +33,7 @@ def read_rows(path):
         return list(csv.DictReader(stream))
 
 
+@pytest.mark.slow
 def test_production_pack_across_projects(world, ledger, tmp_path):
     world.deployed()
     team, outsider = Team(roles=[("ann", "security")]), factories.person("zoe")
