@@ -67,7 +67,7 @@ class ChangeReportPage(Page):
             return self.render_page(HTTPStatus.UNPROCESSABLE_ENTITY)
         scope, query = self.form.get_scope(), self.filters.urlencode()
         # A pack covers one project or all of them.
-        has_pack = len(self.form.cleaned_data["project"]) <= 1
+        has_pack = scope.projects is None or scope.project is not None
         return self.render_page(
             **self._paginate(scope),
             unwatched=find_unwatched(scope),

@@ -73,7 +73,9 @@ class Orders:
         self.repository.git(self.path, "pull", "--quiet")
 
     def open_request(self, version="") -> None:
-        open_from_inbox(self.reader, f"Orders {(version or self.repository.get_head())[:7]}")
+        open_from_inbox(
+            self.reader, f"Orders {(version or self.repository.get_head())[:12]} → production"
+        )
 
     def approve(self, *names: str, version="") -> None:
         for name in names:
@@ -156,9 +158,9 @@ def play_exceptions(orders) -> dict[str, str]:
     repository.commit("carol", "Push to main")
     expected[orders.release("bob")[0]] = "code_review"
 
-    repository.merge_reviewed(
-        "carol", "bob", style="merge", author={"name": "X", "email": "x@example.org"}
-    )
+    number = repository.open_pull_request("carol", author={"name": "X", "email": "x@example.org"})
+    repository.review("bob", number)
+    repository.merge("carol", number, "merge")
     expected[orders.release("bob", "carol")[0]] = "unknown_author"
 
     repository.merge_reviewed("carol", "bob")
