@@ -40,7 +40,8 @@ def set_up_project(
     reader.follow(f"""
         1. Open <http://localhost:8123/projects/>, and select **New project**.
         2. Enter `{name}` in **Name**, and select **Create project**.
-        3. {"Check **Start in report-only mode**." if report_only else ""} Select **Save environments**.
+        3. {"" if name == "Orders" else "Check **Your pipeline (easiest)**."}
+           {"Check **Start in report-only mode**." if report_only else ""} Select **Save environments**.
         4. {f"Choose `{policy}` in **production**." if policy else ""} Select **Save policies**.
         5. Enter `{format_addresses("bob", *members)}` in **Team members**,
            enter `bob@example.com` in **Reviewer**, and select **Add team**.

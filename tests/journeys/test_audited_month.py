@@ -182,7 +182,6 @@ python3 gatehouse deploy production --through-blocks -- ./deploy.sh &
     repository.merge_reviewed("bob", "carol")
     clean, version = orders.release()
     expected[clean] = ""
-    reader.run("cp image.json ~/good.json\n")
 
     repository.merge_reviewed("carol", "bob")
     urgent = (
@@ -191,7 +190,8 @@ python3 gatehouse deploy production --through-blocks -- ./deploy.sh &
     expected[orders.release("bob", pipeline=urgent)[0]] = "emergency"
 
     reader.run(f"""\
-cp ~/good.json image.json
+git checkout --quiet {version}
+./build.sh
 python3 gatehouse request production --version {version} --change-kind rollback --reason Errors
 python3 gatehouse deploy production --version {version} -- ./deploy.sh &
 """)

@@ -96,7 +96,7 @@ class Reader:
         terminal.stdin.flush()
         wait_for(lambda: marker in log.read_text()[start:] or terminal.poll() is not None, 600)
         self.output = log.read_text()[start:]
-        assert marker in self.output, f"{commands}\n{self.output}"
+        assert marker in self.output, f"{commands}\n{log.read_text()[max(start - 2000, 0) :]}"
 
     def _open_terminal(self, name: str, log: Path) -> subprocess.Popen:
         with log.open("wb") as out:
