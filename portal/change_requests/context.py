@@ -222,7 +222,7 @@ def compute_page_version(detail: ChangeRequestDetail) -> str:
     steps = "".join(step.state[0] for step in detail.steps)
     statement = request.statement_id or 0
     external = f"{len(detail.data.quarantine_messages)}-{detail.data.overtaken_by or 0}"
-    contents = crc32(repr((request.risks, detail.data.reports)).encode())
+    contents = crc32(repr((request.risks, request.code_review, detail.data.reports)).encode())
     return f"{request.state}-{detail.last_event}-{statement}-{steps}-{external}-{contents}"
 
 
