@@ -10,7 +10,7 @@ from catalog.models import ArtifactVersion, Environment, Project
 from common.hooks import Hook
 
 if TYPE_CHECKING:
-    from releases.gates.code_review import ReviewedRange
+    from releases.contents.code_reviews import ReviewedRange
 
 TargetDescriber = Callable[[Environment], dict[str, Any]]
 ObstacleFinder = Callable[[Sequence[ArtifactVersion], Environment], tuple[Sequence[str], bool]]

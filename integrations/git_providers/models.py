@@ -154,7 +154,7 @@ class MergeRecord(models.Model):
 
     Attributes:
         version: a version that includes the commit.
-        data: the fields of a ``releases.gates.code_review.Merge``.
+        data: the fields of a ``releases.contents.code_reviews.Merge``.
         is_final: whether it is never read again.
     """
 

@@ -1,7 +1,7 @@
 """What this app provides to lower layers. See ``common.hooks``."""
 
 from catalog.artifacts.unmatched_authors import PROVIDER_AUTHORS, ProviderAuthorFinder
-from releases.hooks import REVIEWED_RANGES, ReviewedRangeLoader
+from releases.contents.code_reviews import REVIEWED_RANGES, ReviewedRangeLoader
 
 
 @REVIEWED_RANGES.register

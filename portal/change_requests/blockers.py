@@ -8,9 +8,9 @@ from django.urls import reverse
 from catalog.permissions import Permission
 from models_registry.sync.identity import NEW_RELEASE_HINT
 from portal.change_requests.detail import ChangeRequestDetail
+from releases.contents.code_reviews import MATCH_USERS_HINT, REPOSITORY_HINT
 from releases.evaluation.evaluator import ASSIGN_ROLE_HINT
 from releases.evaluation.gate_finding import BUILD_LABEL, KNOWN_AUTHORS_GATE
-from releases.gates.code_review import MATCH_USERS_HINT, REPOSITORY_HINT
 from releases.models import ChangeRequest, GateResult
 from releases.quarantine.lookup import IS_QUARANTINED
 from releases.states import GateVerdict

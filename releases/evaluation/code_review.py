@@ -10,13 +10,19 @@ from catalog.artifacts.source_paths import covers, get_paths
 from catalog.models import ArtifactVersion, Project
 from catalog.models.artifact import REPORTED_BY_CI
 from releases.contents.change_history import ChangeHistory
+from releases.contents.code_reviews import (
+    FAILURES,
+    REMEDIES,
+    REVIEWED_RANGES,
+    Merge,
+    ReviewedRange,
+    ReviewProblem,
+)
 from releases.contents.version_changes import VersionChange
 from releases.evaluation.code_reviewers import ReviewerMatcher
 from releases.evaluation.gate_finding import GateFinding
 from releases.evaluation.gate_results import build_gate_items
 from releases.gates import Gate, GateOutcome
-from releases.gates.code_review import FAILURES, REMEDIES, Merge, ReviewedRange, ReviewProblem
-from releases.hooks import REVIEWED_RANGES
 from releases.models import ChangeRequest, ReleaseItem, Statement
 from releases.policy.document import Policy
 from releases.states import GateVerdict

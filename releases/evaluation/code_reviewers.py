@@ -10,7 +10,7 @@ from catalog.artifacts.coding_agents import is_coding_agent
 from catalog.models import Environment, EnvironmentUserObjectPermission, User
 from catalog.permissions import Permission
 from releases.contents.change_history import AuthorCredit
-from releases.gates.code_review import Merge, ReviewProblem
+from releases.contents.code_reviews import Merge, ReviewProblem
 
 
 class ReviewerMatcher:

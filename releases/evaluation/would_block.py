@@ -7,8 +7,8 @@ enter for quarantines, freezes and locks, which can be erased.
 from collections.abc import Iterator
 from typing import Final
 
+from releases.contents.code_reviews import ReviewProblem
 from releases.evaluation.evaluator import ASSIGN_ROLE_HINT, ChangeRequestEvaluation
-from releases.gates.code_review import ReviewProblem
 from releases.quarantine.lookup import get_active_quarantines
 from report_formats.kinds.skipped_reports import SkippedReports
 

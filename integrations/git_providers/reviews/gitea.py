@@ -16,7 +16,7 @@ from integrations.git_providers.providers.github import parse_commit
 from integrations.git_providers.reviews.github import GitHubReader, parse_merged_pull, parse_reviews
 from integrations.git_providers.reviews.patches import Patch, parse_git_diff
 from integrations.git_providers.reviews.reader import PullRequest, ReviewActivity
-from releases.gates.code_review import ReviewProblem
+from releases.contents.code_reviews import ReviewProblem
 
 
 class GiteaReader(GitHubReader):

@@ -23,7 +23,7 @@ from integrations.git_providers.reviews.reader import (
     ReviewActivity,
     ReviewReader,
 )
-from releases.gates.code_review import ReviewProblem
+from releases.contents.code_reviews import ReviewProblem
 
 _MAX_COMMITS: Final = 250
 _FORCE_PUSH: Final = "head_ref_force_pushed"

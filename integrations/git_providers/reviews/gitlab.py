@@ -25,7 +25,7 @@ from integrations.git_providers.reviews.reader import (
     ReviewActivity,
     ReviewReader,
 )
-from releases.gates.code_review import ReviewProblem
+from releases.contents.code_reviews import ReviewProblem
 
 _DEVELOPER: Final = 30
 _MAX_FILES: Final = 1000

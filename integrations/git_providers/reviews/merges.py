@@ -14,7 +14,7 @@ from integrations.git_providers.reviews.patches import (
 )
 from integrations.git_providers.reviews.people import fetch_people
 from integrations.git_providers.reviews.reader import IncompleteData, PullRequest, ReviewReader
-from releases.gates.code_review import Merge, ReviewProblem
+from releases.contents.code_reviews import Merge, ReviewProblem
 
 _MAX_BLOBS: Final = 50
 """How many files of one diff are compared by hash, at two requests each."""

@@ -9,7 +9,7 @@ from catalog.artifacts.coding_agents import is_coding_agent
 from integrations.git_providers.agent_commits import find_requesters
 from integrations.git_providers.base import ProviderCommit
 from integrations.git_providers.reviews.reader import PullRequest, Review, ReviewReader
-from releases.gates.code_review import ReviewProblem
+from releases.contents.code_reviews import ReviewProblem
 
 _CO_AUTHOR: Final = re.compile(
     r"^[ \t]*co-authored-by:[^<\n]*<([^>\n]{1,254})>", re.IGNORECASE | re.MULTILINE

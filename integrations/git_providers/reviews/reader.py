@@ -8,7 +8,7 @@ from typing import Any, ClassVar, Final
 from integrations.git_providers.base import ProviderCommit
 from integrations.git_providers.client import RepositoryClient
 from integrations.git_providers.reviews.patches import Patch
-from releases.gates.code_review import ReviewProblem
+from releases.contents.code_reviews import ReviewProblem
 
 MAX_PAGES: Final = 20
 

@@ -9,7 +9,7 @@ from catalog.artifacts.unmatched_authors import ProviderAuthors
 from catalog.models import ArtifactVersion, Project
 from integrations.git_providers.commit_ranges import COMMIT_ID, find_repository
 from integrations.git_providers.models import MergeRecord, Repository, ReviewLookup
-from releases.gates.code_review import Merge, ReviewedRange, ReviewProblem
+from releases.contents.code_reviews import Merge, ReviewedRange, ReviewProblem
 
 
 def load_reviewed_ranges(

@@ -21,7 +21,7 @@ from integrations.git_providers.reviews.merges import MergeFinder
 from integrations.git_providers.reviews.reader import ReviewReader
 from integrations.outbound.connection_lease import LEASE_DURATION
 from releases.changes.reevaluation import mark_for_evaluation
-from releases.gates.code_review import ReviewProblem
+from releases.contents.code_reviews import ReviewProblem
 from releases.models import ChangeRequest
 
 RETRY_INTERVAL: Final = timedelta(minutes=1)

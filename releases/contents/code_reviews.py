@@ -1,10 +1,13 @@
 """The inputs and problems of the code review gate."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Final, NamedTuple
 
 from django.db.models import TextChoices
+
+from catalog.models import ArtifactVersion, Project
+from common.hooks import Hook
 
 
 class ReviewProblem(TextChoices):
@@ -102,3 +105,10 @@ class ReviewedRange(NamedTuple):
     problem: ReviewProblem | None
     merges: Sequence[Merge] = ()
     lookup: Mapping[str, Any] | None = None
+
+
+ReviewedRangeLoader = Callable[
+    [Project, Sequence[tuple[ArtifactVersion, ArtifactVersion | None]]], Iterable[ReviewedRange]
+]
+REVIEWED_RANGES: Final = Hook[ReviewedRangeLoader]("reviewed ranges")
+"""Returns the stored reviews for each pair of a requested and a deployed version."""
