@@ -1,16 +1,13 @@
-"""What ``releases`` needs from higher apps: deployment targets, monitoring rules and code reviews."""
+"""What ``releases`` needs from higher apps: deployment targets and monitoring rules."""
 
-from collections.abc import Callable, Collection, Iterable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from datetime import datetime
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from django.db.models import Exists
 
-from catalog.models import ArtifactVersion, Environment, Project
+from catalog.models import ArtifactVersion, Environment
 from common.hooks import Hook
-
-if TYPE_CHECKING:
-    from releases.contents.code_reviews import ReviewedRange
 
 TargetDescriber = Callable[[Environment], dict[str, Any]]
 ObstacleFinder = Callable[[Sequence[ArtifactVersion], Environment], tuple[Sequence[str], bool]]
@@ -46,10 +43,3 @@ MonitoredReportsFinder = Callable[[int, Collection[int]], Sequence[MonitoredRepo
 
 MONITORED_REPORTS: Final = Hook[MonitoredReportsFinder]("monitored reports")
 """Returns what is monitored for an artifact ID in the environments with these IDs."""
-
-ReviewedRangeLoader = Callable[
-    [Project, Sequence[tuple[ArtifactVersion, ArtifactVersion | None]]], Iterable["ReviewedRange"]
-]
-
-REVIEWED_RANGES: Final = Hook[ReviewedRangeLoader]("reviewed ranges")
-"""Returns the stored reviews for each pair of a requested and a deployed version."""
