@@ -15,13 +15,20 @@ from common.governance import Safeguard, governed
 
 # The values are pasted into shell scripts, YAML and Groovy, so they must need no escaping.
 _REF: Final = re.compile(r"(\w[\w./+@-]{0,199})?", re.ASCII)
+_BRANCH: Final = re.compile(r"(\w[\w./-]{0,199})?", re.ASCII)
 _PATH: Final = re.compile(r"[\w.][\w./+@*-]{0,199}", re.ASCII)
 
 
 @governed(Safeguard.ONLY_TIGHTENS)
 @transaction.atomic(durable=True)
 def set_pipeline_settings(
-    project: Project, *, system: str, running_version: str, build_output: str, by: User
+    project: Project,
+    *,
+    system: str,
+    running_version: str,
+    build_output: str,
+    branch: str = "",
+    by: User,
 ) -> Project:
     """Save the values. They take effect only when someone copies the pipeline to the repository.
 
@@ -39,7 +46,10 @@ def set_pipeline_settings(
         raise InvalidInput.for_field(
             "build_output", "Enter a relative path without spaces, such as dist/app.tar.gz."
         )
+    if not _BRANCH.fullmatch(branch):
+        raise InvalidInput.for_field("branch", "Enter a branch name, such as main.")
     values = {"system": system, "running_version": running_version, "build_output": build_output}
+    values |= {"branch": branch} if branch else {}
     if values != project.pipeline_settings:
         changed = {"pipeline_settings": [project.pipeline_settings, values]}
         project.pipeline_settings = values

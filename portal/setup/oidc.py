@@ -70,9 +70,10 @@ def build_oidc_fields() -> Iterator[tuple[str, forms.Field]]:
 def trust_repository(
     account: ServiceAccount, kind: str, fields: Mapping[str, Any], *, by: User
 ) -> None:
-    """Trust the repository's jobs. Where the CI system can tell, only those for tags, like the pipeline."""
+    """Trust the repository's jobs. Where the CI system can tell, only for the refs that it releases."""
     claims = {name: fields[f"{kind}_{name}"] for name in CLAIM_FIELDS[kind]}
-    claims |= dict.fromkeys(get_issuer_types()[kind].ref_claims, ANY_TAG_REF_GLOB)
+    ref = f"refs/heads/{fields['branch']}" if fields.get("branch") else ANY_TAG_REF_GLOB
+    claims |= dict.fromkeys(get_issuer_types()[kind].ref_claims, ref)
     try:
         create_oidc_trust(account, issuer=fields[f"{kind}_issuer"], kind=kind, claims=claims, by=by)
     except AlreadyExists:

@@ -121,6 +121,11 @@ class SetupState:
         )
 
     @cached_property
+    def reads_code_reviews(self) -> bool:
+        documents = (row.policy_version.document for row in self.policies.values())
+        return any(Policy.from_document(document).reads_code_reviews for document in documents)
+
+    @cached_property
     def has_builds(self) -> bool:
         """Whether any artifact version is registered."""
         return ArtifactVersion.objects.filter(artifact__project=self.project).exists()

@@ -32,6 +32,7 @@ class PipelinePlan:
 
     Attributes:
         reports: the titles of the reports that any environment requires.
+        branch: the branch whose commits are released; empty to release tags.
     """
 
     def __init__(self, project: Project) -> None:
@@ -39,6 +40,7 @@ class PipelinePlan:
         self.environments = list(
             project.environments.in_use().select_related("target").order_by("position")
         )
+        self.branch: str = project.pipeline_settings.get("branch", "")
         self._output = project.pipeline_settings.get("build_output") or DEFAULT_BUILD_OUTPUT
         self.builds_image = self._output.endswith(".json")
         images = project.artifacts.filter(kind=ArtifactKind.IMAGE).order_by("name")

@@ -14,7 +14,8 @@ def _list_variables(plan: PipelinePlan, spaces: int, line: str = '{}: "{}"') -> 
 
 
 def _write_github(plan: PipelinePlan, *, uses_oidc: bool) -> Iterator[str]:
-    yield 'name: Release\non:\n  push:\n    tags: ["**"]\npermissions:\n  contents: read'
+    trigger = f'branches: ["{plan.branch}"]' if plan.branch else 'tags: ["**"]'
+    yield f"name: Release\non:\n  push:\n    {trigger}\npermissions:\n  contents: read"
     if uses_oidc:
         yield "  id-token: write"
     yield f"env:\n{_list_variables(plan, 2)}"
@@ -32,7 +33,8 @@ def _write_github(plan: PipelinePlan, *, uses_oidc: bool) -> Iterator[str]:
 
 
 def _write_gitlab(plan: PipelinePlan, *, uses_oidc: bool) -> Iterator[str]:
-    yield ".gatehouse:\n  image: python:3.13\n  rules:\n    - if: $CI_COMMIT_TAG\n  timeout: 3h"
+    rule = f'$CI_COMMIT_BRANCH == "{plan.branch}"' if plan.branch else "$CI_COMMIT_TAG"
+    yield f".gatehouse:\n  image: python:3.13\n  rules:\n    - if: {rule}\n  timeout: 3h"
     if uses_oidc:
         yield f"  id_tokens:\n    GATEHOUSE_ID_TOKEN:\n      aud: {plan.variables['GATEHOUSE_URL']}"
     yield f'  variables:\n{_list_variables(plan, 4)}\n    GIT_DEPTH: "0"  {_FULL_HISTORY}'
@@ -57,11 +59,15 @@ def _write_circleci(plan: PipelinePlan, **_options: bool) -> Iterator[str]:
         yield f"      - {job.name}:"
         if job.needs:
             yield f"          requires: [{job.needs}]"
-        yield "          filters: {tags: {only: /.*/}, branches: {ignore: /.*/}}"
+        if plan.branch:
+            yield f'          filters: {{branches: {{only: "{plan.branch}"}}}}'
+        else:
+            yield "          filters: {tags: {only: /.*/}, branches: {ignore: /.*/}}"
 
 
 def _write_jenkins(plan: PipelinePlan, *, uses_oidc: bool) -> Iterator[str]:
     variable = "GATEHOUSE_ID_TOKEN" if uses_oidc else "GATEHOUSE_TOKEN"
+    condition = f"branch '{plan.branch}'" if plan.branch else "buildingTag()"
     yield "// For a multibranch project that discovers tags, without shallow clones."
     if uses_oidc:
         yield '// Requires an "OpenID Connect id token" credential with the ID gatehouse, and the'
@@ -70,7 +76,7 @@ def _write_jenkins(plan: PipelinePlan, *, uses_oidc: bool) -> Iterator[str]:
     yield _list_variables(plan, 4, "{} = '{}'")
     yield "  }\n  stages {"
     for job in plan.build_jobs("50m"):
-        yield f"    stage('{job.name.capitalize()}') {{\n      when {{ buildingTag() }}\n      steps {{"
+        yield f"    stage('{job.name.capitalize()}') {{\n      when {{ {condition} }}\n      steps {{"
         yield f"        withCredentials([string(credentialsId: 'gatehouse', variable: '{variable}')]) {{"
         yield f"          sh '''\n{indent(job.script, ' ' * 12)}\n          '''"
         yield "        }\n      }\n    }"
@@ -83,7 +89,8 @@ def _write_azure(plan: PipelinePlan, *, uses_oidc: bool) -> Iterator[str]:
         if uses_oidc
         else "GATEHOUSE_TOKEN: $(GATEHOUSE_TOKEN)"
     )
-    yield 'trigger:\n  tags: {include: ["*"]}\npr: none\npool:\n  vmImage: ubuntu-latest'
+    kind, pattern = ("branches", plan.branch) if plan.branch else ("tags", "*")
+    yield f'trigger:\n  {kind}: {{include: ["{pattern}"]}}\npr: none\npool:\n  vmImage: ubuntu-latest'
     yield f"variables:\n{_list_variables(plan, 2)}\njobs:"
     for job in plan.build_jobs("50m"):
         yield f"  - job: {job.name.replace('-', '_')}"
@@ -98,8 +105,10 @@ def _write_azure(plan: PipelinePlan, *, uses_oidc: bool) -> Iterator[str]:
 
 def _write_buildkite(plan: PipelinePlan, **_options: bool) -> Iterator[str]:
     yield f"env:\n{_list_variables(plan, 2)}\nsteps:"
+    on_branch = f'build.branch == "{plan.branch}" && build.pull_request.id == null'
+    condition = on_branch if plan.branch else "build.tag != null"
     for job in plan.build_jobs("2h"):
-        yield f"  - label: {job.name}\n    key: {job.name}\n    if: build.tag != null"
+        yield f"  - label: {job.name}\n    key: {job.name}\n    if: {condition}"
         if job.needs:
             yield f"    depends_on: {job.needs}"
         script = job.script if job.needs else f"git fetch --tags\n{job.script}"

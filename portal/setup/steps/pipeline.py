@@ -63,10 +63,20 @@ class PipelineForm(forms.Form):
         "such as dist/app.tar.gz.",
         widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
     )
+    branch = forms.CharField(
+        label="Release branch",
+        required=False,
+        help_text="Each commit on it becomes a release. Leave empty to release tags.",
+        widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
+    )
 
     def __init__(self, state: SetupState, data: Any = None) -> None:
         super().__init__(data, initial=state.project.pipeline_settings)
         self.project = state.project
+        if not (state.reads_code_reviews or self.initial.get("branch")):
+            del self.fields["branch"]
+        elif not self.initial:
+            self.fields["branch"].initial = "main"
         oidc_fields = dict(build_oidc_fields())
         self.fields |= oidc_fields
         self.order_fields(["system", "use_token", *oidc_fields])
@@ -104,7 +114,8 @@ class PipelineForm(forms.Form):
             return
         names = [f"{kind}_{claim}" for claim in CLAIM_FIELDS[kind]]
         fields["add_trust"] = any(map(fields.get, names))
-        if fields["add_trust"] or not build_snippet(self.project, kind).uses_oidc:
+        has_new_ref = fields.get("branch", "") != self.initial.get("branch", "")
+        if fields["add_trust"] or has_new_ref or not build_snippet(self.project, kind).uses_oidc:
             for name in (*names, f"{kind}_issuer"):
                 if not fields.get(name):
                     self.add_error(name, "Enter this value, or use a token instead.")
@@ -146,6 +157,7 @@ class PipelineStep(SetupStep):
         state.project.pipeline_settings = set_pipeline_settings(
             state.project,
             system=kind,
+            branch=fields.get("branch", ""),
             running_version=fields["running_version"],
             build_output=fields["build_output"] or DEFAULT_BUILD_OUTPUT,
             by=state.caller,

@@ -107,13 +107,7 @@ class PolicyStep(SetupStep):
 
 
 def _link_repositories(state: SetupState) -> list[tuple[str, str]]:
-    policies = (
-        Policy.from_document(row.policy_version.document) for row in state.policies.values()
-    )
-    if (
-        not any(policy.reads_code_reviews for policy in policies)
-        or state.project.repositories.active()
-    ):
+    if not state.reads_code_reviews or state.project.repositories.active():
         return []
     return [
         (

@@ -44,6 +44,9 @@ def test_pipeline_and_its_variants_are_valid(db, tmp_path, kind):
     ]
     assert "deploy 1-qa" in texts[0] and "request on --wait" in texts[0]
     assert texts[0].count("FAIL_OPEN=1") == 2
+    project.pipeline_settings["branch"] = "release/1.x"
+    texts.append(CI_SYSTEMS[kind].render(PipelinePlan(project), uses_oidc=True))
+    assert '"release/1.x"' in texts[-1]
     texts.append(render_pipeline(kind, "shop"))
     validate(tmp_path, SCHEMAS[kind], *texts)
 

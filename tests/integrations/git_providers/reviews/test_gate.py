@@ -19,6 +19,7 @@ from integrations.git_providers.notifier_job import JOB
 from integrations.git_providers.sync import sync_repository
 from releases.actions.waive import waive_gate
 from releases.evaluation.evaluator import evaluate
+from releases.simulation.dry_run import simulate_change_request
 from tests import factories
 from tests.integrations.git_providers.conftest import BASE
 from tests.integrations.git_providers.reviews.fakes import FakeHistory
@@ -34,6 +35,10 @@ def test_reviewed_change_deploys_and_two_people_roll_it_back(team, git):
     request.refresh_from_db()
     assert request.check_again_at <= timezone.now()
     assert team.refresh(request).state == "queued"
+    with_values = simulate_change_request(
+        request.release, team.production, has_values=True, by=team.ci
+    )
+    assert with_values.standard.against == ("It changes the Helm values.",)
     assert f"Reviewed by {team.ben.display_name}" in team.read(request, team.ann)
     team.ship(request)
     remove_repository(team.repository.pk, by=team.admin)
@@ -57,12 +62,14 @@ def test_direct_push_that_ci_does_not_list_needs_an_approver(team, git):
     assert team.approve(request, team.ben) == "queued"
 
 
+@pytest.mark.slow
 def test_deploying_an_earlier_version_needs_no_new_lookup(team, git):
     earlier, later = team.check(git.merge()), team.check(git.merge())
     team.ship(earlier)
     assert (team.refresh(later).state, later.code_review["lookups"]) == ("queued", [])
 
 
+@pytest.mark.slow
 def test_inconclusive_sources(team, git):
     truncated = git.merge()
     git.respond(
@@ -85,12 +92,14 @@ def test_inconclusive_sources(team, git):
 
 
 @pytest.mark.parametrize(("is_manual", "code"), [(True, "no_base"), (False, "diverged")])
+@pytest.mark.slow
 def test_base_is_from_ci_and_on_the_branch(team, git, is_manual, code):
     team.ship(team.check(git.push("x"), by=team.ann if is_manual else None))
     git.head = git.head if is_manual else BASE
     assert get_codes(team.check(git.merge())) == [code]
 
 
+@pytest.mark.slow
 def test_rate_limit_is_respected_and_finished_work_is_kept(team, git):
     older, pull, head = git.merge(), git.pull, git.merge()
     git.respond(f"/commits/{older}/pulls", {}, 429, **{"Retry-After": "600"})
@@ -105,6 +114,7 @@ def test_rate_limit_is_respected_and_finished_work_is_kept(team, git):
     assert request.approvals.get().voided_at is None
 
 
+@pytest.mark.slow
 def test_pull_request_that_appears_late_is_found(team, git):
     git.associate(git.merge())
     request = team.check(git.head)
@@ -133,6 +143,7 @@ def test_connection_from_before_protection_needs_confirmation(team, fake_api):
 
 
 @pytest.mark.parametrize(("role", "codes"), [("developer", []), ("viewer", ["not_an_approver"])])
+@pytest.mark.slow
 def test_reviewer_takes_two_people_to_link(team, git, role, codes):
     team.project.environments.update(protected=False)
     cai = factories.member("cai", team.project, role)
@@ -160,6 +171,7 @@ def test_monorepo_ignores_other_paths_until_they_count(team, git):
     assert get_codes(team.refresh(request)) == ["direct_push"]
 
 
+@pytest.mark.slow
 def test_item_that_the_test_gate_skips_needs_an_approver(team, git):
     team.ship(team.check(BASE, artifact="chart", kind="chart"))
     head = git.merge()
@@ -171,6 +183,7 @@ def test_item_that_the_test_gate_skips_needs_an_approver(team, git):
     assert reason.startswith("The gate tests did not check chart")
 
 
+@pytest.mark.slow
 def test_blocking_gate_can_be_waived_and_keeps_its_status(db):
     team = DeliveryTeam(
         roles=[("ben", "security")],
@@ -187,6 +200,7 @@ def test_blocking_gate_can_be_waived_and_keeps_its_status(db):
     )
 
 
+@pytest.mark.slow
 def test_review_by_a_delegate_of_the_author_is_a_self_review(team, git):
     team.project.environments.update(protected=False)
     delegate(team, team.ann, "release-manager", team.ben)
@@ -198,6 +212,7 @@ def test_review_by_a_delegate_of_the_author_is_a_self_review(team, git):
     assert get_codes(team.refresh(request)) == ["self_review"]
 
 
+@pytest.mark.slow
 def test_query_count_does_not_grow_with_pull_requests(team, git):
     counts = []
     for size in (1, 3):
