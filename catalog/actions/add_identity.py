@@ -41,7 +41,7 @@ def add_identity(person: User, *, kind: str, value: str, by: User) -> Identity:
         raise AlreadyExists(duplicate_message, fields={"value": [duplicate_message]})
     with reject_duplicates("value", duplicate_message):
         identity.save(force_insert=True)
-    review_identity_addition(identity, by=by)
+    review_identity_addition(person, identity.value, kind=kind, by=by)
     person.identity_claims.filter(kind=identity.kind, value=identity.value.lower()).delete()
     record(
         CatalogEvent.IDENTITY_ADDED,

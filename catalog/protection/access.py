@@ -10,7 +10,6 @@ from catalog.db.locking import lock_projects
 from catalog.models import (
     Deputy,
     Environment,
-    Identity,
     IdentityKind,
     Membership,
     Project,
@@ -226,14 +225,16 @@ def review_new_superuser(person: User, summary: str, *, by: User) -> bool:
     return True
 
 
-def review_identity_addition(identity: Identity, *, by: User) -> None:
+def review_identity_addition(
+    person: User, value: str, *, kind: str = IdentityKind.EMAIL, by: User
+) -> None:
     """Require a second person if an approver attributes an author name to another account.
 
     The name could be the approver's own, which would let them approve their own commits. For any other
     administrator, that already takes two people, unless a pull request review can replace an approval.
     """
-    person, value, reviewed = identity.user, identity.value, []
-    if identity.kind == IdentityKind.SCM_LOGIN and by.kind != UserKind.SYSTEM:
+    reviewed = []
+    if kind == IdentityKind.SCM_LOGIN and by.kind != UserKind.SYSTEM:
         protected = list(Environment.objects.protected().select_related("project"))
         reviewed = load_rule_source().filter_by_code_review(protected)
     if person.pk != by.pk:

@@ -29,7 +29,7 @@ class RepositoryQuerySet(models.QuerySet["Repository"]):
         """Load what ``is_confirmed`` reads."""
         protected = Environment.objects.protected().filter(project=models.OuterRef("project"))
         return self.select_related("confirmation", "created_by").annotate(
-            is_protected=models.Exists(protected)
+            is_protected=models.Exists(protected)  # type: ignore[no-redef]  # fills the cached property
         )
 
     def visible_to(self, user: User) -> "RepositoryQuerySet":

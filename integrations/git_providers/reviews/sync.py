@@ -37,9 +37,9 @@ log = structlog.get_logger(__name__)
 def sync_reviews(repository: Repository, client: RepositoryClient) -> None:
     """Store each merge as it is read, so that the next run continues after a rate limit or timeout."""
     deadline = time.monotonic() + LEASE_DURATION.total_seconds() / 2
-    for result in _get_waiting(repository).values_list("code_review", flat=True):
+    for lookups in _get_waiting(repository).values_list("code_review__lookups", flat=True):
         request_missing_confirmation(repository)
-        for row in result["lookups"]:
+        for row in lookups:
             if row["repository"] != repository.pk or not row["base"]:
                 continue
             key = {"repository": repository, "base": row["base"], "head": row["head"]}
@@ -74,7 +74,7 @@ def _is_due(row: ReviewLookup | MergeRecord) -> bool:
 def _may_be_cut_off(record: MergeRecord, lookup: ReviewLookup) -> bool:
     """A shorter range may have started in the middle of the pull request."""
     problems = {ReviewProblem.CONTENT_DIFFERS, ReviewProblem.DIVERGED}
-    return lookup.pk is None and record.data["problem"] in problems
+    return not lookup.pk and record.data["problem"] in problems
 
 
 def _read_range(
