@@ -42,8 +42,8 @@ def test_a_reviewed_pull_request_deploys_without_approval(reader, remote):
 
     create_first_account(reader)
     set_up_project(reader, "carol", policy=POLICY)
+    assert "run it for a commit on main" in reader.page.content()
     reader.follow(f"""
-        The page shows **run it for a commit on main**.
         Open <http://localhost:8123/projects/orders/secrets/>.
         Enter `gitea` in **Name**, enter `{remote.gitea.token}` in **Value**,
         enter `127.0.0.1` in **Allowed hosts**, and select **Add secret**.
