@@ -29,7 +29,7 @@ class RepositoryQuerySet(models.QuerySet["Repository"]):
         """Load what ``is_confirmed`` reads."""
         protected = Environment.objects.protected().filter(project=models.OuterRef("project"))
         return self.select_related("confirmation", "created_by").annotate(
-            is_protected=models.Exists(protected)
+            is_protected=models.Exists(protected)  # type: ignore[no-redef]  # fills the cached property
         )
 
     def visible_to(self, user: User) -> "RepositoryQuerySet":
@@ -154,7 +154,7 @@ class MergeRecord(models.Model):
 
     Attributes:
         version: a version that includes the commit.
-        data: the fields of a ``releases.gates.code_review.Merge``.
+        data: the fields of a ``releases.contents.code_reviews.Merge``.
         is_final: whether it is never read again.
     """
 
