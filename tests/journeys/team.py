@@ -40,7 +40,7 @@ def set_up_project(
     reader.follow(f"""
         1. Open <http://localhost:8123/projects/>, and select **New project**.
         2. Enter `{name}` in **Name**, and select **Create project**.
-        3. {"" if name == "Orders" else "Check **Your pipeline (easiest)**."}
+        3. {"" if name == "Orders" else "Choose `Your pipeline (easiest)` in **Deployed by**."}
            {"Check **Start in report-only mode**." if report_only else ""} Select **Save environments**.
         4. {f"Choose `{policy}` in **production**." if policy else ""} Select **Save policies**.
         5. Enter `{format_addresses("bob", *members)}` in **Team members**,

@@ -30,7 +30,7 @@ def handle_change_report(client: ApiClient, args: argparse.Namespace) -> int:
         }
         return EXIT_SUCCESS
     write_output(
-        args.file, client.request("GET", with_query(f"{path}csv/", query), is_csv=True).body
+        args.file, client.request("GET", with_query(f"{path}csv/", query), is_csv=True).content
     )
     if is_file:
         projects = args.project or "all projects that you can audit"
