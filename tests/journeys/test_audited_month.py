@@ -263,7 +263,6 @@ def check_audit(reader, expected: dict[str, str], unwatched: list[str], status: 
 @pytest.mark.no_rerun
 @pytest.mark.timeout(900)
 def test_auditor_sees_exactly_the_exceptions(kubeconfig, repository, reader):
-    reader.page.set_default_timeout(40000)
     orders = set_up(reader, repository, kubeconfig)
     expected = play_clean_releases(orders)
     reader.sign_in("aud")

@@ -10,6 +10,10 @@ from django.utils import timezone
 from assurance.change_report.pages import PAGE_SIZE, get_periods
 from assurance.change_report.rows import BATCH_SIZE
 from assurance.csv_text import format_csv_row
+from catalog.actions.confirm_erasure import confirm_erasure
+from catalog.actions.erase_user import erase_user
+from catalog.actions.request_erasure import request_erasure
+from catalog.actions.set_global_permissions import set_global_permissions
 from deployments.models import Deployment
 from models_registry.models import Finding
 from releases.actions.create_release import create_release
@@ -114,3 +118,23 @@ def test_user_text_stays_text_and_queries_are_constant(team):
     line = read_csv(browser.get(f"{PAGE}export.csv?tier="))[0]
     assert (line["reason"], line["tickets"], line["version"]) == ('\'=1+1,"<b>"', "'@A1", "'1.10")
     assert format_csv_row(["a;=1", "b\t=1"]) == '"a;=1","b\t=1"\r\n'
+
+
+def test_erased_person_appears_under_a_pseudonym():
+    team = Team(protected=False, roles=[("tom", "developer")])
+    team.ship(team.request(team.build("tom"), reason="Written by Becker.", by=team.tom))
+    request = team.request(team.build("ben"))
+    team.approve(request, team.tom)
+    team.ship(request)
+    client = api_client(team.admin)
+    assert client.get(API).text.count("Becker") == 4
+    officer = set_global_permissions(team.cai, permissions=["manage_privacy"], by=team.admin)
+
+    erasure = request_erasure(team.tom, basis="not_needed", by=officer)
+    confirm_erasure(erasure.pk, by=team.admin)
+    erase_user(erasure.pk)
+
+    response = client.get(API)
+    assert "Becker" not in response.text
+    assert team.tom.pseudonym in response.text
+    assert [row["independent"] for row in response.json()["results"]] == ["yes", "yes"]

@@ -1,0 +1,25 @@
+"""``gatehouse change-report``."""
+
+import json
+
+from integrations.cli import gatehouse
+from tests import factories
+from tests.releases.team import Team
+
+
+def test_csv_file_json_and_invalid_filter(server, tmp_path, capsys):
+    team = Team(roles=[("aud", "auditor")])
+    request = team.ship(team.request(team.build("ben")))
+    (tmp_path / "token").write_text(factories.token(team.aud))
+    command = ["change-report", "--url", server.url, "--token-file", str(tmp_path / "token")]
+
+    assert gatehouse.main([*command, "--tier", "production", "--output", "json"]) == 0
+    result = json.loads(capsys.readouterr().out.splitlines()[-1])
+    assert [row["change_request"] for row in result["results"]] == [request.number]
+    assert [row["environment"] for row in result["unwatched"]] == ["production"]
+
+    assert gatehouse.main([*command, "--project", "orders", str(tmp_path / "report.csv")]) == 0
+    assert f"{request.label},orders,production,api," in (tmp_path / "report.csv").read_text()
+
+    assert gatehouse.main([*command, "--since", "June"]) == gatehouse.EXIT_USAGE
+    assert "valid date" in capsys.readouterr().err
