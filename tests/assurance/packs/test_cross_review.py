@@ -16,6 +16,7 @@ from catalog.actions.add_identity import add_identity
 from catalog.actions.issue_token import issue_token
 from catalog.models import ArtifactVersion
 from tests import factories
+from tests.assurance.change_report.report import read_rows
 from tests.assurance.controls.test_checks import run_check
 from tests.assurance.packs.test_untampered_packs import assert_verified
 from tests.audit.verify.in_memory_log import entry
@@ -111,3 +112,5 @@ def test_an_approval_by_the_issuer_of_the_ci_token_is_recorded(db, approver, cou
     team.approve(request, getattr(team, approver))
     team.ship(request)
     assert run_check("token-issuers-approved", projects=("orders",)).listed_count == count
+    [row] = read_rows()
+    assert (len(row.notes), row.exceptions) == (count, [])

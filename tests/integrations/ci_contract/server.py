@@ -39,7 +39,7 @@ class Gatehouse:
                 for name, value in response.items():
                     self.send_header(name, value)
                 self.end_headers()
-                self.wfile.write(response.content)
+                self.wfile.write(response.getvalue())
 
             do_GET = do_POST = respond  # noqa: N815 -- http.server's names
 
