@@ -247,14 +247,12 @@ used AS (
     UNION
     SELECT g.waiver_id FROM chosen c JOIN releases_gateresult g ON g.change_request_id = c.number
 )
-SELECT w.id AS waiver, 'CR-' || c.number AS change_request, w.gate,
+SELECT w.id AS waiver, 'CR-' || w.change_request_id AS change_request, w.gate,
     a.name || ' ' || v.version AS version, en.name AS environment, w.outcome,
     w.compensating_control <> '' AS compensated, u.pseudonym AS waived_by, w.waived_at, w.expires_at,
-    w.ended_at, (SELECT pseudonym FROM catalog_user WHERE id = w.confirmed_by_id) AS confirmed_by,
-    w.change_request_id AS granted_on
+    w.ended_at, (SELECT pseudonym FROM catalog_user WHERE id = w.confirmed_by_id) AS confirmed_by
 FROM used
     JOIN releases_waiver w ON w.id = used.id
-    LEFT JOIN chosen c ON c.number = w.change_request_id
     JOIN catalog_environment en ON en.id = w.environment_id
     JOIN catalog_user u ON u.id = w.waived_by_id
     LEFT JOIN catalog_artifactversion v ON v.id = w.artifact_version_id
@@ -462,8 +460,10 @@ SOURCE: Final = PopulationSource(
                     "Artifact version that the waiver covers in all requests; empty for this "
                     "request only"
                 ),
-                "change_request": "Change request on which it was granted; empty if that is not in the pack",
-                "granted_on": "Number of that change request, even if it is not in the pack",
+                "change_request": (
+                    "Change request on which it was granted, which can be outside the scope if the waiver "
+                    "covers a version; gate_results.csv shows where it was used"
+                ),
                 "outcome": "Result of the gate when it was waived",
             },
         ),
