@@ -28,7 +28,7 @@ ready = $(found_python) requirements/install.py
 
 .PHONY: help base dev mlflow run run-mlflow stop test test-slow test-all test-mlflow coverage lint format schema bench \
 	test-cluster soak drills lock reset test-integration test-sandbox test-programs test-system test-browser \
-	test-faults test-upgrades test-journeys test-smoke
+	test-connectors test-faults test-upgrades test-journeys test-smoke
 
 help:  ## List the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:[^#]*## /\t/' | expand -t 18
@@ -66,6 +66,9 @@ test: dev  ## Run the core tests, or only some tests: make test TESTS="tests/aud
 test-integration: dev  ## Run the other in-process tests, the guarantees and the upgrade from the last release
 	@$(lane)
 
+test-connectors: dev  ## Run the tests of executors and integrations against simulated outside systems
+	@$(lane)
+
 test-sandbox: dev  ## Run the deployments to the sandbox cluster
 	@$(lane)
 
@@ -96,7 +99,7 @@ in_turn = unset KUBECONFIG; $(MAKE) --no-print-directory --keep-going --jobs 1 K
 test-smoke:  ## Run the first journey, and one test each with real MLflow and Kubernetes
 	+@$(call in_turn,test-journeys test-mlflow test-cluster,MARKER=smoke WORKERS=0 MLFLOW_VENVS=mlflow)
 
-LANES = test test-integration test-sandbox test-programs test-system test-browser test-faults \
+LANES = test test-integration test-connectors test-sandbox test-programs test-system test-browser test-faults \
 	test-upgrades test-journeys test-mlflow test-cluster
 # ALONGSIDE names more targets, such as lint.
 ALONGSIDE ?=

@@ -26,6 +26,7 @@ jobs:
           - lint
           - test
           - test-integration
+          - test-connectors
           - test-sandbox
           - test-programs
           - test-system

@@ -12,6 +12,7 @@ from tests.upgrades.released import PREVIOUS
 LANES = {
     "core": "tests without a database, and the core database tests",
     "integration": "the other in-process tests, guarantees and the upgrade from the last release",
+    "connectors": "executors and integrations, against simulated outside systems",
     "sandbox": "deployments to the sandbox cluster",
     "programs": "outside programs: Helm, registries, identity providers and more",
     "system": "workers, the CLI, the launcher and other slow tests",
@@ -30,6 +31,17 @@ _LANES_BY_DIRECTORY = {
     "faults": "faults",
     "journeys": "journeys",
 }
+_CONNECTOR_DIRECTORIES = (
+    "tests/audit/streaming/",
+    "tests/deployments/executors/",
+    "tests/integrations/directory/",
+    "tests/integrations/github_app/",
+    "tests/integrations/notifications/",
+    "tests/integrations/tickets/",
+    "tests/models_registry/registries/",
+    "tests/models_registry/retraining/",
+)
+"""Their database tests would take the merge check past 25 minutes."""
 _LANES_BY_FIXTURE = {
     "real_mlflow": "mlflow",
     "browser": "browser",
@@ -54,7 +66,7 @@ def get_lane(item: pytest.Item) -> str:
         return "system"
     uses_database = "django_db" in markers or _DATABASE_FIXTURES.intersection(item.fixturenames)
     if "integration" in markers or (uses_database and "core" not in markers):
-        return "integration"
+        return "connectors" if item.nodeid.startswith(_CONNECTOR_DIRECTORIES) else "integration"
     return "core"
 
 
