@@ -58,7 +58,7 @@ _ROLE_APPROVED_SQL: Final = build_second_person_sql(
     at="r.created_at",
 )
 
-# Whoever sets up a project has nobody to ask yet. The setup ends with the first change request.
+# During setup, a project has no second person yet. The setup ends with the first change request.
 _IS_SETUP_ROLE_SQL: Final = """
 EXISTS (SELECT FROM catalog_project p
     WHERE p.id = r.project_id AND p.created_by_id = r.user_id AND r.created_by_id = r.user_id

@@ -1,4 +1,4 @@
-"""The evidence pack lists of changes made outside Gatehouse, and of the times nobody watched for them."""
+"""The evidence pack lists of changes made outside Gatehouse, and of unwatched periods."""
 
 from typing import Final
 

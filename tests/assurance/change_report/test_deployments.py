@@ -31,7 +31,7 @@ def store_as_version_0_4():
     ChangeRequest.objects.update(summary=None, tests="", unknown_authors=None)
 
 
-def test_clean_change_keeps_what_was_known_at_deployment():
+def test_clean_change_ignores_later_uploads():
     team = Team()
     version = team.build("ben", "ben")
     request = team.request(version, reason="Fix PAY-7 for UTF-8.", ticket="OPS-1")
