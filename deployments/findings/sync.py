@@ -5,7 +5,7 @@ from dataclasses import replace
 from datetime import datetime
 from typing import Any, Final
 
-from django.db.models import QuerySet
+from django.db.models import Q, QuerySet
 from django.utils import timezone
 
 from catalog.models import Environment
@@ -17,6 +17,7 @@ from deployments.findings.configuration.storage import save_diff
 from deployments.findings.context import DetectionContext
 from deployments.findings.context_builder import build_detection_context
 from deployments.findings.jobs import record_finished_jobs
+from deployments.findings.kinds import unapproved_image
 from deployments.findings.pending import Detection, ProblemGracePeriodTracker
 from deployments.findings.pointers import detect_pointer_problems
 from deployments.findings.registry import detect_problems, get_finding_kinds
@@ -25,8 +26,9 @@ from deployments.live_state.deployed_versions import get_deployed_state
 from deployments.models import Deployment, Target
 from deployments.observation.cache import NamespaceObservation
 from models_registry.models import Finding
-from releases.models import ChangeRequest
+from releases.models import ChangeRequest, ReleaseItem
 
+SUPERSEDED_MESSAGE: Final = "The problem has changed and is tracked as a new finding."
 MAX_FINDINGS_PER_SYNC: Final = 100
 """The limit per transaction, highest priority first, so that the environment is not locked for long."""
 
@@ -39,13 +41,14 @@ def sync_findings(
 ) -> None:
     """Update the environment's findings to match an observation.
 
-    Skipped while a deployment is in progress, because differences are expected then.
+    Differences are expected during a deployment, so only images that none explains are reported then.
     """
-    if Deployment.objects.unfinished().filter(environment=environment).exists():
-        pending.since.clear()
-        return
     now = timezone.now()
     context = build_detection_context(environment, target, observation)
+    if Deployment.objects.unfinished().filter(environment=environment).exists():
+        for kind, problem in pending.get_due(_detect_undeployed_images(context), now):
+            _open(context, kind, problem)
+        return
     context = replace(context, configuration=compare_configuration(target, context))
     detected = list(detect_problems(context))
     _apply_detections(context, detected, pending.get_due(detected, now), pending, now)
@@ -53,6 +56,29 @@ def sync_findings(
         runs = set(sorted(pending.finished_jobs)[:MAX_FINDINGS_PER_SYNC])
         record_finished_jobs(context, runs)
         pending.finished_jobs -= runs
+
+
+def _detect_undeployed_images(context: DetectionContext) -> list[Detection]:
+    """Return the running images, not yet reported, that no deployment to the environment has included."""
+    kind, environment = unapproved_image.KIND, context.environment
+    problems = [problem for problem in kind.detect(context) if problem.facts["approved"]]
+    if not problems:
+        return []
+    digests = [digest for problem in problems for digest in problem.facts["digests"]]
+    items = ReleaseItem.objects.filter(
+        Q(artifact_version__digest__in=digests)
+        | Q(artifact_version__platform_digests__has_any_keys=digests),
+        release__change_requests__deployments__environment=environment,
+    ).values_list("artifact_version__digest", "artifact_version__platform_digests")
+    deployed = {digest for own, platforms in items for digest in (own, *platforms)}
+    reported = set(
+        Finding.objects.unsettled().filter(environment=environment).values_list("place", flat=True)
+    )
+    return [
+        (kind, problem)
+        for problem in problems
+        if problem.location not in reported and not deployed.issuperset(problem.facts["digests"])
+    ]
 
 
 def sync_pointer_findings(environment: Environment, states: Mapping[Pointer, PointerState]) -> None:
@@ -106,9 +132,7 @@ def _update_unresolved(
         if problem is None:
             close_finding(unresolved.pop(key), "The problem is no longer detected.")
         elif _facts(problem) != finding.facts:
-            close_finding(
-                unresolved.pop(key), "The problem has changed and is tracked as a new finding."
-            )
+            close_finding(unresolved.pop(key), SUPERSEDED_MESSAGE)
         elif finding.accepted_until is not None and finding.accepted_until <= now:
             reopen_finding(finding)
 

@@ -245,6 +245,16 @@ def test_no_findings_open_during_deployment(place, version):
     assert place.see(image(version.digest), specified=drifted_spec()) == []
 
 
+def test_image_that_the_running_deployment_does_not_explain_is_reported(place, version):
+    new = place.ground.version()
+    assert claim_deployment(place.ground.request(new).number, worker="one")
+    for later in (0, 60):
+        assert place.see(image(version.digest), image(new.digest), later=later) == []
+    assert place.see(image(OTHER)) == []
+    for _ in range(3):
+        assert [finding.kind for finding in place.see(image(OTHER), later=60)] == ["not_approved"]
+
+
 def test_accepted_finding_reopens_when_acceptance_expires(place, version):
     (finding,) = place.see(image(version.digest), specified=drifted_spec())
     until = timezone.now() + timedelta(hours=1)
