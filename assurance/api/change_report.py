@@ -61,7 +61,7 @@ class ReportRowSerializer(serializers.Serializer[Any]):
         help_text="promotion, standard, emergency, rollback, import, unregistered or outside."
     )
     result = serializers.CharField(
-        help_text="The deployment's state. For an outside change: open, accepted or resolved."
+        help_text="The deployment's state. For an outside change: open, accepted, superseded or resolved."
     )
     reason = serializers.CharField()
     tickets = serializers.ListField(child=serializers.CharField())

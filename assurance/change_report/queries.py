@@ -16,7 +16,7 @@ SOURCES: Final = (
     f"""SELECT at, deployment AS id, NULL AS data FROM ({_SHARED["carried"]}) c
         WHERE %(numbers)s::bigint[] IS NULL OR number = ANY(%(numbers)s::bigint[])""",
     f"""SELECT at, finding AS id, to_json(c)::text AS data FROM ({OUTSIDE_CHANGES_SQL}) c
-        WHERE %(numbers)s::bigint[] IS NULL""",
+        WHERE %(numbers)s::bigint[] IS NULL OR artifact_id = %(artifact)s::bigint""",
     f"""SELECT at, event AS id, to_json(c)::text AS data FROM ({_SHARED["unregistered"]}) c
         WHERE %(numbers)s::bigint[] IS NULL""",
 )

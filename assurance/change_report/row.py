@@ -72,7 +72,7 @@ class ReportRow:
         pk: identifies the row in pagination cursors.
         deployed_at: when the deployment started, or when an outside change was detected.
         kind: a ``ChangeKind``, ``standard``, ``import``, ``unregistered`` or ``outside``.
-        result: the deployment's state. For an outside change: open, accepted or resolved.
+        result: the deployment's state. For an outside change: open, accepted, superseded or resolved.
         commits: at most ``MAX_COMMITS`` of the ``commit_count`` IDs.
         notes: facts for the auditor that are not exceptions.
     """

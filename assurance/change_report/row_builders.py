@@ -17,6 +17,7 @@ from assurance.rules.approved_before_deployment import REPORT_ONLY_EXCEPTION
 from assurance.rules.no_self_approval import ISSUER_NOTE
 from assurance.rules.tested_and_reviewed import TESTS_FAILED_EXCEPTION
 from common.ticket_keys import find_ticket_keys
+from deployments.findings.sync import SUPERSEDED_MESSAGE
 from models_registry.models import FindingState
 from releases.models import ApprovalDecision, ChangeKind
 from releases.states import TestingStatus
@@ -26,6 +27,9 @@ People: TypeAlias = Mapping[int, Person]
 
 LEGACY_NOTE: Final = (
     "Recorded before 0.5.0: only the built commits and their versions' authors are listed."
+)
+CROSS_REVIEW_NOTE: Final = (
+    "Cross review: an approver is an author, whose commits another person reviewed."
 )
 _ORDER: Final = list(ExceptionCode)
 
@@ -59,7 +63,22 @@ def _build_deployment(key: int, at: datetime, record: Record, people: People) ->
         *summary.get("tickets", ()),
     ]
     tickets += find_ticket_keys(f"{record['reason']}\n{record['notes']}")
-    notes = {ISSUER_NOTE: record["has_token_issuer"], LEGACY_NOTE: not summary}
+    authors = _get_authors(record, people)
+    independent = _get_independence(
+        {row.code for row in exceptions},
+        authors,
+        is_reviewed=bool(approvers) or review.get("status") == "passed",
+    )
+    is_cross_review = (
+        independent == Independence.YES
+        and record["kind"] != ChangeKind.ROLLBACK
+        and any(row.person in authors for row in approvers)
+    )
+    notes = {
+        CROSS_REVIEW_NOTE: is_cross_review,
+        ISSUER_NOTE: record["has_token_issuer"],
+        LEGACY_NOTE: not summary,
+    }
     return ReportRow(
         pk=key,
         change_request=record["number"],
@@ -76,7 +95,7 @@ def _build_deployment(key: int, at: datetime, record: Record, people: People) ->
         tickets=list(dict.fromkeys(filter(None, tickets))),
         commits=summary.get("commits", built),
         commit_count=summary.get("commit_count", len(built)),
-        authors=_get_authors(record, people),
+        authors=authors,
         code_review=review.get("status", "not_checked"),
         reviewers=[people[pk] for pk in review.get("reviewers", ())],
         pull_requests=[row["url"] for row in review.get("pull_requests", ()) if row["url"]],
@@ -85,10 +104,7 @@ def _build_deployment(key: int, at: datetime, record: Record, people: People) ->
             people[pk] for pk, kind, _ in decisions if kind == ApprovalDecision.CONFIRMED
         ],
         tests=TestingStatus(record["tests"]),
-        independent=_get_independence(
-            {row.code for row in exceptions},
-            is_reviewed=bool(approvers) or review.get("status") == "passed",
-        ),
+        independent=independent,
         exceptions=exceptions,
         notes=[note for note, applies in notes.items() if applies],
     )
@@ -119,21 +135,29 @@ def _get_exceptions(record: Record, people: People) -> Iterator[ChangeException]
             yield ChangeException(ExceptionCode(code), description, people.get(pk), comment or "")
 
 
-def _get_independence(codes: Collection[ExceptionCode], *, is_reviewed: bool) -> Independence:
+def _get_independence(
+    codes: Collection[ExceptionCode], authors: Collection[Person], *, is_reviewed: bool
+) -> Independence:
     if not is_reviewed or ExceptionCode.SELF_APPROVED in codes:
         return Independence.NO
     # In report-only mode, the pipeline deploys whatever it has, whether or not that was reviewed.
-    is_unproven = ExceptionCode.UNKNOWN_AUTHOR in codes or ExceptionCode.REPORT_ONLY in codes
+    is_unproven = ExceptionCode.REPORT_ONLY in codes or not all(row.pseudonym for row in authors)
     return Independence.UNKNOWN if is_unproven else Independence.YES
 
 
 def _build_outside_change(key: int, at: datetime, record: Record, people: People) -> ReportRow:
-    state = FindingState(record["state"])
+    status = (
+        "Superseded"
+        if record["comment"] == SUPERSEDED_MESSAGE
+        else FindingState(record["state"]).label
+    )
     resolution, comment = "Not resolved.", ""
-    if state != FindingState.OPEN:
-        action = "Risk accepted" if state == FindingState.ACCEPTED else "Resolved"
-        resolved_at = datetime.fromisoformat(record["settled_at"]).astimezone(UTC)
-        resolution, comment = f"{action} on {resolved_at:%Y-%m-%d %H:%M} UTC.", record["comment"]
+    if record["settled_at"]:
+        time = datetime.fromisoformat(record["settled_at"]).astimezone(UTC)
+        # The watcher resolves its findings itself, so a person on one has accepted its risk.
+        was_accepted = status == "Resolved" and record["settled_by_id"] and not record["model_id"]
+        history = ", after its risk was accepted" if was_accepted else ""
+        resolution, comment = f"{status} on {time:%Y-%m-%d %H:%M} UTC{history}.", record["comment"]
     exception = ChangeException(
         ExceptionCode.OUTSIDE_CHANGE,
         f"{record['sentence']} {resolution}",
@@ -149,7 +173,7 @@ def _build_outside_change(key: int, at: datetime, record: Record, people: People
         service=record["service"],
         deployed_at=at,
         kind="outside",
-        result=state.label.lower(),
+        result=status.lower(),
         exceptions=[exception],
     )
 

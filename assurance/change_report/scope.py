@@ -14,14 +14,15 @@ Fetch: TypeAlias = Callable[[str, Mapping[str, Any]], Sequence[Sequence[Any]]]
 
 @dataclass(frozen=True, kw_only=True)
 class ReportScope(ControlScope):
-    """With ``numbers``, the report has only the deployments of those change requests."""
+    """With ``numbers``, the report has only those requests and the outside changes to ``artifact``."""
 
     numbers: tuple[int, ...] | None = None
+    artifact: int | None = None
 
     @property
     def parameters(self) -> dict[str, Any]:
         numbers = None if self.numbers is None else list(self.numbers)
-        return {**super().parameters, "numbers": numbers}
+        return {**super().parameters, "numbers": numbers, "artifact": self.artifact}
 
 
 def fetch_all(sql: str, parameters: Mapping[str, Any]) -> list[Sequence[Any]]:

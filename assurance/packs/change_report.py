@@ -12,6 +12,7 @@ from assurance.change_report.scope import ReportScope
 from assurance.change_report.unwatched import find_unwatched
 from assurance.packs.change_summary import CHANGE_REPORT_PATH, ChangeSummary
 from assurance.packs.completeness import CompletenessStatement, PackFile
+from assurance.packs.lists.model_record import ARTIFACT_ID_SQL
 from assurance.packs.scope import PackScope
 from assurance.packs.snapshot import DatabaseSnapshot
 from assurance.packs.zip_file import PackZipArchive
@@ -33,7 +34,7 @@ _MEANINGS: Final = {
     "pull_requests": "URLs of the pull requests",
     "reason": "The requester's reason for the change",
     "requested_by": "Name of the requester",
-    "result": "State of the deployment; for an outside change: open, accepted or resolved",
+    "result": "State of the deployment; for an outside change: open, accepted, superseded or resolved",
     "reviewers": "Names of those who approved the pull requests",
     "service": "Names of the artifacts",
     "tests": "passed, failed, waived or not_checked",
@@ -58,12 +59,13 @@ def add_change_report(
         since=scope.since,
         until=scope.until,
         numbers=scope.selected_numbers,
+        artifact=snapshot.one(f"SELECT {ARTIFACT_ID_SQL}", scope.parameters),
     )
     # An open gap ends at the time of the request, so that a rebuild gives the same file.
     until = min(scope.until or requested_at, requested_at)
     unwatched = find_unwatched(replace(selection, until=until), snapshot.all)
     summary = statement.changes = ChangeSummary(
-        unwatched, is_selection=selection.numbers is not None
+        unwatched, is_selection=selection.numbers is not None, is_model=bool(scope.model)
     )
     rows = summary.collect(_make_erasable(iter_rows(selection, snapshot.all), statement.people))
     with archive.open_member(CHANGE_REPORT_PATH) as out:

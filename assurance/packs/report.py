@@ -198,7 +198,10 @@ def _format_sample(sample: SampledChange) -> dict[str, Any]:
             ["Reason", change.reason[:_MAX_TEXT_LENGTH] or "(erased)"],
             ["Content digest", change.content_digest],
             ["Deployed", f"{_format_time(change.deployed_at)} UTC" if change.deployed_at else "no"],
-            ["Approved in advance", _format_result(change.approved_first)],
+            [
+                "Approved in advance",
+                _format_result(change.approved_first) if change.signatures else "no approver",
+            ],
             *sample.facts,
         ],
         "signatures": [

@@ -2,11 +2,14 @@
 
 from typing import Final
 
+from catalog.audit_events import CatalogEvent
 from catalog.models.project import environment_name_matches_sql
 
 HAS_NAME_SQL: Final = (
     f"(%(environment)s::text IS NULL OR {environment_name_matches_sql('en', '%(environment)s')})"
 )
+_TIER_EDITS_SQL: Final = f"""audit_event WHERE type = '{CatalogEvent.ENVIRONMENT_CHANGED}'
+    AND facts #>> '{{data,changed,tier,0}}'"""
 
 
 def build_change_in_tier_sql(tier: str) -> str:
@@ -18,6 +21,20 @@ def build_change_in_tier_sql(tier: str) -> str:
     return f"""(en.tier = {tier} OR EXISTS (SELECT FROM releases_statement recorded
         WHERE recorded.id = cr.statement_id AND recorded.document #>> '{{environment,tier}}' = {tier}
         OFFSET 0))"""
+
+
+def build_had_tier_sql(tier: str, since: str) -> str:
+    """Return the condition that the environment ``en`` has had a tier at any point since a time."""
+    return f"""(en.tier = {tier} OR 'environment/' || en.id IN (SELECT stream FROM {_TIER_EDITS_SQL} = {tier})
+        AND {since} < (SELECT max(recorded_at) FROM {_TIER_EDITS_SQL} = {tier}
+            AND stream = 'environment/' || en.id))"""
+
+
+def build_in_environment_sql(since: str) -> str:
+    """Like ``IN_ENVIRONMENT_SQL``, but editing the tier later does not hide a record of that time."""
+    return (
+        f"({HAS_NAME_SQL} AND (%(tier)s::text IS NULL OR {build_had_tier_sql('%(tier)s', since)}))"
+    )
 
 
 IN_ENVIRONMENT_SQL: Final = f"({HAS_NAME_SQL} AND (%(tier)s::text IS NULL OR en.tier = %(tier)s))"

@@ -66,12 +66,12 @@ WITH names AS (
     FROM catalog_user WHERE email <> ''
     UNION SELECT user_id, kind, lower(value), true FROM catalog_identity
 ), requests AS MATERIALIZED (
-    SELECT c.number, cr.release_id, cr.unknown_authors, cr.running
+    SELECT c.number, cr.release_id, cr.unknown_authors, cr.running, cr.imported IS NOT NULL AS is_import
     FROM changes c JOIN releases_changerequest cr USING (number) WHERE cr.kind <> 'rollback'
 ), lists AS MATERIALIZED (
-    SELECT number, unknown_authors AS authors FROM requests WHERE unknown_authors <> '[]'
+    SELECT number, is_import, unknown_authors AS authors FROM requests WHERE unknown_authors <> '[]'
     UNION ALL
-    SELECT q.number, coalesce(nullif(v.authors, '[]'), '[{{}}]')
+    SELECT q.number, is_import, coalesce(nullif(v.authors, '[]'), '[{{}}]')
     FROM requests q JOIN releases_releaseitem i USING (release_id)
         JOIN catalog_artifactversion v ON v.id = i.artifact_version_id
     WHERE q.unknown_authors IS NULL OR (
@@ -89,12 +89,13 @@ WITH names AS (
     ORDER BY list.authors, author, n.person_id IS NULL, a.rank, n.linked DESC
 )
 SELECT * FROM (
-    SELECT DISTINCT number, author, person_id FROM lists JOIN authors USING (authors)
+    SELECT DISTINCT number, is_import, author, person_id FROM lists JOIN authors USING (authors)
 ) a WHERE person_id IS NOT NULL OR EXISTS (SELECT FROM releases_gateresult g
     WHERE g.change_request_id = number AND g.name = '{KNOWN_AUTHORS_GATE}' AND g.outcome <> 'pass' OFFSET 0)
 """
 """The authors that a request may not have matched, with their account today, or NULL if still unknown."""
 
+# An import deploys nothing, and the authors of an image in a cluster cannot be known.
 KNOWN_AUTHORS_CHECK: Final = ControlCheck(
     name="authors-known",
     title="Every author of a change has an account",
@@ -103,9 +104,9 @@ KNOWN_AUTHORS_CHECK: Final = ControlCheck(
     needs=("carried", "changes", "audited_changes", "unmatched_authors"),
     sql=f"""
 SELECT {CHANGE_COLUMNS_SQL}, c.at,
-    CASE WHEN number NOT IN (SELECT number FROM unmatched_authors WHERE person_id IS NULL) THEN true END
-        AS holds,
-    'An author is unknown, and could be an approver. Link the author to an account.' AS why,
+    CASE WHEN number NOT IN (SELECT number FROM unmatched_authors WHERE person_id IS NULL AND NOT is_import)
+        THEN true END AS holds,
+    'An author is unknown, and could be an approver. Link any unmatched authors to accounts.' AS why,
     1::bigint AS cases
 FROM audited_changes c
 """,
@@ -135,7 +136,7 @@ WITH requests AS MATERIALIZED (
     WHERE NOT EXISTS (SELECT FROM releases_contributor k
         WHERE k.change_request_id = s.number AND k.person_id = s.person_id)
     UNION SELECT number, 'unknown' FROM unmatched_authors JOIN approved_changes USING (number)
-    WHERE person_id IS NULL
+    WHERE person_id IS NULL AND NOT is_import
 ), conflicts AS MATERIALIZED (
     SELECT d.number, bool_and(d.cause = 'unknown') AS is_unproven
     FROM doubts d JOIN releases_changerequest cr USING (number), LATERAL (

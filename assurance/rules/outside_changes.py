@@ -3,9 +3,14 @@
 from typing import Final
 
 from assurance.rules.check import IN_PERIOD_SQL, IN_PROJECTS_SQL, ControlCheck
-from assurance.rules.environment_filter import HAS_NAME_SQL, IS_AUDITED_SQL
+from assurance.rules.environment_filter import (
+    IS_AUDITED_SQL,
+    build_had_tier_sql,
+    build_in_environment_sql,
+)
 from deployments.actions.record_observation_gap import OBSERVATION_GAP_MESSAGE
 from deployments.findings.registry import get_finding_kinds
+from deployments.findings.sync import SUPERSEDED_MESSAGE
 from deployments.observation.polling import MAX_READING_AGE, POLLING_GAP_MESSAGE, get_polled_kinds
 from models_registry.models import FindingKind
 from models_registry.models.finding import PRODUCTION_STAGE
@@ -23,51 +28,46 @@ _KINDS: Final = (
 )
 
 
-def _build_had_tier_sql(tier: str, at: str) -> str:
-    """Editing an environment must not take its past out of a tier, so the last statement counts too."""
-    return f"""(coalesce(en.tier, 'production') = {tier} OR coalesce((
-        SELECT st.document #>> '{{environment,tier}}' = {tier} FROM releases_changerequest cr
-            JOIN releases_statement st ON st.id = cr.statement_id
-        WHERE cr.number = (SELECT d.change_request_id FROM deployments_deployment d
-            WHERE d.environment_id = en.id AND d.state = 'succeeded' AND d.started_at < {at}
-            ORDER BY d.id DESC LIMIT 1)), false))"""
-
-
 def _build_in_scope_sql(at: str) -> str:
-    return f"""{IN_PROJECTS_SQL.format("p.slug")} AND {HAS_NAME_SQL}
-    AND (%(tier)s::text IS NULL OR {_build_had_tier_sql("%(tier)s", at)})"""
+    return f"{IN_PROJECTS_SQL.format('p.slug')} AND {build_in_environment_sql(at)}"
 
 
 # A workload that crashes was not changed, unlike one that was deleted or scaled to zero.
 # MLflow's Production stage needs no environment.
 OUTSIDE_CHANGES_SQL: Final = f"""
 SELECT f.id AS finding, f.found_at AS at, p.slug AS project, en.name AS environment, f.kind,
-    coalesce(m.name, f.facts ->> 'artifact', f.place) AS service, f.sentence, f.state,
+    coalesce(m.name, nullif(a.registry_name, ''), a.name, f.place) AS service, f.sentence, f.state,
     f.settled_at, f.settled_by_id, f.comment, f.model_id,
-    {_build_had_tier_sql("'production'", "f.found_at")} AS is_production
+    a.id AS artifact_id, en.id IS NULL OR {build_had_tier_sql("'production'", "f.found_at")} AS is_production
 FROM models_registry_finding f
     LEFT JOIN catalog_environment en ON en.id = f.environment_id
     LEFT JOIN models_registry_registeredmodel m ON m.id = f.model_id
     JOIN catalog_project p ON p.id = coalesce(en.project_id, f.project_id)
+    LEFT JOIN catalog_artifact a ON a.id = coalesce(m.artifact_id,
+        (SELECT id FROM catalog_artifact WHERE project_id = p.id AND name = f.facts ->> 'artifact'))
 WHERE (f.kind IN {_KINDS} AND f.environment_id IS NOT NULL
         OR f.kind = '{FindingKind.STAGE_CHANGED}'
             AND '{PRODUCTION_STAGE}' IN (f.facts ->> 'before', f.facts ->> 'after')
         OR f.kind = 'not_running' AND (f.facts @> '{{"is_there": false}}' OR f.facts @> '{{"value": ""}}'
             OR strpos(f.sentence, 'is scaled to zero') > 0))
-    AND {IN_PERIOD_SQL.format("f.found_at")} AND {_build_in_scope_sql("f.found_at")}
+    AND {IN_PERIOD_SQL.format("f.found_at")} AND {IN_PROJECTS_SQL.format("p.slug")}
+    AND ({build_in_environment_sql("f.found_at")}
+        OR en.id IS NULL AND %(environment)s::text IS NULL AND %(tier)s::text = 'production')
 """
 """The changes made outside Gatehouse that were detected in the period."""
 
+_START: Final = "greatest(en.created_at, %(since)s::timestamptz)"
+_GAP_START: Final = "greatest(gap.since, %(since)s::timestamptz)"
 _END: Final = "least(%(until)s::timestamptz, en.retired_at, statement_timestamp())"
 _BRIEF: Final = f"interval '{BRIEF_GAP_MINUTES} minutes'"
 
 # The three parts are the time before the first observation (except for a quick setup), the recorded
 # gaps, and a gap that is not recorded yet because the watcher or the workers are still down.
 UNWATCHED_SQL: Final = f"""
-SELECT p.slug AS project, en.name AS environment, greatest(gap.since, %(since)s::timestamptz) AS since,
+SELECT p.slug AS project, en.name AS environment, {_GAP_START} AS since,
     least(gap.until, {_END}) AS until, gap.reason,
     coalesce(gap.until - gap.since < {_BRIEF}, false) AS is_brief,
-    {_build_had_tier_sql("'production'", f"least(gap.until, {_END})")} AS is_production
+    {build_had_tier_sql("'production'", _GAP_START)} AS is_production
 FROM catalog_environment en JOIN catalog_project p ON p.id = en.project_id, LATERAL (
     SELECT en.created_at AS since, first.at AS until,
         'The environment had no deployment target that Gatehouse watches.' AS reason
@@ -88,8 +88,8 @@ FROM catalog_environment en JOIN catalog_project p ON p.id = en.project_id, LATE
     WHERE last.is_known AND statement_timestamp() >
         CASE WHEN is_polled THEN t.polled_at + interval '{MAX_READING_AGE}' ELSE lease_until END
 ) gap
-WHERE greatest(gap.since, %(since)s::timestamptz) < least(gap.until, {_END})
-    AND {_build_in_scope_sql(f"least(gap.until, {_END})")}
+WHERE {_GAP_START} < least(gap.until, {_END})
+    AND {_build_in_scope_sql(_GAP_START)}
 """
 """The parts of the period in which Gatehouse could not have seen a change to an environment."""
 
@@ -102,7 +102,8 @@ OUTSIDE_CHANGES_CHECK: Final = ControlCheck(
 SELECT CASE WHEN model_id IS NULL THEN 'finding' ELSE 'model' END AS about,
     coalesce(model_id, finding)::text AS id, concat_ws('/', project, environment) AS label, at,
     false AS holds, sentence || CASE state WHEN 'open' THEN ' Not resolved.'
-        ELSE CASE state WHEN 'accepted' THEN ' Risk accepted on ' ELSE ' Resolved on ' END
+        ELSE CASE WHEN state = 'accepted' THEN ' Risk accepted on '
+            WHEN comment = '{SUPERSEDED_MESSAGE}' THEN ' Superseded on ' ELSE ' Resolved on ' END
             || to_char(settled_at AT TIME ZONE 'UTC', 'YYYY-MM-DD') || '.' END AS why, 1::bigint AS cases
 FROM ({OUTSIDE_CHANGES_SQL}) outside WHERE {IS_AUDITED_SQL}
 """,
@@ -119,9 +120,9 @@ SELECT 'environment' AS about, project || '/' || environment AS id, project || '
     'Changes made outside Gatehouse could be missing. ' || coalesce(gap.reason, '') AS why, 1::bigint AS cases
 FROM (
     SELECT p.slug AS project, en.name AS environment,
-        {_build_had_tier_sql("'production'", _END)} AS is_production
+        {build_had_tier_sql("'production'", _START)} AS is_production
     FROM catalog_environment en JOIN catalog_project p ON p.id = en.project_id
-    WHERE greatest(en.created_at, %(since)s::timestamptz) < {_END} AND {_build_in_scope_sql(_END)}
+    WHERE {_START} < {_END} AND {_build_in_scope_sql(_START)}
 ) environments LEFT JOIN (
     SELECT DISTINCT ON (project, environment) project, environment, since, reason
     FROM ({UNWATCHED_SQL}) gaps WHERE NOT is_brief ORDER BY project, environment, until - since DESC

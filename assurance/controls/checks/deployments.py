@@ -22,8 +22,8 @@ from assurance.rules.check import (
 )
 from assurance.rules.environment_filter import (
     CHANGE_IN_ENVIRONMENT_SQL,
-    IN_ENVIRONMENT_SQL,
     build_change_in_tier_sql,
+    build_in_environment_sql,
 )
 from deployments.audit_events import DeploymentEvent
 from deployments.live_state.verification import MODEL_VERIFICATION_SQL
@@ -53,7 +53,7 @@ SELECT p.slug || '/' || en.name AS environment, e.recorded_at AS at, e.id AS eve
 FROM catalog_environment en JOIN catalog_project p ON p.id = en.project_id
     JOIN audit_event e ON e.stream = 'environment/' || en.id
 WHERE e.type = '{DeploymentEvent.REPORT_ONLY_UNREGISTERED}' AND {IN_PERIOD_SQL.format("e.recorded_at")}
-    AND {IN_PROJECTS_SQL.format("p.slug")} AND {IN_ENVIRONMENT_SQL}
+    AND {IN_PROJECTS_SQL.format("p.slug")} AND {build_in_environment_sql("e.recorded_at")}
 """
 
 _CHANGES_SQL: Final = "SELECT DISTINCT ON (number) * FROM carried ORDER BY number, at"
@@ -145,6 +145,8 @@ WITH gated AS MATERIALIZED (
         WHERE r.artifact_version_id = ANY ({build_labels_sql("v.id")}) AND r.added_at <= u.at
                 AND r.kind <> '{SkippedReports.kind}')
         AND NOT {build_has_registry_metrics_sql("v.id", "u.at")}
+        AND NOT EXISTS (SELECT FROM releases_gateresult g JOIN releases_releaseitem i ON i.id = g.item_id
+            WHERE g.change_request_id = u.number AND g.outcome = 'waived' AND i.artifact_version_id = v.id)
     GROUP BY u.number, u.release_id
 )
 SELECT {CHANGE_COLUMNS_SQL}, c.at,
@@ -173,7 +175,7 @@ SELECT {CHANGE_COLUMNS_SQL}, c.at,
     'The release was not deployed to an earlier environment first.' AS why, 1::bigint AS cases
 FROM changes c WHERE c.is_production AND c.kind = 'promotion' AND NOT {_IS_IMPORT_SQL}
     AND EXISTS (SELECT FROM catalog_environment en
-        WHERE en.project_id = c.project_id AND en.tier <> 'production' AND en.position <> c.position
+        WHERE en.project_id = c.project_id AND en.tier <> 'production' AND en.position < c.position
             AND en.created_at < c.at AND coalesce(en.retired_at, 'infinity') > c.at)
 """
 

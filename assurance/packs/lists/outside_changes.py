@@ -2,13 +2,15 @@
 
 from typing import Final
 
+from assurance.packs.lists.model_record import ARTIFACT_ID_SQL
 from assurance.packs.population import AuditPopulation, PopulationSource
 from assurance.rules.outside_changes import BRIEF_GAP_MINUTES, OUTSIDE_CHANGES_SQL, UNWATCHED_SQL
 
 _OUTSIDE_CHANGES: Final = f"""
 SELECT finding, project, environment, service, kind, sentence, at AS found_at, state, settled_at,
     (SELECT pseudonym FROM catalog_user WHERE id = settled_by_id) AS settled_by, comment
-FROM ({OUTSIDE_CHANGES_SQL}) outside WHERE %(numbers)s::bigint[] IS NULL ORDER BY finding
+FROM ({OUTSIDE_CHANGES_SQL}) outside
+WHERE %(numbers)s::bigint[] IS NULL OR artifact_id = {ARTIFACT_ID_SQL} ORDER BY finding
 """
 
 # An open gap ends at the time of the request, so that a rebuild gives the same file.

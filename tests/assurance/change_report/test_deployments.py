@@ -130,7 +130,32 @@ def test_cross_review_is_independent():
     team = Team(size=2)
     team.ship(team.request(team.build("ann", "ben")))
 
-    assert summarize(read_rows()[0]) == ("passed", "yes", [])
+    [row] = read_rows()
+    assert summarize(row) == ("passed", "yes", [])
+    assert row.notes[0].startswith("Cross review")
+
+
+def test_unknown_authors_of_an_import_affect_no_control():
+    team = Team(separation_of_duties={"unknown_authors": "allow"})
+    team.ship(team.request(team.build()))
+    ChangeRequest.objects.update(imported={"exempt": []})
+
+    assert summarize(read_rows()[0]) == ("passed", "unknown", ["import"])
+    assert (
+        run_check("authors-known").not_shown_count
+        == run_check("makers-did-not-sign").not_shown_count
+        == 0
+    )
+
+
+def test_waiver_for_a_missing_report_fails_no_check():
+    team = Team(roles=[("sam", "security")])
+    request = team.request(team.build("ben", report=None))
+    team.waive(request, by=team.sam)
+    team.ship(team.refresh(request))
+
+    assert summarize(read_rows()[0]) == ("waived", "yes", ["waiver"])
+    assert run_check("evidence-attached").exceptions == 0
 
 
 def test_change_without_approval_is_not_independent():
@@ -145,6 +170,7 @@ def test_report_only_deployments_with_and_without_a_release():
     team.deploy(team.request(team.build("ben", report=FAILED)))
     start_report_only(team.production, release="lost", token=TOKEN, by=team.ci)
     start_report_only(team.staging, release="lost", token=TOKEN, by=team.ci)
+    team.set_mode(tier="development")
 
     rows = {row.kind: row for row in read_rows(tier="production")}
 

@@ -7,10 +7,13 @@ from django.utils import timezone
 
 from assurance.change_report.scope import ReportScope
 from assurance.change_report.unwatched import find_unwatched
+from catalog.actions.update_environment import update_environment
 from catalog.models import Environment
 from deployments.actions.accept_finding import accept_finding
+from deployments.findings.sync import SUPERSEDED_MESSAGE
 from deployments.findings.transitions import close_finding, open_finding
 from deployments.models import Snapshot, Watcher
+from models_registry.models import Finding
 from tests.assurance.change_report.report import read_rows, run_check, summarize
 from tests.releases.team import Team
 
@@ -29,7 +32,6 @@ def ago(minutes):
 
 def test_changes_are_listed_with_their_resolutions():
     team = Team(protected=False)
-    team.ship(team.request(team.build("ben")))
     close_finding(report(team.production, "changed_by_hand"), "Reverted.")
     accept_finding(
         report(team.production, "not_approved"), reason="Vendor fix.", until=ago(-60), by=team.admin
@@ -40,9 +42,10 @@ def test_changes_are_listed_with_their_resolutions():
     report(team.production, "degraded")
     report(team.project.environments.get(name="staging"), "changed_by_hand")
     # Editing the tier afterward hides nothing.
-    Environment.objects.filter(pk=team.production.pk).update(tier="development")
+    update_environment(team.production, tier="development", by=team.admin)
+    report(team.production, "debug_container")
 
-    _, *rows = read_rows(tier="production")
+    rows = read_rows(tier="production")
 
     assert [row.result for row in rows] == ["resolved", "accepted", "open", "open"]
     assert summarize(rows[0]) == ("not_checked", "unknown", ["outside_change"])
@@ -50,6 +53,22 @@ def test_changes_are_listed_with_their_resolutions():
     assert rows[1].exceptions[0].message.endswith(f"({team.admin.display_name}: Vendor fix.)")
     assert run_check("outside-changes").exceptions == 4
     assert run_check("outside-changes", tier="staging").exceptions == 1
+
+    close_finding(Finding.objects.get(state="accepted"), "The problem is no longer detected.")
+    close_finding(Finding.objects.get(kind="break_glass"), SUPERSEDED_MESSAGE)
+    _, accepted, superseded, _ = read_rows(tier="production")
+    assert "after its risk was accepted" in accepted.exceptions[0].message
+    assert superseded.result == "superseded"
+
+
+def test_scope_of_one_artifact_has_its_outside_changes():
+    team = Team(size=1)
+    artifact = team.build("ann").artifact
+    finding = report(team.production, "changed_by_hand", artifact=artifact.name)
+    report(team.production, "break_glass")
+
+    assert [row.finding for row in read_rows(numbers=(), artifact=artifact.pk)] == [finding.pk]
+    assert read_rows(numbers=()) == []
 
 
 @pytest.mark.parametrize(
