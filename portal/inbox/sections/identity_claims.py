@@ -1,4 +1,4 @@
-"""Inbox section: authors whose claimed addresses the user can confirm."""
+"""Inbox section: claimed addresses and usernames that the user can confirm."""
 
 from collections.abc import Sequence
 from typing import Final
@@ -6,6 +6,7 @@ from typing import Final
 from django.urls import reverse
 
 from catalog.models import Project
+from integrations.git_providers.models import MergeRecord, Repository
 from portal.inbox.row import InboxRow
 from portal.inbox.section import InboxSection
 
@@ -22,22 +23,33 @@ _DECIDES_IN_PROJECTS: Final = f"""ARRAY(
     WHERE {_IS_ACTIVE_GRANT}
       AND permission_id = ANY(ARRAY(SELECT id FROM auth_permission WHERE codename = 'approve_change'))
 )"""  # noqa: S608 -- composed of constants
+_PULL_REQUEST_PROJECTS: Final = f"""
+    SELECT project_id FROM {Repository._meta.db_table} repository
+    WHERE project_id = ANY(ARRAY(
+        SELECT content_object_id FROM catalog_projectuserobjectpermission WHERE user_id = claim.user_id
+    )) AND true = ANY(ARRAY(
+        SELECT lower(jsonb_path_query_array(data, '$.*[*].*')::text)::jsonb ? claim.value
+        FROM {MergeRecord._meta.db_table} WHERE repository_id = repository.id ORDER BY id DESC LIMIT 50
+    ))"""  # noqa: S608 -- composed of constants
 
 
 class IdentityClaimsSection(InboxSection):
-    """One task per project. Reads only each claimant's latest requests; the action checks everything."""
+    """One task per project. Reads only the latest requests and merges; the action checks everything."""
 
     name = "identity_claims"
-    title = "Addresses to confirm"
+    title = "Identities to confirm"
     position = 13
     source = f"""(
             SELECT DISTINCT authored.projects[1] AS number, authored.projects[1] AS project_id
             FROM catalog_identityclaim claim, LATERAL (
-                SELECT array_agg(DISTINCT project_id) AS projects FROM releases_changerequest
-                WHERE number = ANY(ARRAY(
-                    SELECT change_request_id FROM releases_contributor
-                    WHERE person_id = claim.user_id ORDER BY change_request_id DESC LIMIT 10
-                )) AND jsonb_path_query_array(unknown_authors, '$[*].*') ? claim.value
+                SELECT array_agg(project_id ORDER BY project_id) AS projects FROM (
+                    SELECT project_id FROM releases_changerequest
+                    WHERE number = ANY(ARRAY(
+                        SELECT change_request_id FROM releases_contributor
+                        WHERE person_id = claim.user_id ORDER BY change_request_id DESC LIMIT 10
+                    )) AND jsonb_path_query_array(unknown_authors, '$[*].*') ? claim.value
+                    UNION {_PULL_REQUEST_PROJECTS}
+                ) named
             ) authored
             WHERE claim.user_id <> %(caller)s AND authored.projects IS NOT NULL AND (
                 (SELECT is_superuser FROM catalog_user WHERE id = %(caller)s)
@@ -51,10 +63,10 @@ class IdentityClaimsSection(InboxSection):
             InboxRow(
                 key=f"identity-claims-{project.pk}",
                 url=reverse("catalog:unmatched-authors", args=[project.slug]),
-                title="Confirm your colleagues' addresses",
+                title="Confirm your colleagues' addresses and usernames",
                 when=None,
                 reason=project.name,
-                ask="Until then, their commits count as those of an unknown author.",
+                ask="Until then, they count as unknown authors and reviewers.",
             )
             for project in Project.objects.filter(pk__in=ids)
         ]
