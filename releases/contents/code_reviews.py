@@ -42,6 +42,10 @@ class ReviewProblem(TextChoices):
         "no_base",
         "No commit from confirmed CI is known to be deployed here, so there is nothing to compare with.",
     )
+    REPORT_ONLY_BASE = (
+        "report_only_base",
+        "The current version was deployed in report-only mode, so it may include unreviewed commits.",
+    )
     NO_COMMITS = "no_commits", "No new commit explains the changed content."
     DIVERGED = "diverged", "The branch does not continue from the deployed commit."
     TRUNCATED = "truncated", "The list of commits or files is incomplete."

@@ -72,7 +72,7 @@ def evaluate_code_review(
     covered = {item.artifact_version_id for scope in scopes.values() for item in scope}
     reviews = {
         row.step.to.pk: row
-        for row in _load(request.project, [step for step in steps if step.to.pk in covered])
+        for row in _load(request, [step for step in steps if step.to.pk in covered])
     }
     merges = [merge for review in reviews.values() for merge in review.source.merges]
     matcher = ReviewerMatcher(request.environment, merges, history.credits, delegations)
@@ -96,7 +96,7 @@ def evaluate_code_review(
     return findings, _summarize(list(reviews.values()), is_complete=is_complete)
 
 
-def _load(project: Project, steps: Sequence[VersionChange]) -> Iterator[_ItemReview]:
+def _load(request: ChangeRequest, steps: Sequence[VersionChange]) -> Iterator[_ItemReview]:
     """A new commit with the deployed digest is checked too, because the next change starts from it."""
     steps = [
         step
@@ -105,6 +105,7 @@ def _load(project: Project, steps: Sequence[VersionChange]) -> Iterator[_ItemRev
     ]
     if not steps:
         return
+    project, unchecked = request.project, _find_report_only_bases(request, steps)
     ids = [pk for step in steps for pk in (step.to.pk, step.deployed_id) if pk]
     from_ci = set(
         ArtifactVersion.objects.filter(REPORTED_BY_CI, pk__in=ids).values_list("pk", flat=True)
@@ -122,10 +123,22 @@ def _load(project: Project, steps: Sequence[VersionChange]) -> Iterator[_ItemRev
         source = stored if step.to.pk in from_ci else ReviewedRange(ReviewProblem.CLAIMED)
         merges = [merge for merge in source.merges if _affects(merge, step.to, project)]
         problem = source.problem or (None if merges else ReviewProblem.NO_COMMITS)
+        if not problem and any(row.number in unchecked for row in step.present):
+            problem = ReviewProblem.REPORT_ONLY_BASE
         if step.changes_content or problem not in {ReviewProblem.CLAIMED, ReviewProblem.NO_COMMITS}:
             yield _ItemReview(
                 step, source._replace(merges=merges), problems=[("", problem)] if problem else []
             )
+
+
+def _find_report_only_bases(request: ChangeRequest, steps: Sequence[VersionChange]) -> set[int]:
+    """Return the numbers of the report-only requests that an enforced change builds on."""
+    if request.is_report_only:
+        return set()
+    numbers = [row.number for step in steps for row in step.present]
+    return set(
+        ChangeRequest.objects.filter(pk__in=numbers, report_only=True).values_list("pk", flat=True)
+    )
 
 
 def _affects(merge: Merge, version: ArtifactVersion, project: Project) -> bool:

@@ -38,7 +38,6 @@ _EVALUATION_FIELDS = [
     "blocking", "blocking_wording", "rules", "waiting_for", "running", "notices", "dry_run", "dry_run_due_at",
     "held_by", "held_until", "check_again_at", "unknown_authors", "would_block",
     "code_review", "summary", "tests",
-    "code_review",
 ]  # fmt: skip
 """The fields that may change while the state, the statement and the policy stay the same."""
 

@@ -58,7 +58,7 @@ class GiteaRepository:
     def wait_for_push(self, number: int) -> str:
         """Gitea updates a pull request in the background."""
         head = self.get_head(self.get_pull_request(number)["head"]["ref"])
-        path = f"{self.api}/git/refs/pull/{number}/head"
+        path = f"{self.api}/issues/{number}/timeline"
         wait_for(lambda: head in self.gitea.request("GET", path).text, every=0.1)
         return head
 

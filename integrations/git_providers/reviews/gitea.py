@@ -9,13 +9,15 @@ approval list has too, and being a possible assignee, which a reader in an organ
 from functools import cached_property
 from typing import Any
 
+import orjson
+
 from integrations.git_providers.base import ProviderCommit, get_text_field
 from integrations.git_providers.client import AccessDenied, ResourceNotFound
 from integrations.git_providers.providers.gitea import PAGE_SIZE
 from integrations.git_providers.providers.github import parse_commit
 from integrations.git_providers.reviews.github import GitHubReader, parse_merged_pull, parse_reviews
 from integrations.git_providers.reviews.patches import Patch, parse_git_diff
-from integrations.git_providers.reviews.reader import PullRequest, ReviewActivity
+from integrations.git_providers.reviews.reader import PullRequest, Push, ReviewActivity
 from releases.contents.code_reviews import ReviewProblem
 
 
@@ -26,7 +28,7 @@ class GiteaReader(GitHubReader):
     page_size = PAGE_SIZE
     _official: frozenset[str] = frozenset()
 
-    def is_last_page(self, page: list[Any]) -> bool:
+    def is_last_page(self, page: list[Any], size: int) -> bool:
         """A server can have a lower page limit, and removes hidden items after paginating."""
         return not page
 
@@ -42,17 +44,37 @@ class GiteaReader(GitHubReader):
         return [parse_commit(item) for item in self.fetch_all(f"/pulls/{pull.number}/commits")]
 
     def fetch_activity(self, pull: PullRequest, head: str) -> ReviewActivity:
-        # Without a page, the whole timeline is returned. A page of only code comments would be empty.
-        events = self.client.get(f"/issues/{pull.number}/timeline") or ()
+        events = self._fetch_timeline(pull)
         changes = [row["created_at"] for row in events if row["type"] == "change_target_branch"]
         reviews = self.fetch_all(f"/pulls/{pull.number}/reviews")
+        # ``submitted_at`` is the time of the first draft comment (``services/convert/pull_review.go``).
+        submitted = {
+            row["review_id"]: row["created_at"] for row in events if row["type"] == "review"
+        }
+        for review in reviews:
+            review["submitted_at"] = submitted.get(review["id"], review["submitted_at"])
         self._official = frozenset(
             get_text_field(row["user"], "login") for row in reviews if row["official"]
         )
-        return ReviewActivity(
-            parse_reviews(reviews, head, changes),
-            [get_text_field(row["user"], "login") for row in events if row["type"] == "pull_push"],
-        )
+        push_events = [row for row in events if row["type"] == "pull_push"]
+        pushes = [_parse_push(row) for row in push_events]
+        if not any(head in row["body"] for row in push_events):
+            # Gitea omits a push that is merged within seconds. The reviewer may have made it.
+            pushes.append(Push(""))
+        return ReviewActivity(parse_reviews(reviews, head, changes), pushes)
+
+    def _fetch_timeline(self, pull: PullRequest) -> list[Any]:
+        """Read past the merge, because an earlier page of only code comments is empty too.
+
+        See ``routers/api/v1/repo/issue_comment.go``. Without a page number, some versions return
+        everything and others the first page (``routers/api/v1/utils/page.go``).
+        """
+        events: list[Any] = []
+        for page in self.fetch_pages(f"/issues/{pull.number}/timeline"):
+            events += page
+            if not page and any(row["type"] == "merge_pull" for row in events):
+                break
+        return events
 
     def check_reviewer(self, login: str) -> ReviewProblem | None:
         if login in self._official and login in self._assignees:
@@ -71,3 +93,10 @@ class GiteaReader(GitHubReader):
 
     def fetch_commit_patch(self, commit: str) -> Patch:
         return parse_git_diff(self.client.get_content(f"/git/commits/{commit}.diff"))
+
+
+def _parse_push(event: dict[str, Any]) -> Push:
+    """A force push lists only the old and the new head."""
+    data = orjson.loads(event["body"] or "{}")
+    commits = None if data.get("is_force_push") else data.get("commit_ids")
+    return Push(get_text_field(event["user"], "login"), frozenset(commits or ()))

@@ -1,6 +1,8 @@
 """Reviews at GitHub.
 
-Source: docs.github.com. "List pull requests associated with a commit" also returns pull requests that
+Sources: docs.github.com and github/rest-api-description (``pull-request-simple``, ``pull-request-review``,
+``issue-event``, ``diff-entry``). A list of files ends at 3,000, which is more than is read.
+"List pull requests associated with a commit" also returns pull requests that
 merely contain it. "List commits on a pull request" ends at 250. In "Get repository permissions for a user",
 ``permission`` reports the maintain role as ``write``. The event names are from "Issue event types".
 
@@ -8,6 +10,7 @@ GitHub can move an approval's ``commit_id`` to the new head after a force push (
 request 884), so the time of the approval is compared too.
 """
 
+from base64 import b64decode
 from datetime import datetime
 from typing import Any, Final
 from urllib.parse import quote
@@ -19,6 +22,7 @@ from integrations.git_providers.reviews.patches import Patch, combine_files, par
 from integrations.git_providers.reviews.reader import (
     IncompleteData,
     PullRequest,
+    Push,
     Review,
     ReviewActivity,
     ReviewReader,
@@ -64,7 +68,7 @@ class GitHubReader(ReviewReader):
         return ReviewActivity(
             parse_reviews(self.fetch_all(f"/pulls/{pull.number}/reviews"), head, changes),
             [
-                get_text_field(row["actor"], "login")
+                Push(get_text_field(row["actor"], "login"))
                 for row in events
                 if row["event"] == _FORCE_PUSH
             ],
@@ -86,6 +90,15 @@ class GitHubReader(ReviewReader):
 
     def fetch_blob_id(self, commit: str, path: str) -> str:
         return get_text_field(self.client.get(f"/contents/{quote(path)}", ref=commit), "sha")
+
+    def fetch_file(self, commit: str, path: str) -> bytes:
+        """Above 1 MB, only "Get a blob" includes the content."""
+        file = self.client.get(f"/contents/{quote(path)}", ref=commit)
+        if file["size"] and not file["content"]:
+            file = self.client.get(f"/git/blobs/{file['sha']}")
+            if not file["content"]:
+                raise IncompleteData
+        return b64decode(file["content"] or "")
 
 
 def parse_merged_pull(item: dict[str, Any]) -> PullRequest:
@@ -126,5 +139,6 @@ def _parse_file(item: dict[str, Any]) -> Patch:
         item["filename"],
         item.get("patch") or "",
         old_path=get_text_field(item, "previous_filename"),
+        blob=get_text_field(item, "sha"),
         is_deleted=item["status"] == "removed",
     )

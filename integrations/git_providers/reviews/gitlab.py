@@ -1,14 +1,18 @@
 """Reviews at GitLab.
 
 Sources: docs.gitlab.com ("Merge requests API", "Merge request approvals API", "Commits API"),
-``lib/api/entities/merge_request_diff.rb`` and ``app/services/system_notes/merge_requests_service.rb``.
+``lib/api/entities/`` (``merge_request_basic``, ``merge_request_approvals``, ``merge_request_diff``,
+``note``, ``diff``) and ``app/services/system_notes/`` (``merge_requests_service``, ``commit_service``).
+``UpdateReviewerStateService`` adds the note "requested changes", whose text is from a recorded response.
 
 An approval names no commit and can outlast a push. Its system note has the time, which is compared with
 that of the last diff version.
 """
 
 import re
+from base64 import b64decode
 from datetime import datetime
+from functools import cache
 from itertools import takewhile
 from operator import itemgetter
 from typing import Any, Final
@@ -21,6 +25,7 @@ from integrations.git_providers.reviews.patches import Patch, combine_files, par
 from integrations.git_providers.reviews.reader import (
     IncompleteData,
     PullRequest,
+    Push,
     Review,
     ReviewActivity,
     ReviewReader,
@@ -28,8 +33,8 @@ from integrations.git_providers.reviews.reader import (
 from releases.contents.code_reviews import ReviewProblem
 
 _DEVELOPER: Final = 30
-_MAX_FILES: Final = 1000
-"""By default, GitLab ends a diff here without notice."""
+_DIFF_PAGE_SIZE: Final = 30
+"""The limit in ``lib/gitlab/diff/file_collection/paginated_merge_request_diff.rb``."""
 _BOT: Final = re.compile(r"(project|group)_\d+_bot|service_account_")
 _PUSH: Final = re.compile(r"added \d+ (new )?commit")
 _NOTES: Final = {
@@ -45,6 +50,7 @@ class GitLabReader(ReviewReader):
     def __init__(self, client: RepositoryClient) -> None:
         super().__init__(client)
         self._user_ids: dict[str, int] = {}
+        self._fetch_commit = cache(lambda commit: client.get(f"/repository/commits/{commit}"))
 
     def fetch_pull_requests(self, commit: str) -> list[PullRequest]:
         """After a fast-forward merge, also by a merge train, neither commit field is set."""
@@ -64,7 +70,11 @@ class GitLabReader(ReviewReader):
         ]
 
     def fetch_commits(self, pull: PullRequest) -> list[ProviderCommit]:
-        items = self.fetch_all(f"/merge_requests/{pull.number}/commits")
+        """The list can lack parents and messages (``app/models/merge_request_diff_commit.rb``)."""
+        items = [
+            item if item.get("parent_ids") else self._fetch_commit(item["id"])
+            for item in self.fetch_all(f"/merge_requests/{pull.number}/commits")
+        ]
         return sorted(map(parse_commit, items), key=lambda row: row.id != pull.head)
 
     def fetch_activity(self, pull: PullRequest, head: str) -> ReviewActivity:
@@ -77,7 +87,7 @@ class GitLabReader(ReviewReader):
         for note in sorted(self.fetch_all(f"{path}/notes"), key=itemgetter("id")):
             user, at = note["author"], datetime.fromisoformat(note["created_at"])
             if note["system"] and _PUSH.match(note["body"]):
-                activity.pushers.append(user["username"])
+                activity.pushes.append(Push(user["username"]))
             elif note["system"] and note["body"] in _NOTES:
                 problem = _NOTES[note["body"]]
                 if at <= changed_at:
@@ -93,7 +103,7 @@ class GitLabReader(ReviewReader):
         versions = sorted(self.fetch_all(f"{path}/versions"), key=itemgetter("id"), reverse=True)
         if not versions or versions[0]["head_commit_sha"] != head:
             raise IncompleteData
-        if versions[0]["state"].startswith("overflow") and "+" in (versions[0]["real_size"] or ""):
+        if "+" in (versions[0]["real_size"] or ""):  # ``lib/gitlab/git/diff_collection.rb``
             raise IncompleteData
         ends = itemgetter("base_commit_sha", "head_commit_sha")
         *_, first = takewhile(lambda row: ends(row) == ends(versions[0]), versions)
@@ -109,20 +119,29 @@ class GitLabReader(ReviewReader):
         return None if member["access_level"] >= _DEVELOPER else ReviewProblem.NO_WRITE_ACCESS
 
     def fetch_pull_patch(self, pull: PullRequest) -> Patch:
-        return self._fetch_patch(f"/merge_requests/{pull.number}/diffs")
+        files = self.fetch_all(f"/merge_requests/{pull.number}/diffs", page_size=_DIFF_PAGE_SIZE)
+        return combine_files(map(_parse_file, files))
 
     def fetch_commit_patch(self, commit: str) -> Patch:
-        return self._fetch_patch(f"/repository/commits/{commit}/diff")
+        """A diff ends without notice at a limit on files, lines or bytes (``diff_collection.rb``).
 
-    def _fetch_patch(self, path: str) -> Patch:
-        files = self.fetch_all(path)
-        if len(files) >= _MAX_FILES:
-            raise IncompleteData
+        A comparison reports that (``lib/api/entities/compare.rb``), but omits the lines of more files.
+        """
+        files = self.fetch_all(f"/repository/commits/{commit}/diff")
+        for parent in self._fetch_commit(commit)["parent_ids"][:1]:
+            comparison = self.client.get("/repository/compare", **{"from": parent, "to": commit})
+            if comparison["compare_timeout"] or len(comparison["diffs"]) > len(files):
+                raise IncompleteData
         return combine_files(map(_parse_file, files))
 
     def fetch_blob_id(self, commit: str, path: str) -> str:
-        file = self.client.get(f"/repository/files/{quote(path, safe='')}", ref=commit)
-        return get_text_field(file, "blob_id")
+        return get_text_field(self._fetch_file_details(commit, path), "blob_id")
+
+    def fetch_file(self, commit: str, path: str) -> bytes:
+        return b64decode(self._fetch_file_details(commit, path)["content"])
+
+    def _fetch_file_details(self, commit: str, path: str) -> Any:
+        return self.client.get(f"/repository/files/{quote(path, safe='')}", ref=commit)
 
 
 def _parse_file(item: dict[str, Any]) -> Patch:

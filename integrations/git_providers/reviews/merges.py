@@ -1,23 +1,14 @@
 """Find the pull request that moved a branch to a commit, and check that nothing else came with it."""
 
 from collections.abc import Mapping, Sequence
-from functools import cache
-from typing import Final
 
 from integrations.git_providers.base import ProviderCommit
 from integrations.git_providers.client import ResourceNotFound
-from integrations.git_providers.reviews.patches import (
-    FileChange,
-    Patch,
-    count_net_lines,
-    is_part_of,
-)
+from integrations.git_providers.reviews.changes import ChangeComparer
+from integrations.git_providers.reviews.patches import Patch
 from integrations.git_providers.reviews.people import fetch_people
 from integrations.git_providers.reviews.reader import IncompleteData, PullRequest, ReviewReader
 from releases.contents.code_reviews import Merge, ReviewProblem
-
-_MAX_BLOBS: Final = 50
-"""How many files of one diff are compared by hash, at two requests each."""
 
 
 class MergeFinder:
@@ -27,7 +18,7 @@ class MergeFinder:
         self, reader: ReviewReader, base: str, commits: Mapping[str, ProviderCommit]
     ) -> None:
         self._reader, self._base, self._commits = reader, base, commits
-        self._fetch_patch = cache(reader.fetch_commit_patch)
+        self._changes = ChangeComparer(reader)
 
     def find(self, commit: str) -> Merge:
         merge = Merge(commit, self._get_parent(commit), problem=ReviewProblem.DIRECT_PUSH)
@@ -38,7 +29,7 @@ class MergeFinder:
                     merge = self._check(commit, pull)
                     if not merge.problem:
                         return merge
-            merge.files = sorted(self._fetch_patch(commit)) if merge.previous else None
+            merge.files = sorted(self._changes.fetch_patch(commit)) if merge.previous else None
         except IncompleteData:
             merge.problem = ReviewProblem.TRUNCATED
         return merge
@@ -57,41 +48,28 @@ class MergeFinder:
                 return merge
         elif originals[1:] and (rebased := self._find_rebased(commit, originals, reviewed)):
             merge.previous = self._get_parent(rebased[-1])
-        elif not self._applies(commit, reviewed, head):
+        elif not self._changes.applies(commit, reviewed, head):
             merge.problem = ReviewProblem.CONTENT_DIFFERS
             return merge
         merge.files = sorted(reviewed)
         merge.commits = sorted(self._get_ancestors(commit) - self._get_ancestors(merge.previous))
         merge.authors, merge.reviews, merge.has_agent_commit = fetch_people(
-            self._reader, pull, originals
+            self._reader, pull, originals, self._find_branch_updates(originals, reviewed)
         )
         return merge
 
-    def _applies(self, commit: str, expected: Patch, source: str) -> bool:
-        """Return whether the commit makes the expected change, which led to ``source``."""
-        actual = self._fetch_patch(commit)
-        if not all(
-            path in expected and is_part_of(actual[path], expected[path]) for path in actual
-        ):
-            return False
-        # A file is binary, or the branch had a part of its change already.
-        unclear = [
-            path
-            for path, change in expected.items()
-            if not change.lines or actual.get(path, FileChange()) != change
-        ]
-        if not all(self._has_same_file(path, commit, source) for path in unclear[:_MAX_BLOBS]):
-            return False
-        if unclear[_MAX_BLOBS:]:
-            raise IncompleteData
-        return True
-
-    def _has_same_file(self, path: str, *commits: str) -> bool:
+    def _find_branch_updates(
+        self, originals: Sequence[ProviderCommit], reviewed: Patch
+    ) -> set[str]:
+        """Return the merge commits by others that only bring in the target branch ("Update branch")."""
+        writers = [row.people[:1] for row in originals if not row.parents[1:]]
+        merges = {row.id for row in originals if row.people[:1] not in writers}
         try:
-            ours, theirs = (self._reader.fetch_blob_id(commit, path) for commit in commits)
-        except ResourceNotFound:
-            return False
-        return bool(ours) and ours == theirs
+            return (
+                set() if merges and self._changes.find_merge_edits(originals, reviewed) else merges
+            )
+        except (IncompleteData, ResourceNotFound):
+            return set()
 
     def _find_rebased(
         self, commit: str, originals: Sequence[ProviderCommit], reviewed: Patch
@@ -99,16 +77,17 @@ class MergeFinder:
         """Return the copies of the pull request's commits that end at ``commit``, newest first."""
         copies = []
         for original in (row for row in originals if not row.parents[1:]):
-            if commit not in self._commits or not self._applies(
-                commit, self._fetch_patch(original.id), original.id
+            if commit not in self._commits or not self._changes.applies(
+                commit, self._changes.fetch_patch(original.id), original.id
             ):
                 return []
             copies.append(commit)
             commit = self._get_parent(commit)
         # A rebase drops merge commits, and one of them may have hidden a change from the reviewer.
-        if len(copies) < len(originals) and count_net_lines(
-            map(self._fetch_patch, copies)
-        ) != count_net_lines([reviewed]):
+        if 0 < len(copies) < len(originals) and not all(
+            self._changes.has_same_file(path, copies[0], originals[0].id)
+            for path in self._changes.find_merge_edits(originals, reviewed)
+        ):
             return []
         return copies
 

@@ -3,25 +3,36 @@
 import codecs
 import re
 from collections import Counter
-from collections.abc import Iterable
-from typing import Final, NamedTuple
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, field
+from typing import Final
+
+from integrations.git_providers.reviews.positions import Edit, parse_edits
 
 _HEADER: Final = re.compile(r'"?a/(.+)"? ("?)b/(\1)"?')
 _RENAME: Final = re.compile(r'^rename (?:from|to) ("?)(.+)\1$', re.MULTILINE)
 _MODE: Final = re.compile(r"^new (?:file )?mode (\d+)", re.MULTILINE)
+_BLOB: Final = re.compile(r"^index \w+\.\.(\w+)", re.MULTILINE)
+_NO_EDITS: Final = ("no edits",)
+"""The lines of a file that is known to be only renamed, empty or given another mode."""
 
 
-class FileChange(NamedTuple):
+@dataclass(frozen=True)
+class FileChange:
     """The change of one file.
 
     Attributes:
         lines: the changed lines, each block with one line of context. Git reports a conflict if the target
             branch changed that line. Empty if the provider shows none, as for a binary file.
         mode: the new file mode, if it is reported.
+        blob: the hash of the new content, if it is reported. It may be abbreviated.
     """
 
     lines: tuple[str, ...] = ()
     mode: str = ""
+    old_path: str = ""
+    edits: tuple[Edit, ...] = field(default=(), compare=False)
+    blob: str = field(default="", compare=False)
 
 
 DELETED: Final = FileChange(("deleted",))
@@ -30,15 +41,22 @@ Patch = dict[str, FileChange]
 
 
 def parse_file(
-    path: str, hunks: str, *, old_path: str = "", mode: str = "", is_deleted: bool
+    path: str,
+    hunks: str,
+    *,
+    old_path: str = "",
+    mode: str = "",
+    blob: str = "",
+    is_deleted: bool,
+    is_complete: bool = False,
 ) -> Patch:
+    """``is_complete`` means that the provider has left out no hunks."""
     lines = ["@@" if line.startswith("@@") else line for line in hunks.split("\n")]
     changed = {index for index, line in enumerate(lines) if line.startswith(("+", "-"))}
     kept = (line for i, line in enumerate(lines) if line and changed & {i - 1, i, i + 1})
-    return {
-        old_path or path: DELETED,
-        path: DELETED if is_deleted else FileChange(tuple(kept), mode),
-    }
+    shown = tuple(kept) or (_NO_EDITS if is_complete else ())
+    change = FileChange(shown, mode, old_path or path, parse_edits(hunks), blob)
+    return {change.old_path: DELETED, path: DELETED if is_deleted else change}
 
 
 def combine_files(files: Iterable[Patch]) -> Patch:
@@ -66,6 +84,8 @@ def _parse_section(section: str) -> Patch:
         separator + hunks,
         old_path=paths[0],
         mode=mode[1] if mode else "",
+        blob="".join(_BLOB.findall(header)),
+        is_complete="\nBinary files " not in header and "\nGIT binary patch" not in header,
         is_deleted="\ndeleted file mode " in header,
     )
 
@@ -83,12 +103,14 @@ def is_part_of(change: FileChange, whole: FileChange) -> bool:
     return change.mode in {"", whole.mode} and (not whole.lines or changed <= Counter(whole.lines))
 
 
-def count_net_lines(patches: Iterable[Patch]) -> Counter[tuple[str, str]]:
-    """Return how often each line of each file is added, less how often it is removed."""
-    counts: Counter[tuple[str, str]] = Counter()
-    for patch in patches:
-        for path, change in patch.items():
-            counts[path, "\n"] += change == DELETED or not change.lines or bool(change.mode)
-            for line in change.lines:
-                counts[path, line[1:]] += {"+": 1, "-": -1}.get(line[0], 0)
+def is_sum_of(whole: FileChange | None, parts: Sequence[FileChange]) -> bool:
+    """Return whether ``whole`` adds and removes the same lines as its parts do together."""
+    return bool(parts) and _count_net_lines(parts) == _count_net_lines([whole] if whole else [])
+
+
+def _count_net_lines(changes: Iterable[FileChange]) -> Counter[str]:
+    counts: Counter[str] = Counter()
+    for change in changes:
+        for line in change.lines:
+            counts[line[1:]] += {"+": 1, "-": -1}.get(line[0], 0)
     return counts

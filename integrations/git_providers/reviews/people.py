@@ -18,15 +18,26 @@ People = list[dict[str, str]]
 
 
 def fetch_people(
-    reader: ReviewReader, pull: PullRequest, commits: Sequence[ProviderCommit]
+    reader: ReviewReader, pull: PullRequest, commits: Sequence[ProviderCommit], updates: set[str]
 ) -> tuple[People, People, bool]:
-    """Return ``authors``, ``reviews`` and ``has_agent_commit`` of a ``Merge``."""
+    """Return ``authors``, ``reviews`` and ``has_agent_commit`` of a ``Merge``.
+
+    Args:
+        updates: the commits that add nothing to the pull request, and so make nobody an author.
+    """
     activity = reader.fetch_activity(pull, commits[0].id)
     by_commit = [
         [*commit.people, *({"email": email} for email in _CO_AUTHOR.findall(commit.message))]
         for commit in commits
+        if commit.id not in updates
     ]
-    authors = [{"login": login} for login in (pull.author, *activity.pushers)]
+    written = {commit.id for commit in commits} - updates
+    pushers = [
+        push.login
+        for push in activity.pushes
+        if push.commits & written or not push.commits & updates
+    ]
+    authors = [{"login": login} for login in (pull.author, *pushers)]
     authors += [author for group in by_commit for author in group]
     if any(map(is_coding_agent, authors)):
         assignees = pull.assignees if is_coding_agent(authors[0]) else ()

@@ -1,6 +1,7 @@
 """What the code review gate needs from a Git provider."""
 
 from abc import ABC, abstractmethod
+from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, ClassVar, Final
@@ -10,7 +11,7 @@ from integrations.git_providers.client import RepositoryClient
 from integrations.git_providers.reviews.patches import Patch
 from releases.contents.code_reviews import ReviewProblem
 
-MAX_PAGES: Final = 20
+MAX_ITEMS: Final = 2000
 
 
 class IncompleteData(Exception):
@@ -45,11 +46,19 @@ class Review:
 
 
 @dataclass(frozen=True)
+class Push:
+    """A push to a pull request. A field is empty if it is unknown."""
+
+    login: str
+    commits: frozenset[str] = frozenset()
+
+
+@dataclass(frozen=True)
 class ReviewActivity:
-    """A pull request's reviews, oldest first, and the logins that are known to have pushed to it."""
+    """A pull request's reviews, oldest first, and its known pushes."""
 
     reviews: list[Review]
-    pushers: list[str]
+    pushes: list[Push]
 
 
 class ReviewReader(ABC):
@@ -89,16 +98,26 @@ class ReviewReader(ABC):
     def fetch_blob_id(self, commit: str, path: str) -> str:
         """Return the hash of a file, or raise ResourceNotFound."""
 
-    def fetch_all(self, path: str, field: str = "") -> list[Any]:
+    @abstractmethod
+    def fetch_file(self, commit: str, path: str) -> bytes:
+        """Return the content of a file."""
+
+    def fetch_all(self, path: str, field: str = "", page_size: int = 0) -> list[Any]:
         """Return the items of every page. ``field`` names the list if the response is an object."""
         items: list[Any] = []
-        for number in range(1, MAX_PAGES + 1):
-            payload = self.client.get(path, **{self.page_parameter: self.page_size}, page=number)
-            page = (payload[field] if field else payload) or []
+        for page in self.fetch_pages(path, field, page_size):
             items += page
-            if self.is_last_page(page):
-                return items
+            if self.is_last_page(page, page_size or self.page_size):
+                break
+        return items
+
+    def fetch_pages(self, path: str, field: str = "", page_size: int = 0) -> Iterator[list[Any]]:
+        """Yield pages until the caller stops."""
+        size = page_size or self.page_size
+        for number in range(1, MAX_ITEMS // size + 1):
+            payload = self.client.get(path, **{self.page_parameter: size}, page=number)
+            yield (payload[field] if field else payload) or []
         raise IncompleteData
 
-    def is_last_page(self, page: list[Any]) -> bool:
-        return len(page) < self.page_size
+    def is_last_page(self, page: list[Any], size: int) -> bool:
+        return len(page) < size

@@ -33,6 +33,7 @@ class FakeHistory(FakeProvider):
                 "author_email": email,
                 "committer_email": committer,
             }
+            self.respond(f"/repository/commits/{sha}", self.commits[sha])
             self.respond(f"/repository/commits/{sha}/diff", self._diff(files))
         else:
             details = {
@@ -65,18 +66,26 @@ class FakeHistory(FakeProvider):
         self.respond(path, list(pulls))
 
     def merge(
-        self, style="squash", *, reviews=("ben",), extra=(), directory="src", pull=None, **commit
+        self,
+        style="squash",
+        *,
+        reviews=("ben",),
+        extra=(),
+        directory="src",
+        pull=None,
+        size=2,
+        **commit,
     ):
         """Merge two commits. A review is a login, optionally followed by a state or by STALE or LATE."""
         self.number += 1
-        files = [f"{directory}/{self.number}{name}" for name in "ab"]
+        files = [f"{directory}/{self.number}-{index}" for index in range(size)]
         first = self.commit(files[0], **commit)
-        head = self.commit(files[1], parents=[first], **commit)
+        head = self.commit(*files[1:], parents=[first], **commit)
         if style == "fast-forward":
             self.head = head
         elif style == "rebase":
             self.push(files[0], *extra)
-            self.push(files[1])
+            self.push(*files[1:])
         else:
             self.push(
                 *files,
@@ -136,9 +145,12 @@ class FakeHistory(FakeProvider):
     def _add_merge_request(self, commits, files, reviews, opener, text):
         path = f"/merge_requests/{self.number}"
         users = {row[0]: {"id": index, "username": row[0]} for index, row in enumerate(reviews)}
-        self.respond(f"{path}/commits", [self.commits[sha] for sha in reversed(commits)])
-        self.respond(f"{path}/diffs", self._diff(files))
-        version = {"id": 1, "state": "collected", "created_at": AT, "base_commit_sha": BASE}
+        self.respond(
+            f"{path}/commits",
+            [self.commits[sha] | {"parent_ids": [], "message": ""} for sha in reversed(commits)],
+        )
+        self._paginate(f"{path}/diffs", self._diff(files), 30)
+        version = {"id": 1, "real_size": str(len(files)), "created_at": AT, "base_commit_sha": BASE}
         self.respond(f"{path}/versions", [version | {"head_commit_sha": commits[-1]}])
         self.respond(
             f"{path}/approvals", {"approved_by": [{"user": user} for user in users.values()]}
@@ -170,9 +182,9 @@ class FakeHistory(FakeProvider):
             "merged_at": MERGED_AT,
         }
 
-    def _paginate(self, path, items):
-        self.respond(f"{path}?per_page=100&page=1", items[:100])
-        self.respond(f"{path}?per_page=100&page=2", items[100:])
+    def _paginate(self, path, items, size=100):
+        self.respond(f"{path}?per_page={size}&page=1", items[:size])
+        self.respond(f"{path}?per_page={size}&page=2", items[size:])
 
     def _compare(self, base, head):
         added = self.ancestors[head] - self.ancestors[base]
@@ -182,7 +194,10 @@ class FakeHistory(FakeProvider):
             if self.is_gitlab
             else f"/compare/{base}...{head}"
         )
-        self.respond(path, {"total_commits": len(items), "commits": items})
+        diffs = {"compare_timeout": False, "diffs": self._diff(self.files.get(head, ()))}
+        self.respond(
+            path, {"commits": items} | (diffs if self.is_gitlab else {"total_commits": len(items)})
+        )
 
     def _diff(self, files):
         hunk = "@@ -0,0 +1 @@\n+line\n"

@@ -19,6 +19,7 @@ from integrations.git_providers.notifier_job import JOB
 from integrations.git_providers.sync import sync_repository
 from releases.actions.waive import waive_gate
 from releases.evaluation.evaluator import evaluate
+from releases.models import ChangeRequest
 from releases.simulation.dry_run import simulate_change_request
 from tests import factories
 from tests.integrations.git_providers.conftest import BASE
@@ -148,16 +149,18 @@ def test_reviewer_takes_two_people_to_link(team, git, role, codes):
     team.project.environments.update(protected=False)
     cai = factories.member("cai", team.project, role)
     team.protect()
-    request = team.check(git.merge(reviews=["c-41"]))
+    request = team.check(git.merge(reviews=["C-41"]))
     assert "Match usernames" in team.read(request, cai)
     with pytest.raises(ApprovalRequired):
         add_identity(cai, kind="scm_login", value="c-41", by=team.admin)
     claim = claim_identity(team.project, kind="scm_login", value="c-41", by=cai)
     assert get_codes(team.refresh(request)) == ["unknown_reviewer"]
+    inboxes = [team.browser(user).get("/").text for user in (team.ann, cai)]
+    assert [text.count("/unmatched-authors/") for text in inboxes] == [1, 0]
     confirm_identity_claim(claim, by=team.ann)
     assert get_codes(team.refresh(request)) == codes
     erase(cai)
-    assert "c-41" not in str(MergeRecord.objects.get().data)
+    assert "c-41" not in str(MergeRecord.objects.get().data).lower()
 
 
 def test_monorepo_ignores_other_paths_until_they_count(team, git):
@@ -221,3 +224,13 @@ def test_query_count_does_not_grow_with_pull_requests(team, git):
             evaluate(request, at=timezone.now())
         counts.append(len(queries))
     assert counts[0] == counts[1]
+
+
+@pytest.mark.slow
+def test_report_only_deployment_is_no_base(team, git):
+    unchecked = team.ship(team.check(git.push("src/x")))
+    ChangeRequest.objects.filter(pk=unchecked.pk).update(report_only=True)
+    request = team.check(git.merge())
+    assert (request.state, get_codes(request)) == ("awaiting_approval", ["report_only_base"])
+    team.ship(request)
+    assert team.check(git.merge()).state == "queued"

@@ -104,3 +104,101 @@ def test_review_covers_only_the_diff_that_was_shown(repository, release, tmp_pat
     git("push")
     repository.merge("ann", number, "manually-merged", MergeCommitID=git("rev-parse", "HEAD"))
     assert release() == ["content_differs"]
+
+
+class Checkout:
+    """Ann's clone. Each character of a text is one line of the file ``code``."""
+
+    def __init__(self, repository, path):
+        self.repository, self.path = repository, path
+        repository.git(path.parent, "clone", repository.url, path.name)
+
+    def git(self, *arguments, user="ann"):
+        return self.repository.git(self.path, *arguments, user=user)
+
+    def start(self, branch):
+        self.git("fetch")
+        self.git("checkout", "-B", branch, "origin/main")
+
+    def push(self, text, user="ann"):
+        (self.path / "code").write_text("\n".join(text) + "\n")
+        self.git("add", "--all")
+        self.git("commit", "-m", "Change", user=user)
+        self.git("push", "origin", "HEAD", user=user)
+        return self.git("rev-parse", "HEAD")
+
+    def propose(self, branch, text):
+        self.start(branch)
+        self.push(text)
+        fields = {"title": branch, "head": branch, "base": "main"}
+        return self.repository.users["ann"].call("POST", f"{self.repository.api}/pulls", **fields)[
+            "number"
+        ]
+
+    def merge(self, number, style="squash", **fields):
+        self.repository.wait_for_push(number)
+        self.repository.review("ben", number)
+        self.repository.merge("ann", number, style, **fields)
+
+
+@pytest.fixture
+def checkout(repository, release, tmp_path):
+    checkout = Checkout(repository, tmp_path / "clone")
+    checkout.merge(checkout.propose("first", "a123456b123456"))
+    return checkout
+
+
+def test_reviewed_lines_may_shift_but_not_move(repository, release, checkout):
+    behind = checkout.propose("behind", "a123456b12345x6")
+    checkout.merge(checkout.propose("ahead", "0a123456b123456"))
+    checkout.merge(behind)
+    assert release() == []
+
+    repository.gitea.call("PATCH", repository.api, has_pull_requests=True, allow_manual_merge=True)
+    number = checkout.propose("moved", "0a12y3456b12345x6")
+    checkout.start("main")
+    checkout.merge(number, "manually-merged", MergeCommitID=checkout.push("0a123456b12y345x6"))
+    assert release() == ["content_differs"]
+
+
+@pytest.mark.parametrize(
+    ("user", "style", "text", "codes"),
+    [
+        ("ben", "merge", "0a123456b123x456", []),
+        ("ben", "squash", "0a123x456b123456", ["self_review"]),
+        ("ben", "squash", "a123456b123x456", ["self_review"]),
+        ("ann", "rebase", "0a123456b123x456", []),
+        ("ann", "rebase", "0a123456b12345x6", ["content_differs"]),
+    ],
+    ids=["by-reviewer", "reviewer-edits", "reviewer-discards", "rebased", "rebase-drops-edit"],
+)
+def test_branch_update(repository, release, checkout, user, style, text, codes):
+    number = checkout.propose("behind", "a123456b123x456")
+    checkout.merge(checkout.propose("ahead", "0a123456b123456"))
+    checkout.git("fetch")
+    checkout.git("checkout", "behind")
+    checkout.git("merge", "--no-commit", "origin/main")
+    checkout.push(text, user)
+    if style == "rebase":
+        repository.merge_reviewed("ann", "ben")
+    checkout.merge(number, style)
+    assert release() == codes
+
+
+def test_large_rename_and_long_discussion(repository, release, checkout):
+    (checkout.path / "old").mkdir()
+    for index in range(120):
+        (checkout.path / f"old/{index}").write_text(str(index))
+    checkout.merge(checkout.propose("add", "a"))
+    checkout.git("mv", "old", "new")
+    checkout.merge(checkout.propose("rename", "a"))
+    assert release() == []
+
+    number = checkout.propose("discussed", "b")
+    comments = [{"path": "code", "new_position": 1, "body": "Why?"}] * 105
+    path = f"{repository.api}/pulls/{number}/reviews"
+    repository.users["ben"].call("POST", path, event="COMMENT", comments=comments)
+    ann = {"name": "Ann", "email": "ann@example.com"}
+    repository.push("ben", number, author=ann, committer=ann)
+    checkout.merge(number)
+    assert release() == ["self_review"]

@@ -1,10 +1,13 @@
 """Which pull requests count as reviewed at GitHub and GitLab."""
 
+from base64 import b64encode
+
 import pytest
 
 from catalog.access.delegations import Delegations
 from integrations.git_providers.registry import get_git_providers
-from integrations.git_providers.reviews.github import GitHubReader
+from integrations.git_providers.reviews.gitea import GiteaReader
+from integrations.git_providers.reviews.github import GitHubReader, parse_merged_pull
 from integrations.git_providers.reviews.gitlab import GitLabReader
 from integrations.git_providers.reviews.merges import MergeFinder
 from integrations.git_providers.reviews.patches import DELETED, parse_git_diff
@@ -20,6 +23,7 @@ CASES = [
         ({"style": style, "extra": ["x"]}, "content_differs")
         for style in ("squash", "merge", "rebase")
     ),
+    ({"size": 40}, ""),
     ({"reviews": []}, "not_approved"),
     ({"reviews": ["ben LATE"]}, "not_approved"),
     ({"reviews": ["ben STALE"]}, "changed_after_approval"),
@@ -82,6 +86,55 @@ def test_gitlab_approval_that_was_reset(team, git):
     base, _ = git.head, git.merge()
     git.respond("/merge_requests/1/approvals", {"approved_by": []})
     assert find_problem(team, git, base) == "dismissed"
+
+
+@pytest.mark.parametrize("git", ["gitlab"], indirect=True)
+def test_gitlab_diff_that_ends_without_notice(team, git):
+    base, head = git.head, git.merge()
+    for overflow, count in ((True, 2), (False, 3)):
+        body = {"commits": [git.commits[head]], "compare_timeout": overflow, "diffs": [{}] * count}
+        git.respond(f"/repository/compare?from={base}&to={head}", body)
+        assert find_problem(team, git, base) == "truncated"
+
+
+def test_github_files_are_compared_by_hash_and_position(team, git):
+    base, head = git.head, git.merge()
+
+    def set_file(commit, line, text, image="1"):
+        hunk = f"@@ -{line},2 +{line},3 @@\n (\n+x\n )"
+        files = [
+            {"filename": "code", "status": "modified", "sha": commit, "patch": hunk},
+            {"filename": "image", "status": "added", "sha": image * 40},
+        ]
+        git.respond(f"/contents/code?ref={commit}", {"sha": commit, "size": 2**21, "content": ""})
+        git.respond(
+            f"/git/blobs/{commit}", {"content": b64encode("\n".join(text).encode()).decode()}
+        )
+        return files
+
+    git.respond("/pulls/1/files", set_file(git.pull["head"]["sha"], 2, "a(x)b()"))
+    for merged, expected in [
+        ((5, "c()a(x)b()"), ""),
+        ((5, "c()a(x)b()", "2"), "content_differs"),
+        ((2, "c(x)a()b()"), "content_differs"),
+        ((5, "a()b(x)"), "content_differs"),
+    ]:
+        git.respond(f"/commits/{head}", {"files": set_file(head, *merged)})
+        assert find_problem(team, git, base) == expected, merged
+
+
+def test_gitea_timeline_dates_reviews_and_may_lack_the_last_push(team, git):
+    git.merge()
+    pull = parse_merged_pull(git.pull)
+    review = {"id": 7, "user": {"login": "ben"}, "state": "APPROVED", "official": True}
+    review |= {"commit_id": pull.head, "submitted_at": "2026-11-01T12:00:00Z"}
+    events = [{"type": "review", "review_id": 7, "created_at": MERGED_AT}, {"type": "merge_pull"}]
+    for path, page, items in (("/pulls/1/reviews", 1, [review]), ("/issues/1/timeline", 2, events)):
+        git.respond(path, None)
+        git.respond(f"{path}?limit=50&page={page}", items)
+    activity = GiteaReader(build_repository_client(team.repository)).fetch_activity(pull, pull.head)
+    assert [row.at for row in activity.reviews] == [pull.merged_at]
+    assert [row.login for row in activity.pushes] == [""]
 
 
 def test_patch_ignores_position_but_not_neighbors_or_indentation():
