@@ -55,8 +55,8 @@ def evaluate_code_review(
     delegations: Delegations,
     approved: Statement | None,
     at: datetime,
-) -> tuple[list[GateFinding], dict[str, Any] | None]:
-    """Return the findings of the policy's code review gates, and ``ChangeRequest.code_review``.
+) -> tuple[list[GateFinding], dict[str, Any] | None, set[int]]:
+    """Return the gates' findings, ``ChangeRequest.code_review`` and the authors of unreviewed pull requests.
 
     Args:
         steps: empty for a rollback to content that ran in the environment.
@@ -64,7 +64,7 @@ def evaluate_code_review(
     """
     gates = [gate for gate in policy.gates if gate.code_review]
     if not gates:
-        return [], None
+        return [], None, set()
     pairs = build_gate_items(policy, items)
     scopes = {
         gate: [item for item, data in pairs if gate.applies_to.includes(data)] for gate in gates
@@ -76,6 +76,7 @@ def evaluate_code_review(
     }
     merges = [merge for review in reviews.values() for merge in review.source.merges]
     matcher = ReviewerMatcher(request.environment, merges, history.credits, delegations)
+    authors: set[int] = set()
     for review in reviews.values():
         for merge in review.source.merges:
             result = matcher.find_reviewers(merge)
@@ -83,6 +84,7 @@ def evaluate_code_review(
                 review.reviewers |= result
             else:
                 review.problems.append((merge.commit, result))
+                authors |= matcher.find_authors(merge)
     findings = []
     for gate, scope in scopes.items():
         findings += [
@@ -93,7 +95,7 @@ def evaluate_code_review(
             for item in scope
         ] or [GateFinding(gate.name, None, GateOutcome.not_applicable(), None)]
     is_complete = all(step.to.pk in reviews for step in steps if step.changes_content)
-    return findings, _summarize(list(reviews.values()), is_complete=is_complete)
+    return findings, _summarize(list(reviews.values()), is_complete=is_complete), authors
 
 
 def _load(request: ChangeRequest, steps: Sequence[VersionChange]) -> Iterator[_ItemReview]:

@@ -58,6 +58,10 @@ class ReviewerMatcher:
             return ReviewProblem.UNKNOWN_DIRECTOR
         return reviewers
 
+    def find_authors(self, merge: Merge) -> set[int]:
+        """Return the IDs of the people who opened, wrote, pushed or directed a pull request."""
+        return {user.pk for row in merge.authors for user in self._get_users(row) if user.is_person}
+
     def _match_review(
         self, review: Mapping[str, str], authors: Sequence[Mapping[str, str]]
     ) -> User | ReviewProblem:

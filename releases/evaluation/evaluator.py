@@ -255,10 +255,7 @@ def evaluate(
             diff=diff,
             restored=restored,
         )
-        involvement = involvement.with_uploaders(
-            user_id for gate in findings for user_id in gate.uploaders
-        )
-        reviews, code_review = evaluate_code_review(
+        reviews, code_review, pull_authors = evaluate_code_review(
             change_request,
             policy,
             items,
@@ -268,6 +265,9 @@ def evaluate(
             approved=change_request.statement if given else None,
             at=at,
         )
+        involvement = involvement.with_uploaders(
+            user_id for gate in findings for user_id in gate.uploaders
+        ).with_pull_request_authors(pull_authors, cross_review=policy.cross_review)
         findings = exempt_imported_content(
             [*reviews, *findings], change_request, policy, steps, is_rollback=restored is not None
         )

@@ -62,6 +62,14 @@ class ChangeInvolvement(Involvement):
         direct = {pk: why for pk, why in self.direct.items() if pk not in self.cross_reviewers}
         return replace(self, direct=direct, cross_reviewers=frozenset())
 
+    def with_pull_request_authors(self, people: AbstractSet[int], *, cross_review: bool) -> Self:
+        """Add authors whom only the Git provider knows, for example because a squash dropped them."""
+        added = dict.fromkeys(
+            people - self.direct.keys(), "worked on a pull request in this release"
+        )
+        reviewers = self.cross_reviewers.union(added if cross_review else ())
+        return replace(self, direct={**self.direct, **added}, cross_reviewers=reviewers)
+
     def with_uploaders(self, people: Iterable[int]) -> "ChangeInvolvement":
         """Return a copy that includes these uploaders of manual evidence."""
         return self.including(people, _UPLOADED)

@@ -234,3 +234,13 @@ def test_report_only_deployment_is_no_base(team, git):
     assert (request.state, get_codes(request)) == ("awaiting_approval", ["report_only_base"])
     team.ship(request)
     assert team.check(git.merge()).state == "queued"
+
+
+@pytest.mark.slow
+def test_author_whom_only_the_provider_knows_does_not_approve_alone(team, git):
+    request = team.check(
+        git.merge(email="noreply@anthropic.com", pull={"text": "Requested by: @ben"})
+    )
+    assert get_codes(request) == ["self_review"]
+    assert team.approve(request, team.ben) == "awaiting_approval"
+    assert team.approve(request, team.ann) == "queued"
