@@ -23,7 +23,7 @@ def fetch_people(
     """Return ``authors``, ``reviews`` and ``has_agent_commit`` of a ``Merge``.
 
     Args:
-        updates: the commits that add nothing to the pull request, and so make nobody an author.
+        updates: the commits that add nothing to the pull request. Their authors do not count.
     """
     activity = reader.fetch_activity(pull, commits[0].id)
     by_commit = [
