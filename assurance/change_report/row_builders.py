@@ -31,6 +31,9 @@ LEGACY_NOTE: Final = (
 CROSS_REVIEW_NOTE: Final = (
     "Cross review: an approver is an author, whose commits another person reviewed."
 )
+FORMER_AUTHORS_NOTE: Final = (
+    "Authors without an account from before the repository's starting commit are not listed."
+)
 _ORDER: Final = list(ExceptionCode)
 
 
@@ -76,6 +79,7 @@ def _build_deployment(key: int, at: datetime, record: Record, people: People) ->
     )
     notes = {
         CROSS_REVIEW_NOTE: is_cross_review,
+        FORMER_AUTHORS_NOTE: summary.get("has_former_authors"),
         ISSUER_NOTE: record["has_token_issuer"],
         LEGACY_NOTE: not summary,
     }

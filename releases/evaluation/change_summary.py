@@ -26,7 +26,10 @@ def summarize_change(evaluation: ChangeRequestEvaluation) -> dict[str, Any]:
         "commits": list(islice(commits, MAX_COMMITS)),
         "commit_count": len(commits),
         "tickets": find_ticket_keys("\n".join(commits.values()))[:MAX_TICKETS],
-        "authors": sorted(evaluation.authors.known),
+        "authors": sorted(
+            {*evaluation.authors.known, *(evaluation.code_review or {}).get("authors", ())}
+        ),
+        "has_former_authors": evaluation.authors.has_former_authors,
     }
 
 

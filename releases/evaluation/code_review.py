@@ -95,7 +95,8 @@ def evaluate_code_review(
             for item in scope
         ] or [GateFinding(gate.name, None, GateOutcome.not_applicable(), None)]
     is_complete = all(step.to.pk in reviews for step in steps if step.changes_content)
-    return findings, _summarize(list(reviews.values()), is_complete=is_complete), authors
+    summary = _summarize(list(reviews.values()), is_complete=is_complete)
+    return findings, summary | {"authors": sorted(authors)}, authors
 
 
 def _load(request: ChangeRequest, steps: Sequence[VersionChange]) -> Iterator[_ItemReview]:
