@@ -100,6 +100,7 @@ def test_journeys_use_no_code_of_gatehouse():
         "tests.support.wait",
         "tests.support.gitea",
         "tests.support.programs",
+        "tests.support.suites",
     )
     for path in (ROOT / "tests/journeys").rglob("*.py"):
         for module in re.findall(r"^\s*(?:from|import) ([\w.]+)", path.read_text(), re.MULTILINE):

@@ -129,7 +129,7 @@ def test_every_category_pattern_matches_an_event_type():
     assert {"releases.approved", "releases.rejected"} <= set(expand_event_type("approvals"))
 
 
-@pytest.mark.parametrize(("username", "count"), [("vera", 0), ("audrey", 4), ("admin", 5)])
+@pytest.mark.parametrize(("username", "count"), [("vera", 0), ("audrey", 5), ("admin", 6)])
 def test_tabs_are_the_pages_that_the_user_can_open(payments, browse, username, count):
     client = browse(username)
     tabs = client.get(reverse(LOG)).context["navigation"].tabs
