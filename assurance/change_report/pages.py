@@ -22,7 +22,7 @@ from catalog.models import Tier
 from catalog.views.csv_download import reject_invalid_query, stream_csv
 from catalog.views.page import Page
 
-PAGE_SIZE: Final = 50
+PAGE_SIZE: Final = 25
 
 
 def get_periods(today: date) -> dict[str, dict[str, str]]:
