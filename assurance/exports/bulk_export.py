@@ -1,5 +1,6 @@
 """Bulk export of the audit log, limited to the part that the user can read."""
 
+import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime
@@ -25,6 +26,8 @@ from catalog.access.audit_log_readers import AuditScope, get_audit_scope
 
 _BATCH_SIZE: Final = 5000
 """Leaves per query."""
+_CELL: Final = re.compile(rb'(?:"[^"]*")+|[^,]+')
+_UNQUOTED_SEPARATOR: Final = re.compile(rb'[^"]*[;\t]')
 
 
 class BulkExportFormat(StrEnum):
@@ -140,7 +143,16 @@ def _join_rows(file_format: BulkExportFormat, rows: Sequence[bytes]) -> bytes:
     chunk = b"".join(rows)
     if file_format == BulkExportFormat.JSON_LINES:
         return chunk
-    # Use RFC 4180 line endings, but leave line breaks inside cells unchanged.
-    if chunk.count(b"\n") == len(rows):
+    if chunk.count(b"\n") == len(rows) and b";" not in chunk and b"\t" not in chunk:
         return chunk.replace(b"\n", b"\r\n")
-    return b"".join(row[:-1] + b"\r\n" for row in rows)
+    # Use RFC 4180 line endings, but leave line breaks inside cells unchanged.
+    return b"".join(_quote_separators(row[:-1]) + b"\r\n" for row in rows)
+
+
+def _quote_separators(row: bytes) -> bytes:
+    """PostgreSQL leaves semicolons and tabs unquoted, and LibreOffice starts a new cell after them."""
+    if b";" not in row and b"\t" not in row:
+        return row
+    return _CELL.sub(
+        lambda cell: b'"%b"' % cell[0] if _UNQUOTED_SEPARATOR.match(cell[0]) else cell[0], row
+    )

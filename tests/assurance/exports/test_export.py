@@ -83,6 +83,14 @@ def test_csv_export_has_same_data_and_escapes_formulas():
     assert " plain" in unguarded
 
 
+def test_csv_quotes_the_separators_of_other_locales():
+    labels = ["a;=1+1", "b\t=1+1", 'c,";=1+1', "d\n;=1+1", "plain"]
+    write_events(labels)
+    text = export_bytes(format=BulkExportFormat.TABLE).decode()
+    assert all(f",{format_csv_cell(label)}," in text for label in labels)
+    assert [row["object"] for row in export_rows()][: len(labels)] == labels
+
+
 def test_csv_lines_end_with_crlf():
     write_events(["plain"])
     assert export_bytes(format=BulkExportFormat.TABLE).count(b"\r\n") == 2
