@@ -5,7 +5,6 @@ from django.utils import timezone
 
 from audit.recording.data_subjects import personal_name, personal_text
 from audit.recording.record import record
-from catalog.access.account_authority import forbid_self_change
 from catalog.access.affected_projects import reevaluate_authorship
 from catalog.access.delegations import load_delegations
 from catalog.access.involvement import Involvement
@@ -91,7 +90,8 @@ def reject_identity_claim(claim: IdentityClaim, *, by: User) -> None:
 
 def _require_may_decide(claim: IdentityClaim, user: User) -> None:
     """Identities apply to all projects, so the user needs a say in each one that this author works in."""
-    forbid_self_change(claim.user, user, "confirm or reject your own claim")
+    if claim.user_id == user.pk:
+        raise NotPermitted("You cannot confirm or reject your own claim. Ask a colleague.")
     projects = list(find_projects_of_author((claim.kind, claim.value)))
     approves_in = Environment.objects.filter(
         pk__in=get_permitted_environment_ids(user, Permission.APPROVE_CHANGE)

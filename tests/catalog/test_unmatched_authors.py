@@ -76,6 +76,14 @@ def test_only_someone_else_with_a_say_in_every_project_decides(team, decide):
     assert not team.ben.identity_claims.exists()
 
 
+@pytest.mark.parametrize("decide", [confirm_identity_claim, reject_identity_claim])
+def test_a_superuser_cannot_decide_their_own_claim(team, decide):
+    team.build(NOREPLY)
+    claim = claim_identity(team.project, **IDENTITY, by=factories.admin())
+    with pytest.raises(NotPermitted, match="your own claim"):
+        decide(claim, by=factories.admin())
+
+
 @pytest.mark.parametrize(
     "value", ["ann@example.com", "noreply@github.com", "nobody@example.com", "\x00"]
 )
