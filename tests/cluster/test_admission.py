@@ -30,6 +30,7 @@ from releases.actions.lock_environment import lock_environment
 from releases.actions.unlock_environment import unlock_environment
 from releases.clearance import check_clearance
 from tests import factories
+from tests.assurance.change_report.report import read_rows
 from tests.deployments.executors.gitops.scenario import use_repository
 from tests.deployments.scenario import DeploymentScenario
 from tests.support.api_clients import create_api_client
@@ -312,6 +313,8 @@ def test_break_glass_opens_a_finding_and_a_review(site):
         review(factories.admin())
     review(factories.person("priya"))
     assert not site.findings("break_glass").exists()
+    [row] = [row for row in read_rows() if row.kind == "outside"]
+    assert (row.finding, row.result) == (Finding.objects.get(kind="break_glass").pk, "resolved")
     assert "overdue" not in " ".join(check_clearance(request).reasons)
 
     site.command("break_glass", "INC-2")  # no worker runs during this one

@@ -14,6 +14,7 @@ from deployments.findings.remediation import adopt_live_state, revert_drift
 from deployments.models import ConfigurationBaseline, FindingDiff
 from models_registry.models import Finding
 from tests import factories
+from tests.assurance.change_report.report import read_rows
 from tests.cluster.drift_scenario import WatchedNamespace, pod_template, workload
 from tests.deployments.executors.kubernetes.test_rbac import granted
 from tests.support.api_clients import create_api_client
@@ -146,6 +147,8 @@ def test_debug_container_and_short_lived_job_are_reported(place):
     assert (job.state, job.place) == ("settled", "Job cleanup")
     assert "busybox:1" in job.sentence
     assert job.sentence.endswith("without approval.")
+    outside = {row.finding: row.result for row in read_rows() if row.kind == "outside"}
+    assert outside.items() >= {(debug.pk, "open"), (job.pk, "resolved")}
 
     place.kubectl("delete", "pod", pod)
     place.watch_until(Finding.objects.filter(pk=debug.pk, state="settled").exists)
