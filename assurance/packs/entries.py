@@ -10,7 +10,7 @@ import orjson
 from assurance.packs.errors import PackBuildError
 from assurance.packs.lists.log import IN_PERIOD_SQL
 from assurance.packs.lists.model_record import MODEL_STREAMS_SQL
-from assurance.packs.lists.releases import CONTENT_STREAMS_SQL
+from assurance.packs.lists.release_contents import CONTENT_STREAMS_SQL
 from assurance.packs.population import PopulationSource
 from assurance.packs.scope import PackScope
 from assurance.packs.snapshot import DatabaseSnapshot

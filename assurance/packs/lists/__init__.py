@@ -9,6 +9,7 @@ from assurance.packs.lists import (
     log,
     models_registry,
     outside_changes,
+    release_contents,
     releases,
     validations,
 )
@@ -19,6 +20,7 @@ SOURCES: Final[Sequence[PopulationSource]] = (
     catalog.SOURCE,
     models_registry.SOURCE,
     releases.SOURCE,
+    release_contents.SOURCE,
     validations.SOURCE,
     deployments.SOURCE,
     outside_changes.SOURCE,

@@ -1,4 +1,4 @@
-"""The evidence pack lists of changes, approvals, releases and evidence.
+"""The evidence pack lists of change requests, the decisions on them, and access reviews.
 
 A change belongs to a period if it has any event in it. A change without events should not exist, so
 it is listed in every period.
@@ -10,7 +10,6 @@ from assurance.packs.lists.log import SEALED_INDEX_SQL
 from assurance.packs.population import AuditPopulation, PopulationReconciliation, PopulationSource
 from assurance.rules import approved_before_deployment, no_self_approval
 from assurance.rules.environment_filter import CHANGE_IN_ENVIRONMENT_SQL, HAS_NAME_SQL
-from releases.models.evidence import build_labels_sql
 
 # A change keeps the environment name that its approvers saw.
 CHANGES_IN_SCOPE_CTE: Final = f"""
@@ -41,22 +40,6 @@ chosen AS MATERIALIZED (
         )
 )
 """
-
-# Reports follow the content, so a gate can read one that belongs to another release or label.
-_CONTENT_CTES: Final = f"""{CHANGES_IN_SCOPE_CTE},
-gate_reports AS MATERIALIZED (
-    SELECT v.release_id, v.artifact_version_id FROM releases_evidence v WHERE v.id IN (
-        SELECT g.evidence_id FROM chosen c JOIN releases_gateresult g ON g.change_request_id = c.number)
-), used_releases AS MATERIALIZED (
-    SELECT release_id FROM chosen UNION SELECT release_id FROM gate_reports WHERE release_id IS NOT NULL
-), items AS MATERIALIZED (
-    SELECT DISTINCT artifact_version_id FROM used_releases JOIN releases_releaseitem USING (release_id)
-), used_versions AS MATERIALIZED (
-    SELECT artifact_version_id FROM items
-    UNION SELECT artifact_version_id FROM gate_reports WHERE artifact_version_id IS NOT NULL
-    UNION SELECT artifact_version_id FROM releases_evidence
-    WHERE artifact_version_id IN (SELECT unnest({build_labels_sql("i.artifact_version_id")}) FROM items i)
-)"""
 
 DISPLAY_NAME_SQL: Final = (
     "coalesce(nullif({0}.full_name, ''), nullif(trim({0}.first_name || ' ' || {0}.last_name), ''),"
@@ -167,28 +150,6 @@ FROM chosen c
 ORDER BY a.id
 """
 
-_RELEASES: Final = f"""
-WITH {_CONTENT_CTES}
-SELECT p.slug AS project, r.version AS release, r.content_digest, u.pseudonym AS sealed_by,
-    {DISPLAY_NAME_SQL.format("u")} AS sealed_by_name, r.sealed_at,
-    (SELECT count(*) FROM releases_releaseitem i WHERE i.release_id = r.id) AS items,
-    e.uid AS event, {SEALED_INDEX_SQL} AS leaf_index, 'release/' || r.id AS release_id
-FROM used_releases used
-    JOIN releases_release r ON r.id = used.release_id
-    JOIN catalog_project p ON p.id = r.project_id
-    JOIN catalog_user u ON u.id = r.sealed_by_id
-    LEFT JOIN audit_event e ON e.stream = 'release/' || r.id AND e.type = 'releases.sealed'
-    LEFT JOIN audit_leaf l ON l.event_id = e.id
-ORDER BY r.id
-"""
-
-_ITEMS: Final = f"""
-WITH {_CONTENT_CTES}
-SELECT 'release/' || i.release_id AS release_id,
-    'artifact-version/' || i.artifact_version_id AS artifact_version_id
-FROM used_releases JOIN releases_releaseitem i USING (release_id) ORDER BY i.id
-"""
-
 _GATE_RESULTS: Final = f"""
 WITH {CHANGES_IN_SCOPE_CTE}
 SELECT 'CR-' || c.number AS change_request, g.name AS gate,
@@ -198,45 +159,6 @@ SELECT 'CR-' || c.number AS change_request, g.name AS gate,
 FROM chosen c JOIN releases_gateresult g ON g.change_request_id = c.number
     LEFT JOIN releases_releaseitem i ON i.id = g.item_id
 ORDER BY c.number, g.position, g.id
-"""
-
-_VERSIONS: Final = f"""
-WITH {_CONTENT_CTES}
-SELECT p.slug AS project, a.name AS artifact, a.kind, v.version, v.digest, v.uri, v.repository,
-    v.commit, v.build_url, jsonb_array_length(v.authors) AS authors, u.pseudonym AS registered_by,
-    v.registered_at, e.uid AS event, {SEALED_INDEX_SQL} AS leaf_index,
-    'artifact-version/' || v.id AS artifact_version_id
-FROM used_versions used
-    JOIN catalog_artifactversion v ON v.id = used.artifact_version_id
-    JOIN catalog_artifact a ON a.id = v.artifact_id
-    JOIN catalog_project p ON p.id = a.project_id
-    JOIN catalog_user u ON u.id = v.registered_by_id
-    LEFT JOIN audit_event e
-        ON e.stream = 'artifact-version/' || v.id AND e.type = 'catalog.artifact_version_registered'
-    LEFT JOIN audit_leaf l ON l.event_id = e.id
-ORDER BY v.id
-"""
-
-_EVIDENCE: Final = f"""
-WITH {_CONTENT_CTES},
-about AS (
-    SELECT release_id, NULL::bigint AS version_id FROM used_releases
-    UNION ALL SELECT NULL, artifact_version_id FROM used_versions
-)
-SELECT v.id AS evidence, p.slug AS project, v.kind, v.sha256, v.size, v.outcome, v.summary,
-    coalesce('release/' || v.release_id, 'artifact-version/' || v.artifact_version_id) AS about,
-    v.parser_version, u.pseudonym AS added_by, v.added_at, v.valid_until,
-    e.uid AS event, {SEALED_INDEX_SQL} AS leaf_index
-FROM about
-    JOIN releases_evidence v
-        ON v.release_id = about.release_id OR v.artifact_version_id = about.version_id
-    JOIN catalog_project p ON p.id = v.project_id
-    JOIN catalog_user u ON u.id = v.added_by_id
-    LEFT JOIN audit_event e
-        ON e.stream = coalesce('release/' || v.release_id, 'artifact-version/' || v.artifact_version_id)
-        AND e.type = 'releases.evidence_added' AND e.facts #>> '{{object,id}}' = v.id::text
-    LEFT JOIN audit_leaf l ON l.event_id = e.id
-ORDER BY v.id
 """
 
 _WAIVERS: Final = f"""
@@ -292,18 +214,10 @@ UNION ALL SELECT c.number, 'inventory-model/' || m.id, false
     WHERE m.id IN (SELECT inventory_model_id FROM releases_validation)
 """
 
-CONTENT_STREAMS_SQL: Final = f"""(WITH {_CONTENT_CTES}
-SELECT 'release/' || release_id FROM used_releases
-UNION ALL SELECT 'artifact-version/' || artifact_version_id FROM used_versions)"""
-"""The streams that prove the listed releases, versions and evidence."""
-
 _IN_PROJECT: Final = "(%(project)s::text IS NULL OR {} = %(project)s)"
 
 _COLUMNS: Final = {
-    "about": "Event stream of the release or artifact version that the evidence is for",
     "access_review": "ID of the access review",
-    "added_at": "Time the evidence was added (UTC)",
-    "added_by": "Pseudonym of the uploader",
     "approval": "ID of the approval",
     "approval_before_deployment": (
         "Y if all approval rules were met before deployment started, otherwise N; empty if it "
@@ -314,15 +228,10 @@ _COLUMNS: Final = {
     "approved_by": "Pseudonyms of the users with valid approvals",
     "approver_is_requester": "Y if an approver also requested the change (a violation)",
     "approver_is_sealer": "Y if an approver also created the release (a violation, except in a rollback)",
-    "artifact": "Name of the artifact",
-    "artifact_version_id": "Key of the artifact version, which is also its event stream",
-    "authors": "Number of recorded authors; change_report.csv has their names",
     "baselines": "Name, version and digest of each baseline policy that also applied",
-    "build_url": "URL of the build",
     "change_request": "Change request number, such as CR-12",
     "compensated": "Y if a compensating control was given; its text is in the audit log",
     "combinations": "Number of separation-of-duties conflicts shown to the reviewer",
-    "commit": "Source commit",
     "content_digest": "SHA-256 of the release content, to which approvals are bound",
     "decision": "approved or rejected",
     "deployed_at": "Time the change was deployed (UTC); empty if it was not",
@@ -338,24 +247,19 @@ _COLUMNS: Final = {
     "first_leaf": "Log index of the first entry",
     "gate": "Name of the gate",
     "gates_waived": "Number of gates that were waived",
-    "items": "Number of artifact versions in the release",
     "kept": "Number of access grants kept",
     "kind": "Type of change: promotion, rollback or emergency",
     "last_approved_at": "Time of the last valid approval (UTC)",
     "last_leaf": "Log index of the last entry that the pack's checkpoint covers",
     "opened_at": "Time the review started (UTC)",
     "owner": "Pseudonym of the review owner",
-    "parser_version": "Version of the report parser",
     "person": "Pseudonym of the approver",
     "policy": "Policy that applied to the change",
     "policy_digest": "SHA-256 of the policy version",
     "policy_version": "Version of the policy",
     "printed_name": "Name of the approver at the time",
-    "registered_at": "Time of registration (UTC)",
-    "registered_by": "Pseudonym of the registering account",
     "release": "Version of the release",
     "release_id": "Key of the release, which is also its event stream",
-    "repository": "Source repository",
     "requested_at": "Time of the request (UTC)",
     "requested_by": "Pseudonym of the requester",
     "requested_by_name": "Current name of the requester",
@@ -363,22 +267,15 @@ _COLUMNS: Final = {
     "risk_tier": "Risk tier of the project, as set by its owners",
     "roles": "Roles of the approver",
     "rules_met_at": "Time all approval rules were last met (UTC)",
-    "sealed_at": "Time the release was created (UTC); releases are immutable",
     "sealed_by": "Pseudonym of the release creator",
-    "sealed_by_name": "Current name of the release creator",
-    "sha256": "SHA-256 of the report file",
     "signed_at": "Time the owner signed the review (UTC); empty while it is open",
-    "size": "Size in bytes",
     "standard_change": "Y when the policy classified it as a standard change, which needs no approval",
     "state": "Current state",
     "statement_digest": "Approval statement hash (release, environment, target, policy, gates, kind)",
-    "summary": "Summary of the report",
     "tier": "Tier of the environment when the checkpoint was signed",
     "unsealed_events": (
         "Number of entries that the pack's checkpoint does not cover, so the pack cannot prove them"
     ),
-    "uri": "Location of the artifact",
-    "valid_until": "Time the evidence expires (UTC)",
     "version": "Version of the artifact",
     "void_reason": "Reason the approval was invalidated",
     "waived_at": "Time of the waiver (UTC)",
@@ -410,35 +307,6 @@ SOURCE: Final = PopulationSource(
                 "reauthentication": "How the approver re-authenticated: passkey, totp, recovery_code, "
                 "password or sso; empty if they did not",
             },
-        ),
-        AuditPopulation(
-            name="releases",
-            title="Releases of these change requests",
-            source=("releases_release", "audit_event", "audit_leaf"),
-            sql=_RELEASES,
-        ),
-        AuditPopulation(
-            name="artifact_versions",
-            title="Artifact versions in these releases",
-            source=("catalog_artifactversion", "releases_releaseitem", "audit_event", "audit_leaf"),
-            sql=_VERSIONS,
-            columns={"kind": "Type of artifact, such as image, model, prompt or chart"},
-        ),
-        AuditPopulation(
-            name="evidence",
-            title="Evidence for these releases and their artifacts",
-            source=("releases_evidence", "audit_event", "audit_leaf"),
-            sql=_EVIDENCE,
-            columns={
-                "kind": "Kind of evidence",
-                "outcome": "Result of the report: pass, fail, inconclusive or error",
-            },
-        ),
-        AuditPopulation(
-            name="release_items",
-            title="The artifact versions of each release",
-            source=("releases_releaseitem",),
-            sql=_ITEMS,
         ),
         AuditPopulation(
             name="gate_results",
@@ -500,20 +368,6 @@ SOURCE: Final = PopulationSource(
                 WHERE e.type IN ('releases.approved', 'releases.rejected')""",
             actual=f"""WITH {CHANGES_IN_SCOPE_CTE} SELECT count(*) FROM chosen c
                 JOIN releases_approval a ON a.change_request_id = c.number AND a.decision <> 'confirmed'""",
-        ),
-        PopulationReconciliation(
-            check="Releases: audit log vs. database",
-            expected=f"""SELECT count(*) FROM audit_event
-                WHERE type = 'releases.sealed' AND {_IN_PROJECT.format("project")}""",
-            actual=f"""SELECT count(*) FROM releases_release r
-                JOIN catalog_project p ON p.id = r.project_id WHERE {_IN_PROJECT.format("p.slug")}""",
-        ),
-        PopulationReconciliation(
-            check="Evidence: audit log vs. database",
-            expected=f"""SELECT count(*) FROM audit_event
-                WHERE type = 'releases.evidence_added' AND {_IN_PROJECT.format("project")}""",
-            actual=f"""SELECT count(*) FROM releases_evidence v
-                JOIN catalog_project p ON p.id = v.project_id WHERE {_IN_PROJECT.format("p.slug")}""",
         ),
         PopulationReconciliation(
             check="Approvals by the requester or release creator: none expected",
