@@ -14,7 +14,10 @@ Fetch: TypeAlias = Callable[[str, Mapping[str, Any]], Sequence[Sequence[Any]]]
 
 @dataclass(frozen=True, kw_only=True)
 class ReportScope(ControlScope):
-    """With ``numbers``, the report has only those requests and the outside changes to ``artifact``."""
+    """With ``numbers``, the report has only those requests.
+
+    ``artifact`` then adds the outside changes to it, and the gaps of the requests' environments.
+    """
 
     numbers: tuple[int, ...] | None = None
     artifact: int | None = None

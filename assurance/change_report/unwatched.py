@@ -5,13 +5,20 @@ from datetime import datetime
 from typing import Final
 
 from assurance.change_report.scope import Fetch, ReportScope, fetch_all
-from assurance.rules.outside_changes import BRIEF_GAP_MINUTES, UNWATCHED_SQL
+from assurance.rules.outside_changes import (
+    BRIEF_GAP_MINUTES,
+    REQUESTED_ENVIRONMENTS_SQL,
+    UNWATCHED_SQL,
+)
 
 _SQL: Final = f"""
 SELECT project, environment, min(since), max(until), count(*),
     ceil(extract(epoch FROM sum(until - since)))::bigint, bool_and(is_brief),
     (array_agg(reason ORDER BY until - since DESC))[1]
-FROM ({UNWATCHED_SQL}) gaps GROUP BY project, environment ORDER BY bool_and(is_brief), project, environment
+FROM ({UNWATCHED_SQL}) gaps
+WHERE %(numbers)s::bigint[] IS NULL
+    OR %(artifact)s::bigint IS NOT NULL AND environment_id IN ({REQUESTED_ENVIRONMENTS_SQL})
+GROUP BY project, environment ORDER BY bool_and(is_brief), project, environment
 """
 
 
@@ -45,6 +52,4 @@ class UnwatchedEnvironment:
 
 def find_unwatched(scope: ReportScope, fetch: Fetch = fetch_all) -> list[UnwatchedEnvironment]:
     """Return the environments in which a change made outside Gatehouse could have gone unnoticed."""
-    if scope.numbers is not None:
-        return []
     return [UnwatchedEnvironment(*row) for row in fetch(_SQL, scope.parameters)]

@@ -65,7 +65,7 @@ def add_change_report(
     until = min(scope.until or requested_at, requested_at)
     unwatched = find_unwatched(replace(selection, until=until), snapshot.all)
     summary = statement.changes = ChangeSummary(
-        unwatched, is_selection=selection.numbers is not None, is_model=bool(scope.model)
+        unwatched, is_selection=selection.numbers is not None and not scope.model
     )
     rows = summary.collect(_make_erasable(iter_rows(selection, snapshot.all), statement.people))
     with archive.open_member(CHANGE_REPORT_PATH) as out:

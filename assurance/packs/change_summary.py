@@ -29,7 +29,6 @@ class ChangeSummary:
 
     unwatched: Sequence[UnwatchedEnvironment] = ()
     is_selection: bool = False
-    is_model: bool = False
     count: int = 0
     exception_count: int = 0
     outside_count: int = 0
@@ -50,8 +49,6 @@ class ChangeSummary:
     @property
     def totals(self) -> str:
         totals = f"Changes: {self.count:,}. With exceptions: {self.exception_count:,}."
-        if self.is_model:
-            return f"{totals} Made outside Gatehouse: {self.outside_count:,}. Unwatched time is not listed."
         if self.is_selection:
             return f"{totals} Only selected change requests are covered, not changes made outside Gatehouse."
         return (

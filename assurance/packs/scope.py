@@ -39,6 +39,7 @@ class PackScope:
             For a tier or a model, the build sets them.
         model: The name of the one model whose record to export. Requires a project.
         inventory_model: The ID of its inventory record. The request sets it.
+        artifact: The model's name in the audit log, if it has versions. The build sets it.
         since: The start of the period, inclusive.
         until: The end of the period, exclusive.
         control: A control whose check results to include, such as ``soc2/CC8.1``.
@@ -53,6 +54,7 @@ class PackScope:
     change_requests: tuple[int, ...] | None = None
     model: str | None = None
     inventory_model: int | None = None
+    artifact: str | None = None
     since: datetime | None = None
     until: datetime | None = None
     control: str | None = None
@@ -72,6 +74,7 @@ class PackScope:
             change_requests=_to_tuple(document["change_requests"]),
             model=document.get("model"),
             inventory_model=document.get("inventory_model"),
+            artifact=document.get("artifact"),
             since=_parse_time(document["since"]),
             until=_parse_time(document["until"]),
             control=document.get("control"),  # absent in older packs
@@ -97,6 +100,7 @@ class PackScope:
             "samples": {"drawn": self.samples} if selected is None else {"named": selected},
             "purpose": self.purpose,
             **({"tier": self.tier} if self.tier else {}),
+            **({"artifact": self.artifact} if self.artifact else {}),
             **(
                 {"model": self.model, "inventory_model": self.inventory_model} if self.model else {}
             ),

@@ -16,6 +16,7 @@ SELECT number FROM chosen WHERE %(model)s::bigint IS NULL OR release_id IN (
     WHERE v.artifact_id = {ARTIFACT_ID_SQL})
 ORDER BY number
 """  # noqa: S608 -- constants
+_ARTIFACT_SQL: Final = f"SELECT (SELECT name FROM catalog_artifact WHERE id = {ARTIFACT_ID_SQL})"  # noqa: S608 -- constants
 
 
 def list_scope_changes(scope: PackScope, snapshot: DatabaseSnapshot) -> PackScope:
@@ -23,4 +24,6 @@ def list_scope_changes(scope: PackScope, snapshot: DatabaseSnapshot) -> PackScop
     if not (scope.tier or scope.model):
         return scope
     rows = snapshot.rows(_NUMBERS_SQL, {**scope.parameters, "numbers": None})
-    return replace(scope, change_requests=tuple(row[0] for row in rows))
+    numbers = tuple(row[0] for row in rows)
+    artifact = snapshot.one(_ARTIFACT_SQL, scope.parameters)
+    return replace(scope, change_requests=numbers, artifact=artifact)

@@ -64,7 +64,7 @@ _BRIEF: Final = f"interval '{BRIEF_GAP_MINUTES} minutes'"
 # The three parts are the time before the first observation (except for a quick setup), the recorded
 # gaps, and a gap that is not recorded yet because the watcher or the workers are still down.
 UNWATCHED_SQL: Final = f"""
-SELECT p.slug AS project, en.name AS environment, {_GAP_START} AS since,
+SELECT p.slug AS project, en.name AS environment, en.id AS environment_id, {_GAP_START} AS since,
     least(gap.until, {_END}) AS until, gap.reason,
     coalesce(gap.until - gap.since < {_BRIEF}, false) AS is_brief,
     {build_had_tier_sql("'production'", _GAP_START)} AS is_production
@@ -92,6 +92,11 @@ WHERE {_GAP_START} < least(gap.until, {_END})
     AND {_build_in_scope_sql(_GAP_START)}
 """
 """The parts of the period in which Gatehouse could not have seen a change to an environment."""
+
+REQUESTED_ENVIRONMENTS_SQL: Final = (
+    "SELECT environment_id FROM releases_changerequest WHERE number = ANY(%(numbers)s::bigint[])"
+)
+"""The environments whose gaps concern a model, given its change requests."""
 
 OUTSIDE_CHANGES_CHECK: Final = ControlCheck(
     name="outside-changes",

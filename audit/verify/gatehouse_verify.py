@@ -2449,6 +2449,7 @@ class PackFiles:
             for name in (
                 "project",
                 "model",
+                "artifact",
                 "tier",
                 "environment",
                 "change_requests",
@@ -3292,8 +3293,15 @@ class SampleChecks(PackFiles):
 # Evidence pack checks: the change requests that the scope of a tier or a model lists.
 
 _SCOPE_LIST = "scope list"
+_MEMBERS = {
+    "model": "whose release has a version of the model",
+    "tier": "whose environment has the tier, or had it at submission and deployment",
+}
 _TIER_EVENTS = re.compile(
     rb'"type":"(?:catalog\.environment_(?:created|changed)|releases\.(?:submitted|deploying))"'
+)
+_MODEL_EVENTS = re.compile(
+    rb'"type":"(?:catalog\.artifact_version_registered|releases\.(?:sealed|submitted))"'
 )
 
 
@@ -3338,6 +3346,40 @@ class TierReplay:
         return total - len(self._changes)
 
 
+class ModelReplay:
+    """Follows an artifact's versions into releases and changes. A release's entry has only digests."""
+
+    def __init__(self, project: str, artifact: str | None) -> None:
+        self._project, self._artifact = project, artifact
+        self._artifacts: dict[str, set[str]] = defaultdict(set)
+        """The artifacts that have each digest."""
+        self._releases: dict[str, list[set[str]]] = {}
+        """For each digest of the artifact in a release, the artifacts that had it at the time."""
+        self.changes: set[int] = set()
+        self.others: set[int] = set()
+        self.unclear: set[int] = set()
+        """The changes whose digest also belongs to another artifact, such as a copy of the model."""
+
+    def replay(self, entry: dict[str, Any]) -> None:
+        """Process the next entry."""
+        body = entry["body"]
+        kind, data, label = body["type"], body["data"], body["object"]["label"]
+        if body["project"] != self._project:
+            return
+        if kind == "catalog.artifact_version_registered":
+            self._artifacts[data["digest"]].add(label.partition(" ")[0])
+        elif kind == "releases.sealed":
+            owners = (self._artifacts[digest] for digest in data["digests"])
+            self._releases[label] = [set(names) for names in owners if self._artifact in names]
+        elif kind == "releases.submitted":
+            items = self._releases[f"{self._project} {data['release']}"]
+            number = parse_decimal(entry["s"].rpartition("/")[2])
+            if {self._artifact} in items:
+                self.changes.add(number)
+            else:
+                (self.unclear if items else self.others).add(number)
+
+
 class ScopeChecks(PackFiles):
     """Checks that the server left nothing out when it turned a tier or a model into a list."""
 
@@ -3353,8 +3395,11 @@ class ScopeChecks(PackFiles):
         }
         for number in sorted(listed - rows):
             self.report.fail(_SCOPE_LIST, f"CR-{number} is in scope.json but not in {CHANGES}.")
-        has_log = subject == "tier" and self.scope.get("mode") == "full"
-        expected = {*rows, *self.history.changes, *(self._find_tier_changes() if has_log else ())}
+        expected, has_log = {*rows, *self.history.changes}, self.scope.get("mode") == "full"
+        if has_log:
+            expected.update(
+                self._find_tier_changes() if subject == "tier" else self._find_model_changes(listed)
+            )
         for number in sorted(expected - listed):
             self.report.fail(
                 _SCOPE_LIST, f"CR-{number} belongs to the {subject} but is missing from scope.json."
@@ -3364,8 +3409,7 @@ class ScopeChecks(PackFiles):
         if has_log:
             self.report.ok(
                 _SCOPE_LIST,
-                f"The {len(listed)} listed changes include every change in the log whose environment "
-                "has the tier, or had it at submission and deployment.",
+                f"The {len(listed)} listed changes include every change in the log {_MEMBERS[subject]}.",
             )
             return
         self.report.ok(
@@ -3374,16 +3418,35 @@ class ScopeChecks(PackFiles):
         self.report.limit(
             _SCOPE_LIST,
             f"A change of the {subject} that was omitted with all its entries cannot be detected. "
-            f"Compare with a pack of the {'project' if subject == 'model' else 'tier'} in full mode.",
+            "Use a pack in full mode to rule that out.",
         )
 
+    def _replay_log(self, events: re.Pattern[bytes], replay: TierReplay | ModelReplay) -> int:
+        """Read the log itself, because the server chose the pack's events. Count unreadable entries."""
+        tiles, unreadable = self._verified_tree().tiles, 0
+        for index in range(tiles.count(0)):
+            for raw in filter(events.search, tiles.bundle(index) or ()):
+                try:
+                    replay.replay(parse_entry(raw))
+                except (AttributeError, CheckFailed, LookupError, TypeError):
+                    unreadable += 1
+        return unreadable
+
+    def _find_model_changes(self, listed: set[int]) -> set[int]:
+        model = ModelReplay(self.scope["project"], self.scope.get("artifact"))
+        if unknown := self._replay_log(_MODEL_EVENTS, model) + len(model.unclear - listed):
+            self.report.limit(
+                _SCOPE_LIST,
+                f"For {unknown} entries, the log does not show whether they concern the model. "
+                "A copy of a model has the same digest.",
+            )
+        for number in sorted(listed & model.others):
+            self.report.fail(_SCOPE_LIST, f"The log shows no version of the model in CR-{number}.")
+        return model.changes
+
     def _find_tier_changes(self) -> Iterator[int]:
-        """Read the log itself, because the server chose the pack's events."""
         tree, tiers = self._verified_tree(), TierReplay()
-        for index in range(tree.tiles.count(0)):
-            for raw in filter(_TIER_EVENTS.search, tree.tiles.bundle(index) or ()):
-                with suppress(CheckFailed, LookupError, TypeError):  # counted below
-                    tiers.replay(parse_entry(raw))
+        self._replay_log(_TIER_EVENTS, tiers)
         if unknown := tiers.count_unknown(len(tree.submitted)):
             self.report.limit(_SCOPE_LIST, f"The log does not show the tier of {unknown} changes.")
         for change in tiers.find_changes(self.scope["tier"]):

@@ -3,8 +3,14 @@
 from typing import Final
 
 from assurance.packs.lists.model_record import ARTIFACT_ID_SQL
-from assurance.packs.population import AuditPopulation, PopulationSource
-from assurance.rules.outside_changes import BRIEF_GAP_MINUTES, OUTSIDE_CHANGES_SQL, UNWATCHED_SQL
+from assurance.packs.population import AuditPopulation, PopulationReconciliation, PopulationSource
+from assurance.rules.outside_changes import (
+    BRIEF_GAP_MINUTES,
+    OUTSIDE_CHANGES_SQL,
+    REQUESTED_ENVIRONMENTS_SQL,
+    UNWATCHED_SQL,
+)
+from deployments.audit_events import DeploymentEvent
 
 _OUTSIDE_CHANGES: Final = f"""
 SELECT finding, project, environment, service, kind, sentence, at AS found_at, state, settled_at,
@@ -16,7 +22,9 @@ WHERE %(numbers)s::bigint[] IS NULL OR artifact_id = {ARTIFACT_ID_SQL} ORDER BY 
 # An open gap ends at the time of the request, so that a rebuild gives the same file.
 _UNWATCHED: Final = f"""
 SELECT project, environment, since, least(until, %(at)s::timestamptz) AS until, reason, is_brief
-FROM ({UNWATCHED_SQL}) gaps WHERE %(numbers)s::bigint[] IS NULL AND since < %(at)s::timestamptz
+FROM ({UNWATCHED_SQL}) gaps
+WHERE since < %(at)s::timestamptz AND (%(numbers)s::bigint[] IS NULL
+    OR %(model)s::bigint IS NOT NULL AND environment_id IN ({REQUESTED_ENVIRONMENTS_SQL}))
 ORDER BY project, environment, since
 """
 
@@ -48,6 +56,17 @@ SOURCE: Final = PopulationSource(
                 "since": "Start (UTC)",
                 "until": "End (UTC), at most the time the pack was requested",
             },
+        ),
+    ),
+    reconciliations=(
+        PopulationReconciliation(
+            check="Findings in environments: audit log vs. database",
+            expected=f"""SELECT count(*) FROM audit_event WHERE type = '{DeploymentEvent.FINDING_OPENED}'
+                AND (%(project)s::text IS NULL OR project = %(project)s)""",
+            actual="""SELECT count(*) FROM models_registry_finding f
+                JOIN catalog_environment en ON en.id = f.environment_id
+                JOIN catalog_project p ON p.id = en.project_id
+                WHERE f.model_id IS NULL AND (%(project)s::text IS NULL OR p.slug = %(project)s)""",
         ),
     ),
 )

@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 from assurance.packs.errors import PackRequestError
-from assurance.packs.scope import PackMode, PackScope
+from assurance.packs.scope import PackScope
 from models_registry.inventory.models import InventoryModel
 
 
@@ -22,8 +22,6 @@ def resolve_model_scope(scope: PackScope) -> PackScope:
             raise PackRequestError(
                 "A model's record covers its whole history. Leave this field empty.", field=name
             )
-    if scope.mode == PackMode.FULL:
-        raise PackRequestError("A model's record cannot include the full audit log.", field="mode")
     record = InventoryModel.objects.filter(project__slug=scope.project).named(scope.model).first()
     if record is None:
         raise PackRequestError(

@@ -126,6 +126,7 @@ class PackFiles:
             for name in (
                 "project",
                 "model",
+                "artifact",
                 "tier",
                 "environment",
                 "change_requests",

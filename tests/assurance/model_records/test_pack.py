@@ -68,6 +68,9 @@ def test_record_is_complete_isolated_and_verifiable(bank, ledger, tmp_path, sett
         "2",
         "critical",
     )
+    unwatched = {row["environment"] for row in read_list(tmp_path, "unwatched_periods")}
+    assert "staging" in unwatched
+    assert (folder / "change_report.csv").read_text().count("not_watched") == len(unwatched)
     assert not any(text in read_all(folder) for text in (b"hidden-p", b"hidden-1", b"hidden-m"))
     assert b'"anna"' not in read_all(folder / "model")
     assert find_packs_mentioning(person("tom").pseudonym) == [pack.pk]
@@ -87,6 +90,33 @@ def test_record_is_complete_isolated_and_verifiable(bank, ledger, tmp_path, sett
     report.write_bytes(b"Another report")
     resign_manifest(folder, load_or_create_pack_key(Path(settings.PACK_KEY_FILE)))
     assert "belongs to no validation" in run_verifier(folder, "--log-key", ledger.vkey)[1]
+
+
+@pytest.mark.slow
+@pytest.mark.django_db(transaction=True)
+def test_full_mode_proves_the_list_of_changes(bank, ledger, tmp_path, settings):
+    own = bank.submit().number
+    other = bank.ground.asked(factories.version(bank.project, "other")).number
+    copy = factories.version(bank.project, "copy", kind="model", digest=bank.version(2).digest)
+    bank.ground.asked(copy)
+    pack = ledger.pack(factories.admin(), project="payments", model=NAME, mode=PackMode.FULL)
+    folder = extract_pack(read_pack_zip(pack), tmp_path / "pack")
+    status, output = run_verifier(folder)
+    assert status == verifier.VERIFIED, output
+    assert "The 1 listed changes include every change in the log whose release has" in output
+    assert "For 1 entries, the log does not show whether they concern the model" in output
+    assert_released_verifier_accepts(folder)
+
+    # As a pack about the other artifact, it lacks a change and all its entries.
+    for name in ("scope.json", "ipe_statement.json"):
+        document = json.loads((folder / name).read_bytes())
+        (document if name == "scope.json" else document["scope"])["artifact"] = "other"
+        (folder / name).write_text(json.dumps(document))
+    resign_manifest(folder, load_or_create_pack_key(Path(settings.PACK_KEY_FILE)))
+    assert [line for line in run_verifier(folder)[1].split("\n") if line.startswith("wrong")] == [
+        f"wrong scope list: The log shows no version of the model in CR-{own}.",
+        f"wrong scope list: CR-{other} belongs to the model but is missing from scope.json.",
+    ]
 
 
 @pytest.mark.django_db(transaction=True)
@@ -113,7 +143,7 @@ def test_page_form_and_api_request_the_record(bank):
 
 def test_invalid_scopes_are_rejected(bank):
     scope = {"project": "payments", "model": NAME}
-    invalid = {"project": None, "model": "unknown", "environment": "staging", "mode": PackMode.FULL}
+    invalid = {"project": None, "model": "unknown", "environment": "staging"}
     for name, value in invalid.items():
         with pytest.raises(PackRequestError) as error:
             request_pack(PackScope(**{**scope, name: value}), by=factories.admin())
