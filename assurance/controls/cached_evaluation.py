@@ -35,6 +35,8 @@ INLINE_EVALUATION_TIMEOUT: Final = "2s"
 """The statement timeout for evaluating in the request when nothing is cached."""
 CACHE_REFRESH_AGE: Final = timedelta(minutes=5)
 CACHE_RETENTION: Final = timedelta(days=2)
+_FORMER_ROW_LENGTH: Final = 4
+"""During a rolling upgrade, 0.4.0 queues evaluations without a tier, and reads and stores shorter rows."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -71,6 +73,9 @@ def get_control_evaluation(
         else:
             results = parse_check_rows(checks, rows, whole=whole)
             return ControlEvaluation(answers=build_control_results(controls, results))
+    elif any(len(row) == _FORMER_ROW_LENGTH for row in count.found or ()):
+        count.found = None
+        _queue_refresh(count)
     elif count.counted_at is None or count.counted_at < timezone.now() - CACHE_REFRESH_AGE:
         _queue_refresh(count)
     if count.found is None:
@@ -87,8 +92,10 @@ def run_queued_evaluation(pk: int) -> None:
     available = get_all_checks()
     checks = [available[name] for name in count.checks if name in available]
     at = timezone.now()
-    parameters = {"tier": None, **count.parameters}  # 0.4.0 queues evaluations without a tier
+    parameters = {"tier": None, **count.parameters}
     rows = query_check_rows(checks, parameters, shown=count.shown, within="15min")
+    if "tier" not in count.parameters:
+        rows = [row[:_FORMER_ROW_LENGTH] for row in rows]
     ControlCount.objects.filter(pk=pk).update(
         found=rows, counted_at=at, wanted_at=None, begun_at=None
     )

@@ -67,6 +67,20 @@ def test_stale_result_is_shown_and_refreshed_once(slow_evaluations):
     assert get_keys(tasks, EVALUATE_TASK) == [pk]
 
 
+def test_evaluations_cross_a_rolling_upgrade(slow_evaluations):
+    pk = enqueue_evaluation()
+    parameters = ControlCount.objects.get().parameters
+    del parameters["tier"]
+    ControlCount.objects.update(parameters=parameters)  # as 0.4.0 queues it
+    evaluate_controls_task(pk)
+    assert {len(row) for row in ControlCount.objects.get().found} == {4}
+
+    # A 0.4.0 worker would have stored the same rows for the current page.
+    with capture_tasks() as tasks:
+        assert "Evaluating controls" in get_page()
+    assert get_keys(tasks, EVALUATE_TASK) == [pk]
+
+
 def test_evaluation_runs_in_one_worker_at_a_time(slow_evaluations):
     pk = enqueue_evaluation()
     ControlCount.objects.update(begun_at=timezone.now())
