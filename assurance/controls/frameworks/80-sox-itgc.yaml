@@ -7,7 +7,7 @@ controls:
   - id: CM-1
     title: Change authorization
     asks: Changes are documented and approved before they reach production.
-    shown_by: [production-changes-approved, reasons-given, approved-before-deployment, signed-before-deployment, bound-to-what-was-signed, standard-changes, unprotected-production, outside-changes, exceptions-used]
+    shown_by: [production-changes-approved, reasons-given, approved-before-deployment, signed-before-deployment, bound-to-what-was-signed, standard-changes, unprotected-production, outside-changes, environments-watched, exceptions-used]
     left_to: Management must identify the systems that affect financial reporting.
   - id: CM-2
     title: Change testing

@@ -94,3 +94,10 @@ def test_invalid_catalog_error_names_the_problem(tmp_path, change, message):
 def test_file_that_is_not_a_catalog_is_rejected(tmp_path, text):
     with pytest.raises(InvalidControlCatalog):
         load_framework(write_catalog(tmp_path, text))
+
+
+def test_controls_that_count_outside_changes_need_watched_environments():
+    for framework in get_frameworks():
+        for control in framework.controls:
+            names = {check.name for check in control.checks}
+            assert "environments-watched" in names or "outside-changes" not in names, control.name

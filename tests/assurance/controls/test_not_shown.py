@@ -61,7 +61,8 @@ def test_team_with_only_production_has_no_exceptions():
         "environments-watched",
         "production-apart",
     }
-    assert {evaluate(f"sox-itgc/CM-{number}").standing for number in range(1, 5)} == {"met"}
+    assert {evaluate(f"sox-itgc/CM-{number}").standing for number in range(2, 5)} == {"met"}
+    assert evaluate("sox-itgc/CM-1").standing == "nothing"  # production is not watched
     for name in ("sr-26-2/validation", "sr-26-2/testing", "eu-ai-act/Art.9", "pci-dss/10.3"):
         assert evaluate(name).standing == "nothing", name
     factories.member(team.admin.username, team.project, "operator")
