@@ -106,7 +106,7 @@
   == #sample.title
   #facts(sample.facts)
   #if sample.signatures.len() > 0 {
-    rows((auto, auto, auto, 1fr), ("Approver", "Time (UTC)", "Meaning", "Roles and comment"), sample.signatures)
+    rows((1fr, auto, auto, 1.5fr), ("Approver", "Time (UTC)", "Meaning", "Roles and comment"), sample.signatures)
   } else [ No approvals. ]
 ]
 
