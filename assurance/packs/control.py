@@ -27,10 +27,8 @@ _COLUMNS: Final = {
     "label": "Display name of the record",
     "at": "Time of the record (UTC); empty if it has none",
     "holds": "Y if the record passes the check, N if it is an exception, empty if it is not shown",
-    "why": (
-        "Reason for the exception, or what is missing; empty if it passes. In an informational list: "
-        "details of the record"
-    ),
+    "why": "Reason for the exception, or what is missing; empty if it passes",
+    "details": "Why an informational list has the record; it does not affect the control",
     "cases": (
         "Number of cases that the row represents: usually 1, more in aggregated rows, 0 in an "
         "informational list"
@@ -69,11 +67,12 @@ def add_control_to_pack(
     archive.add("control.json", _dump_json(statement.control))
     for check in control.checks:
         if whole or not check.is_global:
+            details = ["c.why AS details"] if check.informational else []
             population = AuditPopulation(
                 name=f"check-{check.name}",
                 title=check.title,
                 source=tuple(check.source),
-                sql=build_check_rows_sql(check, _CHANGE_REQUEST_SQL),
+                sql=build_check_rows_sql(check, _CHANGE_REQUEST_SQL, *details),
                 columns=_COLUMNS,
             )
             statement.add_population(archive, snapshot, population, parameters)

@@ -46,7 +46,7 @@ def build_check_rows_sql(check: ControlCheck, *extra_columns: str) -> str:
     """Return standalone SQL that lists all of the check's records in time order."""
     parts = get_shared_ctes([check])
     with_clause = f"WITH {', '.join(parts)}\n" if parts else ""
-    reason = "why" if check.informational else "CASE WHEN holds THEN '' ELSE why END AS why"
+    reason = "CASE WHEN holds THEN '' ELSE why END AS why"
     columns = ", ".join(
         reason if name == "why" else name for name in (*CHECK_RESULT_COLUMNS, *extra_columns)
     )

@@ -51,9 +51,7 @@ def test_every_check_count_matches_its_rows(world):
             rows = [dict(zip(columns, row, strict=True)) for row in cursor.fetchall()]
         assert sum(row["cases"] for row in rows) == results[name].cases, name
         assert sum(row["holds"] is None for row in rows) == results[name].not_shown_count, name
-        assert all(bool(row["why"]) == (check.informational or not row["holds"]) for row in rows), (
-            name
-        )
+        assert all(bool(row["why"]) == (not row["holds"]) for row in rows), name
 
 
 def test_compliant_change_has_no_exceptions(world):

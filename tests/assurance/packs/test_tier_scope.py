@@ -75,6 +75,8 @@ def test_production_pack_across_projects(world, ledger, tmp_path):
         assert line in (folder / f"samples/{change.label}/summary.txt").read_text()
     checked = read_rows(folder / "population/check-authors-known.csv")
     assert {(row["holds"], bool(row["why"])) for row in checked} == {("Y", False), ("", True)}
+    [used] = read_rows(folder / "population/check-exceptions-used.csv")
+    assert (used["holds"], used["why"], "was waived" in used["details"]) == ("Y", "", True)
     assert join_references(folder) >= {
         "change_report.finding",
         "change_requests.approved_by",
