@@ -120,7 +120,7 @@ def test_compliance_trestle_reads_the_assessment_results(folder):
     assert isinstance(parsed, AssessmentResults)
     [result] = parsed.results
     assert {finding.target.status.state.value for finding in result.findings} == {"satisfied"}
-    assert len(result.observations) == 15
+    assert len(result.observations) == 16
 
 
 def test_oscal_finding_is_not_satisfied_when_counts_differ():
