@@ -28,7 +28,7 @@ ready = $(found_python) requirements/install.py
 
 .PHONY: help base dev mlflow run run-mlflow stop test test-slow test-all test-mlflow coverage lint format schema bench \
 	test-cluster soak drills lock reset test-integration test-sandbox test-programs test-system test-browser \
-	test-connectors test-faults test-upgrades test-journeys test-smoke
+	test-connectors test-faults test-upgrades test-journeys test-smoke test-argocd
 
 help:  ## List the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:[^#]*## /\t/' | expand -t 18
@@ -100,7 +100,7 @@ test-smoke:  ## Run the first journey, and one test each with real MLflow and Ku
 	+@$(call in_turn,test-journeys test-mlflow test-cluster,MARKER=smoke WORKERS=0 MLFLOW_VENVS=mlflow)
 
 LANES = test test-integration test-connectors test-sandbox test-programs test-system test-browser test-faults \
-	test-upgrades test-journeys test-mlflow test-cluster
+	test-upgrades test-journeys test-mlflow test-cluster test-argocd
 # ALONGSIDE names more targets, such as lint.
 ALONGSIDE ?=
 test-all:  ## Run every lane, one after the other
@@ -127,6 +127,11 @@ test-cluster: dev  ## Run the contract tests against a real Kubernetes API serve
 	@if [ -n "$(KUBECONFIG)" ]; then KUBECONFIG="$(KUBECONFIG)" $(contract); \
 	else CONTRACT_SERVING_MODES= $(PY) -m devkit.control_plane $(contract) tests/cluster; status=$$?; \
 	  [ $$status -eq 69 ] || exit $$status; $(call missing,the Kubernetes binaries were not found); fi
+
+# The tests share one Argo CD, so they run one at a time.
+test-argocd: dev  ## Run GitOps deployments against real Argo CD controllers
+	@$(PY) -m devkit.control_plane $(pytest) --force-enable-socket tests/argocd; status=$$?; \
+	  [ $$status -eq 69 ] || exit $$status; $(call missing,the Kubernetes binaries were not found)
 
 # A failure prints its steps. Repeat it with `make soak SOAK_SEED=…`.
 SOAK_RUNS ?= 60

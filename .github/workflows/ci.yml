@@ -36,6 +36,7 @@ jobs:
           - test-journeys
           - test-mlflow
           - test-cluster
+          - test-argocd
         exclude:
           - { target: lint, python: "3.13" }
     timeout-minutes: 35

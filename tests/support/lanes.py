@@ -22,10 +22,12 @@ LANES = {
     "journeys": "an empty installation, with a browser and the CLI",
     "mlflow": "a real MLflow server and model tools",
     "cluster": "a real Kubernetes API server",
+    "argocd": "GitOps deployments that real Argo CD applies",
 }
 GUARANTEE_DIRECTORIES = {"guarantees", "isolation", "routes"}
 _LANES_BY_DIRECTORY = {
     **dict.fromkeys(GUARANTEE_DIRECTORIES, "integration"),
+    "argocd": "argocd",
     "cluster": "cluster",
     "contract": "sandbox",
     "faults": "faults",

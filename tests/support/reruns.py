@@ -20,6 +20,7 @@ _NEVER_RERUN_NAMES = re.compile(
     r"(?<![a-z])(concurren|crash|dies|guarantee|kill|one_person|outage|race|racing|restart|sigkill|simultaneous)"
 )
 _REAL_SERVER_VARIABLES = {
+    "argocd": "KUBECONFIG",
     "cluster": "KUBECONFIG",
     "contract": "KUBECONFIG",
     "mlflow": "MLFLOW_PYTHON",

@@ -1,0 +1,103 @@
+"""An Argo CD Application, and the GitOps target that watches it."""
+
+import json
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any
+
+from deployments.executors.gitops.reconcilers import RECONCILERS
+from deployments.models import Cluster, Deployment
+from releases.models import ChangeRequest
+from tests.argocd.server import NAMESPACE
+from tests.deployments.executors.gitops.scenario import turn, use_repository
+from tests.deployments.scenario import DeploymentScenario
+from tests.support.fake_forge import FakeForge
+from tests.support.fake_reconcilers import build_object, build_status
+from tests.support.wait import wait_for
+
+SECONDS = 120
+
+
+@dataclass
+class Application:
+    """It has the name of the namespace that it deploys to."""
+
+    ground: DeploymentScenario
+    cluster: Cluster
+    forge: FakeForge
+    kubectl: Callable[..., Any]
+    name: str
+
+    def create(self, source: dict[str, Any], target: dict[str, Any], **policy: Any) -> None:
+        """Wait for the first sync, then set the target. ``policy`` is the ``syncPolicy``."""
+        manifest = build_object("argocd", self.name, self.forge.url)
+        manifest["metadata"] = {"name": self.name, "namespace": NAMESPACE}
+        manifest["spec"]["source"] |= source
+        manifest["spec"]["syncPolicy"] |= policy
+        self.kubectl("create", "-f", "-", stdin=json.dumps(manifest))
+        self.wait_for_phase("Succeeded")
+        watch = {"cluster": self.cluster, "namespace": self.name, "reconciler": "argocd"}
+        name = f"{NAMESPACE}/{self.name}"
+        use_repository(self.ground, self.forge.url, reconciler_name=name, **watch, **target)
+
+    def read(self) -> dict[str, Any]:
+        arguments = ("get", "application", "-n", NAMESPACE, self.name, "-o", "json")
+        return json.loads(self.kubectl(*arguments).stdout)
+
+    def wait_until(self, condition: Callable[[dict[str, Any]], Any]) -> dict[str, Any]:
+        """Return the Application once its status meets the condition."""
+        live: dict[str, Any] = {}
+
+        def is_met() -> Any:
+            live.clear()
+            live.update(self.read())
+            return condition(live.get("status", {}))
+
+        try:
+            wait_for(is_met, seconds=SECONDS, every=0.5)
+        except AssertionError as error:
+            raise AssertionError(json.dumps(live.get("status"), indent=1)) from error
+        return live
+
+    def wait_for_phase(self, phase: str) -> dict[str, Any]:
+        """Wait until a sync of the branch's last commit is in this phase."""
+        commit = self.forge.repository.tip()
+
+        def has_phase(status: dict[str, Any]) -> bool:
+            operation = status.get("operationState", {})
+            revision = operation.get("syncResult", {}).get("revision")
+            return (operation.get("phase"), revision) == (phase, commit)
+
+        return self.wait_until(has_phase)
+
+    def read_workload(self, path: str = "template.spec.containers[0].image") -> str:
+        output = f"--output=jsonpath={{.spec.{path}}}"
+        return self.kubectl("get", "-n", self.name, "deployment/api", output).stdout
+
+    def check_simulation(self, before: dict[str, Any], outcome: str) -> None:
+        """Assert that Gatehouse reads the simulated status for the last commit like the real one."""
+        commit = self.forge.repository.tip()
+        simulated = before | {"status": build_status(before, commit, outcome)}
+        expected = _summarize(simulated)
+        try:
+            wait_for(lambda: _summarize(self.read()) == expected, seconds=30, every=0.5)
+        except AssertionError:
+            live = self.read()
+            assert _summarize(live) == expected, json.dumps(live, indent=1)
+
+
+def _summarize(live: dict[str, Any]) -> dict[str, Any]:
+    state, status = RECONCILERS["argocd"].parse(live), live["status"]
+    return {
+        **{name: getattr(state, name).commits for name in ("applied", "matched", "failed")},
+        "condition": state.condition,
+        "conditions": [item["type"] for item in status.get("conditions", [])],
+        "sync": status["sync"]["status"],
+        "phase": status["operationState"]["phase"],
+        "history": [entry["revision"] for entry in status["history"]],
+    }
+
+
+def finish(request: ChangeRequest) -> Deployment:
+    wait_for(lambda: turn(request).is_finished, seconds=SECONDS, every=0.5)
+    return request.deployments.get()
