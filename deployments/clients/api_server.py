@@ -5,9 +5,10 @@ create.
 """
 
 import json
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from datetime import UTC, datetime
 from email.utils import parsedate_to_datetime
+from http import HTTPStatus
 from typing import TYPE_CHECKING, Any
 
 from urllib3.exceptions import HTTPError
@@ -15,6 +16,7 @@ from urllib3.exceptions import HTTPError
 from deployments.clients import cluster_objects, manifests, responses
 from deployments.clients.cluster import FIELD_MANAGER, ClusterRejected, ClusterUnavailable, Workload
 from deployments.clients.connection import CONNECT_TIMEOUT_SECONDS, READ_TIMEOUT_SECONDS
+from deployments.clients.credential_plugin import CredentialPlugin
 from deployments.clients.workload_kinds import WORKLOAD_BEHAVIORS
 
 if TYPE_CHECKING:
@@ -161,21 +163,42 @@ class KubernetesApiClient:
         headers = {"Accept": JSON_CONTENT_TYPE}
         if body is not None:
             headers["Content-Type"] = content_type
-        request = self._api.param_serialize(
-            method,
-            path,
-            query_params=list(query or []),
-            header_params=headers,
-            body=body,
-            auth_settings=["BearerToken"],
-        )
         timeout = (CONNECT_TIMEOUT_SECONDS, read_seconds or self._read_seconds)
-        try:
+
+        def send(authorized: dict[str, str]) -> Any:
+            request = self._api.param_serialize(
+                method, path, query_params=list(query or []), header_params=authorized, body=body
+            )
             return self._api.call_api(*request, _request_timeout=timeout)
+
+        try:
+            return self._send_authorized(send, headers)
         except ApiException as error:
             raise HandshakeError(
                 f"Could not connect to the cluster at {self._host}: {error.reason}"
             ) from error
+
+    def _send_authorized(
+        self, send: Callable[[dict[str, str]], Any], headers: dict[str, str]
+    ) -> Any:
+        """Add the credentials. After a 401, retry once if the exec plugin has another token."""
+        authorized = self._authorize(headers)
+        response = send(authorized)
+        plugin = self._api.configuration.refresh_api_key_hook
+        if (
+            response.status != HTTPStatus.UNAUTHORIZED
+            or not isinstance(plugin, CredentialPlugin)
+            or not plugin.replace_token(authorized["authorization"])
+        ):
+            return response
+        response.read()  # releases the connection
+        return send(self._authorize(headers))
+
+    def _authorize(self, headers: dict[str, str]) -> dict[str, str]:
+        _, _, authorized, _, _ = self._api.param_serialize(
+            "GET", "/", header_params=dict(headers), auth_settings=["BearerToken"]
+        )
+        return dict(authorized)
 
     def _record_server_time(self, date: str | None) -> None:
         """Store the server's time, so that pod ages are measured by the cluster's clock."""

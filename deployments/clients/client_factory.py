@@ -21,7 +21,12 @@ POOL_SIZE = 512
 
 
 def open_client(connection: ClusterConnection) -> client.ApiClient:
-    """Create an API client. Raise ClusterRejected if the credentials are unusable."""
+    """Create an API client.
+
+    Raises:
+        ClusterRejected: the credentials are unusable.
+        ClusterUnavailable: a credential plugin failed.
+    """
     configuration: Any = client.Configuration(proxy="" if settings.OUTGOING_PROXY else None)
     try:
         _load_credentials(connection, configuration)

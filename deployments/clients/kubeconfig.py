@@ -1,39 +1,36 @@
 """Load a kubeconfig, and cover what the Python client does differently from kubectl.
 
-The client (``kubernetes/config/kube_config.py``) reads ``tokenFile`` only once, waits for an
-exec plugin indefinitely, and continues without credentials if it fails.
+The client (``kubernetes/config/kube_config.py``) reads ``tokenFile`` only once, and continues
+without credentials if an exec plugin fails.
 """
 
-import os
-import shutil
-import sys
 from pathlib import Path
-from typing import Any, Final
+from typing import Any
 
 import yaml
 
-from deployments.clients import run_plugin
 from deployments.clients.cluster import ClusterRejected
-
-PLUGIN_TIMEOUT_SECONDS: Final = 20
+from deployments.clients.credential_plugin import CredentialPlugin
 
 
 def load_kubeconfig(path: Path, context: str, configuration: Any) -> Path | None:
     """Fill in the configuration, and return the user's ``tokenFile``, which the caller has to read.
 
     Raises:
-        ClusterRejected: the file is malformed, or its exec plugin is missing or failed.
+        ClusterRejected: the file is malformed, or its exec plugin is missing.
+        ClusterUnavailable: the exec plugin failed.
     """
     from kubernetes import config  # noqa: PLC0415 -- slow to import, and `read_server` runs without it
 
     loaders: Any = config
     try:
         document = yaml.safe_load(path.read_text())
-        user = _find_user(document, context)
-        plugin = None if user.get("token") or user.get("tokenFile") else user.get("exec")
-        if plugin:
-            _require_plugin(plugin, path)
-            user["exec"] = _add_timeout(plugin)
+        entry = _find_entry(document, "context", context or document.get("current-context"))
+        user, plugin = _find_entry(document, "user", entry.get("user")), None
+        if (spec := user.pop("exec", None)) and not (user.get("token") or user.get("tokenFile")):
+            cluster = _find_entry(document, "cluster", entry.get("cluster"))
+            plugin = CredentialPlugin(spec, cluster, path)
+            user.update(plugin.fetch_credentials())
         loaders.kube_config.KubeConfigLoader(
             document, active_context=context or None, config_base_path=str(path.absolute().parent)
         ).load_and_set(configuration)
@@ -41,13 +38,10 @@ def load_kubeconfig(path: Path, context: str, configuration: Any) -> Path | None
         raise ClusterRejected(
             f"The kubeconfig {path.name} is malformed. Check it with kubectl config view."
         ) from error
-    if plugin and not (configuration.api_key or configuration.cert_file):
-        raise ClusterRejected(
-            f"The credential plugin {plugin['command']} of the kubeconfig {path.name} returned no "
-            f"credentials within {PLUGIN_TIMEOUT_SECONDS} seconds. Its error is in the log of the "
-            "worker or watcher."
-        )
-    _refresh_only_token(configuration)
+    if plugin and "token" in user:
+        configuration.refresh_api_key_hook = plugin
+    else:
+        _refresh_only_token(configuration)
     return path.parent / user["tokenFile"] if user.get("tokenFile") else None
 
 
@@ -61,31 +55,9 @@ def read_server(path: Path) -> str:
         return ""
 
 
-def _add_timeout(plugin: dict[str, Any]) -> dict[str, Any]:
-    wrapper = ["-I", "-S", run_plugin.__file__, str(PLUGIN_TIMEOUT_SECONDS)]
-    arguments = [*wrapper, plugin["command"], *(plugin.get("args") or ())]
-    return plugin | {"command": sys.executable, "args": arguments}
-
-
-def _find_user(document: dict[str, Any], context: str) -> dict[str, Any]:
-    entry = _find_entry(document, "context", context or document.get("current-context"))
-    return _find_entry(document, "user", entry.get("user"))
-
-
 def _find_entry(document: dict[str, Any], kind: str, name: str | None) -> dict[str, Any]:
     entries = document.get(f"{kind}s") or ()
     return next((entry[kind] or {} for entry in entries if entry["name"] == name), {})
-
-
-def _require_plugin(plugin: dict[str, Any], kubeconfig: Path) -> None:
-    command = plugin["command"]
-    variables = {entry["name"]: entry["value"] for entry in plugin.get("env") or ()}
-    location = kubeconfig.parent / command if os.sep in command else command
-    if shutil.which(location, path=variables.get("PATH")) is None:
-        raise ClusterRejected(
-            f"The kubeconfig {kubeconfig.name} needs the credential plugin {command}, which is not "
-            "installed. Add it to the image of the worker and watcher, or use a service account token."
-        )
 
 
 def _refresh_only_token(configuration: Any) -> None:

@@ -44,7 +44,7 @@ _connect_lock = threading.Lock()
 
 
 def connect(connection: ClusterConnection) -> ServingCluster:
-    """Return this process's client for a cluster. Raise ClusterRejected for invalid credentials."""
+    """Return this process's client for a cluster. Raises the errors of ``open_client``."""
     with _connect_lock:
         return _connect(connection, connection.changed_at())
 

@@ -77,10 +77,8 @@ class ObjectClient(KubernetesApiClient):
         Args:
             url: the encoded path and query.
         """
-        _, _, authorized, _, _ = self._api.param_serialize(
-            method, "/", header_params=headers, auth_settings=["BearerToken"]
-        )
-        try:
+
+        def send(authorized: dict[str, str]) -> Any:
             return self._api.rest_client.pool_manager.request(
                 method,
                 f"{self._host}{url}",
@@ -90,5 +88,8 @@ class ObjectClient(KubernetesApiClient):
                 preload_content=False,
                 redirect=False,
             )
+
+        try:
+            return self._send_authorized(send, headers)
         except HTTPError as error:
             raise responses.build_connection_error(self._host, error) from error

@@ -28,6 +28,7 @@ def get_cluster_client(target: Target) -> ClusterClient:
     Raises:
         PermanentError: the project may not use them, or the target has no cluster.
         ClusterRejected: the credentials are invalid.
+        ClusterUnavailable: a credential plugin failed.
     """
     if target.cluster is not None and target.cluster.credentials:
         try:
@@ -45,6 +46,7 @@ def connect_cluster(target: Target) -> ClusterClient:
     Raises:
         PermanentError: the target has no cluster.
         ClusterRejected: the credentials are invalid.
+        ClusterUnavailable: a credential plugin failed.
     """
     if target.cluster is None:
         raise PermanentError(
