@@ -1,6 +1,8 @@
 """The signer's database queries."""
 
+import secrets
 from collections.abc import Iterator
+from datetime import timedelta
 from typing import Any, Final, NamedTuple
 
 import psycopg
@@ -11,9 +13,12 @@ from common.db import connecting
 
 CHUNK_SIZE: Final = 500
 """Entries held in memory at once, each up to 64 KiB."""
+POOLED_SIGNER_TIMEOUT: Final = timedelta(minutes=1)
 
 Connection = psycopg.Connection[tuple[Any, ...]]
 _OPTIONS: Final = "-c synchronous_commit=on -c statement_timeout=600000 -c lock_timeout=10000"
+_NAME: Final = "gatehouse signer"
+_POOLED_NAME: Final = f"{_NAME} #{secrets.token_hex(8)}"
 
 
 class TreeHead(NamedTuple):
@@ -25,37 +30,52 @@ class TreeHead(NamedTuple):
     root: bytes
 
 
-def connect(url: str) -> Connection:
+def connect(url: str) -> connecting.Connection:
     """Return an autocommit connection that listens for tree updates, unless it is pooled."""
     connection = connecting.connect(
         url,
         options=_OPTIONS,
-        application_name="gatehouse signer",
+        application_name=f"{_NAME} (starting)",
         autocommit=True,
     )
     if not connection.is_pooled:
-        connection.execute("LISTEN audit_tree")
+        connection.execute(f"SET application_name = '{_NAME}'; LISTEN audit_tree")
     return connection
 
 
-def is_only_signer(connection: Connection) -> bool:
+def is_only_signer(connection: connecting.Connection) -> bool:
     """Return whether no other signer is connected to this database.
 
-    Each signer connects before it looks, so of any two, at least one sees the other. An advisory
-    lock is not used because any role could take it and stop the signing.
+    Each signer sets its application name before it looks, so of any two, at least one sees the
+    other. An advisory lock is not used because any role could take it and stop the signing.
+
+    A pooler's idle server connections keep the name of their last client. A pooled signer therefore
+    has a unique name, which counts for a minute after its last query.
     """
-    # End this session within 30 seconds if its host disappears, so that a successor can start.
-    connection.execute(
-        "SET tcp_keepalives_idle = 10; SET tcp_keepalives_interval = 5;"
-        " SET tcp_keepalives_count = 3; SET tcp_user_timeout = 30000"
-    )
-    others = connection.execute(
-        """
-        SELECT FROM pg_stat_activity
-        WHERE datname = current_database() AND usename = session_user AND pid <> pg_backend_pid()
-            AND application_name = current_setting('application_name')
-        """
-    )
+    with connection.transaction():
+        # End this session within 30 seconds if its host disappears, so that a successor can start.
+        connection.execute(
+            "SET tcp_keepalives_idle = 10; SET tcp_keepalives_interval = 5;"
+            " SET tcp_keepalives_count = 3; SET tcp_user_timeout = 30000"
+        )
+        if connection.is_pooled:
+            connection.execute(f"SET application_name = '{_POOLED_NAME}'")
+        others = connection.execute(
+            """
+            SELECT FROM pg_stat_activity
+            WHERE datname = current_database() AND usename = session_user
+                AND pid <> pg_backend_pid()
+                AND (
+                    application_name = %(direct)s
+                    OR starts_with(application_name, %(direct)s || ' #')
+                        AND application_name <> %(own)s
+                        AND (state <> 'idle' OR state_change > now() - %(window)s)
+                )
+            """,
+            {"direct": _NAME, "own": _POOLED_NAME, "window": POOLED_SIGNER_TIMEOUT},
+        )
+        if others.rowcount:
+            raise psycopg.Rollback  # resets the name, so that waiting signers do not block each other
     return not others.rowcount
 
 

@@ -21,6 +21,8 @@ _DEFAULTS: Final = {
 }
 _MAX_PREPARED_STATEMENTS: Final = 500
 """More than a process uses. With psycopg's default of 100, frequent statements displace each other."""
+_OPTIONS_ERRORS: Final = ("unsupported startup parameter", "support command-line options")
+"""How PgBouncer and RDS Proxy (psycopg/psycopg2#1577) reject startup options."""
 _rejects_options: set[tuple[str, str]] = set()
 """The hosts and ports of poolers that rejected startup options."""
 
@@ -86,7 +88,7 @@ def _open(parameters: dict[str, Any]) -> Connection:
         try:
             return Connection.connect(**parameters)
         except psycopg.OperationalError as error:
-            if "unsupported startup parameter" not in str(error):
+            if not any(message in str(error) for message in _OPTIONS_ERRORS):
                 raise
             _rejects_options.add(server)
     parameters.pop("options", None)

@@ -1,15 +1,18 @@
 """Gatehouse's database connections through a real PgBouncer in transaction mode."""
 
 from contextlib import closing
+from datetime import timedelta
 
 import pytest
 from django.db import OperationalError, connection
 
 from audit.sequencer.run import Sequencer
 from audit.signer import database as signer_database
+from common.db import connecting
 from portal.system.groups.database import GROUP
 from tests.support import database
-from tests.support.pgbouncer import PGBOUNCER, run_pgbouncer
+from tests.support.forward_proxy import run_rds_front
+from tests.support.pgbouncer import PGBOUNCER, PgBouncer, run_pgbouncer
 
 pytestmark = [
     pytest.mark.no_rerun,
@@ -21,10 +24,14 @@ pytestmark = [
 SETTINGS = ("statement_timeout", "lock_timeout", "synchronous_commit", "plan_cache_mode", "jit")
 
 
-@pytest.fixture(scope="module", params=["", "options"], ids=["rejects options", "ignores options"])
+@pytest.fixture(scope="module", params=["rejects options", "ignores options", "RDS Proxy"])
 def pooler(request):
-    with run_pgbouncer(database.server(), ignore_startup_parameters=request.param) as pooler:
-        yield pooler
+    ignored = "options" if request.param == "ignores options" else ""
+    with (
+        run_pgbouncer(database.server(), ignore_startup_parameters=ignored) as pooler,
+        run_rds_front(pooler.port) as front,
+    ):
+        yield PgBouncer(front) if request.param == "RDS Proxy" else pooler
 
 
 def connect(pooler, user="gatehouse_app"):
@@ -82,6 +89,32 @@ def test_sequencer_and_signer_connect_with_their_timeouts(pooler):
     with signer_database.connect(pooler.url("gatehouse_signer", database.name())) as raw:
         assert show(raw)[:3] == ["10min", "10s", "on"]
         assert raw.execute("SELECT pg_listening_channels()").fetchall() == []
+
+
+def test_signer_tells_idle_server_connections_from_another_signer(pooler, monkeypatch):
+    url = pooler.url("gatehouse_signer", database.name())
+    with connecting.connect(url) as first, connecting.connect(url) as second:
+        for other in (first, second):  # each transaction needs its own server connection
+            other.execute("SELECT 1")
+
+    def start_process(name):
+        monkeypatch.setattr(signer_database, "_POOLED_NAME", f"gatehouse signer #{name}")
+        return signer_database.connect(url)
+
+    def poll(raw):
+        for _ in range(4):
+            raw.execute("SELECT 1")
+
+    with start_process("running") as running:
+        assert signer_database.is_only_signer(running)
+        poll(running)
+        assert signer_database.is_only_signer(running)  # as after reconnecting
+        with start_process("successor") as successor:
+            poll(running)
+            assert not signer_database.is_only_signer(successor)
+            poll(running)
+            monkeypatch.setattr(signer_database, "POOLED_SIGNER_TIMEOUT", timedelta(0))
+            assert signer_database.is_only_signer(successor)
 
 
 def test_other_connection_errors_are_reported(pooler):

@@ -83,6 +83,28 @@ def run_tls_front(context: ssl.SSLContext, port: int) -> Iterator[int]:
 
 
 @contextmanager
+def run_rds_front(port: int) -> Iterator[int]:
+    """Reject startup options as RDS Proxy does (psycopg/psycopg2#1577), in front of a pooler."""
+    message = (
+        "Feature not supported: RDS Proxy currently doesn\u2019t support command-line options."
+    )
+    fields = f"SFATAL\0C0A000\0M{message}\0\0".encode()
+
+    def check_startup(client: socket.socket) -> None:
+        while len(startup := client.recv(65536)) == 8:  # a request for encryption
+            client.sendall(b"N")
+        if b"\0options\0" in startup:
+            client.sendall(b"E" + (len(fields) + 4).to_bytes(4) + fields)
+            return
+        with socket.create_connection(("127.0.0.1", port)) as server:
+            server.sendall(startup)
+            _relay(client, server)
+
+    with _serve(check_startup) as front:
+        yield front
+
+
+@contextmanager
 def _serve(handle) -> Iterator[int]:
     class Handler(socketserver.BaseRequestHandler):
         def handle(self) -> None:
