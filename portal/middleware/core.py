@@ -42,10 +42,17 @@ class ClientAddressMiddleware:
     def __call__(self, request: HttpRequest) -> HttpResponse:
         forwarded = request.headers.get("X-Forwarded-For", "").split(",")
         if 0 < settings.TRUSTED_PROXIES <= len(forwarded):
-            client_ip = forwarded[-settings.TRUSTED_PROXIES].strip()
+            client_ip = _strip_port(forwarded[-settings.TRUSTED_PROXIES].strip())
             if _is_ip_address(client_ip):
                 request.META["REMOTE_ADDR"] = client_ip
         return self.get_response(request)
+
+
+def _strip_port(entry: str) -> str:
+    """Azure Application Gateway appends ``IP:port`` (see its FAQ). IPv6 needs brackets for that."""
+    if entry.startswith("["):
+        return entry[1:].partition("]")[0]
+    return entry.partition(":")[0] if entry.count(":") == 1 else entry
 
 
 def _is_ip_address(text: str) -> bool:
