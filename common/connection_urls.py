@@ -35,12 +35,17 @@ def require_verified_tls(url: str, ca_file: str) -> str:
     """Make a ``rediss://`` URL verify the certificate and host name, unless it says otherwise.
 
     Celery accepts any certificate by default. The options go into the URL so that every client gets
-    them. The CAs in ``ca_file`` are trusted in addition to the system's.
+    them. The CAs in ``ca_file`` are trusted in addition to the system's. Python 3.13's strict
+    RFC 5280 check is off, because Google Memorystore's certificates fail it (redis/redis-py#3685).
     """
     if not url.startswith("rediss://"):
         return url
     query = url.partition("?")[2]
-    defaults = {"ssl_cert_reqs": "required", "ssl_ca_certs": ca_file}
+    defaults = {
+        "ssl_cert_reqs": "required",
+        "ssl_ca_certs": ca_file,
+        "ssl_exclude_verify_flags": "VERIFY_X509_STRICT",
+    }
     given = parse_qs(query)
     missing = {name: value for name, value in defaults.items() if value and name not in given}
     return f"{url.removesuffix('?')}{'&' if query else '?'}{urlencode(missing)}" if missing else url

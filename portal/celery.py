@@ -12,6 +12,7 @@ from celery import Celery
 from celery.schedules import crontab
 from celery.signals import task_prerun, worker_init
 from django.conf import settings
+from django.core.exceptions import ImproperlyConfigured
 from django.db import close_old_connections
 from django.utils.module_loading import import_string
 
@@ -22,6 +23,7 @@ app.conf.update(
     # By default Celery closes the database connection after each task, and reconnecting takes
     # longer than most tasks. The CELERY_ prefix is part of this setting's name.
     CELERY_DB_REUSE_MAX=1000,
+    broker_transport="portal.runtime.broker:Transport",
     # Must exceed the longest task, or the broker redelivers a running task to another worker.
     broker_transport_options={
         "visibility_timeout": 3600,
@@ -141,6 +143,17 @@ app.conf.update(
 )
 app.config_from_object("django.conf:settings", namespace="CELERY")
 app.autodiscover_tasks()
+
+
+@worker_init.connect
+def check_broker(**_: Any) -> None:
+    """Exit if the broker is unsupported. Celery would only log another exception."""
+    from portal.runtime.broker import require_unsharded_broker  # noqa: PLC0415 -- slow to import
+
+    try:
+        require_unsharded_broker()
+    except ImproperlyConfigured as error:
+        raise SystemExit(str(error)) from error
 
 
 @worker_init.connect

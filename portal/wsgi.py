@@ -13,6 +13,9 @@ os.environ.setdefault("DJANGO_SETTINGS_MODULE", "portal.settings.production")
 _django_application = get_wsgi_application()
 
 from portal.replicas.startup import start_reporting  # noqa: E402 -- needs Django's apps
+from portal.runtime.broker import require_unsharded_broker  # noqa: E402 -- needs the settings
+
+require_unsharded_broker()
 
 
 def application(environ: dict[str, Any], start_response: Any) -> Iterable[bytes]:

@@ -13,6 +13,7 @@ from rest_framework.request import Request
 from rest_framework.throttling import SimpleRateThrottle
 
 from common.circuit_breaker import CircuitBreaker
+from portal.runtime.redis_connections import get_connection_class
 
 if TYPE_CHECKING:
     from rest_framework.views import APIView  # Avoids a circular import through the settings.
@@ -116,7 +117,11 @@ class AccountThrottle(SimpleRateThrottle):
             if cls._client is None:
                 caches: dict[str, Any] = settings.CACHES
                 options = caches["default"].get("OPTIONS", {})
-                cls._client = redis.Redis.from_url(settings.CACHE_URL, **options)
+                cls._client = redis.Redis.from_url(
+                    settings.CACHE_URL,
+                    connection_class=get_connection_class(settings.CACHE_URL),
+                    **options,
+                )
             return cls._client
 
     def wait(self) -> float:

@@ -9,6 +9,7 @@ from django.utils.functional import cached_property
 from redis.exceptions import RedisError
 
 from common.circuit_breaker import CircuitBreaker
+from portal.runtime.redis_connections import get_connection_class
 
 log = structlog.get_logger(__name__)
 
@@ -20,6 +21,9 @@ RATE_LIMIT_PREFIX: Final = "allauth:rl:"
 
 class _ReusingClient(RedisCacheClient):
     """Reuse Redis clients. Django creates one per call, which costs as much as the call itself."""
+
+    def __init__(self, servers: list[str], **options: Any) -> None:
+        super().__init__(servers, connection_class=get_connection_class(servers[0]), **options)
 
     def get_client(self, key: Any = None, *, write: bool = False) -> Any:
         """Return the pool's client, which is thread-safe."""

@@ -20,6 +20,7 @@ from portal.background.courier import ElectedCourier
 from portal.background.scheduler import Scheduler
 from portal.background.supervisor import Service, Supervisor
 from portal.replicas.startup import wait_until_admitted
+from portal.runtime.broker import require_unsharded_broker
 
 log = logging.getLogger("gatehouse.background")
 
@@ -64,6 +65,7 @@ class Command(BaseCommand):
 
     def handle(self, *args: Any, **options: Any) -> None:
         logging.basicConfig(stream=sys.stdout, format="%(levelname)s %(message)s")
+        require_unsharded_broker()
         wait_until_admitted("background")
         supervisor = Supervisor(
             {name: create() for name, create in SERVICES.items() if name not in options["without"]}
