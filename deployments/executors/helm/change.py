@@ -14,6 +14,7 @@ from deployments.executors.helm.release import (
     find_content_errors,
     translate_registry_errors,
 )
+from deployments.executors.helm.version import require_supported_helm
 from deployments.executors.pinning import Chart, find_pins
 from deployments.executors.port import PermanentError
 from deployments.rendering import Manifest, Rendering, effective_values
@@ -42,6 +43,7 @@ def prepare_change(release: HelmRelease, change_request: ChangeRequest, history:
         PermanentError, TransientError: the chart cannot be downloaded.
         RenderError: it cannot be rendered.
     """
+    require_supported_helm()
     versions = list(change_request.release.artifact_versions.select_related("artifact"))
     if errors := find_content_errors(versions):
         raise PermanentError(errors[0])

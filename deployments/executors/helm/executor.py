@@ -21,9 +21,10 @@ from deployments.executors.helm.release import (
     filter_by_kind,
     find_content_errors,
 )
+from deployments.executors.helm.version import require_supported_helm
 from deployments.executors.kubernetes.cluster_errors import translate_cluster_errors
 from deployments.executors.kubernetes.plan_step import start_plan
-from deployments.executors.port import Document, Done, Executor, PermanentError, PlannedStep
+from deployments.executors.port import Document, Done, Executor, PermanentError, PlannedStep, Tested
 from deployments.executors.watching import (
     REQUIRED_WATCH_FIELDS,
     ImportSource,
@@ -53,6 +54,7 @@ class HelmExecutor(Executor):
     usual_seconds = 900
     compares_digests = True
     has_dry_run = True
+    is_testable = True
     renders = True
 
     def check(self, target: Target) -> None:
@@ -82,6 +84,14 @@ class HelmExecutor(Executor):
     def endpoint(self, target: Target) -> str:
         """Return a name of its own, because a hook keeps the call open for minutes."""
         return f"helm:{target.environment_id}"
+
+    def test(self, target: Target, *, prepare: bool = False) -> Tested:
+        """Check Helm's version. The cluster is tested as for every watched target."""
+        with _translate_errors():
+            version = require_supported_helm()
+        return Tested(
+            f"Namespace {target.namespace} can be watched. The worker has Helm {version}."
+        )
 
     def read_import_source(self, target: Target) -> ImportSource:
         """Return the chart and values of the installed release."""
