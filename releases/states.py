@@ -140,6 +140,10 @@ UNSUCCESSFUL_STATES = (_S.FAILED, _S.ERRORED, _S.REJECTED, _S.EXPIRED, _S.ABORTE
 """Ended unsuccessfully; the requester has to submit a new request."""
 
 
+RETRY_HINT = "Gatehouse retries automatically."
+"""Part of each blocker whose cause is an outside system that could not be read."""
+
+
 class GateVerdict(TextChoices):
     """The result of a gate."""
 

@@ -74,7 +74,7 @@ def run_external_call(
     busy = [call.endpoint for call in _jobs.running.values() if call.is_long == is_long]
     is_full = len(busy) >= (MAX_LONG_JOBS if is_long else MAX_BACKGROUND_JOBS)
     if busy.count(endpoint) >= MAX_BACKGROUND_JOBS_PER_ENDPOINT or (is_long and is_full):
-        _postpone(current_task.name, key)
+        postpone_task(current_task.name, key)
     elif request.called_directly or is_full:
         run()
     else:
@@ -95,8 +95,8 @@ def _run_in_thread(run: Callable[[], None], call: _Call) -> None:
     _jobs.foreground = ThreadPoolExecutor(1)
 
 
-def _postpone(task: str, key: int) -> None:
-    # Sweeps send the same task again and again. Only one copy keeps a timer.
+def postpone_task(task: str, key: int) -> None:
+    """Send the task again shortly. Sweeps send many copies of it, and only one keeps a timer."""
     if cache.add(f"postponed:{task}:{key}", 1, POSTPONE_DELAY_SECONDS):
         enqueue_task_at(task, key, timezone.now() + timedelta(seconds=POSTPONE_DELAY_SECONDS))
 

@@ -12,7 +12,7 @@ from releases.models import ChangeRequest
 from releases.states import OPEN_STATES
 
 DRY_RUN_LEASE_DURATION = timedelta(minutes=2)
-"""Longer than any dry run takes. After this time, another worker retries."""
+"""After this time another worker retries, unless the first one still has the rendering lock."""
 
 
 @governed(Safeguard.SYSTEM_ONLY)

@@ -105,12 +105,15 @@ def _store_diff(change_request: ChangeRequest, changes: RenderedChanges) -> None
 
 @governed(Safeguard.SYSTEM_ONLY)
 @transaction.atomic(durable=True)
-def record_changed_rendering(number: int, approved: str, *, error: str = "") -> None:
+def record_changed_rendering(
+    number: int, approved: str, *, error: str = "", is_temporary: bool = False
+) -> None:
     """Take back a request that no longer renders as approved, and repeat its dry run.
 
     Args:
         approved: the digest of the diff that the rendering was compared with.
         error: why it no longer renders at all. Approvals then stay valid in case the same diff returns.
+        is_temporary: whether the error is a timeout or an outage, so that the request only waits.
     """
     change_request = lock_change_request(number)
     if change_request.state not in OPEN_STATES:
@@ -118,12 +121,13 @@ def record_changed_rendering(number: int, approved: str, *, error: str = "") -> 
     if change_request.dry_run.get("diff", {}).get("digest") != approved:
         return
     stored, now = DryRun(**change_request.dry_run), timezone.now()
-    refused = replace(
-        stored, result=DryRunResult.REFUSED, sentence=sanitize_message(error), at=now.isoformat()
-    )
-    change_request.dry_run = refused.serialize() if error else {}
-    change_request.dry_run_due_at = _next_run_at(now, DryRunResult.REFUSED, 0)
+    result = DryRunResult.NO_ANSWER if is_temporary else DryRunResult.REFUSED
+    failed = replace(stored, result=result, sentence=sanitize_message(error), at=now.isoformat())
+    change_request.dry_run = failed.serialize() if error else {}
+    change_request.dry_run_due_at = _next_run_at(now, result, 0)
     why = "its manifests differ from the approved ones"
+    if is_temporary:
+        why = "its manifests cannot be rendered at the moment"
     apply_evaluation(change_request, by=get_system_user(), why=why)
 
 

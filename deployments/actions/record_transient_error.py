@@ -20,8 +20,11 @@ MAX_RETRY_DELAY = timedelta(minutes=2)
 
 @governed(Safeguard.SYSTEM_ONLY)
 @transaction.atomic(durable=True)
-def record_transient_error(work: Work, *, why: str) -> None:
+def record_transient_error(work: Work, *, why: str, has_attempt_limit: bool = True) -> None:
     """Release the lease until the next attempt. After the last attempt, end the deployment as errored.
+
+    Args:
+        has_attempt_limit: if False, only the target's timeout ends the retries.
 
     Raises:
         LeaseLost: another worker holds the lease.
@@ -38,14 +41,14 @@ def record_transient_error(work: Work, *, why: str) -> None:
         tries=deployment.tries,
         why=sanitize_message(why),
     )
-    if _should_give_up(deployment, now):
+    if _should_give_up(deployment, now, has_attempt_limit=has_attempt_limit):
         transitions.mark_errored(deployment, why=_format_final_error(deployment, why))
         return
     retry_at = now + get_retry_delay(deployment.tries)
     deployment_lease(deployment).release(now, tries=deployment.tries, try_again_at=retry_at)
 
 
-def _should_give_up(deployment: Deployment, now: datetime) -> bool:
+def _should_give_up(deployment: Deployment, now: datetime, *, has_attempt_limit: bool) -> bool:
     """Return whether to stop retrying.
 
     Before anything is applied, a few attempts are enough. Afterwards, an outage is no reason to
@@ -56,7 +59,8 @@ def _should_give_up(deployment: Deployment, now: datetime) -> bool:
         return now >= deployment.give_up_at
     if transitions.may_have_applied(deployment):
         return now >= deployment.give_up_at + transitions.ROLLBACK_TIMEOUT
-    return deployment.tries >= settings.CARRY_OUT_TRIES or now >= deployment.give_up_at
+    is_last = has_attempt_limit and deployment.tries >= settings.CARRY_OUT_TRIES
+    return is_last or now >= deployment.give_up_at
 
 
 def get_retry_delay(attempts: int) -> timedelta:

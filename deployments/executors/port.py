@@ -21,26 +21,12 @@ from deployments.executors.fields import TargetField
 from deployments.executors.work import Work
 from deployments.models import StepType, Target
 from deployments.rendering import Rendering
+from deployments.target_errors import PermanentError as PermanentError
+from deployments.target_errors import TransientError as TransientError
 from releases.models import ChangeRequest
 
 Document = dict[str, Any]
 """Canonical JSON: no floats, no secrets, no personal data."""
-
-
-class PermanentError(Exception):
-    """The target rejected the change, or verification failed. Retrying cannot help."""
-
-    def __init__(self, sentence: str) -> None:
-        super().__init__(sentence)
-        self.sentence = sentence
-
-
-class TransientError(Exception):
-    """The target did not respond, or is temporarily unavailable. Retrying may help."""
-
-    def __init__(self, sentence: str) -> None:
-        super().__init__(sentence)
-        self.sentence = sentence
 
 
 # Aliases for executors written against version 0.2.

@@ -129,8 +129,9 @@ def main(arguments: list[str]) -> None:
         return
     memory, output, seconds, port, *command = arguments
     # Go reserves far more address space than it uses, so RLIMIT_AS would stop it from starting.
+    # macOS on arm64 rejects a data limit of this size.
     for limit, value in (
-        (resource.RLIMIT_DATA, int(memory)),
+        *([(resource.RLIMIT_DATA, int(memory))] if sys.platform == "linux" else []),
         (resource.RLIMIT_FSIZE, int(output)),
         (resource.RLIMIT_CPU, int(seconds)),
         (resource.RLIMIT_CORE, 0),

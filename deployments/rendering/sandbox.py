@@ -1,5 +1,6 @@
 """Run a renderer with limits, and without the worker's files, environment or network."""
 
+import errno
 import mmap
 import os
 import shutil
@@ -8,7 +9,9 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from contextvars import ContextVar
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
@@ -17,12 +20,23 @@ from typing import Final
 import structlog
 
 from deployments.rendering.manifests import RenderError
+from deployments.target_errors import TransientError
 
 MEBIBYTE: Final = 1024 * 1024
 _POLL_SECONDS: Final = 0.01
 _CONFINE: Final = (sys.executable, "-I", "-S", str(Path(__file__).with_name("confine.py")))
 
+_WAIT_FACTOR: Final = 3
+"""A run may wait for this many times its CPU time."""
+_EXHAUSTED: Final = {errno.ENOSPC, errno.EDQUOT, errno.EMFILE, errno.ENFILE, errno.ENOMEM}
+
 log = structlog.get_logger(__name__)
+
+_heartbeat: ContextVar[Callable[[], None]] = ContextVar("render_heartbeat", default=lambda: None)
+
+
+class RenderInterrupted(TransientError):
+    """The worker was too busy to finish. That says nothing about the input."""
 
 
 @dataclass(frozen=True)
@@ -30,6 +44,7 @@ class Limits:
     """The resources of one run."""
 
     seconds: int = 20
+    """CPU time, which other work on the host does not use up."""
     memory_bytes: int = 768 * MEBIBYTE
     output_bytes: int = 16 * MEBIBYTE
 
@@ -53,6 +68,16 @@ def get_isolation() -> tuple[str, ...]:
     return features
 
 
+@contextmanager
+def use_heartbeat(heartbeat: Callable[[], None]) -> Iterator[None]:
+    """Call the function many times a second while a renderer runs. It may raise to stop the renderer."""
+    token = _heartbeat.set(heartbeat)
+    try:
+        yield
+    finally:
+        _heartbeat.reset(token)
+
+
 def run_renderer(
     name: str,
     arguments: Sequence[str],
@@ -69,6 +94,7 @@ def run_renderer(
 
     Raises:
         RenderError: it is not installed, failed or exceeded a limit. The message can quote the files.
+        RenderInterrupted: it timed out or was killed, or the worker's disk is full.
     """
     program = find_renderer(name)
     if program is None:
@@ -110,19 +136,30 @@ def run_renderer(
 
 
 def _wait(name: str, process: subprocess.Popen[bytes], limits: Limits) -> int:
-    """Return the exit status. Raise RenderError if the process exceeds its memory limit.
+    """Return the exit status. Raise RenderError if the process exceeds its memory or CPU limit.
 
     RLIMIT_DATA alone lets one allocation of any size through: Go maps memory over address space that it
     has reserved, and Linux does not count the replaced pages (may_expand_vm in mm/vma.c).
     """
-    deadline = time.monotonic() + limits.seconds
-    while (status := process.poll()) is None:
+    timeout = limits.seconds * _WAIT_FACTOR
+    deadline = time.monotonic() + timeout
+    while not (result := os.wait4(process.pid, os.WNOHANG))[0]:
         if time.monotonic() > deadline:
-            return -signal.SIGKILL
+            raise RenderInterrupted(
+                f"{name} did not finish within {timeout} seconds. The worker or the cluster is slow."
+            )
         if _read_memory_use(process.pid) > limits.memory_bytes:
             raise RenderError(_describe_memory_limit(name, limits))
+        _heartbeat.get()()
         time.sleep(_POLL_SECONDS)
-    return status
+    _, status, usage = result
+    process.returncode = os.waitstatus_to_exitcode(status)
+    if -process.returncode not in {signal.SIGKILL, signal.SIGXCPU, signal.SIGTERM, signal.SIGINT}:
+        return process.returncode
+    # The kernel enforces the limit with a coarser clock than the one that it reports.
+    if usage.ru_utime + usage.ru_stime > limits.seconds * 0.9:
+        raise RenderError(f"{name} exceeded the limit of {limits.seconds} seconds of CPU time.")
+    raise RenderInterrupted(f"{name} was killed. The worker may be short of memory.")
 
 
 def _read_memory_use(pid: int) -> int:
@@ -160,14 +197,14 @@ def _write_files(directory: Path, files: Mapping[str, bytes]) -> None:
             (directory / name).parent.mkdir(parents=True, exist_ok=True)
             (directory / name).write_bytes(content)
         except (OSError, UnicodeError) as error:
+            if isinstance(error, OSError) and error.errno in _EXHAUSTED:
+                raise RenderInterrupted(f"The worker cannot render: {error.strerror}.") from None
             raise RenderError(
                 f"Cannot write {name[:200]!r} for rendering ({type(error).__name__})."
             ) from None
 
 
 def _describe_failure(name: str, status: int, message: str, limits: Limits) -> str:
-    if status in {-signal.SIGKILL, -signal.SIGXCPU}:
-        return f"{name} did not finish within the limit of {limits.seconds} seconds, or was killed."
     if any(text in message for text in ("out of memory", "cannot allocate memory")):
         return _describe_memory_limit(name, limits)
     message = message.partition("Use --debug flag")[0].strip().removeprefix("Error: ")

@@ -16,6 +16,7 @@ from celery.exceptions import SoftTimeLimitExceeded
 from django.db import DatabaseError, InterfaceError
 from django.db.models import QuerySet
 
+from catalog.workers.external_calls import postpone_task
 from common.db.compiled_query import compiled_values
 from common.leases import LeaseLost
 from deployments.actions.claim import claim_deployment
@@ -39,11 +40,13 @@ from deployments.lifecycle.queue import get_models_to_deploy
 from deployments.models import Deployment, Target
 from deployments.protection.repositories import require_reviewed_repository
 from deployments.rendering import RenderError
+from deployments.rendering.sandbox import RenderInterrupted, use_heartbeat
 from deployments.runner.image_check import check_images_before_start
 from deployments.runner.model_metrics import refresh_before_deployment
-from deployments.runner.rendering import recheck_rendering
+from deployments.runner.rendering import lock_rendering, recheck_rendering
 from deployments.targets.importing.executor import get_request_executor
 from models_registry.workers.pre_deployment_check import verify_model_versions
+from releases.changes.queue import DEPLOY_TASK
 
 log = structlog.get_logger(__name__)
 
@@ -58,18 +61,12 @@ def run_deployment(number: int, *, worker: str) -> datetime | None:
     Returns:
         The time at which the deployment resumes, if this call suspended it.
     """
-    models = get_models_to_deploy(number)
-    if not verify_model_versions(models) or not recheck_rendering(number):
-        return None  # another worker is checking the models, or the request needs approval again
-    refresh_before_deployment(number, models)
-    is_resumed = bool(_load_unfinished(number))
-    check_images_before_start(number)
-    work = claim_deployment(number, worker=worker)
+    work = _claim(number, worker)
     if work is None:
         return None
-    work.is_resumed = is_resumed
     try:
-        return _run_attempt(work)
+        with use_heartbeat(work.keep):
+            return _run_attempt(work)
     except LeaseLost as lost:
         log.info("lease_lost", change_request=number, reason=str(lost))
     except (DatabaseError, InterfaceError):
@@ -84,6 +81,27 @@ def run_deployment(number: int, *, worker: str) -> datetime | None:
         release_lease(work)
         raise
     return None
+
+
+def _claim(number: int, worker: str) -> Work | None:
+    if _load_unfinished(number):
+        return _claim_checked(number, worker, is_resumed=True)
+    with lock_rendering(number) as is_locked:
+        if not is_locked:
+            postpone_task(DEPLOY_TASK, number)
+            return None
+        models = get_models_to_deploy(number)
+        if not verify_model_versions(models) or not recheck_rendering(number):
+            return None  # another worker is checking the models, or the request has to wait
+        refresh_before_deployment(number, models)
+        check_images_before_start(number)
+        return _claim_checked(number, worker, is_resumed=bool(_load_unfinished(number)))
+
+
+def _claim_checked(number: int, worker: str, *, is_resumed: bool) -> Work | None:
+    if work := claim_deployment(number, worker=worker):
+        work.is_resumed = is_resumed
+    return work
 
 
 @compiled_values
@@ -105,7 +123,8 @@ def _run_attempt(work: Work) -> datetime | None:
     except OutcomeUnknown as unknown:
         finish_deployment_as_errored(work, why=str(unknown))
     except TransientError as error:
-        record_transient_error(work, why=error.sentence)
+        is_limited = not isinstance(error, RenderInterrupted)
+        record_transient_error(work, why=error.sentence, has_attempt_limit=is_limited)
     return None
 
 

@@ -10,6 +10,7 @@ from dataclasses import replace
 import structlog
 from django.core.cache import cache
 
+from catalog.workers.external_calls import postpone_task
 from deployments.actions.claim_dry_run import claim_dry_run
 from deployments.actions.record_dry_run import RenderedChanges, record_dry_run
 from deployments.executors.port import PermanentError, TransientError
@@ -17,8 +18,9 @@ from deployments.models import Target
 from deployments.protection.repositories import require_reviewed_repository
 from deployments.rendering import RenderError, Rendering
 from deployments.runner.image_check import check_images_before_approval
-from deployments.runner.rendering import describe_changes, render_changes
+from deployments.runner.rendering import describe_changes, lock_rendering, render_changes
 from deployments.targets.importing.executor import get_request_executor
+from releases.changes.queue import DRY_RUN_TASK
 from releases.evaluation.target_dry_run import DryRunResult
 from releases.models import ChangeRequest
 
@@ -30,11 +32,15 @@ log = structlog.get_logger(__name__)
 
 def dry_run(number: int) -> None:
     """Run the change request's dry run if it is due."""
-    change_request = claim_dry_run(number)
-    if change_request is None:
-        return
     rendered: list[RenderedChanges] = []
-    result, message = _query_target(change_request, rendered.append)
+    with lock_rendering(number) as is_locked:
+        if not is_locked:
+            postpone_task(DRY_RUN_TASK, number)
+            return
+        change_request = claim_dry_run(number)
+        if change_request is None:
+            return
+        result, message = _query_target(change_request, rendered.append)
     changes = next(iter(rendered), None)
     record_dry_run(change_request, result=result, sentence=message, changes=changes)
 

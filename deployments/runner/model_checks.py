@@ -5,10 +5,9 @@ import time
 from collections import defaultdict
 from typing import Final
 
-from django.core.cache import cache
-
 from catalog.models import Environment
 from catalog.workers.enqueue import enqueue_task
+from common.cache_lock import try_lock
 from deployments.live_state.deployed_versions import get_deployed_states
 from models_registry.integrity import check_version
 from models_registry.models import ModelVersion, Registry
@@ -33,12 +32,9 @@ def enqueue_model_checks() -> None:
 
 def run_check_batch(registry_id: int) -> None:
     """Check versions for a short time. The cache lock is advisory, because each version has a lease."""
-    lock_key = f"deployments.checking_models.{registry_id}"
-    if cache.add(lock_key, 1, timeout=_LOCK_SECONDS):
-        try:
+    with try_lock(f"deployments.checking_models.{registry_id}", _LOCK_SECONDS) as is_locked:
+        if is_locked:
             check_deployed_models(registry_id, ends_at=time.monotonic() + _BATCH_SECONDS)
-        finally:
-            cache.delete(lock_key)
 
 
 def check_deployed_models(registry_id: int, *, ends_at: float = math.inf) -> int:

@@ -6,11 +6,11 @@ from datetime import timedelta
 from typing import Final
 
 from django.conf import settings
-from django.core.cache import cache
 from django.db.models import Exists, OuterRef, Q, Subquery
 from django.utils import timezone
 
 from catalog.models import Environment
+from common.cache_lock import try_lock
 from deployments.actions.record_model_metrics import mark_metrics_due, record_model_metrics
 from deployments.findings.model_metrics import find_current_deployments
 from deployments.runner.model_checks import find_deployed_versions
@@ -60,17 +60,14 @@ def enqueue_metric_refreshes() -> None:
 
 def refresh_due_metrics(registry_id: int) -> None:
     """Read the marked versions for a short time, latest request first. The cache lock is advisory."""
-    lock_key = f"deployments.reading_metrics.{registry_id}"
-    if not cache.add(lock_key, 1, timeout=_LOCK_SECONDS):
-        return
     rows = ModelVersion.objects.refreshable().select_related("model__registry__project")
     due = rows.filter(model__registry=registry_id, metrics_due_at__isnull=False)
     ends_at = time.monotonic() + _BATCH_SECONDS
-    try:
+    with try_lock(f"deployments.reading_metrics.{registry_id}", _LOCK_SECONDS) as is_locked:
+        if not is_locked:
+            return
         while time.monotonic() < ends_at and (version := due.order_by("-metrics_due_at").first()):
             _refresh(version)
-    finally:
-        cache.delete(lock_key)
     if due.exists():
         enqueue_metric_refresh(registry_id)
 

@@ -1,13 +1,15 @@
 """Render a change request's manifests for its approval, and again just before it starts."""
 
 from collections.abc import Iterator, Sequence
-from contextlib import suppress
+from contextlib import AbstractContextManager, suppress
 from dataclasses import dataclass, replace
 from typing import Any
 
 import structlog
+from django.conf import settings
 from django.db.models import QuerySet
 
+from common.cache_lock import try_lock
 from common.db.compiled_query import compiled_query
 from deployments.actions.record_dry_run import RenderedChanges, record_changed_rendering
 from deployments.admission.rendered import describe_test_images, find_admission_problems
@@ -206,10 +208,15 @@ def _warn_about_updates(comparison: _Comparison) -> Iterator[str]:
             )
 
 
-def recheck_rendering(number: int) -> bool:
-    """Render a request that is about to start. Return False if that sent it back.
+def lock_rendering(number: int) -> AbstractContextManager[bool]:
+    """Let one worker at a time run a request's dry run, or its checks before the start."""
+    return try_lock(f"rendering:{number}", settings.CARRY_OUT_LEASE_SECONDS)
 
-    If the input cannot be read now, the deployment starts, retries, and compares before its first change.
+
+def recheck_rendering(number: int) -> bool:
+    """Render a request that is about to start. Return whether it renders as approved.
+
+    If it cannot be rendered now, it waits. Starting it would use up its approvals.
     """
     change_request = next(iter(_load_rendered_request(number)), None)
     if change_request is None:
@@ -225,8 +232,9 @@ def recheck_rendering(number: int) -> bool:
             return True
     except (RenderError, PermanentError) as refused:
         error = refused.sentence
-    except TransientError:
-        return True
+    except TransientError as unavailable:
+        record_changed_rendering(number, approved, error=unavailable.sentence, is_temporary=True)
+        return False
     except Exception:  # must not block the queue; the executor compares again before any change
         log.exception("render_failed", change_request=number)
         return True

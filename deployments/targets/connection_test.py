@@ -12,6 +12,8 @@ from celery.exceptions import SoftTimeLimitExceeded
 from django.utils import timezone
 
 from catalog.workers import enqueue
+from catalog.workers.external_calls import postpone_task
+from common.cache_lock import try_lock
 from deployments.checks.base import PostDeployCheckConfig, ProbeOutcome, ProbeResult
 from deployments.checks.registry import get_check_kinds, get_check_title
 from deployments.executors.kubernetes.clusters import get_cluster_client
@@ -28,6 +30,7 @@ from deployments.targets.importing.inventory import read_inventory
 
 _CHECKS_TIME_LIMIT: Final = 20.0
 """No further checks are started after this many seconds."""
+_LOCK_SECONDS: Final = 30
 CONNECTION_TEST_TASK: Final = "deployments.test_target"
 
 log = structlog.get_logger(__name__)
@@ -84,6 +87,15 @@ def _probe(target: Target, config: PostDeployCheckConfig) -> ProbeResult:
 
 def run_pending_test(target_id: int) -> None:
     """Run the pending test and store its result, unless a newer test has been requested since."""
+    # The sweep sends a slow test again.
+    with try_lock(f"connection-test:{target_id}", _LOCK_SECONDS) as is_locked:
+        if is_locked:
+            _run_pending_test(target_id)
+        else:
+            postpone_task(CONNECTION_TEST_TASK, target_id)
+
+
+def _run_pending_test(target_id: int) -> None:
     test = TargetTest.objects.filter(pk=target_id, result=ConnectionTestResult.WAITING).first()
     if test is None:
         return

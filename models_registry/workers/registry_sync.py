@@ -7,10 +7,10 @@ import time
 from collections.abc import Callable
 
 from django.conf import settings
-from django.core.cache import cache
 from django.urls import reverse
 
 from catalog.models import Bar, Tier, User, get_system_user
+from common.cache_lock import try_lock
 from common.leases import LeaseLost, generate_holder_name
 from models_registry.actions import apply_alias_update, lease
 from models_registry.actions.check_approvals import check_approvals
@@ -198,14 +198,10 @@ def read_file_batch(registry_id: int) -> None:
     One process runs at a time, so that a large first import does not occupy every worker. The cache
     lock is advisory: a concurrent reader leases different versions.
     """
-    lock_key = f"models_registry.reading_files.{registry_id}"
-    if not cache.add(lock_key, 1, timeout=SCAN_LOCK_SECONDS):
-        return
     ends_at = time.monotonic() + BATCH_TIME_LIMIT_SECONDS
-    try:
-        scan_pending_version_files(registry_id, ends_at=ends_at)
-    finally:
-        cache.delete(lock_key)
+    with try_lock(f"models_registry.reading_files.{registry_id}", SCAN_LOCK_SECONDS) as is_locked:
+        if is_locked:
+            scan_pending_version_files(registry_id, ends_at=ends_at)
     if time.monotonic() >= ends_at:
         enqueue_file_scan(registry_id)
 

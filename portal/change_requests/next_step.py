@@ -20,7 +20,7 @@ from releases.changes.list_rows import describe_needed_approval, get_change_requ
 from releases.clearance.queue_order import find_request_ahead_in_queue
 from releases.evaluation.target_dry_run import DryRunResult
 from releases.models import ChangeKind
-from releases.states import ChangeRequestState
+from releases.states import RETRY_HINT, ChangeRequestState
 
 _State = ChangeRequestState
 _COPYABLE_STATES: Final = frozenset(
@@ -54,7 +54,20 @@ def get_next_step(detail: ChangeRequestDetail) -> NextStep:
     return step(detail) if step else _describe_checking(detail)
 
 
+def _describe_outage(detail: ChangeRequestDetail) -> NextStep | None:
+    dry_run = detail.change_request.dry_run
+    if dry_run.get("result") != DryRunResult.NO_ANSWER:
+        return None
+    return NextStep(
+        tone="warn",
+        title="Waiting for the deployment target",
+        text=f"{dry_run['sentence']} {RETRY_HINT} Approvals stay valid unless the change differs.",
+    )
+
+
 def _describe_checking(detail: ChangeRequestDetail) -> NextStep:
+    if step := _describe_outage(detail):
+        return step
     if detail.change_request.dry_run.get("result") == DryRunResult.WAITING:
         return NextStep(
             tone="active",
@@ -133,7 +146,7 @@ def _describe_queued(detail: ChangeRequestDetail) -> NextStep:
         )
     if has_pipeline_target(detail.change_request):
         return _describe_waiting_for_pipeline(detail)
-    return NextStep(
+    return _describe_outage(detail) or NextStep(
         tone="active",
         title="Approved and queued",
         text=(

@@ -54,7 +54,8 @@ SELECT CASE WHEN cr.report_only AND cr.state = 'queued'
     ) WHEN cr.state = 'deployed' THEN cr.notices ->> 0 END,
     CASE WHEN cr.state IN ('queued', 'deploying') THEN cr.check_again_at END,
     CASE WHEN cr.state = 'queued' THEN {BLOCKING_REQUEST_SQL} END,
-    cr.environment_id, CASE WHEN cr.report_only THEN cr.would_block END
+    cr.environment_id, CASE WHEN cr.report_only THEN cr.would_block END,
+    CASE WHEN cr.dry_run ->> 'result' = 'no_answer' THEN cr.dry_run ->> 'sentence' END
 FROM releases_changerequest cr
 WHERE cr.number = %(number)s AND {build_project_is_visible_sql("cr.project_id")}
 """  # noqa: S608 -- composed of constants
@@ -75,6 +76,8 @@ class RequestStatusRow(NamedTuple):
     environment_id: int = 0
     would_block: Any = None
     """None unless the request is report-only."""
+    outage: str | None = None
+    """Why the last dry run or rendering did not finish."""
 
 
 def fetch_change_request_json(number: int, *, caller: User) -> str:

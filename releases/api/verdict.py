@@ -18,7 +18,8 @@ from common.long_polls.hold import Hold
 from releases.api.change_request_queries import RequestStatusRow, fetch_request_status
 from releases.changes.list_rows import describe_second_person
 from releases.clearance.queue_order import describe_request_ahead_in_queue
-from releases.states import FINAL_STATES, ChangeRequestState
+from releases.evaluation.target_dry_run import describe_outage
+from releases.states import FINAL_STATES, RETRY_HINT, ChangeRequestState
 
 MAX_WAIT_SECONDS: Final = 25.0
 DRY_RUN_WAIT_SECONDS: Final = 5.0
@@ -64,7 +65,7 @@ class Verdict:
         would_block = _decode_json(status.would_block) if is_report_only else ()
         self.body = orjson.dumps(
             {
-                "decision": DECISION_BY_STATE[state],
+                "decision": _get_decision(state, status),
                 "done": self.done,
                 "may_deploy": _may_deploy(status),
                 "blocked_by": status.blocked_by,
@@ -173,6 +174,14 @@ def wait_while_checking(number: int, *, caller: User) -> bool:
     return has_waited
 
 
+def _get_decision(state: ChangeRequestState, status: RequestStatusRow) -> str:
+    """A gate that cannot read its source blocks, so that it can be waived. For a pipeline it is pending."""
+    blockers = _decode_json(status.blocking) if state == _State.BLOCKED else ()
+    if blockers and all(RETRY_HINT in blocker for blocker in blockers):
+        return "pending"
+    return DECISION_BY_STATE[state]
+
+
 def _may_deploy(status: RequestStatusRow) -> bool:
     """Return the stored clearance, if it is still current.
 
@@ -198,14 +207,13 @@ def _iter_reasons(state: ChangeRequestState, status: RequestStatusRow) -> Iterat
             yield from _decode_json(status.held_by)
         case _State.QUEUED if status.blocked_by:
             yield describe_request_ahead_in_queue(status.blocked_by)
+        case _State.CHECKING | _State.QUEUED if status.outage:
+            yield describe_outage(status.outage)
         case _State.REJECTED if status.rejection:
             name, comment = status.rejection
             yield f"Rejected by {name}: {comment}"
         case _:
-            if message := _STATE_MESSAGES.get(state):
-                yield message
-            if status.deployment_reason:
-                yield status.deployment_reason
+            yield from filter(None, (_STATE_MESSAGES.get(state), status.deployment_reason))
 
 
 def _describe_missing_approvals(rules: list[dict[str, Any]]) -> Iterator[str]:

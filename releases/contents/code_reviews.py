@@ -8,6 +8,7 @@ from django.db.models import TextChoices
 
 from catalog.models import ArtifactVersion, Project
 from common.hooks import Hook
+from releases.states import RETRY_HINT
 
 
 class ReviewProblem(TextChoices):
@@ -72,7 +73,7 @@ REMEDIES: Final = {
     ReviewProblem.UNKNOWN_DIRECTOR: "Add that person as an author on the version's page.",
     ReviewProblem.NOT_CONNECTED: REPOSITORY_HINT,
     ReviewProblem.UNCONFIRMED: REPOSITORY_HINT,
-    ReviewProblem.PROVIDER_ERROR: REPOSITORY_HINT,
+    ReviewProblem.PROVIDER_ERROR: f"{RETRY_HINT} {REPOSITORY_HINT}",
     ReviewProblem.PENDING: "Gatehouse reads them after the request is submitted.",
 }
 

@@ -61,7 +61,6 @@ from releases.evaluation.self_service import (
 from releases.evaluation.standard_changes import classify_standard_change
 from releases.evaluation.target_dry_run import (
     DryRun,
-    DryRunResult,
     get_dry_run_blockers,
     get_target_dry_run,
     needs_diff,
@@ -182,8 +181,8 @@ class ChangeRequestEvaluation:
     @property
     def is_pending(self) -> bool:
         """Whether metrics, code reviews or the target's dry run must arrive before the request moves on."""
-        awaits_dry_run = self.dry_run is not None and self.dry_run.result == DryRunResult.WAITING
-        return any(gate.is_pending for gate in self.gates) or (awaits_dry_run and not self.blocking)
+        awaits_dry_run = self.dry_run is not None and self.dry_run.is_awaited(self.blocking)
+        return any(gate.is_pending for gate in self.gates) or awaits_dry_run
 
     @property
     def quorum(self) -> Quorum[int]:

@@ -11,7 +11,7 @@ from releases.gates.measurements import digest_values
 from releases.gates.messages import suggest_logging
 from releases.gates.registry_metrics import Evaluate, RegistryMetricCheck
 from releases.model_review.comparison.evaluation import ComparisonEvaluator
-from releases.states import OPEN_STATES, GateVerdict
+from releases.states import OPEN_STATES, RETRY_HINT, GateVerdict
 
 
 def add_registry_metrics(
@@ -77,9 +77,7 @@ def require_current_metrics(
         outcome = GateOutcome(
             GateVerdict.INCONCLUSIVE,
             f"The latest metrics of {record} are unknown: {cause}.",
-            ""
-            if is_pending
-            else "Gatehouse retries automatically. The version's page shows the error.",
+            "" if is_pending else f"{RETRY_HINT} The version's page shows the error.",
         )
         if not is_pending and not finding.is_passing:  # a waiver must cover the known failure too
             outcome = combine_outcomes([finding.outcome, outcome])

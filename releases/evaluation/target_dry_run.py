@@ -9,7 +9,7 @@ emergency changes do not wait: they are requested during outages, and the deploy
 run before it changes anything. If the target renders manifests, every request waits for its diff.
 """
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from typing import Any, Final
 
@@ -17,6 +17,7 @@ from django.db.models import TextChoices
 
 from common.canonical import canonical_digest
 from releases.models import ChangeKind, ChangeRequest
+from releases.states import RETRY_HINT
 
 WARNING_MARKER: Final = " Warning: "
 """Starts each part of a dry run's message that approvers see as a warning."""
@@ -71,12 +72,17 @@ class DryRun:
         """The reason why this result blocks approval, or an empty string."""
         if self.result == DryRunResult.REFUSED:
             return self.sentence
+        return describe_outage(self.sentence) if self.result == DryRunResult.NO_ANSWER else ""
+
+    def is_awaited(self, blockers: Sequence[str]) -> bool:
+        """Return whether the request lacks only this result. An outage is waited for, never a refusal."""
         if self.result == DryRunResult.NO_ANSWER:
-            return (
-                f"The dry run could not reach the deployment target: {self.sentence} It will be "
-                "retried automatically."
-            )
-        return ""
+            return list(blockers) == [self.obstacle]
+        return self.result == DryRunResult.WAITING and not blockers
+
+
+def describe_outage(message: str) -> str:
+    return f"The dry run could not reach the deployment target: {message} {RETRY_HINT}"
 
 
 def needs_diff(change_request: ChangeRequest, target: Mapping[str, Any]) -> bool:

@@ -139,7 +139,8 @@ class DeploymentScenario:
         """Perform the dry run and return the refreshed change request."""
         dry_run(number)
         change_request = ChangeRequest.objects.get(pk=number)
-        if change_request.state == "checking":  # a live worker has claimed the dry run
+        is_outage = change_request.dry_run.get("result") == "no_answer"
+        if change_request.state == "checking" and not is_outage:  # a live worker has claimed it
             checking = ChangeRequest.objects.filter(pk=number, state="checking")
             wait_for(lambda: not checking.exists(), seconds=120, every=0.05)
             change_request.refresh_from_db()

@@ -172,7 +172,7 @@ def test_emergency_change_waits_for_diff(shop):
     (shop.directory / "chart.tgz").unlink()
     request = shop.ask(kind="emergency", incident="INC-1")
     cache.delete(f"silent-target:{request.environment_id}")
-    assert request.state == "blocked"
+    assert request.state == "checking"
     assert "The chart is unavailable." in request.blocking[0]
 
 

@@ -107,10 +107,10 @@ def test_submit_does_not_wait_for_cluster(scenario, sandbox_cluster):
     assert timezone.now() - started < timedelta(seconds=3)
 
 
-def test_unreachable_cluster_blocks_promotion(scenario, api):
+def test_unreachable_cluster_keeps_promotion_waiting(scenario, api):
     api.fault("error", status=503)
     change_request = perform_dry_run(submitted(scenario))
-    assert change_request.state == "blocked"
+    assert change_request.state == "checking"
     assert change_request.blocking[0].startswith(
         "The dry run could not reach the deployment target"
     )
