@@ -4,6 +4,7 @@ from typing import Any, Final
 
 from django import forms
 
+from common.http.url_fields import URLFormField
 from models_registry.actions.resolve_finding import MAX_COMMENT_LENGTH
 from models_registry.models import Finding, RetrainingTrigger, TriggerKind
 from models_registry.models.registry_kind import RegistryKind
@@ -14,7 +15,7 @@ PLAIN_TEXT_ATTRS: Final = {"autocapitalize": "off", "spellcheck": "false"}
 
 
 class RegistryForm(forms.Form):
-    tracking_url = forms.URLField(
+    tracking_url = URLFormField(
         max_length=500,
         assume_scheme="https",
         label="URL",
@@ -147,7 +148,7 @@ class VerifyRetrainingStartForm(forms.Form):
 
 class TriggerForm(forms.Form):
     kind = forms.ChoiceField(choices=TriggerKind.choices, label="Tool")
-    address = forms.URLField(
+    address = URLFormField(
         max_length=500,
         assume_scheme="https",
         help_text=(

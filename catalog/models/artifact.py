@@ -11,6 +11,7 @@ from django.db.models import Value
 
 from catalog.models.confirmable import Confirmable
 from catalog.models.project import Project
+from common.http.url_fields import URLField
 
 if TYPE_CHECKING:
     from catalog.models.user import User
@@ -144,7 +145,7 @@ class ArtifactVersion(Confirmable):
 
     They vouch for the list, so they cannot approve this version.
     """
-    build_url = models.URLField(max_length=500, blank=True)
+    build_url = URLField(max_length=500, blank=True)
     registered_by = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
     registered_at = models.DateTimeField(auto_now_add=True)
 

@@ -8,6 +8,7 @@ from rest_framework import serializers
 
 from catalog.api.strict import StrictCharField
 from catalog.db.validation import FieldErrors, collect_field_errors, collect_text_errors
+from common.http.url_fields import URLFormField
 from deployments.models import Target
 
 PLAIN_TEXT_ATTRS: Final = {"autocapitalize": "off", "spellcheck": "false"}
@@ -102,7 +103,7 @@ class AddressField(TargetField):
 
     def on_form(self, help_text: str) -> forms.Field:
         """Return the form field. A URL without a scheme defaults to ``https``."""
-        return forms.URLField(
+        return URLFormField(
             required=False,
             max_length=self.longest,
             assume_scheme="https",

@@ -8,6 +8,7 @@ from django.db import models
 
 from catalog.models import Artifact, Environment
 from common.db.compiled_query import compiled_query
+from common.http.url_fields import URLField
 
 DNS_LABEL = RegexValidator(
     r"^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\Z",
@@ -30,7 +31,7 @@ class Cluster(models.Model):
     """A Kubernetes API server. Its credentials are a mounted file, and only the file name is stored."""
 
     name = models.CharField(max_length=63, unique=True, validators=[DNS_LABEL])
-    server = models.URLField(max_length=300, blank=True)
+    server = URLField(max_length=300, blank=True)
     """The API server URL. If empty, it comes from the kubeconfig or the pod's service account."""
     credentials = models.CharField(max_length=100, blank=True, validators=[FILE_NAME])
     """A kubeconfig or bearer token file in KUBERNETES_CREDENTIALS_DIR.
@@ -76,7 +77,7 @@ class Target(models.Model):
         Cluster, models.PROTECT, null=True, blank=True, related_name="targets"
     )
     namespace = models.CharField(max_length=63, blank=True, validators=[DNS_LABEL])
-    webhook_url = models.URLField(max_length=500, blank=True)
+    webhook_url = URLField(max_length=500, blank=True)
     webhook_secret = models.CharField(max_length=100, blank=True, validators=[FILE_NAME])
     """Name of the file in settings.WEBHOOK_SECRETS_DIR that holds the signing secret."""
     options = models.JSONField(default=dict, blank=True)

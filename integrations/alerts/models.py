@@ -10,6 +10,7 @@ from django.db.models import Q
 from catalog.models import Confirmable, Environment, Project, User
 from catalog.models.project import SLUG_VALIDATOR
 from catalog.permissions import is_administrator
+from common.http.url_fields import URLField
 from models_registry.models import Finding, RetrainingRequest, Severity
 from releases.models import ChangeRequest
 
@@ -134,7 +135,7 @@ class Signal(Confirmable):
     state = models.CharField(max_length=10, choices=AlertState, default=AlertState.OPEN)
     severity = models.CharField(max_length=10, choices=Severity, default=Severity.MEDIUM)
     title = models.CharField(max_length=500)
-    link = models.URLField(max_length=1000, blank=True)
+    link = URLField(max_length=1000, blank=True)
     labels = models.JSONField(default=dict)
     environment = models.ForeignKey(
         Environment, models.PROTECT, null=True, blank=True, related_name="signals"

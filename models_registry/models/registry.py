@@ -9,6 +9,7 @@ from django.db import models
 from django.utils import timezone
 
 from catalog.models import Project
+from common.http.url_fields import URLField
 from common.leases import build_unleased_filter
 from models_registry.models.registry_kind import DEFAULT_KIND, RegistryKind, get_registry_kinds
 
@@ -62,7 +63,7 @@ class Registry(models.Model):
     name = models.CharField(max_length=63, validators=[REGISTRY_NAME_VALIDATOR])
     kind = models.CharField(max_length=40, default=DEFAULT_KIND, db_default=DEFAULT_KIND)
     """The name of a ``RegistryKind``. Never changes."""
-    tracking_url = models.URLField(max_length=500)
+    tracking_url = URLField(max_length=500)
     """The registry's URL, such as ``https://mlflow.example``. May include a path."""
     workspace = models.CharField(
         max_length=63, blank=True, default="", db_default="", validators=[REGISTRY_NAME_VALIDATOR]

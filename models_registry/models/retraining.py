@@ -9,6 +9,7 @@ from django.db import models
 from django.utils import timezone
 
 from catalog.models import Confirmable, Project
+from common.http.url_fields import URLField
 from models_registry.models.registered_model import RegisteredModel
 from models_registry.models.registry import FILE_NAME_VALIDATOR
 from models_registry.models.version import ModelVersion
@@ -72,7 +73,7 @@ class RetrainingTrigger(models.Model):
     )
     """Null for the project's default trigger."""
     kind = models.CharField(max_length=20, choices=TriggerKind)
-    address = models.URLField(max_length=500)
+    address = URLField(max_length=500)
     """The API URL of the workflow, project, job or DAG."""
     ref = models.CharField(max_length=200, blank=True)
     """The branch or tag, for GitLab and GitHub."""
@@ -188,7 +189,7 @@ class RetrainingRequest(Confirmable):
     triggered_at = models.DateTimeField(null=True, blank=True)
     run_id = models.CharField(max_length=250, blank=True)
     """The tool's ID for the run, pipeline, build or queue item."""
-    run_url = models.URLField(max_length=500, blank=True)
+    run_url = URLField(max_length=500, blank=True)
     sentence = models.TextField(blank=True)
     """The run's status, or the reason the request ended."""
     version = models.OneToOneField(

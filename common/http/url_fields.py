@@ -1,0 +1,39 @@
+"""URL fields that accept host names without a dot, such as Compose and Kubernetes service names.
+
+Django's fields reject them. Whether a host may be called is for ``common.http.guard`` to decide.
+"""
+
+import re
+from typing import Any, Final
+
+from django import forms
+from django.core.validators import URLValidator
+from django.db import models
+
+_SERVICE_NAME: Final = r"[a-z](?:[a-z0-9_-]{0,61}[a-z0-9])?"
+
+
+class _Validator(URLValidator):
+    regex = re.compile(
+        URLValidator.regex.pattern.replace("|localhost)", f"|{_SERVICE_NAME})"),  # type: ignore[union-attr]
+        re.IGNORECASE,
+    )
+
+
+class URLFormField(forms.URLField):
+    """The form field."""
+
+    default_validators = [_Validator()]
+
+
+class URLField(models.URLField):  # type: ignore[type-arg]
+    """The model field. Its column is that of Django's field, which migrations therefore use."""
+
+    default_validators = [_Validator()]
+
+    def formfield(self, **kwargs: Any) -> Any:  # type: ignore[override]
+        return super().formfield(**{"form_class": URLFormField, **kwargs})
+
+    def deconstruct(self) -> Any:
+        name, _, args, kwargs = super().deconstruct()
+        return name, "django.db.models.URLField", args, kwargs
