@@ -26,6 +26,7 @@ from audit.models import Event, EventQuerySet, Pending
 from audit.parts import get_facts_section
 from audit.reading.descriptions import attach_descriptions, get_description_templates
 from catalog.api.json_list import clean_form
+from common.public_url import build_public_url
 
 DEFAULT_PAGE_SIZE: Final = 50
 MAX_PAGE_SIZE: Final = 500
@@ -227,4 +228,4 @@ def _get_recorded_filters(criteria: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _build_next_url(request: Request, event: Any) -> str:
-    return str(replace_query_param(request.build_absolute_uri(), "after", event.index))
+    return str(replace_query_param(build_public_url(request), "after", event.index))

@@ -11,6 +11,7 @@ from rest_framework.utils.urls import replace_query_param
 from catalog.api.endpoint import BaseApiView
 from catalog.api.openapi import api_operation, query_parameter
 from catalog.errors import InvalidInput
+from common.public_url import build_public_url
 from deployments.api.inventory_serializers import InventorySerializer
 from deployments.inventory.details import Match, describe_matches
 from deployments.inventory.findings import get_waiver_state
@@ -77,7 +78,7 @@ class InventoryView(BaseApiView):
         page, size = paging.validated_data["page"], paging.validated_data["page_size"]
         shown = slice((page - 1) * size, page * size)
         has_next = shown.stop < max(len(result.matches), len(result.unknown), len(result.not_found))
-        url = request.build_absolute_uri()
+        url = build_public_url(request)
         return Response(
             {
                 "next": replace_query_param(url, "page", page + 1) if has_next else None,

@@ -14,6 +14,8 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 from rest_framework.utils.urls import replace_query_param
 
+from common.public_url import build_public_url
+
 if TYPE_CHECKING:
     from rest_framework.views import APIView  # Avoids a circular import through the settings.
 
@@ -49,7 +51,7 @@ class CursorPagination(BasePagination):
         Raises:
             ValidationError: The cursor or page size is invalid.
         """
-        self._url = request.build_absolute_uri()
+        self._url = build_public_url(request)
         size = _parse_page_size(request.query_params.get("page_size"))
         direction, start = _decode_cursor(request.query_params.get("cursor"))
         rows = fetch(direction, start, size + 1)

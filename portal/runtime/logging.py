@@ -14,6 +14,8 @@ _SECRET_VALUES = re.compile(
     r"gh_[A-Za-z0-9_-]{20,}|whsec_[A-Za-z0-9+/=_-]{8,}|PRIVATE\+KEY\+\S+|Bearer\s+\S+"
     r"|://[^/\s:@]*:[^/\s@]+@|[?&](?i:password|secret|token|api_?key)=[^&\s'\"]+"
 )
+_TASK_LOGGERS = ("celery.app.trace", "celery.worker.strategy", "celery.beat")
+"""At INFO level they log every periodic task, which is over a hundred lines a minute."""
 REDACTED_PLACEHOLDER = "[removed]"
 
 
@@ -61,8 +63,14 @@ def configure_logging(*, as_json: bool, level: str) -> None:
             },
             "handlers": {"stderr": {"class": "logging.StreamHandler", "formatter": "line"}},
             "root": {"handlers": ["stderr"], "level": level},
-            # httpx logs every URL at INFO level, and webhook URLs can contain secrets.
-            "loggers": {"httpx": {"level": "WARNING"}},
+            "loggers": {
+                # httpx logs every URL at INFO level, and webhook URLs can contain secrets.
+                "httpx": {"level": "WARNING"},
+                **{
+                    name: {"level": level if level == "DEBUG" else "WARNING"}
+                    for name in _TASK_LOGGERS
+                },
+            },
         }
     )
     structlog.configure(

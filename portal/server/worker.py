@@ -17,6 +17,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any, Final
 
+from django.conf import settings
 from gunicorn.http.message import Request
 from gunicorn.workers.gthread import TConn, ThreadWorker
 
@@ -70,8 +71,10 @@ class LongPollWorker(ThreadWorker):  # type: ignore[misc]  # gunicorn has no typ
         super().init_process()
 
     def load_wsgi(self) -> None:
-        """Wrap the application."""
+        """Wrap the application, and apply its keep-alive unless gunicorn was given one."""
         super().load_wsgi()
+        if self.cfg.keepalive == self.cfg.settings["keepalive"].default:
+            self.cfg.set("keepalive", settings.WEB_KEEP_ALIVE_SECONDS)
         self.wsgi: Callable[..., Iterable[bytes]] = partial(self._call_application, self.wsgi)
 
     # ── In the thread pool ───────────────────────────────────────────────────────────────────────

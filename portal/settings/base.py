@@ -2,6 +2,7 @@
 
 from pathlib import Path
 
+from common.public_url import DEFAULT_PUBLIC_URL
 from portal.settings.accounts import *
 from portal.settings.connections import *
 from portal.settings.env import env_bool, env_choice, env_int, env_list, env_str
@@ -164,6 +165,8 @@ REST_FRAMEWORK = {
 }
 # The thread count of each web process. At most half wait in long polls that the server does not hold.
 WEB_THREADS = env_int("WEB_THREADS", default=4)
+# Longer than the idle timeout of common load balancers. Google's is 600 seconds.
+WEB_KEEP_ALIVE_SECONDS = env_int("WEB_KEEP_ALIVE_SECONDS", default=620, minimum=0)
 VERDICT_WAITERS = max(1, WEB_THREADS // 2)
 SPECTACULAR_SETTINGS = {
     "TITLE": "Gatehouse",
@@ -317,7 +320,7 @@ STREAMING_ALARM_DEAD_LETTERS = env_int("STREAMING_ALARM_DEAD_LETTERS", default=1
 SANDBOX_CLUSTER_URL = env_str("SANDBOX_CLUSTER_URL", default="")
 SANDBOX_CLUSTER_CREDENTIALS = env_str("SANDBOX_CLUSTER_CREDENTIALS", default="")
 DATABASE_OWNER_URL = env_str("DATABASE_OWNER_URL", default="")
-PUBLIC_URL = env_str("PUBLIC_URL", default="http://localhost:8000")
+PUBLIC_URL = env_str("PUBLIC_URL", default=DEFAULT_PUBLIC_URL)
 
 SILENCED_SYSTEM_CHECKS = ["guardian.W001"]  # The anonymous user is disabled on purpose.
 

@@ -20,6 +20,7 @@ from catalog.models.project import find_environment
 from catalog.models.visibility import build_project_is_visible_sql, get_visibility_parameters
 from common.db.raw_sql import fetch_rows
 from common.long_polls.hold import ENVIRON_KEY
+from common.public_url import build_public_url
 from releases.actions.approve import approve, confirm_change
 from releases.actions.override import override_restrictions
 from releases.actions.reject import reject
@@ -151,7 +152,7 @@ class ProjectChangeRequestsView(ChangeRequestEndpoint):
             wait_while_checking(change_request.number, caller=self.caller)
         response = self.read(change_request.number, status=201)
         verdict = f"/api/v1/change-requests/{change_request.number}/verdict/"
-        response["Location"] = request.build_absolute_uri(verdict)
+        response["Location"] = build_public_url(request, verdict)
         return response
 
 

@@ -8,6 +8,7 @@ from django.urls import reverse
 from django.utils import timezone
 
 from catalog.views.page import FormPage, Page, PageAction
+from common.public_url import build_public_url
 from releases.actions.calendar_feed import (
     create_calendar_feed,
     find_feed_owner,
@@ -89,7 +90,7 @@ class CreateCalendarFeed(PageAction, CalendarFeedPage):
     def perform_action(self, fields: dict[str, Any]) -> HttpResponse:
         """Create the feed URL and show it once."""
         secret = create_calendar_feed(by=self.caller)
-        url = self.request.build_absolute_uri(reverse("releases:calendar-file", args=[secret]))
+        url = build_public_url(self.request, reverse("releases:calendar-file", args=[secret]))
         return self.render_page(url=url)
 
 

@@ -3,7 +3,7 @@
 {{- $command := list "gunicorn" "portal.wsgi" "--bind=0.0.0.0:8000"
   "--worker-class=portal.server.worker.LongPollWorker"
   (printf "--workers=%d" (int $web.processes)) (printf "--threads=%d" (int $web.threads))
-  "--preload" "--keep-alive=75" "--worker-tmp-dir=/run/gatehouse" "--no-control-socket" }}
+  "--preload" "--worker-tmp-dir=/run/gatehouse" "--no-control-socket" }}
 {{- $workload := dict "root" . "name" "web" "component" "web" "own" $web "command" $command
   "env" (dict "WEB_THREADS" $web.threads) }}
 {{- include "gatehouse.deployment" $workload }}

@@ -14,6 +14,7 @@ from catalog.api.openapi import api_operation, query_parameter
 from catalog.errors import NotPermitted
 from catalog.models import ApiToken
 from catalog.models import TokenScope as Scope
+from common.public_url import build_public_url
 from deployments.api.deployments import DeploymentSummarySerializer
 from integrations.ci_gates.actions.check_gate import check_gate, poll_gate
 from integrations.ci_gates.actions.connect import connect_ci_system
@@ -131,7 +132,7 @@ class GateCheckView(BaseApiView):
         decision = check_gate(
             environment, **self.validate_body(GateCheckSerializer), by=self.caller
         )
-        location = request.build_absolute_uri(f"{request.path}?request={decision.gate_request}")
+        location = build_public_url(request, f"{request.path}?request={decision.gate_request}")
         return Response(GateDecisionSerializer(decision).data, headers={"Location": location})
 
     @api_operation(
