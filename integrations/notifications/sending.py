@@ -142,7 +142,8 @@ class SubscriptionSender:
         try:
             response = _dispatch(channel, self._subscription, messages, pending[0].together)
         except MailServerUnavailable as error:
-            self._update_subscription(trouble=error.message)
+            failures = self._subscription.failures + 1
+            self._update_subscription(trouble=error.message, failures=failures)
             raise
         except TransientError as error:
             self._schedule_retry(pending, error)

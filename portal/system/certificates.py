@@ -1,12 +1,16 @@
-"""Track the expiry of mounted certificates. Only workers can read the files, so results are cached."""
+"""Track the expiry of mounted certificates and cluster tokens.
+
+Only workers can read the files, so results are cached.
+"""
 
 from base64 import b64decode
 from collections.abc import Iterator
 from contextlib import suppress
-from datetime import datetime
+from datetime import UTC, datetime
 from pathlib import Path
-from typing import Final
+from typing import Final, NamedTuple
 
+import jwt
 import yaml
 from cryptography.x509 import load_pem_x509_certificates
 from django.conf import settings
@@ -22,28 +26,41 @@ _CERTIFICATE_SETTINGS: Final = (
 _KUBECONFIG_FIELDS: Final = (
     ("clusters", "cluster", "certificate-authority-data"),
     ("users", "user", "client-certificate-data"),
+    ("users", "user", "token"),
 )
 """https://kubernetes.io/docs/reference/config-api/kubeconfig.v1/"""
 _MAX_FILE_BYTES: Final = 1024 * 1024
 _CACHE_KEY: Final = "certificates"
+_TOKENS_CACHE_KEY: Final = "cluster-tokens"
 _REFRESH_SECONDS: Final = 300
+_RENEWAL_MARGIN: Final = 0.1
+
+
+class TokenExpiry(NamedTuple):
+    """When a token expires, and whether it was read in the last tenth of its lifetime."""
+
+    at: datetime
+    is_overdue: bool
 
 
 def refresh_certificate_expiry() -> None:
     """Read and cache the expiry dates, at most once per refresh interval."""
     if cache.add(f"{_CACHE_KEY}:read", 1, _REFRESH_SECONDS):
-        expiry_dates = {
-            name: expires_at
-            for name, pem in _read_mounted_files()
-            if (expires_at := _get_expiry(pem))
-        }
-        cache.set(_CACHE_KEY, expiry_dates, 3 * _REFRESH_SECONDS)
+        files = list(_read_mounted_files())
+        for key, read in ((_CACHE_KEY, _get_expiry), (_TOKENS_CACHE_KEY, _get_token_expiry)):
+            found = {name: expiry for name, content in files if (expiry := read(content))}
+            cache.set(key, found, 3 * _REFRESH_SECONDS)
 
 
 def get_certificate_expiry() -> dict[str, datetime] | None:
     """Return the expiry dates by certificate location, or None if no recent result is cached."""
     expiry_dates: dict[str, datetime] | None = cache.get(_CACHE_KEY)
     return expiry_dates
+
+
+def get_token_expiry() -> dict[str, TokenExpiry]:
+    """Return the tokens that state their expiry, by location."""
+    return dict(cache.get(_TOKENS_CACHE_KEY, {}))
 
 
 def _read_mounted_files() -> Iterator[tuple[str, bytes]]:
@@ -60,7 +77,7 @@ def _read_mounted_files() -> Iterator[tuple[str, bytes]]:
 
 
 def _extract_from_kubeconfig(name: str, content: bytes) -> Iterator[tuple[str, bytes]]:
-    if b"-data" not in content:
+    if b"-data" not in content and b"token" not in content:
         return
     with suppress(
         yaml.YAMLError, AttributeError, KeyError, TypeError, ValueError
@@ -69,7 +86,8 @@ def _extract_from_kubeconfig(name: str, content: bytes) -> Iterator[tuple[str, b
         for entries, kind, field in _KUBECONFIG_FIELDS:
             for entry in document.get(entries) or ():
                 if encoded := (entry[kind] or {}).get(field):
-                    yield f"{name}, {kind} {entry['name']}", b64decode(encoded)
+                    value = b64decode(encoded) if field.endswith("-data") else encoded.encode()
+                    yield f"{name}, {kind} {entry['name']}", value
 
 
 def _get_expiry(pem: bytes) -> datetime | None:
@@ -81,3 +99,14 @@ def _get_expiry(pem: bytes) -> datetime | None:
     expiry_dates = [certificate.not_valid_after_utc for certificate in certificates]
     is_chain = certificates[0].issuer != certificates[0].subject
     return min(expiry_dates) if is_chain else max(expiry_dates)
+
+
+def _get_token_expiry(content: bytes) -> TokenExpiry | None:
+    """Service account tokens are JWTs. Only the cluster can verify them."""
+    try:
+        claims = jwt.decode(content.strip(), options={"verify_signature": False})
+        expires_at = datetime.fromtimestamp(claims["exp"], UTC)
+        lifetime = expires_at - datetime.fromtimestamp(claims.get("iat", 0), UTC)
+    except (jwt.PyJWTError, KeyError, TypeError, ValueError, OverflowError, OSError):
+        return None
+    return TokenExpiry(expires_at, expires_at - datetime.now(UTC) < lifetime * _RENEWAL_MARGIN)

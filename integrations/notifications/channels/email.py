@@ -2,7 +2,7 @@
 
 import smtplib
 from collections.abc import Sequence
-from email.utils import formataddr
+from email.utils import formataddr, parseaddr
 from typing import Final
 from urllib.parse import urlsplit
 
@@ -25,6 +25,8 @@ _FIRST_PERMANENT_SMTP_CODE: Final = 500
 """SMTP reply codes from 500 are permanent failures (RFC 5321, 4.2.1)."""
 _AUTHENTICATION_REQUIRED: Final = 530
 """Concerns Gatehouse's settings, not the message (RFC 4954, 6)."""
+_MESSAGE_TOO_LARGE: Final = 552
+"""Also a reply to ``MAIL FROM``, which states the size (RFC 1870, 6.1)."""
 
 
 class Email(Channel):
@@ -64,23 +66,15 @@ class Email(Channel):
             raise MailServerUnavailable(str(error)) from error
         except smtplib.SMTPRecipientsRefused as error:
             code, reply = next(iter(error.recipients.values()))
-            self._raise_smtp_error(code, reply)
+            raise _translate_reply(code, reply) from error
         except smtplib.SMTPResponseException as error:
-            self._raise_smtp_error(error.smtp_code, error.smtp_error)
+            is_sender = isinstance(error, smtplib.SMTPSenderRefused)
+            raise _translate_reply(
+                error.smtp_code, error.smtp_error, is_sender=is_sender
+            ) from error
         except (OSError, smtplib.SMTPException) as error:
             raise MailServerUnavailable(f"Cannot reach the mail server: {error}.") from error
         return "Accepted by the mail server."
-
-    def _raise_smtp_error(self, code: int, reply: bytes | str) -> None:
-        text = reply.decode(errors="replace") if isinstance(reply, bytes) else reply
-        message = f"The mail server returned {code}: {to_single_line(text)[:200]}"
-        if code == _AUTHENTICATION_REQUIRED:
-            raise MailServerUnavailable(message)
-        raise (
-            PermanentError(message)
-            if code >= _FIRST_PERMANENT_SMTP_CODE
-            else TransientError(message)
-        )
 
     def _build_email(
         self, address: str, messages: Sequence[Message], joined_id: str
@@ -116,6 +110,24 @@ class Email(Channel):
 
 class MailServerUnavailable(TransientError):
     """The mail server is unreachable or rejects the sign-in, which affects all recipients."""
+
+
+def _translate_reply(code: int, reply: bytes | str, *, is_sender: bool = False) -> Exception:
+    """A rejected sender is a fault of the settings, so the message is kept.
+
+    Args:
+        is_sender: whether this is the reply to ``MAIL FROM``. Some servers reject the sender only later,
+            and then name it. Amazon SES answers the message with 554.
+    """
+    text = to_single_line(reply.decode(errors="replace") if isinstance(reply, bytes) else reply)
+    message = f"The mail server returned {code}: {text[:200]}"
+    if code == _AUTHENTICATION_REQUIRED:
+        return MailServerUnavailable(message)
+    if is_sender and code != _MESSAGE_TOO_LARGE:
+        return MailServerUnavailable(f"{message.rstrip('.')}. Check DEFAULT_FROM_EMAIL.")
+    if parseaddr(settings.DEFAULT_FROM_EMAIL)[1].lower() in text.lower():
+        return TransientError(f"{message.rstrip('.')}. Check DEFAULT_FROM_EMAIL.")
+    return (PermanentError if code >= _FIRST_PERMANENT_SMTP_CODE else TransientError)(message)
 
 
 def _get_from_address() -> str:

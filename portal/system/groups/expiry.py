@@ -11,7 +11,7 @@ from django.utils import timezone
 from catalog.models import ApiToken, ServiceAccount
 from catalog.zones import format_local_time
 from integrations.directory.models import ScimToken
-from portal.system.certificates import get_certificate_expiry
+from portal.system.certificates import get_certificate_expiry, get_token_expiry
 from portal.system.component import Component, ComponentGroup, ComponentStatus
 
 WARNING_PERIOD: Final = timedelta(days=14)
@@ -19,6 +19,7 @@ WARNING_PERIOD: Final = timedelta(days=14)
 
 def _check_expiry() -> Iterator[Component]:
     yield from _check_certificates()
+    yield from _check_cluster_tokens()
     yield from _check_tokens()
     yield from _check_scim_tokens()
 
@@ -45,6 +46,19 @@ def _check_certificates() -> Iterator[Component]:
             if expires_soon
             else "",
         )
+
+
+def _check_cluster_tokens() -> Iterator[Component]:
+    """A short-lived token is renewed by a job, so it is a fault only near the end of its lifetime."""
+    now = timezone.now()
+    for name, token in get_token_expiry().items():
+        status, next_step = ComponentStatus.GOOD, ""
+        if token.at < now + WARNING_PERIOD:
+            status = ComponentStatus.BAD if token.is_overdue else ComponentStatus.NOTICE
+            next_step = "Write a new token to the same file. No restart is needed."
+        verb = "expired" if token.is_overdue and token.at < now else "expires"
+        message = f"The token {verb} on {format_local_time(token.at)}."
+        yield Component(name=name, status=status, message=message, next_step=next_step)
 
 
 def _check_tokens() -> Iterator[Component]:

@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from datetime import timedelta
 from typing import Final
 
+from django.conf import settings
 from django.db.models import Count
 from django.urls import reverse
 from django.utils import timezone
@@ -23,6 +24,7 @@ def _check_notifications() -> Iterator[Component]:
     failures = list(counts[:MAX_ROWS])
     failing = [*_find_paused(), *_find_failing()]
     yield from failing
+    yield from _check_email_settings()
     if not failures and not failing:
         message = "No failing recipients, and no undelivered notifications in the last 24 hours."
         yield Component(name="Notifications", status=ComponentStatus.GOOD, message=message)
@@ -35,6 +37,21 @@ def _check_notifications() -> Iterator[Component]:
                 "Fix the receiving endpoint. The subscription's owner can then resend the "
                 "notifications."
             ),
+        )
+
+
+def _check_email_settings() -> Iterator[Component]:
+    """Warn before the first message fails. A local mail server can work with the defaults."""
+    if settings.MESSAGES_STAY_IN or not settings.DEFAULT_FROM_EMAIL.endswith("@localhost"):
+        return
+    sent = Delivery.objects.filter(state=DeliveryState.SENT, subscription__channel="email")
+    if not sent.exists():
+        missing = "mail server" if settings.EMAIL_HOST == "localhost" else "sender address"
+        yield Component(
+            name="Email settings",
+            status=ComponentStatus.NOTICE,
+            message=f"No {missing} is configured, so approvers may not be notified.",
+            next_step="Set EMAIL_HOST and DEFAULT_FROM_EMAIL.",
         )
 
 

@@ -9,6 +9,7 @@ from aiosmtpd.smtp import AuthResult
 
 from devkit.launcher.ports import free_port
 from integrations.notifications.models import Delivery, Subscription
+from portal.system.groups.notifications import GROUP
 from tests.integrations.notifications.helpers import queue_all, send_due
 from tests.support.closed_port import CLOSED_PORT
 
@@ -19,9 +20,15 @@ class SmtpHandler:
     def __init__(self):
         self.messages = []
         self.requires_sign_in = False
+        self.replies = {}
 
     def authenticate(self, server, session, envelope, mechanism, credentials):
         return AuthResult(success=credentials.password == b"right", handled=False)
+
+    async def handle_MAIL(self, server, session, envelope, address, options):  # noqa: N802 -- aiosmtpd's name
+        if "MAIL" not in self.replies:
+            envelope.mail_from = address
+        return self.replies.get("MAIL", "250 OK")
 
     async def handle_RCPT(self, server, session, envelope, address, options):  # noqa: N802 -- aiosmtpd's name
         if self.requires_sign_in and not session.authenticated:
@@ -32,6 +39,8 @@ class SmtpHandler:
         return "250 OK"
 
     async def handle_DATA(self, server, session, envelope):  # noqa: N802 -- aiosmtpd's name
+        if reply := self.replies.get("DATA"):
+            return reply
         self.messages.append(
             (envelope.rcpt_tos, message_from_bytes(envelope.content, policy=default))
         )
@@ -90,11 +99,43 @@ def test_email_is_retried_after_server_outage(world, smtp_server, settings):
     assert (
         "Cannot reach the mail server" in Subscription.objects.exclude(trouble="").first().trouble
     )
+    assert "Cannot reach the mail server" in get_status()["Email"].message
     settings.EMAIL_PORT = port
     run_job(job)
     assert smtp_server.messages == []  # still backing off
     run_job(NotificationJob())
     assert len(smtp_server.messages) == 1
+    assert "Email" not in get_status()
+
+
+def get_status():
+    return {component.name: component for component in GROUP.check()}
+
+
+@pytest.mark.parametrize(
+    ("command", "reply"),
+    [
+        ("MAIL", "553 5.7.1 Sender address rejected"),
+        ("DATA", "554 Message rejected: Email address is not verified: gatehouse@localhost"),
+    ],
+)
+def test_rejected_sender_keeps_the_messages(world, smtp_server, command, reply):
+    from integrations.notifications.notifier_job import NotificationJob  # noqa: PLC0415 -- needs Django
+
+    smtp_server.replies[command] = reply
+    world.request()
+    queue_all()
+    run_job(NotificationJob())
+    assert Delivery.objects.filter(state="waiting").exists()
+    assert not Delivery.objects.filter(state="given_up", answer__contains=reply[:3]).exists()
+    assert "Check DEFAULT_FROM_EMAIL" in get_status()["Email"].message
+
+
+@pytest.mark.django_db
+def test_status_asks_for_a_mail_server(settings):
+    assert "No mail server is configured" in get_status()["Email settings"].message
+    settings.DEFAULT_FROM_EMAIL = "gatehouse@example.com"
+    assert "Email settings" not in get_status()
 
 
 def run_job(job):

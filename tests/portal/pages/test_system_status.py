@@ -3,6 +3,7 @@
 from base64 import b64encode
 from datetime import timedelta
 
+import jwt
 import pytest
 import yaml
 from cryptography import x509
@@ -96,6 +97,30 @@ def test_expiring_certificate_is_reported_including_in_a_kubeconfig(db, settings
     }
 
 
+def test_expiring_cluster_token_is_reported(db, settings, tmp_path):
+    def token(hours_left, lifetime):
+        expires_at = timezone.now() + timedelta(hours=hours_left)
+        return jwt.encode(
+            {"exp": expires_at, "iat": expires_at - timedelta(hours=lifetime)}, "k" * 32
+        )
+
+    settings.KUBERNETES_CREDENTIALS_DIR = str(tmp_path)
+    files = {"fresh": token(23, 24), "late": token(1, 24), "yearly": token(800, 8760)}
+    files["kubeconfig"] = yaml.safe_dump(
+        {"users": [{"name": "us", "user": {"token": token(-1, 24)}}]}
+    )
+    files |= {"lasting": jwt.encode({"sub": "gatehouse"}, "k" * 32), "opaque": "not.a.token"}
+    for name, text in files.items():
+        (tmp_path / name).write_text(f"{text}\r\n")
+    heartbeat()
+    assert get_statuses(expiry) == {
+        "fresh (KUBERNETES_CREDENTIALS_DIR)": ComponentStatus.NOTICE,
+        "late (KUBERNETES_CREDENTIALS_DIR)": ComponentStatus.BAD,
+        "yearly (KUBERNETES_CREDENTIALS_DIR)": ComponentStatus.GOOD,
+        "kubeconfig (KUBERNETES_CREDENTIALS_DIR), user us": ComponentStatus.BAD,
+    }
+
+
 @pytest.mark.parametrize(("days_old", "expected_count"), [(80, 1), (0, 0)])
 def test_expiring_service_account_token_is_reported_unless_short_lived(
     world, days_old, expected_count
@@ -128,7 +153,8 @@ def test_beat_is_unhealthy_without_a_heartbeat(db):
     assert get_statuses(processes)["Beat"] == ComponentStatus.GOOD
 
 
-def test_failing_subscription_is_unhealthy_before_deliveries_are_abandoned(world):
+def test_failing_subscription_is_unhealthy_before_deliveries_are_abandoned(world, settings):
+    settings.DEFAULT_FROM_EMAIL = "gatehouse@example.com"
     hook = Subscription.objects.create(
         owner=world.oskar, channel="webhook", failures=1, trouble="It answered 503."
     )
