@@ -86,8 +86,10 @@ COPY --from=renderers --chown=0:0 --chmod=0755 \
 WORKDIR /app
 COPY --from=packages /opt/gatehouse /opt/gatehouse
 COPY . /app
-# Collect static files at build time. The URLs are placeholders and are never contacted.
-RUN SECRET_KEY=only-for-collectstatic PRIVACY_KEY=only-for-collectstatic ALLOWED_HOSTS=localhost \
+# The files have the checkout's modes, and the application's user does not own them. Static files are
+# collected at build time. The URLs are placeholders and are never contacted.
+RUN find /app ! -type l ! -perm -0444 -exec chmod a+rX {} + \
+ && SECRET_KEY=only-for-collectstatic PRIVACY_KEY=only-for-collectstatic ALLOWED_HOSTS=localhost \
     DATABASE_URL=postgresql://localhost/none REDIS_URL=redis://localhost/0 \
       python manage.py collectstatic --no-input --verbosity 0 \
  && install -d -o gatehouse -g gatehouse /var/lib/gatehouse /var/lib/gatehouse/evidence \

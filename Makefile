@@ -1,5 +1,5 @@
-# Start with `make run` or `make test`; `make help` lists all targets. They need only Python 3.11 or
-# newer and make. Packages are installed in .venv and data is stored in .gatehouse/.
+# Start with `make run` or `make test`; `make help` lists all targets. They need only Python 3.11 to
+# 3.14 and make. Packages are installed in .venv and data is stored in .gatehouse/.
 
 .DEFAULT_GOAL := help
 SHELL := /bin/sh
@@ -13,22 +13,23 @@ export PYTHONUNBUFFERED := 1
 unexport PYTHONDONTWRITEBYTECODE
 export NO_PROXY := $(if $(NO_PROXY),$(NO_PROXY),localhost,127.0.0.1)
 
-# Prints the first interpreter that is new enough and can create a virtual environment. Each
-# candidate is run, because pyenv has shims for versions that are not available.
+# Prints the first supported interpreter. Each candidate is run, because pyenv has shims for versions
+# that are not available.
 find_python = \
 	for candidate in $(PYTHON) python3 python3.11 python3.12 python3.13 python3.14; do \
-	  "$$candidate" -c 'import sys, ensurepip, venv; sys.exit(sys.version_info < (3, 11))' \
-	    >/dev/null 2>&1 && { echo "$$candidate"; break; }; \
+	  "$$candidate" requirements/supported.py >/dev/null 2>&1 && { echo "$$candidate"; break; }; \
 	done
-no_python = gatehouse: no Python 3.11 or newer with venv was found. On Debian 12 or newer and \
-	Ubuntu 24.04 or newer: apt-get install python3 python3-venv; on other systems: make $@ PYTHON=/path/to/python3.11
+no_python = gatehouse: no supported Python was found. Gatehouse needs CPython 3.11 to 3.14 with venv, on \
+	Linux with glibc 2.28 or later (x86-64 or Arm64) or on a Mac with Apple silicon. On Debian 12 or later and \
+	Ubuntu 24.04 or later: apt-get install python3 python3-venv. To name an interpreter: \
+	make $@ PYTHON=/path/to/python3.11. On other platforms, use Docker Compose (docs/administration/installation.md).
 found_python = python=$$($(find_python)); \
 	[ -n "$$python" ] || { echo "$(no_python)" >&2; exit 1; }; "$$python"
 ready = $(found_python) requirements/install.py
 
 .PHONY: help base dev mlflow run run-mlflow stop test test-slow test-all test-mlflow coverage lint format schema bench \
 	test-cluster soak drills lock reset test-integration test-sandbox test-programs test-system test-browser \
-	test-connectors test-faults test-upgrades test-journeys test-smoke test-argocd
+	test-connectors test-faults test-upgrades test-journeys test-smoke test-argocd test-image
 
 help:  ## List the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:[^#]*## /\t/' | expand -t 18
@@ -100,7 +101,7 @@ test-smoke:  ## Run the first journey, and one test each with real MLflow and Ku
 	+@$(call in_turn,test-journeys test-mlflow test-cluster,MARKER=smoke WORKERS=0 MLFLOW_VENVS=mlflow)
 
 LANES = test test-integration test-connectors test-sandbox test-programs test-system test-browser test-faults \
-	test-upgrades test-journeys test-mlflow test-cluster test-argocd
+	test-upgrades test-journeys test-mlflow test-cluster test-argocd test-image
 # ALONGSIDE names more targets, such as lint.
 ALONGSIDE ?=
 test-all:  ## Run every lane, one after the other
@@ -132,6 +133,12 @@ test-cluster: dev  ## Run the contract tests against a real Kubernetes API serve
 test-argocd: dev  ## Run GitOps deployments against real Argo CD controllers
 	@$(PY) -m devkit.control_plane $(pytest) --force-enable-socket tests/argocd; status=$$?; \
 	  [ $$status -eq 69 ] || exit $$status; $(call missing,the Kubernetes binaries were not found)
+
+# With Docker, ports 5000 and 8000 must be free, and the images gatehouse:local and gatehouse-mlflow:local
+# are replaced.
+test-image: dev  ## Build the production image, and follow the installation and backup pages with it
+	@tests/image/bin/with-engine $(pytest) tests/image; status=$$?; \
+	  [ $$status -eq 69 ] || exit $$status; $(call missing,it needs Docker or else root with buildah and bubblewrap)
 
 # A failure prints its steps. Repeat it with `make soak SOAK_SEED=…`.
 SOAK_RUNS ?= 60

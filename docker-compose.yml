@@ -3,7 +3,12 @@
 # Put your settings in .env. See docs/administration/configuration.md.
 name: gatehouse
 
+x-logging: &logging
+  driver: json-file
+  options: {max-size: 20m, max-file: "5"}
+
 x-hardened: &hardened
+  logging: *logging
   restart: unless-stopped
   read_only: true
   cap_drop: [ALL]
@@ -30,8 +35,8 @@ x-gatehouse: &gatehouse
     DJANGO_SETTINGS_MODULE: portal.settings.production
     # MLflow sends webhooks to the host name `web`.
     ALLOWED_HOSTS: "${ALLOWED_HOSTS:-${GATEHOUSE_HOST:-localhost}},localhost,127.0.0.1,web"
-    CSRF_TRUSTED_ORIGINS: "${CSRF_TRUSTED_ORIGINS:-${GATEHOUSE_URL:-${PUBLIC_URL:-http://localhost:8000}}}"
-    PUBLIC_URL: &public_url "${GATEHOUSE_URL:-${PUBLIC_URL:-http://localhost:8000}}"
+    CSRF_TRUSTED_ORIGINS: "${CSRF_TRUSTED_ORIGINS:-${GATEHOUSE_URL:-${PUBLIC_URL:-http://localhost:${GATEHOUSE_PORT:-8000}}}}"
+    PUBLIC_URL: &public_url "${GATEHOUSE_URL:-${PUBLIC_URL:-http://localhost:${GATEHOUSE_PORT:-8000}}}"
     # Set SECURE_SSL_REDIRECT to True behind a proxy that terminates TLS and sends X-Forwarded-Proto.
     # TRUSTED_PROXIES is the number of proxies that append to X-Forwarded-For.
     SECURE_SSL_REDIRECT: "${SECURE_SSL_REDIRECT:-False}"
@@ -59,6 +64,8 @@ x-gatehouse: &gatehouse
     - packs:/var/lib/gatehouse/packs
     - log:/var/lib/gatehouse/log:ro
     - ./docker/witnesses:/etc/gatehouse/witnesses:ro
+    # Files that settings name, such as the mail password and CA certificates. Every service needs them.
+    - &shared ./secrets/shared:/etc/gatehouse/shared:ro
   depends_on: &needs
     migrate: {condition: service_completed_successfully}
     valkey: {condition: service_healthy}
@@ -66,6 +73,7 @@ x-gatehouse: &gatehouse
 services:
   postgres:
     image: postgres:18-bookworm
+    logging: *logging
     restart: unless-stopped
     security_opt: ["no-new-privileges:true"]
     environment:
@@ -150,6 +158,7 @@ services:
       - evidence:/var/lib/gatehouse/evidence
       - packs:/var/lib/gatehouse/packs
       - log:/var/lib/gatehouse/log:ro
+      - *shared
       - ./docker/witnesses:/etc/gatehouse/witnesses:ro
       - ./docker/credentials/models:/etc/gatehouse/credentials/models:ro
       - ./docker/gates:/etc/gatehouse/gates:ro
@@ -200,6 +209,7 @@ services:
       - packs:/var/lib/gatehouse/packs
       - pack-key:/var/lib/gatehouse/pack-key
       - log:/var/lib/gatehouse/log:ro
+      - *shared
       - ./docker/witnesses:/etc/gatehouse/witnesses:ro
       - ./docker/checkpoints:/etc/gatehouse/checkpoints:ro
       - checkpoints:/var/lib/gatehouse/checkpoints
@@ -222,7 +232,7 @@ services:
       LIVENESS_FILE: /tmp/alive
       DATABASE_SEQUENCER_URL_FILE: /run/secrets/database_sequencer_url
     secrets: [database_sequencer_url]
-    volumes: ["log:/var/lib/gatehouse/log:ro"]
+    volumes: ["log:/var/lib/gatehouse/log:ro", *shared]
     depends_on: &migrated
       migrate: {condition: service_completed_successfully}
     healthcheck: *alive
@@ -237,7 +247,7 @@ services:
       SIGNER_STATE_FILE: &signer_state "${SIGNER_STATE_FILE:-/var/lib/gatehouse/signer/state.json}"
       DATABASE_SIGNER_URL_FILE: /run/secrets/database_signer_url
     secrets: [database_signer_url, signer_key]
-    volumes: ["log:/var/lib/gatehouse/log", "signer:/var/lib/gatehouse/signer"]
+    volumes: ["log:/var/lib/gatehouse/log", "signer:/var/lib/gatehouse/signer", *shared]
     depends_on: *migrated
     healthcheck: *alive
 
@@ -254,6 +264,7 @@ services:
     volumes:
       - log:/var/lib/gatehouse/log:ro
       - stream:/var/lib/gatehouse/stream
+      - *shared
       - ./docker/witnesses:/etc/gatehouse/witnesses:ro
       - ./docker/credentials/clusters:/etc/gatehouse/credentials/clusters:ro
       - ./docker/notifications:/etc/gatehouse/notifications:ro
@@ -295,6 +306,7 @@ services:
       - pack-key:/var/lib/gatehouse/pack-key
       - log:/var/lib/gatehouse/log
       - signer:/var/lib/gatehouse/signer
+      - *shared
       - ./docker/witnesses:/etc/gatehouse/witnesses:ro
     # Keep the archive on standard output out of the container's log.
     logging: {driver: none}

@@ -1,12 +1,9 @@
 #!/bin/sh
-# Generate the secret files that docker-compose.yml mounts. Existing secrets are kept.
+# Generate the secret files that docker-compose.yml mounts. Existing files are kept, with their edits.
 set -eu
 umask 077
 cd "$(dirname "$0")/.."
-mkdir -p secrets docker/credentials
-for name in clusters webhooks models; do
-  mkdir -p -m 0755 "docker/credentials/$name"
-done
+mkdir -p secrets/shared docker/credentials/clusters docker/credentials/webhooks docker/credentials/models
 
 # Read a setting from the environment, or else from .env, which Compose also reads.
 setting() {
@@ -43,8 +40,7 @@ elif [ "$(cut -d + -f 3 secrets/signer_key | head -n 1)" != "$name" ]; then
   exit 1
 fi
 
-# Replace each file instead of overwriting it, because files from an earlier run are read-only.
-write() { cat >secrets/.new && mv -f secrets/.new "secrets/$1"; }
+write() { url=$(cat); [ -s "secrets/$1" ] || printf '%s' "$url" >"secrets/$1"; }
 database() { printf 'postgresql://gatehouse_%s:%s@postgres:5432/gatehouse' "$1" "$(cat "secrets/$1_password")"; }
 database app | write database_url
 database owner | write database_owner_url
@@ -54,6 +50,9 @@ printf 'redis://:%s@valkey:6379/0' "$(cat secrets/valkey_password)" | write redi
 printf 'redis://:%s@valkey:6379/1' "$(cat secrets/valkey_password)" | write cache_url
 # The containers run as user 10001 and Compose keeps the file modes, so the files must be world-readable.
 # The directory's mode keeps other users on this machine out.
-chmod 0444 secrets/*
 chmod 0700 secrets
+find secrets -mindepth 1 -user "$(id -u)" ! -type l -exec chmod u+w,a+rX {} +
+# The checkout may be private too. Credentials that you put in these directories keep their modes.
+find . -maxdepth 3 -user "$(id -u)" \( -path './docker/*' \( -type d -o -name '*.sh' \) \
+  -o -path ./audit/sql/roles.sql \) -exec chmod a+rX {} +
 echo "gatehouse: the secrets are in secrets/. Start with:  docker compose up --build"

@@ -21,7 +21,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        python: ["3.11", "3.13"]  # the oldest supported version, and the image's
+        python: ["3.11", "3.13", "3.14"]  # the oldest supported version, the image's and the newest
         target:
           - lint
           - test
@@ -37,8 +37,12 @@ jobs:
           - test-mlflow
           - test-cluster
           - test-argocd
+          - test-image
         exclude:
           - { target: lint, python: "3.13" }
+          - { target: lint, python: "3.14" }
+          - { target: test-image, python: "3.11" }  # the image has its own Python
+          - { target: test-image, python: "3.14" }
     timeout-minutes: 35
     steps:
       - uses: actions/checkout@v4

@@ -35,6 +35,7 @@ def set_up_project(
     running_version="",
     build_output="image.json",
     policy="",
+    copies_links=True,
 ) -> dict[str, str]:
     """Create a project, follow the wizard and save `release.sh`. Return the invitation links by name."""
     reader.follow(f"""
@@ -46,9 +47,8 @@ def set_up_project(
         5. Enter `{format_addresses("bob", *members)}` in **Team members**,
            enter `bob@example.com` in **Reviewer**, and select **Add team**.
     """)
-    links = (
-        copy_links(reader, "bob", *members) if name == "Orders" else {}
-    )  # later, they have accounts
+    # In a later project, they have accounts.
+    links = copy_links(reader, "bob", *members) if copies_links and name == "Orders" else {}
     reader.choose("`Shell script` in **CI system")
     reader.enter(f"`{running_version}` in **Version in production today")
     reader.enter(f"`{build_output}` in **Build output")

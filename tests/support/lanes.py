@@ -23,6 +23,7 @@ LANES = {
     "mlflow": "a real MLflow server and model tools",
     "cluster": "a real Kubernetes API server",
     "argocd": "GitOps deployments that real Argo CD applies",
+    "image": "the production image, with the Compose file",
 }
 GUARANTEE_DIRECTORIES = {"guarantees", "isolation", "routes"}
 _LANES_BY_DIRECTORY = {
@@ -31,6 +32,7 @@ _LANES_BY_DIRECTORY = {
     "cluster": "cluster",
     "contract": "sandbox",
     "faults": "faults",
+    "image": "image",
     "journeys": "journeys",
 }
 _CONNECTOR_DIRECTORIES = (

@@ -144,6 +144,16 @@ def test_credentials_are_mounted_only_where_needed():
     assert holders == {"worker": ":ro", "web": "/models:ro", "background": "/clusters:ro"}
 
 
+@pytest.mark.parametrize("name", sorted(set(OWN_SERVICES) - {"mlflow"}))
+def test_every_service_can_read_the_files_that_settings_name(name):
+    assert "./secrets/shared:/etc/gatehouse/shared:ro" in SERVICES[name]["volumes"]
+
+
+@pytest.mark.parametrize("name", sorted(DEFAULT))
+def test_logs_are_rotated(name):
+    assert SERVICES[name]["logging"]["options"].keys() == {"max-size", "max-file"}
+
+
 def test_services_share_outgoing_allowed_hosts():
     # The web process validates URLs on input, and the others before connecting.
     callers = ("web", "worker", "background")
@@ -247,13 +257,22 @@ def test_secrets_script_writes_every_secret_once(tmp_path):
     script = tmp_path / "docker" / "make-secrets.sh"
     script.write_bytes((CHECKOUT / "docker" / "make-secrets.sh").read_bytes())
     subprocess.run(["sh", str(script)], check=True, capture_output=True)
-    written = {path.name: path.read_text() for path in (tmp_path / "secrets").iterdir()}
+
+    def read():
+        return {path.name: path.read_text() for path in tmp_path.glob("secrets/*_*")}
+
+    written = read()
     assert written.keys() == COMPOSE["secrets"].keys()
     assert all(len(text) >= 40 for text in written.values())
     assert written["app_password"] in written["database_url"]
     assert SigningKey.parse(written["signer_key"].strip()).name == "localhost/gatehouse"
+
+    managed = "postgresql://gatehouse_app:secret@db.example.com/gatehouse\n"
+    (tmp_path / "secrets/database_url").write_text(managed)
+    (tmp_path / "secrets/shared/mail").touch(0o600)
     subprocess.run(["sh", str(script)], check=True, capture_output=True)
-    assert {path.name: path.read_text() for path in (tmp_path / "secrets").iterdir()} == written
+    assert read() == written | {"database_url": managed}
+    assert (tmp_path / "secrets/shared/mail").stat().st_mode & 0o777 == 0o644
     assert (tmp_path / "secrets").stat().st_mode & 0o077 == 0
 
 
@@ -272,6 +291,23 @@ def test_signer_key_must_match_host_in_env_file(tmp_path):
     assert again.returncode == 1
     assert b"the key of another log, not localhost/gatehouse" in again.stderr
     assert (tmp_path / "secrets" / "signer_key").read_text() == key
+
+
+@pytest.mark.requires(find_program("actionlint"), reason="actionlint is not installed")
+def test_workflows_pass_actionlint():
+    workflows = sorted((CHECKOUT / ".github/workflows").glob("*.yml"))
+    assert [path.stem for path in workflows] == ["ci", "publish"]
+    subprocess.run([find_program("actionlint"), *workflows], check=True)
+
+
+@pytest.mark.requires(COMPOSE_PROGRAM, reason="docker-compose is not installed")
+def test_documented_override_omits_the_bundled_database(tmp_path):
+    page = (CHECKOUT / "docs/administration/installation.md").read_text()
+    (tmp_path / "docker-compose.override.yml").write_text(page.split("```yaml")[1].split("```")[0])
+    (tmp_path / "docker-compose.yml").write_bytes((CHECKOUT / "docker-compose.yml").read_bytes())
+    command = [COMPOSE_PROGRAM, "--profile=tools", "config", "--services"]
+    services = subprocess.check_output(command, cwd=tmp_path, text=True).split()
+    assert {*services} == DEFAULT.keys() - {"postgres", "mlflow"} | {"backup"}
 
 
 def test_secret_is_read_from_file_variable(tmp_path, monkeypatch):

@@ -1,5 +1,6 @@
 """``manage.py build_pack --project payments --output pack.zip``: build an evidence pack now."""
 
+import os
 import shutil
 import time
 from argparse import ArgumentParser
@@ -66,7 +67,11 @@ class Command(BaseCommand):
         parser.add_argument("--as", dest="username", help="run as this user")
 
     def handle(self, *args: Any, **options: Any) -> None:
-        by = self._get_user(options["username"])
+        by, output = self._get_user(options["username"]), options["output"]
+        if not os.access(output if output.exists() else output.parent, os.W_OK):
+            raise CommandError(
+                f"Cannot write {output}. Choose a writable directory, such as /tmp in a container."
+            )
         with use_request_origin(RequestOrigin("command")):
             try:
                 pack = self._build_or_wait(request_pack(_build_scope(options), by=by))
@@ -75,14 +80,14 @@ class Command(BaseCommand):
             if pack.state != PackState.READY:
                 raise CommandError(pack.reason)
             try:
-                with download_pack(pack, by=by) as stream, options["output"].open("wb") as out:
+                with download_pack(pack, by=by) as stream, output.open("wb") as out:
                     shutil.copyfileobj(stream, out, 1 << 20)
             except OSError as error:
                 raise CommandError(
                     f"Built {pack} but could not write the file: {error}. Download it from the "
                     "Evidence packs page."
                 ) from error
-        self.stdout.write(f"{pack.sha256}  {options['output']}")
+        self.stdout.write(f"{pack.sha256}  {output}")
 
     @staticmethod
     def _get_user(username: str | None) -> Any:

@@ -1,0 +1,42 @@
+import os
+import sys
+from pathlib import Path
+
+import pytest
+
+from devkit.launcher.ports import free_port
+
+
+def pytest_runtest_setup(item):
+    if "IMAGE_CHECKOUT" not in os.environ:
+        pytest.skip("runs in `make test-image`")
+
+
+@pytest.fixture
+def installation():
+    from tests.image.installation import Installation  # noqa: PLC0415 -- Playwright is slow to import
+
+    installation = Installation(Path(os.environ["IMAGE_CHECKOUT"]), free_port())
+    try:
+        installation.install()
+        with installation.start_proxy() as proxy:
+            yield installation
+            proxy.terminate()
+    finally:
+        sys.stdout.write("\n".join(installation.read_log("")[-300:]))
+        installation.run("docker compose down --volumes")
+
+
+@pytest.fixture
+def reader(browser, installation, tmp_path):
+    from tests.image.installation import TlsReader  # noqa: PLC0415 -- Playwright is slow to import
+
+    options = {"ignore_https_errors": True, "permissions": ["clipboard-read", "clipboard-write"]}
+    with browser.new_context(viewport={"width": 1440, "height": 900}, **options) as context:
+        context.set_default_timeout(90_000)
+        reader = TlsReader(context.new_page(), tmp_path, installation.port)
+        reader.environment |= dict.fromkeys(
+            ("SSL_CERT_FILE", "CURL_CA_BUNDLE"), str(installation.ca)
+        )
+        yield reader
+        reader.close()
