@@ -1,7 +1,7 @@
 """AWS clients whose requests are signed by botocore and sent through ``common.http.guard``.
 
 On its own, botocore would resolve hosts, use proxies from the environment and search the machine for
-credentials. These clients do none of that (ADR 0025). Only workers import this module, because
+credentials. These clients do none of that (ADR 0025). Import this module on first use, because
 botocore is slow to load.
 """
 
@@ -24,7 +24,14 @@ from common.http.guard import OutboundHostUnavailable, OutboundRequestBlocked, s
 
 MAX_RESPONSE_BYTES: Final = 16 * 1024 * 1024
 _RETRYABLE_CODES: Final = frozenset(
-    {"RequestLimitExceeded", "RequestTimeout", "SlowDown", "Throttling", "ThrottlingException"}
+    {
+        "IDPCommunicationError",
+        "RequestLimitExceeded",
+        "RequestTimeout",
+        "SlowDown",
+        "Throttling",
+        "ThrottlingException",
+    }
 )
 _MAX_DETAIL_LENGTH: Final = 300
 _get_shared_loader = cache(create_loader)
@@ -72,6 +79,36 @@ def parse_credentials(secret: str) -> Credentials:
             "ACCESS_KEY_ID:SECRET_ACCESS_KEY, followed by :SESSION_TOKEN if the key is temporary."
         )
     return Credentials(*parts)
+
+
+def fetch_own_credentials(region: str) -> Credentials:
+    """Return this process's credentials from AWS's default chain, such as the pod's IAM role.
+
+    Call it only on an operator's setting. Requests to STS go through the guard. botocore itself
+    reads the Pod Identity agent and the instance metadata, as it does for S3 storage.
+
+    Raises:
+        AwsError: There are none. That is transient, as botocore reports a timeout the same way.
+        ClientError: STS rejected the request.
+    """
+    session = botocore.session.Session()
+    session.register_component("data_loader", _get_shared_loader())
+    session.set_config_variable("region", region)
+    session.set_default_client_config(Config(retries={"total_max_attempts": 1}))
+    session.register("before-send", lambda request, **_: _send_request(request, ""))
+    try:
+        if credentials := session.get_credentials():
+            return Credentials(*credentials.get_frozen_credentials()[:3])
+        cause = "none were found"
+    except _NoResponse:
+        raise
+    except (BotoCoreError, OSError) as error:
+        cause = type(error).__name__
+    raise AwsError(
+        f"Gatehouse could not get AWS credentials of its own ({cause}). An operator must check "
+        "the IAM role of its pods.",
+        is_transient=True,
+    )
 
 
 def create_client(

@@ -5,6 +5,8 @@ from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from urllib.parse import urlsplit
 
+from django.conf import settings
+
 from catalog.errors import InvalidInput, Unavailable
 from catalog.models import ArtifactKind, ArtifactVersion, OciRegistry
 from catalog.secrets.models import SecretSource
@@ -12,6 +14,8 @@ from catalog.secrets.reference import SecretRef
 from catalog.secrets.store import read_secret
 from common.http.webhook_signing import SecretUnreadable
 from common.oci.client import Manifest, RepositoryClient
+from common.oci.cloud_hosts import get_ecr_api_url, parse_identity_grants
+from common.oci.cloud_passwords import get_temporary_login
 from common.oci.errors import RegistryError, RegistryUnavailable
 from common.oci.references import Reference, normalize_host, parse_reference
 from common.oci.session import Credentials
@@ -30,23 +34,56 @@ def get_secret_ref(registry: OciRegistry, url: str) -> SecretRef:
     return SecretRef(SecretSource.NOTIFICATIONS, registry.secret, registry.project_id, url)
 
 
+def get_identity_grants(registry: OciRegistry) -> list[str]:
+    """Return each ``host[/path]`` that the operator lets the project read with Gatehouse's identity."""
+    return [
+        location
+        for slug, location in parse_identity_grants(settings.REGISTRY_IDENTITY_GRANTS)
+        if location.partition("/")[0] == registry.host and slug == registry.project.slug
+    ]
+
+
+def is_aws_key(registry: OciRegistry, value: str) -> bool:
+    """Return whether the secret must be exchanged for a password. ECR's passwords have no colon."""
+    return bool(get_ecr_api_url(registry.host)) and ":" in value
+
+
 def get_credentials(registry: OciRegistry | None) -> Credentials | None:
     if registry is None or not registry.secret:
         return None
 
     def read(url: str) -> tuple[str, str]:
         try:
-            return registry.username, read_secret(get_secret_ref(registry, url))
+            value = read_secret(get_secret_ref(registry, url))
+            if not is_aws_key(registry, value):
+                return registry.username, value
+            key = read_secret(get_secret_ref(registry, get_ecr_api_url(registry.host)))
         except SecretUnreadable as error:
             raise RegistryError(f"Cannot sign in to {registry}. {error}") from error
+        return get_temporary_login(registry.host, key)
+
+    return read
+
+
+def _get_identity_credentials(reference: Reference, registry: OciRegistry) -> Credentials | None:
+    grants = get_identity_grants(registry)
+    if not any(f"{reference.repository}/".startswith(f"{location}/") for location in grants):
+        return None
+
+    def read(url: str) -> tuple[str, str]:
+        if not f"{url}/".startswith(f"https://{registry.host}/"):
+            raise RegistryError(f"Gatehouse's own identity is sent only to https://{registry}.")
+        return get_temporary_login(registry.host)
 
     return read
 
 
 def open_repository(reference: Reference, registry: OciRegistry | None) -> RepositoryClient:
     """Return a client. Without a registry, it is anonymous and uses HTTPS."""
-    scheme = urlsplit(registry.url).scheme if registry else "https"
-    return RepositoryClient(reference, get_credentials(registry), scheme)
+    if registry is None:
+        return RepositoryClient(reference)
+    credentials = get_credentials(registry) or _get_identity_credentials(reference, registry)
+    return RepositoryClient(reference, credentials, urlsplit(registry.url).scheme)
 
 
 def open_configured_repository(project_id: int, uri: str) -> RepositoryClient:

@@ -23,6 +23,8 @@ Credentials = Callable[[str], tuple[str, str]]
 MAX_REDIRECTS: Final = 5
 _REDIRECTS: Final = frozenset({301, 302, 303, 307, 308})
 _REJECTIONS: Final = frozenset({400, 405, 406})
+_GHCR_HINT: Final = " GHCR needs a classic personal access token with the scope read:packages."
+"""See github/docs, data/reusables/package_registry/packages-classic-pat-only.md."""
 _CHALLENGE_PARAMETER: Final = re.compile(r'\b(\w{1,20})=(?:"([^"]*)"|([^\s,]*))')
 
 
@@ -111,6 +113,7 @@ class Session:
             raise RegistryError(
                 f"{self.host} denied access to {what} (HTTP {status}). {fix} on the project's "
                 "Registries page, and check that the repository exists."
+                + (_GHCR_HINT if self.host == "ghcr.io" else "")
             )
         if status == HTTPStatus.TOO_MANY_REQUESTS:
             delay = response.retry_after_seconds

@@ -4,6 +4,7 @@ from django.core.exceptions import ImproperlyConfigured
 
 from common.http.proxy import parse_exceptions, parse_proxy
 from common.http.tls import check_ca_file
+from common.oci.cloud_hosts import parse_identity_grants
 from portal.settings.env import env_bool, env_int, env_list, env_str
 
 # Non-public hosts that Gatehouse may send requests to, such as internal webhook executors.
@@ -13,11 +14,14 @@ OUTGOING_PROXY = env_str("OUTGOING_PROXY", default="")
 OUTGOING_NO_PROXY = env_list("OUTGOING_NO_PROXY")
 # A PEM file of CAs to trust in addition to the public CAs and the system's.
 EXTRA_CA_FILE = env_str("EXTRA_CA_FILE", default="")
+# The repositories that a project may read with Gatehouse's own cloud identity.
+REGISTRY_IDENTITY_GRANTS = env_list("REGISTRY_IDENTITY_GRANTS")
 
 # Invalid values fail at startup, not on the first request.
 parse_proxy(OUTGOING_PROXY)
 parse_exceptions(tuple(OUTGOING_NO_PROXY))
 check_ca_file(EXTRA_CA_FILE)
+parse_identity_grants(REGISTRY_IDENTITY_GRANTS)
 
 EMAIL_BACKEND = "common.mail.backend.EmailBackend"
 EMAIL_HOST = env_str("EMAIL_HOST", default="localhost")

@@ -8,6 +8,7 @@ from catalog.artifacts.registries import (
     find_registry,
     get_registries,
     get_secret_ref,
+    is_aws_key,
     normalize_registry_url,
 )
 from catalog.audit_events import CatalogEvent
@@ -18,9 +19,11 @@ from catalog.models import OciRegistry, Project, User
 from catalog.permissions import Permission, require_permission
 from catalog.protection.review import require_second_approver, reviewed_action
 from catalog.secrets.binding import bind_secret
+from catalog.secrets.store import read_secret
 from catalog.secrets.stored import find_stored_secret
 from common.governance import Safeguard, governed
 from common.http.guard import OutboundRequestBlocked, check_url
+from common.oci.cloud_hosts import get_ecr_api_url
 from common.oci.references import HOST_PATTERN
 from releases.changes.reevaluation import mark_for_evaluation
 
@@ -103,3 +106,5 @@ def _check_credentials(registry: OciRegistry, by: User) -> None:
             "Secrets page, then enter its name here.",
         )
     bind_secret(ref, field="secret", by=by)
+    if is_aws_key(registry, read_secret(ref)):
+        bind_secret(get_secret_ref(registry, get_ecr_api_url(registry.host)), field="secret", by=by)

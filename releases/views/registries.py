@@ -9,6 +9,7 @@ from django.http import HttpRequest, HttpResponse
 from django.shortcuts import redirect
 from django.urls import reverse
 
+from catalog.artifacts.registries import get_identity_grants
 from catalog.models import ImageCheck
 from catalog.permissions import Permission
 from catalog.secrets.forms import suggest_secrets
@@ -34,14 +35,12 @@ class RegistriesPage(FormPage, ProjectPage):
     def get_context(self) -> dict[str, Any]:
         """List the registries with their latest image check."""
         latest = ImageCheck.objects.filter(registry=OuterRef("pk")).order_by("-checked_at")[:1]
+        registries = self.project.oci_registries.active().annotate(
+            **{name: Subquery(latest.values(name)) for name in ("result", "message", "checked_at")}
+        )
         return {
             **super().get_context(),
-            "registries": self.project.oci_registries.active().annotate(
-                **{
-                    name: Subquery(latest.values(name))
-                    for name in ("result", "message", "checked_at")
-                }
-            ),
+            "registries": [(registry, get_identity_grants(registry)) for registry in registries],
             "may_manage": self.permissions.has(Permission.MANAGE_PROJECT),
         }
 

@@ -83,6 +83,23 @@ def run_tls_front(context: ssl.SSLContext, port: int) -> Iterator[int]:
 
 
 @contextmanager
+def run_intercepting_proxy(get_context, get_port) -> Iterator[int]:
+    """Answer CONNECT for any host with `get_context(host)`, and relay to `get_port(host)` on loopback."""
+
+    def intercept(client: socket.socket) -> None:
+        with client.makefile("rb", buffering=0) as request:
+            host = request.readline().decode().split()[1].partition(":")[0]
+            http.client.parse_headers(request)
+        with socket.create_connection(("127.0.0.1", get_port(host))) as server:
+            client.sendall(b"HTTP/1.0 200 OK\r\n\r\n")
+            with get_context(host).wrap_socket(client, server_side=True) as tls:
+                _relay(tls, server)
+
+    with _serve(intercept) as proxy:
+        yield proxy
+
+
+@contextmanager
 def run_rds_front(port: int) -> Iterator[int]:
     """Reject startup options as RDS Proxy does (psycopg/psycopg2#1577), in front of a pooler."""
     message = (

@@ -58,7 +58,7 @@ class Authority:
         if address:
             names = [
                 x509.DNSName(address)
-                if address[0].isalpha()
+                if any(map(str.isalpha, address)) and ":" not in address
                 else x509.IPAddress(ip_address(address))
             ]
             builder = builder.add_extension(x509.SubjectAlternativeName(names), critical=False)
