@@ -98,6 +98,8 @@ serviceAccount:
   create: true
   name: ""
   annotations: {}
+  # Mounts the account's API token in the workers and background, to deploy to this cluster.
+  mountToken: false
 
 # Defaults for all pods. A component can override each key.
 pods:

@@ -62,6 +62,13 @@ def test_each_pod_gets_only_the_secrets_that_it_needs():
         assert spec["containers"][0]["securityContext"]["readOnlyRootFilesystem"] is True
 
 
+def test_only_workers_and_background_can_get_an_api_token():
+    values = BACKUPS | {"serviceAccount": {"mountToken": True}}
+    specs = get_pod_specs(render(values) | render(values | {"restore": {"file": "a.tar"}}))
+    mounted = {name for name, spec in specs.items() if spec["automountServiceAccountToken"]}
+    assert mounted == {"worker-default", "worker-deployments", "background"}
+
+
 def test_signer_can_have_its_own_service_account():
     def get_accounts(values):
         specs = get_pod_specs(render(values))
@@ -174,6 +181,7 @@ def test_restore_runs_alone():
         ({"ingres": {"enabled": False}}, "ingres"),
         ({"web": {"replica": 3}}, "replica"),
         ({"signer": {"replicas": 2}}, "replicas"),
+        ({"signer": {"serviceAccount": {"mountToken": True}}}, "mountToken"),
         ({"settings": {"EMAIL_HOST_PASSWORD": "plain"}}, "/settings/EMAIL_HOST_PASSWORD"),
         ({"settings": {"DATABASE_PASSWORD_FALLBACK": "plain"}}, "DATABASE_PASSWORD_FALLBACK"),
         ({"secrets": {"SIGNER_KEY_FILE": {"components": ["web"]}}}, "/secrets/SIGNER_KEY_FILE"),

@@ -1,7 +1,15 @@
 """Install the Helm chart on the real API server, whose simulated node runs no containers."""
 
-import pytest
+import shutil
+from urllib.parse import urlsplit
 
+import pytest
+from kubernetes import client
+from kubernetes.config import incluster_config
+
+from deployments.clients.client_factory import open_client
+from deployments.clients.connection import ClusterConnection
+from deployments.clients.kubernetes import KubernetesCluster
 from devkit.control_plane.node import NODE_NAME
 from tests.contract.support import eventually
 from tests.support.chart import CHART, requires_helm, run_helm
@@ -92,3 +100,48 @@ def test_chart_installs_upgrades_and_restores_under_restricted_pod_security(cont
     eventually(lambda: any(job.status.succeeded for job in jobs.get(namespace=restricted).items))
     assert get_ready_replicas(contract, restricted) == {}
     assert contract.kind("PersistentVolumeClaim").get(name="gatehouse-signer", namespace=restricted)
+
+
+def test_workers_can_use_their_service_account(contract, restricted, tmp_path, monkeypatch):
+    deploy(restricted, {"serviceAccount": {"mountToken": True}})
+    core = client.CoreV1Api(contract.api)
+
+    def get_pods(component):
+        selector = f"app.kubernetes.io/component={component}"
+        return core.list_namespaced_pod(restricted, label_selector=selector).items
+
+    def get_mounts(component):
+        pod = eventually(lambda: get_pods(component), seconds=60)[0]
+        assert pod.spec.service_account_name == "gatehouse"
+        return [mount.mount_path for mount in pod.spec.containers[0].volume_mounts]
+
+    directory = incluster_config.SERVICE_TOKEN_FILENAME.removesuffix("/token")
+    assert directory in get_mounts("worker-deployments")
+    assert directory in get_mounts("background")
+    assert directory not in get_mounts("web")
+
+    # Provide the files and variables as a kubelet would.
+    request = {"spec": {"audiences": []}}
+    token = core.create_namespaced_service_account_token("gatehouse", restricted, request)
+    (tmp_path / "token").write_text(token.status.token)
+    shutil.copy(contract.api.configuration.ssl_ca_cert, tmp_path / "ca.crt")
+    monkeypatch.setattr(incluster_config, "SERVICE_TOKEN_FILENAME", str(tmp_path / "token"))
+    monkeypatch.setattr(incluster_config, "SERVICE_CERT_FILENAME", str(tmp_path / "ca.crt"))
+    server = urlsplit(contract.api.configuration.host)
+    monkeypatch.setenv("KUBERNETES_SERVICE_HOST", server.hostname)
+    monkeypatch.setenv("KUBERNETES_SERVICE_PORT", str(server.port))
+
+    with open_client(ClusterConnection.from_credentials("", None)) as api:
+        cluster = KubernetesCluster(api)
+        assert cluster.check(restricted).may_apply is False
+        rbac, metadata = "rbac.authorization.k8s.io", {"name": "gatehouse"}
+        rule = {"apiGroups": ["apps"], "resources": ["deployments"], "verbs": ["patch"]}
+        binding = {
+            "roleRef": {"apiGroup": rbac, "kind": "Role", **metadata},
+            "subjects": [{"kind": "ServiceAccount", "namespace": restricted, **metadata}],
+        }
+        for kind, body in (("Role", {"rules": [rule]}), ("RoleBinding", binding)):
+            contract.kind(kind, f"{rbac}/v1").create(
+                body={"metadata": metadata, **body}, namespace=restricted
+            )
+        eventually(lambda: cluster.check(restricted).may_apply)

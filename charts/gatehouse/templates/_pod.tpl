@@ -29,7 +29,7 @@ spec:
   {{- if eq .component "signer" }}{{ $account = include "gatehouse.signerAccount" .root | default $account }}{{ end }}
   serviceAccountName: {{ $account }}
   {{- end }}
-  automountServiceAccountToken: false
+  automountServiceAccountToken: {{ and (has .component (list "worker" "background")) ($values.serviceAccount.mountToken | default false) }}
   enableServiceLinks: false
   terminationGracePeriodSeconds: 45
   {{- if .job }}
