@@ -92,7 +92,7 @@ def test_unstorable_username_does_not_cause_server_error(client, tom):
         (1, "203.0.113.9:51234", "203.0.113.9"),
         (1, "[2001:db8::7]:51234", "2001:db8::7"),
         (1, "[2001:db8::7]", "2001:db8::7"),
-        (1, "somebody:80", "127.0.0.1"),
+        (1, "unknown:80", "127.0.0.1"),
     ],
 )
 def test_client_address_comes_from_trusted_proxies_only(
