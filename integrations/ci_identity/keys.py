@@ -48,7 +48,7 @@ def get_issuer_keys(issuer: str, key_id: str) -> IssuerKeys:
     """Return the issuer's keys, refetching them if they are stale or lack the key ID.
 
     Raises:
-        Unavailable: the fetch failed and the cached keys are too old.
+        Unavailable: the fetch failed, and the cached keys are too old or lack the key ID.
     """
     cached = _key_cache[issuer]
     with cached.lock:  # per issuer, so that an outage delays only that issuer's jobs
@@ -56,7 +56,8 @@ def get_issuer_keys(issuer: str, key_id: str) -> IssuerKeys:
         is_fresh = key_id in cached.keys and now - cached.fetched_at < KEY_CACHE_TTL_SECONDS
         if not is_fresh and now - cached.attempted_at >= MIN_REFETCH_SECONDS:
             _try_refresh(issuer, cached, now)
-        if now - cached.fetched_at > MAX_STALE_KEY_AGE_SECONDS:
+        may_be_new = key_id not in cached.keys and cached.attempted_at > cached.fetched_at
+        if may_be_new or now - cached.fetched_at > MAX_STALE_KEY_AGE_SECONDS:
             raise Unavailable(f"Cannot fetch the signing keys of {issuer}. Try again in a minute.")
         return cached.keys
 

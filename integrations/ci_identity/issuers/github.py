@@ -7,8 +7,11 @@ its format differs between new and old repositories.
 
 import re
 from collections.abc import Mapping
+from typing import Final
 
 from integrations.ci_identity.issuers.base import DIGITS_PATTERN, Claims, OidcIssuerType
+
+_UNMERGED_EVENTS: Final = {"pull_request": "Pull request", "merge_group": "Merge queue"}
 
 
 class GitHub(OidcIssuerType):
@@ -36,12 +39,11 @@ class GitHub(OidcIssuerType):
     )
 
     def get_denial_reason(self, claims: Claims, required: Mapping[str, str]) -> str:
-        """Reject runs that may execute code from outside contributors."""
-        event = claims.get("event_name")
+        """Reject runs that may execute unmerged code, or code from outside contributors."""
+        event = str(claims.get("event_name"))
         if event == "pull_request_target":
             return "pull_request_target runs cannot get a token, because they may execute untrusted code."
-        if event == "pull_request" and required.get("event_name") != event:
-            return (
-                "Pull request runs get a token only if the trust includes event_name=pull_request."
-            )
+        if event in _UNMERGED_EVENTS and required.get("event_name") != event:
+            runs = _UNMERGED_EVENTS[event]
+            return f"{runs} runs get a token only if the trust includes event_name={event}."
         return ""

@@ -10,6 +10,7 @@ import pytest
 from catalog.models import ApiToken
 from integrations.ci_identity import keys
 from integrations.ci_identity.actions.create_trust import create_oidc_trust
+from integrations.ci_identity.issuers.github import GitHub
 from tests import factories
 from tests.support.closed_port import CLOSED_URL
 from tests.support.oidc_issuer import Signer
@@ -171,6 +172,12 @@ def test_pull_request_job_is_rejected(exchange, issuer, event):
     assert is_rejected(exchange(issuer.token(**{**JOB, "event_name": event})), "pull")
 
 
+def test_merge_queue_job_needs_a_trust_that_names_its_event(exchange, issuer):
+    job = {**JOB, "event_name": "merge_group"}
+    assert is_rejected(exchange(issuer.token(**job)), "event_name=merge_group")
+    assert GitHub().get_denial_reason(job, {"event_name": "merge_group"}) == ""
+
+
 def test_null_optional_claims_are_accepted(exchange, issuer):
     claims = issuer.claims(**JOB) | dict.fromkeys(
         ["sub", "jti", "nbf", "head_ref", "base_ref", "workflow", "actor"]
@@ -208,6 +215,12 @@ def test_cached_keys_are_used_during_issuer_outage_and_refetch_is_limited(exchan
     for _ in range(3):
         exchange(Signer("new").sign(issuer.claims(**JOB)))
     assert issuer.request_count <= before + 1
+
+
+def test_new_key_during_an_issuer_outage_is_no_refusal(exchange, issuer, monkeypatch):
+    monkeypatch.setattr(keys, "MIN_REFETCH_SECONDS", 0)
+    issuer.is_unavailable = True
+    assert exchange(Signer("new").sign(issuer.claims(**JOB))).status_code == 503
 
 
 def test_unavailable_issuer_without_cached_keys_returns_503(exchange, issuer):
