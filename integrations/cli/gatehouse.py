@@ -583,6 +583,7 @@ class ApiClient:
         self.authenticator = Authenticator(args, self)
         self.fail_open = WaitBudget() if getattr(args, "fail_open", False) else None
         self._project: str = args.project
+        self._has_responded = False
 
     def wait(self, function: Callable[[], Any]) -> Any:
         """Call a function that waits for the server, within the time limit of ``--fail-open``."""
@@ -590,6 +591,25 @@ class ApiClient:
 
     def pause(self, seconds: float) -> None:
         self.wait(lambda: time.sleep(seconds))
+
+    def retry(self, deadline: float, function: Callable[..., Any], *arguments: Any) -> Any:
+        """Call the function again after each outage, until the monotonic time.
+
+        Only Gatehouse sends a problem code. Once it has responded, an error without one is from a proxy.
+        """
+        delay = 1.0
+        while True:
+            try:
+                return function(*arguments)
+            except CommandError as error:
+                is_temporary = self._has_responded or error.status == EXIT_UNKNOWN
+                if self.fail_open or "code" in error.problem or not is_temporary:
+                    raise
+                if (remaining := deadline - time.monotonic()) <= 0:
+                    raise CommandError(EXIT_UNKNOWN, error.message) from error
+                self.console.warn(f"{error.message} Retrying.")
+            time.sleep(min(delay, remaining))
+            delay = min(delay * 2, MAX_BACKOFF_SECONDS)
 
     def check_fail_open(
         self, subject: Mapping[str, Any], name: str, *, is_gate: bool = True
@@ -672,6 +692,7 @@ class ApiClient:
             else response.json() is not None
         )
         if response.status == 304 or (response.status < 300 and is_expected):
+            self._has_responded = True
             return response
         error = build_api_error(response, self.url)
         # A proxy without a backend may answer 404 or redirect; only Gatehouse sends a code.
@@ -741,8 +762,12 @@ def with_query(path: str, query: Mapping[str, str]) -> str:
 
 def is_retryable(response: HttpResponse) -> bool:
     """Return whether a retry may succeed."""
+    problem = response.json() if response.status in {404, 409} else None
+    fields = problem if isinstance(problem, dict) else {}
+    if response.status == 404:  # as from Traefik without a backend (traefik/traefik#10406)
+        return not fields.keys() & {"code", "detail"}
     if response.status == 409:
-        return (response.json() or {}).get("code") == "still_in_progress"
+        return fields.get("code") == "still_in_progress"
     return response.status == 429 or response.status >= 500
 
 
@@ -1005,8 +1030,11 @@ RUN_HELP = "ID of the pipeline run that uses the approval (default: from the CI 
 
 def add_wait_options(parser: argparse.ArgumentParser) -> None:
     """Add the options that control waiting for a verdict."""
-    wait_targets = ("deployed", "approved", "clearance")
-    help_text = "use clearance if this pipeline deploys: approved is also true during a freeze"
+    wait_targets = ("deployed", "approved", "queued", "clearance")
+    help_text = (
+        "use clearance if this pipeline deploys, or queued before gatehouse deploy: approved is "
+        "also true during a freeze"
+    )
     parser.add_argument(
         "--for", dest="wait_for", choices=wait_targets, default="deployed", help=help_text
     )
@@ -1149,6 +1177,57 @@ def add_environment_argument(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("environment", type=require_non_empty)
 
 
+# ── cancellation.py ───────────────────────────────────────────────────────────────────────────────
+# Stopping when the job's shell has ended.
+#
+# GitHub signals only a step's shell when a run is canceled (actions/runner,
+# ``src/Runner.Sdk/ProcessInvoker.cs``). Its children run on until the job ends.
+
+PARENT_POLL_SECONDS = 0.1
+
+
+def list_job_processes() -> list[int]:
+    """Return this process's parent and, on Linux, its other ancestors in the same process group."""
+    ancestors: list[int] = []
+    pid = os.getppid()
+    while True:
+        try:
+            with open(f"/proc/{pid}/stat", "rb") as file:
+                parent, group = map(int, file.read().rpartition(b")")[2].split()[1:3])
+        except (OSError, ValueError):
+            return ancestors or [pid]
+        if group != os.getpgrp():
+            return ancestors or [pid]
+        ancestors.append(pid)
+        pid = parent
+
+
+def stop_with_job(console: Console) -> None:
+    """Send this process SIGTERM when the job's shell ends, unless it runs under nohup or setsid."""
+    import signal
+    from contextlib import suppress
+    from threading import Thread
+
+    if os.getpid() == 1:  # after exec in a container, where signals have no default action
+        signal.signal(signal.SIGTERM, lambda number, _: sys.exit(128 + number))
+    if (
+        os.name != "posix"
+        or signal.getsignal(signal.SIGHUP) == signal.SIG_IGN
+        or os.getsid(0) == os.getpid()
+    ):
+        return
+    ancestors = list_job_processes()
+
+    def watch() -> None:
+        while list_job_processes() == ancestors:
+            time.sleep(PARENT_POLL_SECONDS)
+        with suppress(OSError):  # the log may be closed already
+            console.warn("The job was canceled, or its shell has ended. Stopping.")
+        os.kill(os.getpid(), signal.SIGTERM)
+
+    Thread(target=watch, daemon=True).start()
+
+
 # ── change_report.py ──────────────────────────────────────────────────────────────────────────────
 # The ``change-report`` command.
 
@@ -1217,6 +1296,30 @@ CI_SYSTEMS = (
     CiSystem("Jenkins", "JENKINS_URL", tag="refs/tags/{TAG_NAME}", commit="{GIT_COMMIT}",
        home="{GIT_URL}", build="{BUILD_URL}", run="{BUILD_TAG}"),
 )  # fmt: skip
+
+
+WORKSPACE_VARIABLES = {
+    "GITHUB_ACTIONS": "GITHUB_WORKSPACE",
+    "GITLAB_CI": "CI_PROJECT_DIR",
+    "CIRCLECI": "CIRCLE_WORKING_DIRECTORY",
+    "BUILDKITE": "BUILDKITE_BUILD_CHECKOUT_PATH",
+    "TF_BUILD": "PIPELINE_WORKSPACE",
+    "JENKINS_URL": "WORKSPACE",
+}
+"""By marker, the variable with the directory that contains the job's checkouts."""
+
+
+def find_workspace_repository() -> str:
+    """Return the root of the current repository if the CI system checked it out, or ""."""
+    workspace = os.environ.get(WORKSPACE_VARIABLES.get(detect_ci().marker, ""))
+    if not workspace:
+        return ""
+    workspace, directory = os.path.realpath(os.path.expanduser(workspace)), os.getcwd()
+    while f"{directory}{os.sep}".startswith(f"{workspace}{os.sep}"):
+        if os.path.exists(os.path.join(directory, ".git")):
+            return directory
+        directory = os.path.dirname(directory)
+    return ""
 
 
 def expand_variables(template: str) -> str:
@@ -1496,7 +1599,10 @@ class Checkout:
     """The Git repository in the working directory, if there is one."""
 
     def __init__(self) -> None:
-        process = run_process("git", "rev-parse", "--verify", "HEAD")
+        # In a container job, another user owns the checkout (actions/checkout#1048).
+        trusted = find_workspace_repository()
+        self._git = ["git", "-c", f"safe.directory={trusted}"] if trusted else ["git"]
+        process = run_process(*self._git, "rev-parse", "--verify", "HEAD")
         self.error = ""
         if process is None:
             self.error = "git is not installed"
@@ -1508,7 +1614,7 @@ class Checkout:
 
     def git(self, *arguments: str) -> str | None:
         """Run git and return its output, or None if it fails."""
-        process = run_process("git", *arguments)
+        process = run_process(*self._git, *arguments)
         return (
             str(process.stdout).strip() if process is not None and not process.returncode else None
         )
@@ -1803,6 +1909,14 @@ def describe_commit_range(
     }
 
 
+def report_missing_history(client: ApiClient, reason: str) -> None:
+    """Warn, or stop if Git only distrusts the checkout. A version's authors cannot be added later."""
+    message = f"Cannot determine the commit authors, which policies may require: {reason}"
+    if "safe.directory" in reason:
+        raise MissingBuildError(EXIT_USAGE, message)
+    client.console.warn(f"{message}.")
+
+
 def collect_source_details(
     client: ApiClient, artifact: str, args: argparse.Namespace, start: str | None = None
 ) -> dict[str, Any]:
@@ -1816,9 +1930,7 @@ def collect_source_details(
         "commit": checkout.commit or expand_variables(ci.commit),
     }
     if checkout.error:
-        client.console.warn(
-            f"Cannot determine the commit authors, which policies may require: {checkout.error}."
-        )
+        report_missing_history(client, checkout.error)
         return {name: value for name, value in source.items() if value}
     since, setters = choose_base_commit(client, checkout, artifact, args.since)
     if checkout.is_truncated(since):
@@ -2080,7 +2192,7 @@ def import_model(
             client.console.info(shown)
         client.pause(delay)
         delay = min(delay * 2, MAX_IMPORT_POLL_SECONDS)
-        status = client.get(path, model=name, version=number)
+        status = client.retry(deadline, lambda: client.get(path, model=name, version=number))
     if status["state"] != "imported":
         raise CommandError(
             EXIT_USAGE if status["state"] == "missing" else EXIT_UNKNOWN, status["message"]
@@ -2814,11 +2926,7 @@ def wait_for_verdict(client: ApiClient, number: int, args: argparse.Namespace) -
     poller = VerdictPoller(client, number)
     printed: set[str] = set()
     while True:
-        try:
-            poller.wait_for_change(deadline)
-        except CommandError as error:
-            warn_or_raise(client, error, deadline)
-            continue
+        client.retry(deadline, poller.wait_for_change, deadline)
         printed = print_verdict(client.console, poller.verdict, printed)
         client.console.result.update(poller.verdict)
         status = get_exit_code(poller.verdict, args)
@@ -2833,22 +2941,20 @@ def wait_for_clearance(client: ApiClient, number: int, args: argparse.Namespace)
     change between calls.
     """
     deadline = time.monotonic() + args.timeout
-    request = client.get(f"change-requests/{number}/")
+    request = client.retry(deadline, client.get, f"change-requests/{number}/")
     gate = f"projects/{request['project']}/environments/{request['environment']}/gate/"
-    source = (
-        {} if is_built_by_earlier_runs(client, request["release"]) else get_checked_out_commit()
-    )
+    is_reused = client.retry(deadline, is_built_by_earlier_runs, client, request["release"])
+    source = {} if is_reused else get_checked_out_commit()
     body = {"run": get_run_id(args), "change_request": f"CR-{number}", **source}
     poller = VerdictPoller(client, number)
     summary, next_call = "", 0.0
+
+    def call_gate() -> tuple[Any, bool]:
+        return client.post(gate, body), poller.wait_for_change(0)
+
     while True:
-        try:
-            poller.wait_for_change(min(next_call, deadline))
-            response = client.post(gate, body)
-            changed_during_call = poller.wait_for_change(0)
-        except CommandError as error:
-            warn_or_raise(client, error, deadline)
-            continue
+        client.retry(deadline, poller.wait_for_change, min(next_call, deadline))
+        response, changed_during_call = client.retry(deadline, call_gate)
         verdict = poller.verdict
         client.console.result.update(verdict, clearance=response["decision"], run=body["run"])
         if response["summary"] != summary:
@@ -2886,13 +2992,6 @@ def is_built_by_earlier_runs(client: ApiClient, release: Mapping[str, Any]) -> b
     return all(item["version"] != release["version"] for item in items)
 
 
-def warn_or_raise(client: ApiClient, error: CommandError, deadline: float) -> None:
-    """Raise the error unless the server was unavailable and there is time to try again."""
-    if client.fail_open or error.status != EXIT_UNKNOWN or time.monotonic() >= deadline:
-        raise error
-    client.console.warn(f"{error.message} Retrying.")
-
-
 def print_verdict(console: Console, verdict: Mapping[str, Any], printed: set[str]) -> set[str]:
     """Print the parts of a verdict that are new, and return all of its lines."""
     lines = {str(verdict["state"]), *verdict["reasons"]}
@@ -2909,7 +3008,12 @@ def print_verdict(console: Console, verdict: Mapping[str, Any], printed: set[str
 def get_exit_code(verdict: Mapping[str, Any], args: argparse.Namespace) -> int:
     """Return the exit status of a verdict."""
     decision = verdict["decision"]
-    is_enough = args.wait_for == "approved" or verdict.get("report_only")
+    is_queued = verdict["state"] in ("queued", "deploying", "verifying")
+    is_enough = (
+        args.wait_for == "approved"
+        or (args.wait_for == "queued" and is_queued)
+        or verdict.get("report_only")
+    )
     if decision == "deployed" or (decision == "approved" and is_enough):
         return EXIT_SUCCESS
     if verdict["done"]:
@@ -3690,11 +3794,13 @@ def deploy_with_clearance(
     export_change_request(client, number, args)
     if request["state"] == "deployed":
         return skip_deployed_request(client, number, client.get(path))
+    args.run = get_run_id(args)  # under nohup, the parent process can change during the wait
     status = wait_for_clearance(client, number, args)
     if status != EXIT_SUCCESS:
         return status
-    body = {"run": get_run_id(args), "change_request": number, "token": token}
-    claim = client.post(f"{path}gate/claim/", body)
+    body = {"run": args.run, "change_request": number, "token": token}
+    deadline = time.monotonic() + REPORT_RETRY_SECONDS  # the approval is used up by now
+    claim = client.retry(deadline, client.post, f"{path}gate/claim/", body)
     claim.update(change_request=number, kind=request["kind"])
     return DeploymentJob(client, claim, token).run(args.program, environment["name"])
 
@@ -3835,6 +3941,8 @@ def main(argv: Sequence[str] | None = None) -> int:
     console = Console(as_json=args.output == "json", quiet=args.quiet)
     client = None
     try:
+        if getattr(args, "wait_for", "") in ("queued", "clearance"):  # a deployment follows
+            stop_with_job(console)
         client = ApiClient(args, console)
         return console.finish(COMMANDS[args.command][0](client, args))
     except (CommandError, *UNEXPECTED_ERRORS) as error:

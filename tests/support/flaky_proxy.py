@@ -1,6 +1,6 @@
-"""A proxy that fails the first attempt of every POST request."""
+"""A proxy that fails the first attempt of every POST request, or the requests that a test selects."""
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from itertools import cycle
@@ -13,8 +13,12 @@ FORWARDED_HEADERS = ("Authorization", "Content-Type", "Idempotency-Key")
 
 
 @contextmanager
-def flaky_proxy(server: str) -> Iterator[str]:
-    """Yield the proxy's URL. First attempts are alternately throttled or lose their response."""
+def flaky_proxy(server: str, get_error: Callable[[str], int] | None = None) -> Iterator[str]:
+    """Yield the proxy's URL. First attempts are alternately throttled or lose their response.
+
+    Args:
+        get_error: replaces those faults. Returns the status of the proxy's own page for a path, or 0.
+    """
     faults, seen_keys = cycle(["refused", "lost"]), set()
 
     class Handler(BaseHTTPRequestHandler):
@@ -24,7 +28,7 @@ def flaky_proxy(server: str) -> Iterator[str]:
         def do_POST(self) -> None:
             body = self.rfile.read(int(self.headers["Content-Length"]))
             key = self.headers["Idempotency-Key"]
-            fault = None if key in seen_keys else next(faults)
+            fault = None if get_error or key in seen_keys else next(faults)
             seen_keys.add(key)
             if fault == "refused":
                 self._respond(429, BUSY)
@@ -32,6 +36,9 @@ def flaky_proxy(server: str) -> Iterator[str]:
                 self._forward(body, is_lost=fault == "lost")
 
         def _forward(self, body: bytes, *, is_lost: bool = False) -> None:
+            if get_error and (status := get_error(self.path)):
+                self._respond(status, b"<html>No backend</html>")
+                return
             headers = {
                 name: self.headers[name] for name in FORWARDED_HEADERS if name in self.headers
             }
@@ -39,10 +46,8 @@ def flaky_proxy(server: str) -> Iterator[str]:
             response = plain_http.request(
                 self.command, url, content=body, headers=headers, timeout=30
             )
-            if is_lost:
-                self._respond(502, b"<html>Bad gateway</html>")
-            else:
-                self._respond(response.status_code, response.content)
+            lost = (502, b"<html>Bad gateway</html>")
+            self._respond(*(lost if is_lost else (response.status_code, response.content)))
 
         def _respond(self, status: int, body: bytes) -> None:
             self.send_response(status)

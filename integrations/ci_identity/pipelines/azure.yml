@@ -25,6 +25,6 @@ jobs:
       - bash: |
           set -e
           curl -fsSL "$GATEHOUSE_URL/cli/gatehouse" -o gatehouse
-          python3 gatehouse request production --wait --timeout 50m
+          exec python3 gatehouse request production --wait --timeout 50m
         env:
           SYSTEM_ACCESSTOKEN: $(System.AccessToken)

@@ -18,4 +18,4 @@ steps:
     if: build.tag != null
     commands:
       - curl -fsSL "$$GATEHOUSE_URL/cli/gatehouse" -o gatehouse
-      - python3 gatehouse request production --wait --timeout 2h
+      - exec python3 gatehouse request production --wait --timeout 2h

@@ -28,7 +28,7 @@ jobs:
           no_output_timeout: 2h  # allows time for approvals
           command: |
             curl -fsSL "$GATEHOUSE_URL/cli/gatehouse" -o gatehouse
-            python3 gatehouse request production --wait --timeout 2h
+            exec python3 gatehouse request production --wait --timeout 2h
 workflows:
   release:
     jobs:

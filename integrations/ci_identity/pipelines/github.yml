@@ -29,4 +29,4 @@ jobs:
       - uses: actions/checkout@v5
       - run: |
           curl -fsSL "$GATEHOUSE_URL/cli/gatehouse" -o gatehouse
-          python3 gatehouse request production --wait --timeout 2h
+          exec python3 gatehouse request production --wait --timeout 2h

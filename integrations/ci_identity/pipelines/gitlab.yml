@@ -27,4 +27,4 @@ deploy:                          # a separate job, so that retrying it does not 
   extends: .gatehouse
   stage: deploy
   script:
-    - python3 gatehouse request production --wait --timeout 2h
+    - exec python3 gatehouse request production --wait --timeout 2h

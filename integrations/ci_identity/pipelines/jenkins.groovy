@@ -27,7 +27,7 @@ pipeline {
         withCredentials([string(credentialsId: 'gatehouse', variable: 'GATEHOUSE_ID_TOKEN')]) {
           sh '''
             curl -fsSL "$GATEHOUSE_URL/cli/gatehouse" -o gatehouse
-            python3 gatehouse request production --wait --timeout 50m
+            exec python3 gatehouse request production --wait --timeout 50m
           '''
         }
       }

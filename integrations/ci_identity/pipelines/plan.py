@@ -13,18 +13,54 @@ from releases.policy.document.descriptions import get_required_reports
 
 DEFAULT_BUILD_OUTPUT: Final = "image.json"
 _DOWNLOAD: Final = 'curl -fsSL "$GATEHOUSE_URL/cli/gatehouse" -o gatehouse'
+_FAIL_OPEN: Final = (
+    "export GATEHOUSE_FAIL_OPEN=1  # report-only: remove this line before you enforce"
+)
+_TRY_DOWNLOAD: Final = (
+    _FAIL_OPEN,
+    f"{{ {_DOWNLOAD} --max-time 3 && python3 gatehouse --version; }} || rm -f gatehouse",
+)
+"""``--version`` detects a proxy's error page."""
+_EXIT_ON_INTERRUPT: Final = "trap 'exit 130' INT  # otherwise Bash continues after a cancellation"
+_WAITING_COMMANDS: Final = ("python3 gatehouse request", "python3 gatehouse deploy")
+_QUEUE_TIMEOUT: Final = "30m"
+"""The wait for earlier deployments, after the sign-in. Cloud credentials often last one hour."""
+SIGN_IN: Final = (
+    "# Sign in to your cloud here, so that its credentials do not expire during the wait."
+)
 
 
 class Job(NamedTuple):
-    """Shell commands that stop at the first error, and the name of the job that must succeed first."""
+    """Shell commands that stop at the first error, and the name of the job that must succeed first.
+
+    Attributes:
+        deploy: the commands that follow the approval and the sign-in to a cloud, whose credentials
+            would expire during the wait. They repeat the earlier commands that they depend on.
+    """
 
     name: str
     commands: Sequence[str]
     needs: str = ""
+    deploy: Sequence[str] = ()
 
     @property
     def script(self) -> str:
-        return "\n".join(self.commands)
+        """All commands as one script."""
+        if not self.deploy:
+            return _join(self.commands)
+        rest = [command for command in self.deploy if command not in self.commands]
+        return _join([_EXIT_ON_INTERRUPT, *self.commands, SIGN_IN, *rest])
+
+    @property
+    def steps(self) -> list[str]:
+        """The scripts for a system in which signing in is a step of its own, between them."""
+        return [_join(commands) for commands in (self.commands, self.deploy) if commands]
+
+
+def _join(commands: Sequence[str]) -> str:
+    """A cancellation may signal only the shell, so a CLI that waits or deploys last replaces it."""
+    *first, last = commands
+    return "\n".join([*first, f"exec {last}" if last.startswith(_WAITING_COMMANDS) else last])
 
 
 class PipelinePlan:
@@ -89,18 +125,14 @@ class PipelinePlan:
         """Return the jobs. Each waits for an approval for at most ``timeout``."""
         jobs = [Job("build", list(self._build()))]
         for environment in self.environments:
-            jobs.append(
-                Job(
-                    f"deploy-{environment.name}", list(_deploy(environment, timeout)), jobs[-1].name
-                )
-            )
+            jobs.append(_build_deploy_job(environment, timeout, jobs[-1].name))
         return jobs
 
     def _build(self) -> Iterator[str]:
         yield "./build.sh  # your build and tests"
         # An enforced first environment would stop the pipeline during an outage anyway.
         fails_open = bool(self.environments) and self.environments[0].report_only
-        yield from _download_or("exit 0") if fails_open else [_DOWNLOAD]
+        yield from [*_TRY_DOWNLOAD, _without_cli("exit 0")] if fails_open else [_DOWNLOAD]
         for output, image in zip(self.outputs, self._images or [""], strict=True):
             reports = f"reports/{image}/*" if len(self._images) > 1 else "reports/*"
             options = (["--name", image] if image else []) + (
@@ -115,20 +147,24 @@ def _is_pipeline_target(environment: Environment) -> bool:
     return target is not None and target.executor == PIPELINE_EXECUTOR
 
 
-def _deploy(environment: Environment, timeout: str) -> Iterator[str]:
+def _build_deploy_job(environment: Environment, timeout: str, needs: str) -> Job:
     name, command = environment.name, f"./deploy.sh {environment.name}"
-    yield from _download_or(f"exec {command}") if environment.report_only else [_DOWNLOAD]
-    if _is_pipeline_target(environment):
-        yield f"python3 gatehouse request {name}"
-        yield f"python3 gatehouse deploy {name} --timeout {timeout} -- {command}"
+    is_pipeline = _is_pipeline_target(environment)
+    until = " --for queued" if is_pipeline else ""
+    wait = f"python3 gatehouse request {name} --wait{until} --timeout {timeout}"
+    deploy = [f"python3 gatehouse deploy {name} --timeout {_QUEUE_TIMEOUT} -- {command}"]
+    fallback = _without_cli(f"exec {command}")
+    if not environment.report_only:
+        commands = [_DOWNLOAD, wait]
+    elif is_pipeline:
+        is_needed = '[ -s gatehouse ] || [ "${GATEHOUSE_FAIL_OPEN:-}" != 1 ]'
+        commands = [*_TRY_DOWNLOAD, f"if {is_needed}; then {wait}; fi"]
+        deploy = [_FAIL_OPEN, fallback, *deploy]
     else:
-        yield f"python3 gatehouse request {name} --wait --timeout {timeout}"
+        commands = [*_TRY_DOWNLOAD, fallback, wait]
+    return Job(f"deploy-{name}", commands, needs, deploy if is_pipeline else ())
 
 
-def _download_or(fallback: str) -> list[str]:
-    """Removing the variable also disables the fallback. ``--version`` detects a proxy's error page."""
-    return [
-        "export GATEHOUSE_FAIL_OPEN=1  # report-only: remove this line before you enforce",
-        f"{{ {_DOWNLOAD} --max-time 3 && python3 gatehouse --version; }} || rm -f gatehouse",
-        f'if [ ! -s gatehouse ] && [ "${{GATEHOUSE_FAIL_OPEN:-}}" = 1 ]; then {fallback}; fi',
-    ]
+def _without_cli(fallback: str) -> str:
+    """Removing the variable also disables the fallback."""
+    return f'if [ ! -s gatehouse ] && [ "${{GATEHOUSE_FAIL_OPEN:-}}" = 1 ]; then {fallback}; fi'

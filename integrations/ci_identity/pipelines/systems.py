@@ -4,13 +4,18 @@ from collections.abc import Callable, Iterator
 from textwrap import indent
 from typing import Final, NamedTuple
 
-from integrations.ci_identity.pipelines.plan import PipelinePlan
+from integrations.ci_identity.pipelines.plan import SIGN_IN, Job, PipelinePlan
 
 _FULL_HISTORY: Final = "# full history, so that authors cannot approve their own changes"
 
 
 def _list_variables(plan: PipelinePlan, spaces: int, line: str = '{}: "{}"') -> str:
     return "\n".join(" " * spaces + line.format(*item) for item in plan.variables.items())
+
+
+def _list_steps(job: Job, before: str, spaces: int, after: str = "") -> str:
+    steps = (f"{before}\n{indent(script, ' ' * spaces)}{after}" for script in job.steps)
+    return f"\n      {SIGN_IN}\n".join(steps)
 
 
 def _write_github(plan: PipelinePlan, *, uses_oidc: bool) -> Iterator[str]:
@@ -29,7 +34,7 @@ def _write_github(plan: PipelinePlan, *, uses_oidc: bool) -> Iterator[str]:
         yield "    runs-on: ubuntu-latest\n    steps:\n      - uses: actions/checkout@v5"
         if not job.needs:
             yield f"        with:\n          fetch-depth: 0  {_FULL_HISTORY}"
-        yield f"      - run: |\n{indent(job.script, ' ' * 10)}"
+        yield _list_steps(job, "      - run: |", 10)
 
 
 def _write_gitlab(plan: PipelinePlan, *, uses_oidc: bool) -> Iterator[str]:
@@ -52,8 +57,8 @@ def _write_circleci(plan: PipelinePlan, **_options: bool) -> Iterator[str]:
         yield f"  {job.name}:\n    executor: gatehouse\n    steps:\n      - checkout"
         if plan.builds_image and not job.needs:
             yield "      - setup_remote_docker"
-        yield f"      - run:\n          name: {job.name}\n          no_output_timeout: 2h"
-        yield f"          command: |\n{indent(job.script, ' ' * 12)}"
+        step = f"      - run:\n          name: {job.name}\n          no_output_timeout: 2h"
+        yield _list_steps(job, f"{step}\n          command: |", 12)
     yield "workflows:\n  release:\n    jobs:"
     for job in jobs:
         yield f"      - {job.name}:"
@@ -99,8 +104,8 @@ def _write_azure(plan: PipelinePlan, *, uses_oidc: bool) -> Iterator[str]:
         yield "    steps:\n      - checkout: self"
         if not job.needs:
             yield f'        fetchDepth: "0"  {_FULL_HISTORY}\n        fetchTags: "true"'
-        yield f"      - bash: |\n          set -e\n{indent(job.script, ' ' * 10)}"
-        yield f"        env:\n          {secret}"
+        variables = f"\n        env:\n          {secret}"
+        yield _list_steps(job, "      - bash: |\n          set -e", 10, variables)
 
 
 def _write_buildkite(plan: PipelinePlan, **_options: bool) -> Iterator[str]:

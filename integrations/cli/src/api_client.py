@@ -44,6 +44,7 @@ class ApiClient:
         self.authenticator = Authenticator(args, self)
         self.fail_open = WaitBudget() if getattr(args, "fail_open", False) else None
         self._project: str = args.project
+        self._has_responded = False
 
     def wait(self, function: Callable[[], Any]) -> Any:
         """Call a function that waits for the server, within the time limit of ``--fail-open``."""
@@ -51,6 +52,25 @@ class ApiClient:
 
     def pause(self, seconds: float) -> None:
         self.wait(lambda: time.sleep(seconds))
+
+    def retry(self, deadline: float, function: Callable[..., Any], *arguments: Any) -> Any:
+        """Call the function again after each outage, until the monotonic time.
+
+        Only Gatehouse sends a problem code. Once it has responded, an error without one is from a proxy.
+        """
+        delay = 1.0
+        while True:
+            try:
+                return function(*arguments)
+            except CommandError as error:
+                is_temporary = self._has_responded or error.status == EXIT_UNKNOWN
+                if self.fail_open or "code" in error.problem or not is_temporary:
+                    raise
+                if (remaining := deadline - time.monotonic()) <= 0:
+                    raise CommandError(EXIT_UNKNOWN, error.message) from error
+                self.console.warn(f"{error.message} Retrying.")
+            time.sleep(min(delay, remaining))
+            delay = min(delay * 2, MAX_BACKOFF_SECONDS)
 
     def check_fail_open(
         self, subject: Mapping[str, Any], name: str, *, is_gate: bool = True
@@ -133,6 +153,7 @@ class ApiClient:
             else response.json() is not None
         )
         if response.status == 304 or (response.status < 300 and is_expected):
+            self._has_responded = True
             return response
         error = build_api_error(response, self.url)
         # A proxy without a backend may answer 404 or redirect; only Gatehouse sends a code.
@@ -202,8 +223,12 @@ def with_query(path: str, query: Mapping[str, str]) -> str:
 
 def is_retryable(response: HttpResponse) -> bool:
     """Return whether a retry may succeed."""
+    problem = response.json() if response.status in {404, 409} else None
+    fields = problem if isinstance(problem, dict) else {}
+    if response.status == 404:  # as from Traefik without a backend (traefik/traefik#10406)
+        return not fields.keys() & {"code", "detail"}
     if response.status == 409:
-        return (response.json() or {}).get("code") == "still_in_progress"
+        return fields.get("code") == "still_in_progress"
     return response.status == 429 or response.status >= 500
 
 

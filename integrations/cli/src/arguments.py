@@ -169,8 +169,11 @@ RUN_HELP = "ID of the pipeline run that uses the approval (default: from the CI 
 
 def add_wait_options(parser: argparse.ArgumentParser) -> None:
     """Add the options that control waiting for a verdict."""
-    wait_targets = ("deployed", "approved", "clearance")
-    help_text = "use clearance if this pipeline deploys: approved is also true during a freeze"
+    wait_targets = ("deployed", "approved", "queued", "clearance")
+    help_text = (
+        "use clearance if this pipeline deploys, or queued before gatehouse deploy: approved is "
+        "also true during a freeze"
+    )
     parser.add_argument(
         "--for", dest="wait_for", choices=wait_targets, default="deployed", help=help_text
     )

@@ -41,6 +41,30 @@ CI_SYSTEMS = (
 )  # fmt: skip
 
 
+WORKSPACE_VARIABLES = {
+    "GITHUB_ACTIONS": "GITHUB_WORKSPACE",
+    "GITLAB_CI": "CI_PROJECT_DIR",
+    "CIRCLECI": "CIRCLE_WORKING_DIRECTORY",
+    "BUILDKITE": "BUILDKITE_BUILD_CHECKOUT_PATH",
+    "TF_BUILD": "PIPELINE_WORKSPACE",
+    "JENKINS_URL": "WORKSPACE",
+}
+"""By marker, the variable with the directory that contains the job's checkouts."""
+
+
+def find_workspace_repository() -> str:
+    """Return the root of the current repository if the CI system checked it out, or ""."""
+    workspace = os.environ.get(WORKSPACE_VARIABLES.get(detect_ci().marker, ""))
+    if not workspace:
+        return ""
+    workspace, directory = os.path.realpath(os.path.expanduser(workspace)), os.getcwd()
+    while f"{directory}{os.sep}".startswith(f"{workspace}{os.sep}"):
+        if os.path.exists(os.path.join(directory, ".git")):
+            return directory
+        directory = os.path.dirname(directory)
+    return ""
+
+
 def expand_variables(template: str) -> str:
     """Expand environment variables in the template. Return "" if any is unset."""
     names = re.findall(r"\{(\w+)\}", template)

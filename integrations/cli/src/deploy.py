@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import os
+import time
 from typing import TYPE_CHECKING, Any
 
 from integrations.cli.src.api_client import ApiClient
@@ -20,7 +21,11 @@ from integrations.cli.src.change_requests import (
     parse_request_number,
 )
 from integrations.cli.src.ci import get_run_id
-from integrations.cli.src.deployment_job import DeploymentJob, run_deploy_command
+from integrations.cli.src.deployment_job import (
+    REPORT_RETRY_SECONDS,
+    DeploymentJob,
+    run_deploy_command,
+)
 from integrations.cli.src.errors import (
     EXIT_FAILURE,
     EXIT_SUCCESS,
@@ -146,11 +151,13 @@ def deploy_with_clearance(
     export_change_request(client, number, args)
     if request["state"] == "deployed":
         return skip_deployed_request(client, number, client.get(path))
+    args.run = get_run_id(args)  # under nohup, the parent process can change during the wait
     status = wait_for_clearance(client, number, args)
     if status != EXIT_SUCCESS:
         return status
-    body = {"run": get_run_id(args), "change_request": number, "token": token}
-    claim = client.post(f"{path}gate/claim/", body)
+    body = {"run": args.run, "change_request": number, "token": token}
+    deadline = time.monotonic() + REPORT_RETRY_SECONDS  # the approval is used up by now
+    claim = client.retry(deadline, client.post, f"{path}gate/claim/", body)
     claim.update(change_request=number, kind=request["kind"])
     return DeploymentJob(client, claim, token).run(args.program, environment["name"])
 

@@ -8,7 +8,7 @@ import time
 from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
-from integrations.cli.src.ci import detect_ci, expand_variables
+from integrations.cli.src.ci import detect_ci, expand_variables, find_workspace_repository
 from integrations.cli.src.errors import EXIT_USAGE, CommandError
 from integrations.cli.src.files import read_text
 from integrations.cli.src.process import run_process
@@ -54,7 +54,10 @@ class Checkout:
     """The Git repository in the working directory, if there is one."""
 
     def __init__(self) -> None:
-        process = run_process("git", "rev-parse", "--verify", "HEAD")
+        # In a container job, another user owns the checkout (actions/checkout#1048).
+        trusted = find_workspace_repository()
+        self._git = ["git", "-c", f"safe.directory={trusted}"] if trusted else ["git"]
+        process = run_process(*self._git, "rev-parse", "--verify", "HEAD")
         self.error = ""
         if process is None:
             self.error = "git is not installed"
@@ -66,7 +69,7 @@ class Checkout:
 
     def git(self, *arguments: str) -> str | None:
         """Run git and return its output, or None if it fails."""
-        process = run_process("git", *arguments)
+        process = run_process(*self._git, *arguments)
         return (
             str(process.stdout).strip() if process is not None and not process.returncode else None
         )

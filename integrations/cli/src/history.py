@@ -155,6 +155,14 @@ def describe_commit_range(
     }
 
 
+def report_missing_history(client: ApiClient, reason: str) -> None:
+    """Warn, or stop if Git only distrusts the checkout. A version's authors cannot be added later."""
+    message = f"Cannot determine the commit authors, which policies may require: {reason}"
+    if "safe.directory" in reason:
+        raise MissingBuildError(EXIT_USAGE, message)
+    client.console.warn(f"{message}.")
+
+
 def collect_source_details(
     client: ApiClient, artifact: str, args: argparse.Namespace, start: str | None = None
 ) -> dict[str, Any]:
@@ -168,9 +176,7 @@ def collect_source_details(
         "commit": checkout.commit or expand_variables(ci.commit),
     }
     if checkout.error:
-        client.console.warn(
-            f"Cannot determine the commit authors, which policies may require: {checkout.error}."
-        )
+        report_missing_history(client, checkout.error)
         return {name: value for name, value in source.items() if value}
     since, setters = choose_base_commit(client, checkout, artifact, args.since)
     if checkout.is_truncated(since):

@@ -41,6 +41,7 @@ from integrations.cli.src.arguments import (
     add_withdraw_arguments,
     build_common_parser,
 )
+from integrations.cli.src.cancellation import stop_with_job
 from integrations.cli.src.change_report import add_change_report_arguments, handle_change_report
 from integrations.cli.src.commands import (
     handle_check,
@@ -165,6 +166,8 @@ def main(argv: Sequence[str] | None = None) -> int:
     console = Console(as_json=args.output == "json", quiet=args.quiet)
     client = None
     try:
+        if getattr(args, "wait_for", "") in ("queued", "clearance"):  # a deployment follows
+            stop_with_job(console)
         client = ApiClient(args, console)
         return console.finish(COMMANDS[args.command][0](client, args))
     except (CommandError, *UNEXPECTED_ERRORS) as error:

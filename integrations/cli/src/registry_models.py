@@ -46,7 +46,7 @@ def import_model(
             client.console.info(shown)
         client.pause(delay)
         delay = min(delay * 2, MAX_IMPORT_POLL_SECONDS)
-        status = client.get(path, model=name, version=number)
+        status = client.retry(deadline, lambda: client.get(path, model=name, version=number))
     if status["state"] != "imported":
         raise CommandError(
             EXIT_USAGE if status["state"] == "missing" else EXIT_UNKNOWN, status["message"]

@@ -15,8 +15,6 @@ from integrations.cli.src.errors import (
     EXIT_FAILURE,
     EXIT_PENDING,
     EXIT_SUCCESS,
-    EXIT_UNKNOWN,
-    CommandError,
 )
 from integrations.cli.src.git import get_checked_out_commit
 from integrations.cli.src.output import Console
@@ -78,11 +76,7 @@ def wait_for_verdict(client: ApiClient, number: int, args: argparse.Namespace) -
     poller = VerdictPoller(client, number)
     printed: set[str] = set()
     while True:
-        try:
-            poller.wait_for_change(deadline)
-        except CommandError as error:
-            warn_or_raise(client, error, deadline)
-            continue
+        client.retry(deadline, poller.wait_for_change, deadline)
         printed = print_verdict(client.console, poller.verdict, printed)
         client.console.result.update(poller.verdict)
         status = get_exit_code(poller.verdict, args)
@@ -97,22 +91,20 @@ def wait_for_clearance(client: ApiClient, number: int, args: argparse.Namespace)
     change between calls.
     """
     deadline = time.monotonic() + args.timeout
-    request = client.get(f"change-requests/{number}/")
+    request = client.retry(deadline, client.get, f"change-requests/{number}/")
     gate = f"projects/{request['project']}/environments/{request['environment']}/gate/"
-    source = (
-        {} if is_built_by_earlier_runs(client, request["release"]) else get_checked_out_commit()
-    )
+    is_reused = client.retry(deadline, is_built_by_earlier_runs, client, request["release"])
+    source = {} if is_reused else get_checked_out_commit()
     body = {"run": get_run_id(args), "change_request": f"CR-{number}", **source}
     poller = VerdictPoller(client, number)
     summary, next_call = "", 0.0
+
+    def call_gate() -> tuple[Any, bool]:
+        return client.post(gate, body), poller.wait_for_change(0)
+
     while True:
-        try:
-            poller.wait_for_change(min(next_call, deadline))
-            response = client.post(gate, body)
-            changed_during_call = poller.wait_for_change(0)
-        except CommandError as error:
-            warn_or_raise(client, error, deadline)
-            continue
+        client.retry(deadline, poller.wait_for_change, min(next_call, deadline))
+        response, changed_during_call = client.retry(deadline, call_gate)
         verdict = poller.verdict
         client.console.result.update(verdict, clearance=response["decision"], run=body["run"])
         if response["summary"] != summary:
@@ -150,13 +142,6 @@ def is_built_by_earlier_runs(client: ApiClient, release: Mapping[str, Any]) -> b
     return all(item["version"] != release["version"] for item in items)
 
 
-def warn_or_raise(client: ApiClient, error: CommandError, deadline: float) -> None:
-    """Raise the error unless the server was unavailable and there is time to try again."""
-    if client.fail_open or error.status != EXIT_UNKNOWN or time.monotonic() >= deadline:
-        raise error
-    client.console.warn(f"{error.message} Retrying.")
-
-
 def print_verdict(console: Console, verdict: Mapping[str, Any], printed: set[str]) -> set[str]:
     """Print the parts of a verdict that are new, and return all of its lines."""
     lines = {str(verdict["state"]), *verdict["reasons"]}
@@ -173,7 +158,12 @@ def print_verdict(console: Console, verdict: Mapping[str, Any], printed: set[str
 def get_exit_code(verdict: Mapping[str, Any], args: argparse.Namespace) -> int:
     """Return the exit status of a verdict."""
     decision = verdict["decision"]
-    is_enough = args.wait_for == "approved" or verdict.get("report_only")
+    is_queued = verdict["state"] in ("queued", "deploying", "verifying")
+    is_enough = (
+        args.wait_for == "approved"
+        or (args.wait_for == "queued" and is_queued)
+        or verdict.get("report_only")
+    )
     if decision == "deployed" or (decision == "approved" and is_enough):
         return EXIT_SUCCESS
     if verdict["done"]:

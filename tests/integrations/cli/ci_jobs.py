@@ -150,4 +150,23 @@ def render_component(**inputs):
     }
     reference = r"\$\[\[ inputs\.(\w+) ]]"
     text = re.sub(f'"{reference}"', lambda match: json.dumps(values[match[1]]), json.dumps(jobs))
-    return re.sub(reference, lambda match: values[match[1]], text)
+    jobs = json.loads(re.sub(reference, lambda match: values[match[1]], text))
+    # An array within needs is concatenated (docs.gitlab.com, "Use inputs with needs").
+    job = jobs[f"{values['name']}-deploy"]
+    job["needs"] = [job["needs"][0], *job["needs"][1]]
+    return json.dumps(jobs)
+
+
+def use_action(**inputs):
+    """Return the action's step as the runner runs it (docs.github.com, "Workflow syntax", shell)."""
+    action = yaml.safe_load((PIPELINES / "github-action/action.yml").read_text())
+    assert inputs.keys() <= action["inputs"].keys()
+    values = {name: spec.get("default", "") for name, spec in action["inputs"].items()}
+    values |= {"project": "payments", **inputs}
+    [step] = action["runs"]["steps"]
+    assert "${{" not in step["run"]
+    variables = {
+        name: re.sub(r"\$\{\{ inputs\.([\w-]+) }}", lambda match: values[match[1]], value)
+        for name, value in step["env"].items()
+    }
+    return ["bash", "--noprofile", "--norc", "-eo", "pipefail"], step["run"], variables

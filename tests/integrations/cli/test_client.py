@@ -322,3 +322,14 @@ def test_file_with_invalid_artifact_name_requires_name_option(run, checkout):
 def test_register_reports_repository_without_commits(run, tmp_path):
     git(tmp_path, "init", "--quiet")
     assert "has no commits" in run("register", API, at=tmp_path).stderr
+
+
+def test_checkout_of_another_user_is_read_only_in_the_ci_workspace(run, checkout):
+    other_owner = {"GIT_TEST_ASSUME_DIFFERENT_OWNER": "1", "GITHUB_ACTIONS": "true"}
+    result = run("register", API, **other_owner, GITHUB_WORKSPACE=str(checkout / "elsewhere"))
+    assert (result.returncode, ArtifactVersion.objects.count()) == (2, 0), result.stdout
+    assert "safe.directory" in result.stderr
+    (checkout / "api").mkdir()
+    workspace = str(checkout.parent)
+    result = run("register", API, at=checkout / "api", **other_owner, GITHUB_WORKSPACE=workspace)
+    assert "1 author." in result.stdout, result.stderr

@@ -91,6 +91,25 @@ def test_failure_is_reported_over_a_flaky_connection(deploy, live_server):
     assert "status 7" in deployment.reason
 
 
+def test_wait_outlasts_the_errors_of_a_proxy(deploy, live_server):
+    errors = {"/staging/": [404], "/verdict/": [404, 403], "/gate/": [302], "/claim/": [401]}
+
+    def get_error(path):
+        pending = next((errors[end] for end in errors if path.partition("?")[0].endswith(end)), [])
+        return pending.pop(0) if pending else 0
+
+    with flaky_proxy(live_server.url, get_error) as address:
+        result = deploy("true", "--timeout", "5m", GATEHOUSE_URL=address)
+    assert (result.returncode, any(errors.values())) == (0, False), result.stderr
+
+
+def test_timeout_during_a_proxy_error_is_no_refusal(deploy, run, live_server):
+    with flaky_proxy(live_server.url, lambda path: 403 if "/verdict/" in path else 0) as address:
+        result = run("wait", "--timeout", "0", GATEHOUSE_URL=address)
+    assert result.returncode == 3, result.stderr
+    assert run("wait", "CR-999999", "--timeout", "1h").returncode == 4
+
+
 @pytest.mark.skipif(sys.platform == "win32", reason="uses POSIX signals")
 def test_cancellation_is_forwarded_and_never_counts_as_success(deploy, checkout):
     result = deploy(f"trap 'touch cleaned; exit 0' TERM; kill -TERM $PPID; {UNTIL_DONE}")

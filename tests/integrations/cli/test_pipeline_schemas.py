@@ -1,5 +1,7 @@
 """Validate the sample pipelines against the vendors' schemas, as bundled with check-jsonschema."""
 
+import json
+
 import pytest
 from check_jsonschema import main
 from click.testing import CliRunner
@@ -7,7 +9,7 @@ from click.testing import CliRunner
 from catalog.actions.update_environment import update_environment
 from deployments.actions.set_target import TargetSpec, set_target
 from integrations.ci_identity.pipelines import render_pipeline
-from integrations.ci_identity.pipelines.plan import PipelinePlan
+from integrations.ci_identity.pipelines.plan import SIGN_IN, PipelinePlan
 from integrations.ci_identity.pipelines.systems import CI_SYSTEMS
 from tests import factories
 from tests.integrations.cli.ci_jobs import PIPELINES, render_component
@@ -43,7 +45,9 @@ def test_pipeline_and_its_variants_are_valid(db, tmp_path, kind):
         CI_SYSTEMS[kind].render(PipelinePlan(project), uses_oidc=oidc) for oidc in (True, False)
     ]
     assert "deploy 1-qa" in texts[0] and "request on --wait" in texts[0]
-    assert texts[0].count("FAIL_OPEN=1") == 2
+    assert texts[0].count("FAIL_OPEN=1") == (2 if kind in {"gitlab", "buildkite"} else 3)
+    order = ("request 1-qa --wait --for queued", SIGN_IN, "exec ./deploy.sh 1-qa", "deploy 1-qa")
+    assert sorted(order, key=texts[0].index) == list(order)
     project.pipeline_settings["branch"] = "release/1.x"
     texts.append(CI_SYSTEMS[kind].render(PipelinePlan(project), uses_oidc=True))
     assert '"release/1.x"' in texts[-1]
@@ -57,4 +61,6 @@ def test_action_is_valid(tmp_path):
 
 def test_component_is_valid(tmp_path):
     header = (PIPELINES / "gitlab-component/gatehouse.yml").read_text().partition("\n---\n")[0]
-    validate(tmp_path, "gitlab-ci", header, render_component())
+    validate(tmp_path, "gitlab-ci", header, render_component(), render_component(needs=["build"]))
+    job = json.loads(render_component(needs=["build"]))["gatehouse-deploy"]
+    assert job["needs"] == ["gatehouse-release", "build"]

@@ -7,7 +7,6 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from threading import Event, Thread
 
 import pytest
-import yaml
 from django.db import connection, transaction
 from django.utils import timezone
 
@@ -25,11 +24,11 @@ from releases.models import ChangeRequest, Release
 from tests import factories
 from tests.integrations.ci_gates.conftest import fake_api
 from tests.integrations.cli.ci_jobs import (
-    PIPELINES,
     TRUSTS,
     get_job_steps,
     render_component,
     start_job,
+    use_action,
 )
 from tests.integrations.cli.test_client import git
 from tests.integrations.cli.test_deploy import approve_newest
@@ -249,21 +248,6 @@ def test_report_only_pipeline_deploys_without_the_cli(outage, source, settings, 
         "production",
         "staging",
     ]
-
-
-def use_action(**inputs):
-    """Return the action's step as the runner runs it (docs.github.com, "Workflow syntax", shell)."""
-    action = yaml.safe_load((PIPELINES / "github-action/action.yml").read_text())
-    assert inputs.keys() <= action["inputs"].keys()
-    values = {name: spec.get("default", "") for name, spec in action["inputs"].items()}
-    values |= {"project": "payments", **inputs}
-    [step] = action["runs"]["steps"]
-    assert "${{" not in step["run"]
-    variables = {
-        name: re.sub(r"\$\{\{ inputs\.(\w+) }}", lambda match: values[match[1]], value)
-        for name, value in step["env"].items()
-    }
-    return ["bash", "--noprofile", "--norc", "-eo", "pipefail"], step["run"], variables
 
 
 @pytest.mark.parametrize("kind", ["github"])

@@ -457,7 +457,7 @@ def test_pipeline_target_is_offered_first_and_needs_no_cluster(set_up):
     environments = Project.objects.get(slug="orders").environments
     assert set(environments.values_list("target__executor", flat=True)) == {"pipeline"}
     pipeline = set_up("pipeline", system="gitlab", use_token="on").context["snippet"].text
-    assert "gatehouse deploy staging --timeout 2h -- ./deploy.sh" in pipeline
+    assert "gatehouse deploy staging --timeout 30m -- ./deploy.sh" in pipeline
 
 
 @pytest.mark.parametrize("removed", ["nothing", "order", "approvals"])

@@ -10,6 +10,7 @@ inputs:
   reuse: {description: "Artifacts to reuse if they were not built, separated by commas."}
   environment: {description: The environment to request a deployment to.}
   deploy: {description: "Your deployment script, for an environment with a pipeline target."}
+  wait-only: {description: "Whether to stop once the request is approved and queued, so that a later step can sign in and deploy.", default: "false"}
   timeout: {description: The longest wait for approvals., default: 2h}
 outputs:
   change-request:
@@ -33,13 +34,16 @@ runs:
         INPUT_REUSE: ${{ inputs.reuse }}
         INPUT_ENVIRONMENT: ${{ inputs.environment }}
         INPUT_DEPLOY: ${{ inputs.deploy }}
+        INPUT_WAIT_ONLY: ${{ inputs.wait-only }}
         INPUT_TIMEOUT: ${{ inputs.timeout }}
       run: |
+        trap 'exit 130' INT      # a cancellation signals only this shell; exec passes it on
         fail() { echo "::error::$1"; exit 2; }
         [[ $INPUT_ARTIFACT || $INPUT_RELEASE == true || $INPUT_ENVIRONMENT ]] || fail "Set artifact, release or environment."
         [[ $INPUT_ARTIFACT || ! $INPUT_REPORTS ]] || fail "reports requires artifact."
         [[ $INPUT_RELEASE == true || ! $INPUT_EXPECT$INPUT_REUSE ]] || fail "expect and reuse require release: true."
         [[ $INPUT_ENVIRONMENT || ! $INPUT_DEPLOY ]] || fail "deploy requires environment."
+        [[ $INPUT_WAIT_ONLY != true || ( $INPUT_ENVIRONMENT && ! $INPUT_DEPLOY ) ]] || fail "wait-only requires environment, without deploy."
         cli="$RUNNER_TEMP/gatehouse"
         curl -fsSL --retry 3 "${GATEHOUSE_URL%/}/cli/gatehouse" -o "$cli"
         if [[ $INPUT_ARTIFACT ]]; then
@@ -52,7 +56,9 @@ runs:
         fi
         if [[ $INPUT_DEPLOY ]]; then
           python3 "$cli" request "$INPUT_ENVIRONMENT"
-          python3 "$cli" deploy "$INPUT_ENVIRONMENT" --timeout "$INPUT_TIMEOUT" -- bash -eo pipefail -c "$INPUT_DEPLOY"
+          exec python3 "$cli" deploy "$INPUT_ENVIRONMENT" --timeout "$INPUT_TIMEOUT" -- bash -eo pipefail -c "$INPUT_DEPLOY"
+        elif [[ $INPUT_WAIT_ONLY == true ]]; then
+          exec python3 "$cli" request "$INPUT_ENVIRONMENT" --wait --for queued --timeout "$INPUT_TIMEOUT"
         elif [[ $INPUT_ENVIRONMENT ]]; then
-          python3 "$cli" request "$INPUT_ENVIRONMENT" --wait --timeout "$INPUT_TIMEOUT"
+          exec python3 "$cli" request "$INPUT_ENVIRONMENT" --wait --timeout "$INPUT_TIMEOUT"
         fi

@@ -13,6 +13,10 @@ spec:
     name: {description: The prefix of the job names., default: gatehouse}
     stage: {default: deploy}
     image: {description: "An image with Python, curl and Git.", default: "python:3.13"}
+    needs:
+      description: Further jobs whose artifacts the deployment script uses.
+      type: array
+      default: []
     rules:
       type: array
       default: [{if: $CI_COMMIT_TAG}]
@@ -55,12 +59,15 @@ spec:
 
 "$[[ inputs.name ]]-deploy":
   extends: ".$[[ inputs.name ]]"
-  needs: ["$[[ inputs.name ]]-release"]
+  needs:
+    - "$[[ inputs.name ]]-release"
+    - $[[ inputs.needs ]]
   script:
     - |
+      trap 'exit 130' INT        # a cancellation may signal only this shell; exec passes it on
       if [ -n "$INPUT_DEPLOY" ]; then
         python3 "$cli" request "$INPUT_ENVIRONMENT" || exit
-        python3 "$cli" deploy "$INPUT_ENVIRONMENT" --timeout "$INPUT_TIMEOUT" -- sh -ec "$INPUT_DEPLOY"
+        exec python3 "$cli" deploy "$INPUT_ENVIRONMENT" --timeout "$INPUT_TIMEOUT" -- sh -ec "$INPUT_DEPLOY"
       else
-        python3 "$cli" request "$INPUT_ENVIRONMENT" --wait --timeout "$INPUT_TIMEOUT"
+        exec python3 "$cli" request "$INPUT_ENVIRONMENT" --wait --timeout "$INPUT_TIMEOUT"
       fi
