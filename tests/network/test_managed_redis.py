@@ -7,6 +7,7 @@ import subprocess
 import sys
 from contextlib import ExitStack, contextmanager
 from itertools import count
+from uuid import uuid4
 
 import pytest
 import redis
@@ -74,12 +75,16 @@ def run(arguments, url, log):
 
 
 def send_task(broker):
-    return app.send_task("celery.accumulate", connection=broker).id
+    """Send one of Celery's own tasks. Return the queue that gets its callback when it succeeds."""
+    queue = uuid4().hex
+    callback = app.signature("celery.accumulate", queue=queue)
+    app.send_task("celery.accumulate", link=callback, connection=broker)
+    return queue
 
 
 def run_task(broker, worker, log):
-    message = f"[{send_task(broker)}] succeeded"
-    wait_for(lambda: message in log.read_text() or worker.poll() is not None, seconds=90)
+    queue, client = send_task(broker), broker.default_channel.client
+    wait_for(lambda: client.exists(queue) or worker.poll() is not None, seconds=90)
     assert worker.poll() is None, log.read_text()
 
 
