@@ -4,7 +4,7 @@ Django's fields reject them. Whether a host may be called is for ``common.http.g
 """
 
 import re
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from django import forms
 from django.core.validators import URLValidator
@@ -26,12 +26,19 @@ class URLFormField(forms.URLField):
     default_validators = [_Validator()]
 
 
-class URLField(models.URLField):  # type: ignore[type-arg]
+# Django's class is not subscriptable at run time.
+if TYPE_CHECKING:
+    _DjangoField = models.URLField[str, str]
+else:
+    _DjangoField = models.URLField
+
+
+class URLField(_DjangoField):
     """The model field. Its column is that of Django's field, which migrations therefore use."""
 
     default_validators = [_Validator()]
 
-    def formfield(self, **kwargs: Any) -> Any:  # type: ignore[override]
+    def formfield(self, **kwargs: Any) -> Any:
         return super().formfield(**{"form_class": URLFormField, **kwargs})
 
     def deconstruct(self) -> Any:

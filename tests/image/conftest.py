@@ -23,7 +23,9 @@ def installation():
             yield installation
             proxy.terminate()
     finally:
-        sys.stdout.write("\n".join(installation.read_log("")[-300:]))
+        sys.stdout.write(
+            "\n".join(line for line in installation.read_log("") if '"info"' not in line)
+        )
         installation.run("docker compose down --volumes")
 
 

@@ -102,7 +102,7 @@ class Installation:
     def read_log(self, service: str) -> list[str]:
         return self.run(f"docker compose logs --no-log-prefix {service} 2>&1").splitlines()
 
-    def find_mail(self, name: str, subject: str) -> dict[str, str] | None:
+    def find_mail(self, name: str, text: str) -> dict[str, str] | None:
         mails = [json.loads(line) for line in self.read_log("mail") if line.startswith("{")]
         own = (mail for mail in mails if mail["to"] == f"{name}@example.com")
-        return next((mail for mail in own if subject in mail["subject"]), None)
+        return next((mail for mail in own if text in mail["subject"] + mail["text"]), None)

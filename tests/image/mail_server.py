@@ -1,9 +1,9 @@
 """A mail server with STARTTLS and a password, which prints each message as a line of JSON."""
 
 import json
+import signal
 import ssl
 import sys
-import threading
 from email import message_from_bytes, policy
 from pathlib import Path
 
@@ -33,4 +33,5 @@ if __name__ == "__main__":
         Handler(), hostname="0.0.0.0", port=2587, tls_context=context,  # noqa: S104 -- in its container
         require_starttls=True, auth_required=True, authenticator=authenticate, ready_timeout=60,
     ).start()  # fmt: skip
-    threading.Event().wait()
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit())  # PID 1 has no default handlers
+    signal.pause()

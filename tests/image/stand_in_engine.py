@@ -153,7 +153,8 @@ class Service:
     def stop(self) -> None:
         if process := self.process:
             process.send_signal(2 if self.name == "postgres" else 15)  # the images' STOPSIGNAL
-            wait_for(lambda: self.process is None, 60)
+            _, alive = psutil.wait_procs([process], timeout=60)
+            assert not alive, f"{self.name} ignores its stop signal"
 
     def execute(self, command: list[str], **options) -> int:
         assert self.process, f"{self.name} is not running:\n{self.log.read_text()[-3000:]}"

@@ -2,7 +2,6 @@
 
 import json
 import re
-import socket
 import time
 from http.client import HTTPConnection
 
@@ -15,7 +14,7 @@ from tests.support.wait import wait_for
 
 RENDER = """
 import io, os, tarfile
-from deployments.rendering import render_chart, render_kustomization
+from deployments.rendering import render_chart
 archive = io.BytesIO()
 with tarfile.open(fileobj=archive, mode="w:gz") as chart:
     for name, text in {
@@ -63,7 +62,9 @@ def release(reader, installation) -> None:
 
 
 def connect_mlflow(reader, installation) -> None:
-    wait_for(lambda: socket.socket().connect_ex(("127.0.0.1", 5000)) == 0, 180, every=1)
+    installation.run(
+        "curl --silent --retry 60 --retry-delay 3 --retry-all-errors localhost:5000/health"
+    )
     installation.run("docker compose exec -T mlflow python -", stdin=REGISTER_MODEL)
     reader.follow("""
         Open <http://localhost:8123/projects/orders/new-model-registry/>, and sign in as `alice`.
@@ -95,12 +96,11 @@ def check_operation(reader, installation) -> None:
         assert connection.getresponse().read()
     connection.close()
 
-    reader.follow("Open <http://localhost:8123/system/>. It shows **All components are healthy**.")
-
 
 def restore_on_a_new_host(reader, installation) -> None:
     back_up, export_keys, restore = read_blocks("backup.md", "Docker Compose")
     installation.run(back_up + export_keys)
+    reader.follow("Open <http://localhost:8123/system/>. It shows **All components are healthy**.")
     installation.run("docker compose down --volumes\nmv secrets/shared . && rm -r secrets")
     installation.run(f"mkdir secrets && mv shared secrets\n{restore}")
     wait_for(lambda: reader.page.request.get(f"{installation.url}/readyz").ok, 180, every=2)

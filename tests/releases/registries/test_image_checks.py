@@ -102,14 +102,14 @@ def test_a_rate_limit_delays_the_deployment_and_keeps_its_approval(ground, faili
     assert start(request) == "deploying"
 
 
-@pytest.mark.parametrize("status", [401, 503])
-def test_only_a_promotion_waits_for_a_failing_registry(ground, failing, status):
+@pytest.mark.parametrize(("status", "state"), [(401, "blocked"), (503, "checking")])
+def test_only_a_promotion_waits_for_a_failing_registry(ground, failing, status, state):
     ground.set_executor("manual")
     version = ground.version(**serve(ground, failing, (status, {})))
     release = ground.sealed(version)
 
     promotion = ground.asked(release=release)
-    assert (promotion.state, f"HTTP {status}" in promotion.blocking[0]) == ("blocked", True)
+    assert (promotion.state, f"HTTP {status}" in promotion.blocking[0]) == (state, True)
     ChangeRequest.objects.filter(pk=promotion.pk).update(kind="emergency")
     let_time_pass()
     assert ground.complete_dry_run(promotion.number).dry_run["result"] == "accepted"
