@@ -4,13 +4,18 @@ import smtplib
 import socket
 import ssl
 from contextlib import suppress
+from typing import Final
 
 from django.conf import settings
+from django.core.cache import cache
 from django.core.mail.backends import smtp
 
 from common.http.oauth import OAuthClient, TokenUnavailable
 from common.http.proxy import get_proxy
 from common.http.tls import get_ssl_context
+
+_ERROR_CACHE_KEY: Final = "mail-server-error"
+_ERROR_SECONDS: Final = 24 * 3600
 
 
 class MailConnectionError(smtplib.SMTPException):
@@ -54,9 +59,11 @@ class EmailBackend(smtp.EmailBackend):
         except (OSError, TokenUnavailable) as error:  # SMTPException is an OSError
             with suppress(OSError):
                 self.close()
+            cache.set(_ERROR_CACHE_KEY, _describe_error(error), _ERROR_SECONDS)
             if self.fail_silently:
                 return None
             raise MailConnectionError(_describe_error(error)) from error
+        cache.delete(_ERROR_CACHE_KEY)
         return is_new
 
     def _sign_in_with_token(self, connection: smtplib.SMTP) -> None:
@@ -79,6 +86,11 @@ class EmailBackend(smtp.EmailBackend):
         except smtplib.SMTPAuthenticationError:
             client.discard_access_token()
             raise
+
+
+def get_connection_error() -> str:
+    """Return why the latest connection of any process failed, or an empty string."""
+    return str(cache.get(_ERROR_CACHE_KEY, ""))
 
 
 def _describe_error(error: Exception) -> str:

@@ -9,6 +9,7 @@ from django.db.models import Count
 from django.urls import reverse
 from django.utils import timezone
 
+from common.mail.backend import get_connection_error
 from integrations.notifications.models import Delivery, DeliveryState, Subscription
 from integrations.notifications.pausing import PAUSED_MESSAGE
 from portal.system.component import Component, ComponentGroup, ComponentStatus
@@ -69,12 +70,15 @@ def _find_failing() -> Iterator[Component]:
     """Yield recipients that are being retried. Personal email uses one server, so it is one row."""
     waiting = Delivery.objects.filter(state=DeliveryState.WAITING).values("subscription")
     failing = Subscription.objects.active().filter(failures__gt=0, pk__in=waiting)
-    if personal := failing.filter(only_mine=True).first():
+    personal = failing.filter(only_mine=True).first()
+    # Invitations and password resets have no subscription.
+    if error := personal.trouble if personal else get_connection_error():
         next_step = (
-            "Check the mail server and its settings. Pending messages are retried automatically."
+            "Check the mail server and its settings. Pending notifications are retried automatically. "
+            "Send invitations again."
         )
         yield Component(
-            name="Email", status=ComponentStatus.BAD, message=personal.trouble, next_step=next_step
+            name="Email", status=ComponentStatus.BAD, message=error, next_step=next_step
         )
     for subscription in failing.filter(only_mine=False)[:MAX_ROWS]:
         yield Component(

@@ -6,6 +6,7 @@ from email.policy import default
 import pytest
 from aiosmtpd.controller import Controller
 from aiosmtpd.smtp import AuthResult
+from django.core.mail import send_mail
 
 from devkit.launcher.ports import free_port
 from integrations.notifications.models import Delivery, Subscription
@@ -129,6 +130,16 @@ def test_rejected_sender_keeps_the_messages(world, smtp_server, command, reply):
     assert Delivery.objects.filter(state="waiting").exists()
     assert not Delivery.objects.filter(state="given_up", answer__contains=reply[:3]).exists()
     assert "Check DEFAULT_FROM_EMAIL" in get_status()["Email"].message
+
+
+@pytest.mark.django_db
+def test_status_reports_mail_that_is_not_a_notification(smtp_server, settings):
+    port, settings.EMAIL_PORT = settings.EMAIL_PORT, CLOSED_PORT
+    send_mail("Invitation", "", None, ["bob@example.com"], fail_silently=True)
+    assert "Cannot reach the mail server" in get_status()["Email"].message
+    settings.EMAIL_PORT = port
+    send_mail("Invitation", "", None, ["bob@example.com"])
+    assert "Email" not in get_status()
 
 
 @pytest.mark.django_db
