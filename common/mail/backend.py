@@ -63,7 +63,8 @@ class EmailBackend(smtp.EmailBackend):
             if self.fail_silently:
                 return None
             raise MailConnectionError(_describe_error(error)) from error
-        cache.delete(_ERROR_CACHE_KEY)
+        if is_new:
+            cache.delete(_ERROR_CACHE_KEY)
         return is_new
 
     def _sign_in_with_token(self, connection: smtplib.SMTP) -> None:

@@ -8,6 +8,7 @@ from aiosmtpd.controller import Controller
 from aiosmtpd.smtp import AuthResult
 from django.core.mail import send_mail
 
+from common.mail.backend import MailConnectionError
 from devkit.launcher.ports import free_port
 from integrations.notifications.models import Delivery, Subscription
 from portal.system.groups.notifications import GROUP
@@ -135,7 +136,8 @@ def test_rejected_sender_keeps_the_messages(world, smtp_server, command, reply):
 @pytest.mark.django_db
 def test_status_reports_mail_that_is_not_a_notification(smtp_server, settings):
     port, settings.EMAIL_PORT = settings.EMAIL_PORT, CLOSED_PORT
-    send_mail("Invitation", "", None, ["bob@example.com"], fail_silently=True)
+    with pytest.raises(MailConnectionError):
+        send_mail("Invitation", "", None, ["bob@example.com"])
     assert "Cannot reach the mail server" in get_status()["Email"].message
     settings.EMAIL_PORT = port
     send_mail("Invitation", "", None, ["bob@example.com"])
