@@ -47,6 +47,7 @@ def test_expired_token_is_retried_instead_of_reported_as_unknown_key(world, jira
     delivery = deploy(world, jira, "PAY-2")
     assert delivery.state == "waiting"
     assert "may have expired" in delivery.answer
+    assert "https://api.atlassian.com/ex/jira/CLOUD_ID" in delivery.answer
 
 
 def test_data_center_with_context_path_and_personal_access_token(world, jira, secrets):

@@ -36,7 +36,8 @@ class Jira(Channel):
     title = "Jira"
     help = (
         "Enter the site URL and a secret for an account that can link issues: email:API token for "
-        "Jira Cloud, or a personal access token for Data Center. Issue keys are read from the "
+        "Jira Cloud, or a personal access token for Data Center. For a token with scopes, the URL "
+        "is https://api.atlassian.com/ex/jira/CLOUD_ID. Issue keys are read from the "
         "change request's ticket and reason, and from the release notes."
     )
     position = 50

@@ -1,6 +1,8 @@
 """Jira's REST API in version 2, which Cloud and Data Center both have.
 
-Source: developer.atlassian.com, "Jira REST API for Remote Issue Links" and "Issues".
+Source: developer.atlassian.com, "Jira REST API for Remote Issue Links" and "Issues", and "Jira
+scopes for OAuth 2.0 (3LO) and Forge apps". Scoped tokens: support.atlassian.com, "Manage API tokens for
+your Atlassian account".
 """
 
 from collections.abc import Mapping
@@ -35,7 +37,9 @@ class JiraClient:
             if error.status in {HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN}:
                 advice = (
                     "Jira rejected the secret, which may have expired. Use email:API token for Jira "
-                    "Cloud, and a personal access token alone for Data Center."
+                    "Cloud, and a personal access token alone for Data Center. A token with scopes "
+                    "works only at https://api.atlassian.com/ex/jira/CLOUD_ID, and needs "
+                    "read:jira-user, read:jira-work and write:jira-work."
                 )
             elif error.status == HTTPStatus.NOT_FOUND:
                 advice = "The URL is not a Jira site. Include its context path, such as /jira."
