@@ -1,7 +1,7 @@
 """Slack incoming webhooks, which Mattermost also supports.
 
-Limits are from ``slack_sdk/models/blocks`` in github.com/slackapi/python-slack-sdk. Buttons only
-link to Gatehouse; they never approve.
+Limits are from ``slack_sdk/models/blocks`` in github.com/slackapi/python-slack-sdk. Messages have
+no buttons, because Slack expects an app to acknowledge even a link button (slackapi/node-slack-sdk#869).
 """
 
 from collections.abc import Sequence
@@ -84,13 +84,7 @@ def _build_message_blocks(message: Message) -> list[dict[str, Any]]:
     blocks = [_build_section(f"{link}\n{escape_mrkdwn(message.text)}")]
     if fields:
         blocks.append({"type": "section", "fields": fields[:10]})
-    button = {
-        "type": "button",
-        "text": {"type": "plain_text", "text": message.action[:75]},
-        "url": message.url,
-        "action_id": "open",
-    }
-    return [*blocks, {"type": "actions", "elements": [button]}]
+    return [*blocks, _build_section(f"<{message.url}|{escape_mrkdwn(message.action)}>")]
 
 
 def _build_digest_blocks(messages: Sequence[Message]) -> list[dict[str, Any]]:

@@ -156,6 +156,8 @@ def test_slack_message_escapes_mentions_and_links(world, secrets, receiver):
     assert "<https://evil" not in body
     sent = json.loads(body)
     assert sent["text"].startswith(f"[payments] {request.label} needs approval for staging <http")
+    assert {block["type"] for block in sent["blocks"]} == {"section"}  # a button needs an app
+    assert sent["blocks"][-1]["text"]["text"].endswith("/|Review change request>")
 
 
 @pytest.mark.parametrize("count", [1, 6])
