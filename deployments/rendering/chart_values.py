@@ -1,12 +1,10 @@
 """The default values of a chart, as Helm combines them from the chart and its subcharts."""
 
-import io
-import tarfile
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 from common.kubernetes_yaml import InvalidYaml, load_documents
-from deployments.rendering.helm import check_chart
+from deployments.rendering.helm import check_chart, unpack_chart
 
 Values = dict[str, Any]
 _Files = dict[str, bytes]
@@ -31,16 +29,6 @@ def merge_values(base: Mapping[str, Any], override: Mapping[str, Any]) -> Values
         is_nested = isinstance(value, dict) and isinstance(base.get(name), dict)
         merged[name] = merge_values(base[name], value) if is_nested else value
     return merged
-
-
-def unpack_chart(archive: bytes) -> _Files:
-    """Return the files by their path in the chart."""
-    with tarfile.open(fileobj=io.BytesIO(archive), mode="r:gz") as tar:
-        return {
-            member.name.removeprefix("./").partition("/")[2]: content.read()
-            for member in tar
-            if member.isreg() and (content := tar.extractfile(member))
-        }
 
 
 def _read_defaults(files: _Files, depth: int = _MAX_DEPTH) -> Values:

@@ -42,6 +42,7 @@ def render_chart(  # noqa: PLR0913 -- the options of helm template
     api_versions: Sequence[str] = (),
     is_upgrade: bool = False,
     include_crds: bool = False,
+    as_directory: bool = False,
     limits: Limits = DEFAULT_LIMITS,
 ) -> list[Manifest]:
     """Return the chart's objects and hooks, without tests. ``lookup`` finds nothing.
@@ -50,6 +51,8 @@ def render_chart(  # noqa: PLR0913 -- the options of helm template
         api_versions: added to Helm's built-in list, which includes versions that are no longer served.
         is_upgrade: the value of ``.Release.IsUpgrade``.
         include_crds: include the ``crds`` directory, as Argo CD does.
+        as_directory: unpack it first. Helm applies ``.helmignore`` only to a directory (``LoadDir`` in
+            helm/helm, pkg/chart/v2/loader/directory.go).
 
     Raises:
         RenderError: the chart is invalid or unsafe, or rendering failed or exceeded a limit.
@@ -60,11 +63,13 @@ def render_chart(  # noqa: PLR0913 -- the options of helm template
     arguments += [f"--api-versions={version}" for version in api_versions]
     arguments += ["--is-upgrade"] if is_upgrade else []
     arguments += ["--include-crds"] if include_crds else []
-    files = {"chart.tgz": archive, "values.json": json.dumps(values, ensure_ascii=False).encode()}
+    chart, files = "./chart.tgz", {"chart.tgz": archive}
+    if as_directory:
+        chart = "./chart"
+        files = {f"chart/{path}": content for path, content in unpack_chart(archive).items()}
+    files["values.json"] = json.dumps(values, ensure_ascii=False).encode()
     try:
-        output = run_renderer(
-            "helm", [*arguments, "--", release_name, "./chart.tgz"], files, limits
-        )
+        output = run_renderer("helm", [*arguments, "--", release_name, chart], files, limits)
     except RenderError as error:
         raise RenderError(redact_values(error.sentence, values)) from None
     return parse_manifests(output)
@@ -140,7 +145,8 @@ def parse_release(record: Mapping[str, Any]) -> ReleaseObjects:
     tests: list[str] = []
     for hook in record.get("hooks") or []:
         # A test that also has another event runs during deployments, so it needs approval.
-        (tests if set(hook.get("events") or []) == {"test"} else objects).append(hook["manifest"])
+        text = f"# Source: {hook.get('path', '')}\n{hook['manifest']}"
+        (tests if set(hook.get("events") or []) == {"test"} else objects).append(text)
     return ReleaseObjects(*(parse_manifests("\n---\n".join(texts)) for texts in (objects, tests)))
 
 
@@ -154,6 +160,16 @@ def build_kubeconfig(server: str) -> bytes:
         "current-context": "gatehouse",
     }
     return json.dumps(document).encode()
+
+
+def unpack_chart(archive: bytes) -> dict[str, bytes]:
+    """Return the files by their path in the chart."""
+    with tarfile.open(fileobj=io.BytesIO(archive), mode="r:gz") as tar:
+        return {
+            member.name.removeprefix("./").partition("/")[2]: content.read()
+            for member in tar
+            if member.isreg() and (content := tar.extractfile(member))
+        }
 
 
 def check_chart(archive: bytes) -> None:

@@ -1,6 +1,8 @@
 """Rendered Kubernetes objects."""
 
+import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any, Final
 
@@ -9,6 +11,8 @@ from common.kubernetes_yaml import InvalidYaml, load_documents
 Manifest = dict[str, Any]
 
 MAX_OBJECTS: Final = 2000
+_SOURCE: Final = re.compile(r"^# Source: ([\w./@+ -]{1,200})$", re.MULTILINE)
+"""The comment with which Helm starts the output of each file."""
 
 
 class RenderError(Exception):
@@ -63,6 +67,11 @@ def parse_manifests(text: str | bytes) -> list[Manifest]:
         manifests = list(_expand(load_documents(text)))
     except InvalidYaml as error:
         raise RenderError(f"The manifests are not valid YAML: {error}.") from None
+    if not all(map(_is_object, manifests)):
+        raise RenderError(
+            f"A manifest{_describe_invalid_source(text)} is not a Kubernetes object. Each needs "
+            "apiVersion, kind and metadata."
+        )
     if len(manifests) > MAX_OBJECTS:
         raise RenderError(
             f"The manifests have {len(manifests)} objects. The limit is {MAX_OBJECTS}."
@@ -70,17 +79,23 @@ def parse_manifests(text: str | bytes) -> list[Manifest]:
     return manifests
 
 
-def _expand(documents: Sequence[Any]) -> Iterator[Manifest]:
+def _expand(documents: Sequence[Any]) -> Iterator[Any]:
     for document in documents:
         # Kubernetes clients treat any object with `items` as a list, whatever its kind.
         if isinstance(document, dict) and isinstance(document.get("items"), list):
             yield from _expand(document["items"])
-        elif _is_object(document):
-            yield document
         else:
-            raise RenderError(
-                "A manifest is not a Kubernetes object. Each needs apiVersion, kind and metadata."
-            )
+            yield document
+
+
+def _describe_invalid_source(text: str | bytes) -> str:
+    """Name the first file of Helm's output that has something other than objects."""
+    _, *parts = _SOURCE.split(text if isinstance(text, str) else text.decode(errors="replace"))
+    for name, content in zip(parts[::2], parts[1::2], strict=True):
+        with suppress(InvalidYaml):
+            if not all(map(_is_object, _expand(load_documents(content)))):
+                return f" in {name}"
+    return ""
 
 
 def _is_object(document: Any) -> bool:

@@ -34,9 +34,9 @@ from deployments.rendering.chart_values import (
     Values,
     merge_values,
     read_default_values,
-    unpack_chart,
 )
 from deployments.rendering.diff import is_hook
+from deployments.rendering.helm import unpack_chart
 
 _KINDS: Final[tuple[type[Declaration], ...]] = (FluxRelease, ArgoApplication)
 _EXACT_VERSION: Final = re.compile(r"=?v?\d+\.\d+\.\d+([-+_][\w.+-]+)?|sha256:[0-9a-f]{64}")
@@ -244,6 +244,7 @@ class HelmObject(HelmLayout):
             "kube_version": capabilities.version,
             "api_versions": capabilities.api_versions,
             "include_crds": True,
+            "as_directory": bool(self._source.directory),
         }
         objects = render_chart(
             self._archive,

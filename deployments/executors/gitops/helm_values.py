@@ -135,6 +135,7 @@ class ValuesFile(HelmLayout):
             kube_version=capabilities.version,
             api_versions=capabilities.api_versions,
             include_crds=True,
+            as_directory=True,
         )
 
     def _package(self, files: Files) -> bytes:

@@ -228,3 +228,15 @@ transformers: [prefix.yaml]
 def test_unsafe_kustomization_is_rejected(kustomization, message):
     with pytest.raises(RenderError, match=message):
         kustomize(kustomization)
+
+
+def test_only_a_directory_follows_helmignore_and_errors_name_the_file():
+    files = {
+        ".helmignore": "crds/kustomization.yaml\n",
+        "crds/a.yaml": OBJECT,
+        "crds/kustomization.yaml": "resources: [a.yaml]\n",
+        "templates/z.yaml": OBJECT,
+    }
+    with pytest.raises(RenderError, match=r"in app/crds/kustomization\.yaml is not a Kubernetes"):
+        render(files, include_crds=True)
+    assert len(render(files, include_crds=True, as_directory=True)) == 2

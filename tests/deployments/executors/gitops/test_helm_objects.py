@@ -14,6 +14,7 @@ from deployments.executors.gitops.git import Tree
 from deployments.executors.gitops.sources import Sources
 from deployments.executors.port import PermanentError
 from deployments.executors.registry import get_executor
+from deployments.rendering import RenderError
 from tests.deployments.executors.gitops.charts import (
     APPLICATION_FILE,
     CHART,
@@ -24,7 +25,7 @@ from tests.deployments.executors.gitops.charts import (
     application,
     flux_files,
 )
-from tests.deployments.executors.gitops.scenario import turn, use_repository
+from tests.deployments.executors.gitops.scenario import HELM, turn, use_repository
 from tests.support.git_repository import FILES, IMAGE
 from tests.support.oci_registry import get_registry, package_chart, unique_path
 from tests.support.programs import find_program
@@ -102,6 +103,15 @@ def test_chart_from_a_registry(ground):
     assert rendering.inputs == {"chart": "api 1.3.0"}
     assert "HelmRelease api has no exact chart version" in rendering.warnings[0]
     assert get_workload(rendering.after) == (2, f"{IMAGE}:0.9")
+
+
+@pytest.mark.parametrize("fields", [HELM, OVERLAY], ids=["values file", "HelmRelease"])
+def test_chart_in_git_follows_its_helmignore(ground, fields):
+    files = flux_files(URL) | GIT_SOURCE | {"chart/crds/kustomization.yaml": "resources: []\n"}
+    with pytest.raises(RenderError, match=r"api/crds/kustomization\.yaml is not a Kubernetes"):
+        open_files(ground, files, **fields).compare([], None)
+    layout = open_files(ground, files | {"chart/.helmignore": "kustomization.yaml\n"}, **fields)
+    assert get_workload(layout.objects) == (2, f"{IMAGE}:0.9")
 
 
 def test_overlay_without_a_patch_gets_one(ground):
