@@ -21,6 +21,7 @@ from audit.recording.record import record
 from catalog.models import ArtifactVersion, get_system_user
 from common.db.compiled_query import compiled_query
 from common.leases import Lease, LeaseLost
+from common.long_polls.channels import get_request_channel, publish_on_commit
 from deployments.models import (
     Deployment,
     DeploymentState,
@@ -258,6 +259,12 @@ class Work:
             self._check_not_blocked(max_age=STOP_CHECK_INTERVAL_SECONDS)
             step.sentence = sanitize_message(sentence)
             step.save(update_fields=["sentence"])
+
+    def warn(self, step: DeploymentStep, message: str) -> None:
+        """Show a problem that delays the step to waiting pipelines. An empty message removes it."""
+        if (warning := sanitize_message(message)) != step.record.get("warning", ""):
+            self.remember(step, warning=warning)
+            publish_on_commit(get_request_channel(self.change_request.number))
 
     def remember(self, step: DeploymentStep, **facts: Any) -> None:
         """Store values that are needed to resume the step."""

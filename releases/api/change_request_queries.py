@@ -49,7 +49,10 @@ SELECT CASE WHEN cr.report_only AND cr.state = 'queued'
         WHERE a.change_request_id = cr.number AND a.decision = 'rejected' ORDER BY a.id DESC LIMIT 1
     ) END,
     CASE WHEN cr.state IN ('failed', 'errored', 'deploying', 'verifying') THEN (
-        SELECT d.reason FROM deployments_deployment d
+        SELECT concat_ws(' ', NULLIF(d.reason, ''), (
+            SELECT max(NULLIF(s.record ->> 'warning', '')) FROM deployments_deploymentstep s
+            WHERE s.deployment_id = d.id AND s.state = 'running'
+        )) FROM deployments_deployment d
         WHERE d.change_request_id = cr.number ORDER BY d.id DESC LIMIT 1
     ) WHEN cr.state = 'deployed' THEN cr.notices ->> 0 END,
     CASE WHEN cr.state IN ('queued', 'deploying') THEN cr.check_again_at END,

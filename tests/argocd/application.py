@@ -29,12 +29,19 @@ class Application:
     name: str
 
     def create(self, source: dict[str, Any], target: dict[str, Any], **policy: Any) -> None:
-        """Wait for the first sync, then set the target. ``policy`` is the ``syncPolicy``."""
+        self.apply(self.name, source, **policy)
+        self.watch(target)
+
+    def apply(self, name: str, source: dict[str, Any], **policy: Any) -> None:
+        """Create an Application for the repository. ``policy`` is its ``syncPolicy``."""
         manifest = build_object("argocd", self.name, self.forge.url)
-        manifest["metadata"] = {"name": self.name, "namespace": NAMESPACE}
+        manifest["metadata"] = {"name": name, "namespace": NAMESPACE}
         manifest["spec"]["source"] |= source
         manifest["spec"]["syncPolicy"] |= policy
         self.kubectl("create", "-f", "-", stdin=json.dumps(manifest))
+
+    def watch(self, target: dict[str, Any]) -> None:
+        """Wait for the first sync, then set the target."""
         self.wait_for_phase("Succeeded")
         watch = {"cluster": self.cluster, "namespace": self.name, "reconciler": "argocd"}
         name = f"{NAMESPACE}/{self.name}"
@@ -42,33 +49,31 @@ class Application:
 
     def read(self) -> dict[str, Any]:
         arguments = ("get", "application", "-n", NAMESPACE, self.name, "-o", "json")
-        return json.loads(self.kubectl(*arguments).stdout)
+        return json.loads(self.kubectl(*arguments, "--ignore-not-found").stdout or "{}")
 
-    def wait_until(self, condition: Callable[[dict[str, Any]], Any]) -> dict[str, Any]:
-        """Return the Application once its status meets the condition."""
+    def wait_for_operation(self, condition: Callable[[dict[str, Any]], Any]) -> None:
+        """Wait until the last operation meets the condition. It is empty while a new one starts."""
         live: dict[str, Any] = {}
 
         def is_met() -> Any:
             live.clear()
             live.update(self.read())
-            return condition(live.get("status", {}))
+            return condition(live.get("status", {}).get("operationState", {}))
 
         try:
             wait_for(is_met, seconds=SECONDS, every=0.5)
         except AssertionError as error:
             raise AssertionError(json.dumps(live.get("status"), indent=1)) from error
-        return live
 
-    def wait_for_phase(self, phase: str) -> dict[str, Any]:
+    def wait_for_phase(self, phase: str) -> None:
         """Wait until a sync of the branch's last commit is in this phase."""
         commit = self.forge.repository.tip()
 
-        def has_phase(status: dict[str, Any]) -> bool:
-            operation = status.get("operationState", {})
+        def has_phase(operation: dict[str, Any]) -> bool:
             revision = operation.get("syncResult", {}).get("revision")
             return (operation.get("phase"), revision) == (phase, commit)
 
-        return self.wait_until(has_phase)
+        self.wait_for_operation(has_phase)
 
     def read_workload(self, path: str = "template.spec.containers[0].image") -> str:
         output = f"--output=jsonpath={{.spec.{path}}}"
@@ -80,7 +85,7 @@ class Application:
         simulated = before | {"status": build_status(before, commit, outcome)}
         expected = _summarize(simulated)
         try:
-            wait_for(lambda: _summarize(self.read()) == expected, seconds=30, every=0.5)
+            wait_for(lambda: _summarize(self.read()) == expected, seconds=SECONDS, every=0.5)
         except AssertionError:
             live = self.read()
             assert _summarize(live) == expected, json.dumps(live, indent=1)
@@ -93,7 +98,7 @@ def _summarize(live: dict[str, Any]) -> dict[str, Any]:
         "condition": state.condition,
         "conditions": [item["type"] for item in status.get("conditions", [])],
         "sync": status["sync"]["status"],
-        "phase": status["operationState"]["phase"],
+        "phase": status.get("operationState", {}).get("phase"),
         "history": [entry["revision"] for entry in status["history"]],
     }
 

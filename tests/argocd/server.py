@@ -110,6 +110,7 @@ def run_argocd(kubectl: Callable[..., Any], kubeconfig: str, home: Path) -> Iter
             f"--repo-server=127.0.0.1:{port}",
             "--app-resync=2",
             "--app-resync-jitter=0",
+            "--repo-error-grace-period-seconds=0",  # by default, it hides errors for three minutes
         ],
     }
     with ExitStack() as stack:

@@ -5,6 +5,7 @@ Sources, at the commits in tests/vendor/gitops/NOTICE:
 * argo-cd: ``CompareAppState`` in controller/state.go (hooks do not affect the sync status; a resource
   that needs pruning makes it OutOfSync), ``autoSync`` in controller/appcontroller.go (no operation
   unless something else is OutOfSync), controller/sync.go (only a complete sync enters the history).
+  tests/argocd/ compares these statuses with those of the real controller.
 * kustomize-controller: ``reconcile`` in internal/controller/kustomization_controller.go (the attempted
   revision is set first, the applied one after the health checks).
 * helm-controller: ``summarize`` in internal/reconcile/release.go (Ready mirrors Remediated, TestSuccess
@@ -16,6 +17,12 @@ KINDS = {
     "argocd": ("argoproj.io/v1alpha1", "Application"),
     "flux": ("kustomize.toolkit.fluxcd.io/v1", "Kustomization"),
     "flux_helm": ("helm.toolkit.fluxcd.io/v2", "HelmRelease"),
+}
+_ARGO_PHASES = {
+    "failed": "Failed",
+    "hook_failed": "Failed",
+    "retrying": "Running",
+    "terminating": "Terminating",
 }
 
 
@@ -51,33 +58,53 @@ def build_status(live, revision, outcome="applied", message=""):
 def _argo(live, revision, outcome, message):
     source, status = live["spec"]["source"], dict(live.get("status", {}))
     compared = {"source": source, "destination": live["spec"]["destination"]}
-    is_synced = outcome in {"applied", "hook_failed", "terminating", "compared"}
+    is_synced = outcome in {"applied", "healed", "hook_failed", "terminating", "compared"}
     status["sync"] = {
         "status": "Synced" if is_synced else "OutOfSync",
         "revision": revision,
         "comparedTo": compared,
     }
     leftover = {"kind": "ConfigMap", "name": "old", "status": "OutOfSync", "requiresPruning": True}
-    status["resources"] = [leftover] if outcome in {"not_pruned", "only_leftovers"} else []
+    hook = {"kind": "Job", "name": "migrate", "hook": True, "requiresPruning": True}
+    has_leftover = outcome in {"not_pruned", "only_leftovers"}
+    status["resources"] = [hook, leftover] if has_leftover else [hook]
     status["conditions"] = []
     if outcome == "unreadable":
         status["sync"]["status"] = "Unknown"
         status["conditions"] = [{"type": "ComparisonError", "message": message}]
     if outcome in {"compared", "only_leftovers", "unreadable"}:
         return status
-    phases = {"failed": "Failed", "hook_failed": "Failed", "terminating": "Terminating"}
-    status["operationState"] = {
-        "operation": {"sync": {"revision": revision}},
-        "phase": phases.get(outcome, "Succeeded"),
-        "message": message,
-        "startedAt": TIME,
-        "syncResult": {"revision": revision, "source": source},
-    }
-    if outcome not in phases:
+    operation = status["operationState"] = _argo_operation(source, revision, outcome, message)
+    if outcome == "failed":
+        text = f"Failed last sync attempt to [{revision}]: {operation['message']}"
+        status["conditions"] = [{"type": "SyncError", "message": text}]
+    if operation["phase"] == "Succeeded" and outcome != "healed":
         history = status.get("history", [])
         entry = {"id": len(history), "deployedAt": TIME, "revision": revision, "source": source}
         status["history"] = [*history, entry]
     return status
+
+
+def _argo_operation(source, revision, outcome, message):
+    operation = {
+        "operation": {"sync": {"revision": revision}},
+        "phase": _ARGO_PHASES.get(outcome, "Succeeded"),
+        "message": message,
+        "startedAt": TIME,
+        "syncResult": {"revision": revision, "source": source},
+    }
+    if outcome in {"failed", "hook_failed", "retrying"}:
+        operation["message"] = "one or more synchronization tasks completed unsuccessfully"
+        hook = {"group": "batch", "version": "v1", "kind": "Job", "name": "migrate"}
+        hook |= {"namespace": "payments", "hookPhase": "Failed", "message": message}
+        operation["syncResult"]["resources"] = [hook]
+    if outcome == "retrying":
+        operation["retryCount"] = 1
+        operation["message"] += ". Retrying attempt #1 at 12:00AM."
+    if outcome == "healed":
+        resources = [{"group": "apps", "kind": "Deployment", "name": "api"}]
+        operation["operation"]["sync"]["resources"] = resources
+    return operation
 
 
 def _condition(live, type_, status, reason, message=""):

@@ -78,6 +78,18 @@ def _read_revision(record: Any, spec: Any) -> Revision:
     return Revision(commits, spec)
 
 
+def _describe_operation(operation: dict[str, Any]) -> str:
+    """The operation's own message does not say which hook failed, or why."""
+    message = get_text(operation, "message")
+    causes = [
+        f"{get_text(item, 'kind')} {get_text(item, 'name')}: {get_text(item, 'message')}"
+        for item in get_list(operation, "syncResult", "resources")
+        if get_text(item, "hookPhase") in {"Failed", "Error"}
+        and get_text(item, "message") not in message
+    ]
+    return ". ".join(text.rstrip(".") for text in (message, *causes) if text)
+
+
 def _parse_application(live: dict[str, Any]) -> SyncState:
     """Hooks do not affect the sync status, and resources that are not pruned keep it OutOfSync."""
     status = get_mapping(live, "status")
@@ -103,7 +115,7 @@ def _parse_application(live: dict[str, Any]) -> SyncState:
         if get_text(item, "type").endswith("Error")
     ]
     if has_failed or (is_busy and operation.get("retryCount")):
-        problems.append(("SyncFailed", get_text(operation, "message")))
+        problems.append(("SyncFailed", _describe_operation(operation)))
     condition, message = problems[0] if problems else ("", "")
     automated = get_field(live, "spec", "syncPolicy", "automated")
     is_skipped = get_text(live, "metadata", "annotations", "argocd.argoproj.io/skip-reconcile")
@@ -119,7 +131,7 @@ def _parse_application(live: dict[str, Any]) -> SyncState:
         failed=_read_revision(result or request, result or request)
         if has_failed and not is_busy
         else Revision(),
-        failure=get_text(operation, "message"),
+        failure=_describe_operation(operation),
         condition=condition,
         message=message,
         suspension=next((name for name, is_set in suspensions.items() if is_set), ""),

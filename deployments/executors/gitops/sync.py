@@ -67,8 +67,8 @@ def wait_for_sync(work: Work, step: DeploymentStep, change: Change, commit: str,
             "expected_values"
         )
         error = redact_values(state.failure if is_own else state.condition, values)
-        error = printable(error, _MAX_MESSAGE_LENGTH)
-        raise PermanentError(f"{name} could not apply commit {failed[:12]}: {error}")
+        error = printable(error, _MAX_MESSAGE_LENGTH).rstrip(".")
+        raise PermanentError(f"{name} could not apply commit {failed[:12]}: {error}.")
     applied = revisions.find(state.applied)
     matched = "" if applied else revisions.find(state.matched)
     needs_hooks = side == "after" and work.step(StepType.PLAN).record.get("changes_hooks")
@@ -78,6 +78,7 @@ def wait_for_sync(work: Work, step: DeploymentStep, change: Change, commit: str,
                 f"{name} applied commit {applied[:12]}, whose manifests are not the approved ones. "
                 f"Review the commits after {commit[:12]}."
             )
+        work.warn(step, "")
         return f"{name} applied commit {applied[:12]}."
     problem = redact_values(describe_problem(config, state, is_own=revisions.is_own), values)
     if matched:
@@ -91,6 +92,7 @@ def wait_for_sync(work: Work, step: DeploymentStep, change: Change, commit: str,
         raise PermanentError(
             f"{name} did not apply commit {commit[:12]} before the timeout. {advice}"
         )
+    work.warn(step, problem)
     return work.suspend(
         step, f"Waiting for {name} to apply commit {commit[:12]}. {problem}".strip()
     )

@@ -30,7 +30,8 @@ def read(reconciler, live):
         ("argocd", "not_pruned", "applied", ""),
         ("argocd", "compared", "matched", ""),
         ("argocd", "only_leftovers", "matched", ""),
-        ("argocd", "failed", "failed", "SyncFailed"),
+        ("argocd", "failed", "failed", "SyncError"),
+        ("argocd", "retrying", "waiting", "SyncFailed"),
         ("argocd", "hook_failed", "failed", "SyncFailed"),
         ("argocd", "terminating", "waiting", ""),
         ("argocd", "unreadable", "waiting", "ComparisonError"),
@@ -49,6 +50,11 @@ def read(reconciler, live):
 )
 def test_outcomes(reconciler, outcome, result, condition):
     assert read(reconciler, reconcile(reconciler, outcome)) == (result, condition)
+
+
+def test_failed_hook_is_named_with_its_cause():
+    state = RECONCILERS["argocd"].parse(reconcile("argocd", "hook_failed"))
+    assert state.failure.endswith("unsuccessfully. Job migrate: Broken")
 
 
 def test_invalid_object_is_not_retried():
