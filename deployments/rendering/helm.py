@@ -145,7 +145,8 @@ def parse_release(record: Mapping[str, Any]) -> ReleaseObjects:
     tests: list[str] = []
     for hook in record.get("hooks") or []:
         # A test that also has another event runs during deployments, so it needs approval.
-        text = f"# Source: {hook.get('path', '')}\n{hook['manifest']}"
+        path = " ".join(str(hook.get("path", "")).split())  # a line break would end the comment
+        text = f"# Source: {path}\n{hook['manifest']}"
         (tests if set(hook.get("events") or []) == {"test"} else objects).append(text)
     return ReleaseObjects(*(parse_manifests("\n---\n".join(texts)) for texts in (objects, tests)))
 
