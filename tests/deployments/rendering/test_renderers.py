@@ -11,6 +11,7 @@ from http.server import BaseHTTPRequestHandler, HTTPServer
 import pytest
 
 from deployments.rendering import RenderError, find_renderer, render_chart, render_kustomization
+from deployments.rendering.helm import parse_release
 from deployments.rendering.sandbox import MEBIBYTE, Limits, get_isolation, run_renderer
 from releases.contents.values import parse_values
 from tests.support.oci_registry import package_chart
@@ -240,3 +241,10 @@ def test_only_a_directory_follows_helmignore_and_errors_name_the_file():
     with pytest.raises(RenderError, match=r"in app/crds/kustomization\.yaml is not a Kubernetes"):
         render(files, include_crds=True)
     assert len(render(files, include_crds=True, as_directory=True)) == 2
+
+
+def test_invalid_hook_of_a_release_is_named():
+    hook = {"path": "app/templates/hook.yaml", "events": ["pre-upgrade"], "manifest": OBJECT}
+    assert len(parse_release({"hooks": [hook, hook | {"path": "a\nb: '"}]}).objects) == 2
+    with pytest.raises(RenderError, match=r"in app/templates/hook\.yaml is not a Kubernetes"):
+        parse_release({"manifest": OBJECT, "hooks": [hook | {"manifest": "a: b"}]})
