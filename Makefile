@@ -22,7 +22,7 @@ find_python = \
 no_python = gatehouse: no supported Python was found. Gatehouse needs CPython 3.11 to 3.14 with venv, on \
 	Linux with glibc 2.28 or later (x86-64 or Arm64) or on a Mac with Apple silicon. On Debian 12 or later and \
 	Ubuntu 24.04 or later: apt-get install python3 python3-venv. To name an interpreter: \
-	make $@ PYTHON=/path/to/python3.11. On other platforms, use Docker Compose (docs/administration/installation.md).
+	make $(MAKECMDGOALS) PYTHON=/path/to/python3.11. On other platforms, use Docker Compose (docs/administration/installation.md).
 found_python = python=$$($(find_python)); \
 	[ -n "$$python" ] || { echo "$(no_python)" >&2; exit 1; }; "$$python"
 ready = $(found_python) requirements/install.py

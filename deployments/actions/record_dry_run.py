@@ -15,7 +15,7 @@ from deployments.actions.claim_dry_run import DRY_RUN_LEASE_DURATION
 from deployments.executors.work import sanitize_message
 from releases.changes.locking import lock_change_request
 from releases.evaluation.target_dry_run import DryRun, DryRunResult
-from releases.models import ChangeRequest, RenderedDiff
+from releases.models import ChangeKind, ChangeRequest, RenderedDiff
 from releases.states import OPEN_STATES
 from releases.workflow.apply_evaluation import apply_evaluation
 
@@ -84,7 +84,8 @@ def record_dry_run(
     if changes is not None:
         change_request.dry_run["diff"] = changes.summary
     lease = Lease(claimed, DRY_RUN_LEASE_DURATION, expiry_field="dry_run_due_at", holder_field=None)
-    change_request.dry_run_due_at = _next_run_at(now, result, attempts)
+    is_urgent = change_request.kind != ChangeKind.PROMOTION  # these do not back off
+    change_request.dry_run_due_at = _next_run_at(now, result, 0 if is_urgent else attempts)
     if not lease.release(change_request.dry_run_due_at, dry_run=change_request.dry_run):
         return
     if changes is not None and is_new_diff:

@@ -40,7 +40,7 @@ from deployments.lifecycle.queue import get_models_to_deploy
 from deployments.models import Deployment, Target
 from deployments.protection.repositories import require_reviewed_repository
 from deployments.rendering import RenderError
-from deployments.rendering.sandbox import RenderInterrupted, use_heartbeat
+from deployments.rendering.sandbox import use_heartbeat
 from deployments.runner.image_check import check_images_before_start
 from deployments.runner.model_metrics import refresh_before_deployment
 from deployments.runner.rendering import lock_rendering, recheck_rendering
@@ -123,8 +123,7 @@ def _run_attempt(work: Work) -> datetime | None:
     except OutcomeUnknown as unknown:
         finish_deployment_as_errored(work, why=str(unknown))
     except TransientError as error:
-        is_limited = not isinstance(error, RenderInterrupted)
-        record_transient_error(work, why=error.sentence, has_attempt_limit=is_limited)
+        record_transient_error(work, why=error.sentence)
     return None
 
 

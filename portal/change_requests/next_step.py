@@ -248,10 +248,11 @@ def _describe_deploying(detail: ChangeRequestDetail) -> NextStep:
     if deployment is not None and deployment.reason:
         return NextStep(tone="bad", title="Rolling back", text=deployment.reason)
     if deployment is not None and deployment.tries:
+        cause = next((step.record.get("outage", "") for step in detail.steps if step.is_open), "")
         return NextStep(
             tone="unknown",
             title="The deployment target is not responding",
-            text=f"Failed attempts: {deployment.tries}. Gatehouse retries automatically.",
+            text=f"{cause} Failed attempts: {deployment.tries}. {RETRY_HINT}".lstrip(),
         )
     environment_name = detail.change_request.environment.name
     return NextStep(

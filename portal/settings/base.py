@@ -278,7 +278,7 @@ CARRY_OUT_LEASE_SECONDS = env_int("CARRY_OUT_LEASE_SECONDS", default=30)
 GATE_RUN_TIMEOUT_SECONDS = env_int("GATE_RUN_TIMEOUT_SECONDS", default=1800)
 # The number of attempts when a target does not respond, and the initial delay, which doubles each
 # time.
-CARRY_OUT_TRIES = env_int("CARRY_OUT_TRIES", default=6)
+CARRY_OUT_TRIES = env_int("CARRY_OUT_TRIES", default=0)
 CARRY_OUT_RETRY_SECONDS = env_int("CARRY_OUT_RETRY_SECONDS", default=5)
 # How long a new pod may fail to start before the rollout fails. Allows for a transient crash.
 CARRY_OUT_PATIENCE_SECONDS = env_int("CARRY_OUT_PATIENCE_SECONDS", default=60)

@@ -36,4 +36,5 @@ COMPARE_REPLICAS = False  # tests change the storage and keys of a running proce
 WHITENOISE_AUTOREFRESH = True  # nothing is collected for tests
 OUTGOING_ALLOWED_HOSTS = ["127.0.0.1", "localhost"]
 CARRY_OUT_RETRY_SECONDS = 0
+CARRY_OUT_TRIES = 6  # without a delay, retries would spin until the target's timeout
 CARRY_OUT_STEADY_SECONDS = 0

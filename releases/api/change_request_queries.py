@@ -13,6 +13,7 @@ from catalog.models.visibility import build_project_is_visible_sql, get_visibili
 from common.db.raw_sql import fetch_rows
 from releases.clearance.queue_order import BLOCKING_REQUEST_SQL
 from releases.models import ChangeRequest
+from releases.states import RETRY_HINT
 
 _TIMESTAMP_COLUMNS: Final = {
     "state_since": "cr.state_since",
@@ -52,6 +53,10 @@ SELECT CASE WHEN cr.report_only AND cr.state = 'queued'
         SELECT concat_ws(' ', NULLIF(d.reason, ''), (
             SELECT max(NULLIF(s.record ->> 'warning', '')) FROM deployments_deploymentstep s
             WHERE s.deployment_id = d.id AND s.state = 'running'
+        ), (
+            SELECT max(s.record ->> 'outage') || ' {RETRY_HINT}' FROM deployments_deploymentstep s
+            WHERE s.deployment_id = d.id AND s.state IN ('pending', 'running')
+                AND d.state = 'running' AND d.tries > 0
         )) FROM deployments_deployment d
         WHERE d.change_request_id = cr.number ORDER BY d.id DESC LIMIT 1
     ) WHEN cr.state = 'deployed' THEN cr.notices ->> 0 END,

@@ -131,8 +131,12 @@ def _write_shell(plan: PipelinePlan, **_options: bool) -> Iterator[str]:
     yield "# With an argument, only that job runs."
     yield f"""case "$*" in ""|{"|".join(names)}) ;; *) {usage} ;; esac"""
     for name, job in zip(names, jobs, strict=True):
+        is_build = job is jobs[0]
         yield f'\n# {job.name}\nif [ -z "$1" ] || [ "$1" = {name} ]; then ('
-        yield f"{indent(job.script, '  ')}\n) fi"
+        yield f"{indent(job.script, '  ')}\n) {'fi' if is_build else '<&3 & wait $!; fi'}"
+        if is_build:
+            yield "\n# The next jobs run in the background, so that the shell can stop them when interrupted."
+            yield "trap 'kill $!; wait; exit 130' INT\nexec 3<&0"
 
 
 class CiSystem(NamedTuple):

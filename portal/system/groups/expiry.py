@@ -53,9 +53,8 @@ def _check_cluster_tokens() -> Iterator[Component]:
     now = timezone.now()
     for name, token in get_token_expiry().items():
         status, next_step = ComponentStatus.GOOD, ""
-        if token.at < now + WARNING_PERIOD:
-            status = ComponentStatus.BAD if token.is_overdue else ComponentStatus.NOTICE
-            next_step = "Write a new token to the same file. No restart is needed."
+        if token.is_overdue and token.at < now + WARNING_PERIOD:
+            status, next_step = ComponentStatus.BAD, "Write a new token to the same file."
         verb = "expired" if token.is_overdue and token.at < now else "expires"
         message = f"The token {verb} on {format_local_time(token.at)}."
         yield Component(name=name, status=status, message=message, next_step=next_step)

@@ -1,6 +1,7 @@
 """A slow or killed renderer delays a request, and decides nothing."""
 
 import signal
+from datetime import timedelta
 
 import pytest
 from django.core.cache import cache
@@ -13,6 +14,7 @@ from deployments.runner.deploy import run_deployment
 from deployments.runner.dry_run import dry_run
 from deployments.runner.rendering import lock_rendering
 from releases.models import ChangeRequest
+from releases.states import RETRY_HINT
 from tests import factories
 from tests.support.api_clients import create_api_client
 from tests.support.held_renderers import hold_renderers
@@ -78,13 +80,20 @@ def test_approved_request_waits_and_keeps_its_approval(shop, short_timeout, fiel
     assert [approval.voided_at for approval in request.approvals.all()] == [None]
 
 
-def test_started_deployment_outlasts_its_lease_and_attempts(shop, short_timeout, settings):
-    settings.CARRY_OUT_TRIES, settings.CARRY_OUT_LEASE_SECONDS = 1, 1
+def test_started_deployment_outlasts_its_lease_and_an_outage(shop, short_timeout, settings):
+    settings.CARRY_OUT_TRIES, settings.CARRY_OUT_LEASE_SECONDS = 0, 1
     request = shop.ask()
     shop.approve(request)
     with hold_renderers(after=1):
         run_deployment(request.number, worker="busy")
     assert (Deployment.objects.get().state, Deployment.objects.get().tries) == ("running", 1)
+    assert "helm did not finish" in get_verdict(request)["reasons"][-1]
+
+    (shop.directory / "chart.tgz").unlink()
+    for _ in range(8):
+        run_deployment(request.number, worker="busy")
+    assert get_verdict(request)["reasons"][-1] == f"The chart is unavailable. {RETRY_HINT}"
+    shop.set_chart()
     shop.finish(request)
 
 
@@ -101,3 +110,11 @@ def test_request_that_is_being_rendered_is_not_rendered_again(shop):
 def test_deployment_does_not_need_the_cache(shop, settings, monkeypatch):
     make_cache_unavailable(settings, monkeypatch)
     shop.deploy()
+
+
+def test_emergency_change_is_retried_without_backoff(shop):
+    (shop.directory / "chart.tgz").unlink()
+    request = shop.ask(kind="emergency", incident="INC-1")
+    for _ in range(5):
+        repeat_dry_run(request)
+    assert request.dry_run_due_at <= timezone.now() + timedelta(seconds=10)

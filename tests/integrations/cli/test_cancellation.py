@@ -99,9 +99,13 @@ def get_first_step(kind, project):
     if kind == "component":
         text = render_component(environment="staging", deploy="./deploy.sh")
         return get_job_steps("gitlab", text, "gatehouse-deploy")[0]
-    text = CI_SYSTEMS[kind].render(PipelinePlan(project), uses_oidc=True)
-    if kind == "shell":
-        return ["sh"], text.replace("set -e\n", "set -e\nset -- staging\n")
+    text = CI_SYSTEMS["shell" if kind == "bash" else kind].render(
+        PipelinePlan(project), uses_oidc=True
+    )
+    if kind in {"shell", "bash"}:
+        return ["bash" if kind == "bash" else "sh"], text.replace(
+            "set -e\n", "set -e\nset -- staging\n"
+        )
     return get_job_steps(kind, text, "deploy-staging")[0]
 
 
@@ -112,12 +116,14 @@ _CASES = [(kind, name) for kind in _KINDS for name in ("SIGINT", "SIGTERM")]
 @pytest.mark.parametrize(
     ("kind", "name"),
     sample(
-        [*_CASES, ("shell", "SIGTERM")],
+        [*_CASES, ("shell", "SIGTERM"), ("shell", "SIGINT"), ("bash", "SIGINT")],
         in_ci=[
             ("action", "SIGINT"),
             ("component", "SIGINT"),
             ("gitlab", "SIGINT"),
             ("shell", "SIGTERM"),
+            ("shell", "SIGINT"),
+            ("bash", "SIGINT"),
         ],
     ),
 )

@@ -114,7 +114,7 @@ def test_expiring_cluster_token_is_reported(db, settings, tmp_path):
         (tmp_path / name).write_text(f"{text}\r\n")
     heartbeat()
     assert get_statuses(expiry) == {
-        "fresh (KUBERNETES_CREDENTIALS_DIR)": ComponentStatus.NOTICE,
+        "fresh (KUBERNETES_CREDENTIALS_DIR)": ComponentStatus.GOOD,
         "late (KUBERNETES_CREDENTIALS_DIR)": ComponentStatus.BAD,
         "yearly (KUBERNETES_CREDENTIALS_DIR)": ComponentStatus.GOOD,
         "kubeconfig (KUBERNETES_CREDENTIALS_DIR), user us": ComponentStatus.BAD,
