@@ -21,9 +21,15 @@ class _Validator(URLValidator):
 
 
 class URLFormField(forms.URLField):
-    """The form field."""
+    """The form field. A single word without a scheme is more likely a mistake than a host."""
 
     default_validators = [_Validator()]
+
+    def clean(self, value: Any) -> Any:
+        url = super().clean(value)
+        if url and "://" not in value:
+            URLValidator(message=self.error_messages["invalid"])(url)
+        return url
 
 
 # Django's class is not subscriptable at run time.

@@ -188,4 +188,6 @@ def _take_over(deployment: Deployment, change_request: ChangeRequest, holder: st
             worker=deployment.worker,
             from_worker=previous_worker,
         )
-    return Work(deployment)
+    work = Work(deployment)
+    work.is_resumed = True
+    return work

@@ -85,7 +85,7 @@ def run_deployment(number: int, *, worker: str) -> datetime | None:
 
 def _claim(number: int, worker: str) -> Work | None:
     if _load_unfinished(number):
-        return _claim_checked(number, worker, is_resumed=True)
+        return claim_deployment(number, worker=worker)
     with lock_rendering(number) as is_locked:
         if not is_locked:
             postpone_task(DEPLOY_TASK, number)
@@ -95,13 +95,7 @@ def _claim(number: int, worker: str) -> Work | None:
             return None  # another worker is checking the models, or the request has to wait
         refresh_before_deployment(number, models)
         check_images_before_start(number)
-        return _claim_checked(number, worker, is_resumed=bool(_load_unfinished(number)))
-
-
-def _claim_checked(number: int, worker: str, *, is_resumed: bool) -> Work | None:
-    if work := claim_deployment(number, worker=worker):
-        work.is_resumed = is_resumed
-    return work
+        return claim_deployment(number, worker=worker)
 
 
 @compiled_values

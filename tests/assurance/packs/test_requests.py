@@ -258,11 +258,14 @@ def test_command_writes_pack(world, sealing, tmp_path, capsys):
     assert Event.objects.filter(type="audit.pack_downloaded").exists()
 
 
-def test_command_reports_write_failure(world, sealing, tmp_path):
-    with pytest.raises(CommandError, match="but could not write the file"):
-        call_command(
-            "build_pack", "--output", str(tmp_path / "no" / "x.zip"), "--project", "payments"
-        )
+@pytest.mark.parametrize(
+    ("output", "message", "built"),
+    [("/nonexistent/x.zip", "Cannot write", 0), ("/dev/full", "but could not write the file", 1)],
+)
+def test_command_reports_write_failure(world, sealing, output, message, built):
+    with pytest.raises(CommandError, match=message):
+        call_command("build_pack", "--output", output, "--project", "payments")
+    assert Pack.objects.count() == built
 
 
 @pytest.mark.parametrize(
