@@ -10,6 +10,7 @@ from releases.actions.create_release import create_release
 from releases.models import ChangeRequest
 from tests import factories
 from tests.models_registry.metrics.scenario import comparison_gate, expression_gate, get_risks
+from tests.support.api_clients import create_api_client
 
 pytestmark = pytest.mark.integration
 both_gates = pytest.mark.parametrize("build", [comparison_gate, expression_gate])
@@ -91,6 +92,8 @@ def test_outage_gives_unknown_and_keeps_values_approvals_and_rollbacks(make_team
         "inconclusive",
     )
     assert "latest metrics of credit 4 are unknown" in request.blocking[0]
+    verdict = create_api_client(team.ben).get(f"/api/v1/change-requests/{request.number}/verdict/")
+    assert verdict.json()["decision"] == "pending"  # a pipeline keeps waiting
     assert team.poll(approved).state == "queued"
     assert "unknown_metrics" in get_risks(approved)
     assert team.poll(team.roll_back(first, by=team.ann)).state == "awaiting_approval"
