@@ -14,6 +14,7 @@ _SERVICE_NAME: Final = r"[a-z](?:[a-z0-9_-]{0,61}[a-z0-9])?"
 
 
 class _Validator(URLValidator):
+    # The stubs allow a string for the regex, but Django's is compiled.
     regex = re.compile(
         URLValidator.regex.pattern.replace("|localhost)", f"|{_SERVICE_NAME})"),  # type: ignore[union-attr]
         re.IGNORECASE,

@@ -23,6 +23,7 @@ class _Channel(kombu_redis.Channel):
         """Parse the URL's verification flags, which kombu passes on as a string."""
         parameters: dict[str, Any] = super()._connparams(asynchronous)  # type: ignore[misc]  # not in the stubs
         if flags := parameters.get("ssl_exclude_verify_flags"):
+            # redis-py has no annotations for this function.
             parameters["ssl_exclude_verify_flags"] = parse_ssl_verify_flags(flags)  # type: ignore[no-untyped-call]
         return parameters
 

@@ -24,7 +24,7 @@ class Connection(redis.Connection):
             is_replica = isinstance(error, ReadOnlyError | MasterDownError)
             if not (is_replica or _FAILOVER_CODES.search(str(error))):
                 raise
-            self.disconnect()  # type: ignore[no-untyped-call]
+            self.disconnect()  # type: ignore[no-untyped-call]  # not annotated in redis-py
             raise redis.ConnectionError(f"The server is not the primary: {error}") from error
 
 
