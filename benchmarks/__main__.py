@@ -20,7 +20,7 @@ from pathlib import Path
 
 from benchmarks import report
 from benchmarks.context import BenchmarkContext
-from benchmarks.data import load_cached_dataset, load_dataset
+from benchmarks.data import fill_derived_tables, load_cached_dataset, load_dataset
 from benchmarks.machine import SMALL_DATABASE, Machine, start_database, temporary_machine
 
 _AUDIT_LOG_BENCHMARKS = (
@@ -116,6 +116,7 @@ def _set_up(host: Machine, options: argparse.Namespace, *, serving: bool) -> Ben
         else:
             dataset = load_dataset(host, size, options.projects)
         start_database(host)
+        fill_derived_tables(host)
     ours = small = baseline = 0
     if serving:
         with _report_progress("starting the servers"):

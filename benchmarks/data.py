@@ -84,6 +84,14 @@ def load_cached_dataset(machine: Machine, size: int, projects: int | None, cache
     return Dataset(**json.loads((saved / "dataset.json").read_text()))
 
 
+def fill_derived_tables(machine: Machine) -> None:
+    """Do what the worker does in the background. The data is loaded without running triggers."""
+    for database in (DATABASE, SMALL_DATABASE):
+        machine.manage("rebuild_derived_tables", database=database)
+        with machine.postgres.superuser(database) as superuser:
+            superuser.execute("VACUUM ANALYZE")
+
+
 def _replace_directory(directory: Path, *, source: Path) -> None:
     shutil.rmtree(directory, ignore_errors=True)
     # Unlike shutil, cp keeps the owner, which is another user for PostgreSQL's files under root.

@@ -7,7 +7,7 @@ from django.test import Client
 
 from benchmarks.client import Measurement, Request
 from benchmarks.context import BenchmarkContext
-from benchmarks.data import run_sql
+from benchmarks.data import fill_derived_tables, run_sql
 from benchmarks.machine import DATABASE, SMALL_DATABASE
 from benchmarks.report import Row
 from benchmarks.rounds import format_latency, measure_interleaved
@@ -27,8 +27,7 @@ def load_components(context: BenchmarkContext) -> None:
     for database in (DATABASE, SMALL_DATABASE):
         with psycopg.connect(context.machine.postgres.url("postgres", database)) as superuser:
             run_sql(superuser, "inventory.sql")
-        with context.machine.postgres.superuser(database) as superuser:
-            superuser.execute("VACUUM ANALYZE")
+    fill_derived_tables(context.machine)
     print(
         f"    {context.dataset.projects:,} projects, {ReportComponent.objects.count():,} components"
     )

@@ -12,6 +12,7 @@ from catalog.actions.stop_revoked_token_work import (
     stop_work_from_revoked_tokens,
 )
 from catalog.actions.sync_delegations import sync_all_delegations
+from catalog.derived.maintenance import compare_table, get_derived_tables, refresh_stale_answers
 
 
 @shared_task(name="catalog.expire_memberships", soft_time_limit=300, time_limit=330)
@@ -48,3 +49,16 @@ def sweep_erasures() -> None:
         for erasure_id in confirmed.values_list("pk", flat=True)[:20]:
             erase_user(erasure_id)
         repeat_erasures_after_restore()
+
+
+@shared_task(name="catalog.sweep_derived_tables", soft_time_limit=300)
+def sweep_derived_tables() -> None:
+    """Derive the stale and missing answers, such as all of them after an upgrade."""
+    refresh_stale_answers()
+
+
+@shared_task(name="catalog.compare_derived_tables")
+def compare_derived_tables() -> None:
+    """Report and correct the stored answers that differ from a fresh derivation."""
+    for table in get_derived_tables():
+        compare_table(table)

@@ -129,6 +129,11 @@ app.conf.update(
             "task": "audit.prune",
             "schedule": crontab(hour="3", minute="45"),
         },
+        "derive stale stored answers": {"task": "catalog.sweep_derived_tables", "schedule": 30.0},
+        "compare the stored answers with their sources": {
+            "task": "catalog.compare_derived_tables",
+            "schedule": crontab(hour="4", minute="15"),
+        },
         "expire memberships": {"task": "catalog.expire_memberships", "schedule": 60.0},
         "stop work submitted during token revocation": {
             "task": "catalog.stop_latecomers",

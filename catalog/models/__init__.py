@@ -6,6 +6,7 @@ from catalog.models.commit_list import CommitList
 from catalog.models.config_change import ConfigChange, ConfigChangeState
 from catalog.models.confirmable import Confirmable
 from catalog.models.definition import Definition
+from catalog.models.derived import StaleMark, TableComparison
 from catalog.models.image_check import ImageCheck, ImageCheckResult
 from catalog.models.invitation import Invitation
 from catalog.models.membership import Membership, Role, SyncedTeamMember, Team
@@ -59,7 +60,9 @@ __all__ = [
     "RiskTier",
     "Role",
     "ServiceAccount",
+    "StaleMark",
     "SyncedTeamMember",
+    "TableComparison",
     "Team",
     "Tier",
     "TokenScope",

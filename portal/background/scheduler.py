@@ -35,6 +35,7 @@ QUIET_INTERVALS: Final = {
     "audit.sweep_packs": 60.0,
     "audit.sweep_receipts": 60.0,
     "catalog.sweep_erasures": 60.0,
+    "catalog.sweep_derived_tables": 120.0,
     "signals.sweep": 60.0,
 }
 """Longer intervals while no audit event is recorded. Actions record one when they send a message,
