@@ -8,6 +8,7 @@ from django.db import connection, transaction
 from django.db.models import QuerySet
 
 from catalog.models import StaleMark
+from common.db.snapshot import read_snapshot
 
 Answer = TypeVar("Answer")
 
@@ -69,6 +70,9 @@ class DerivedTable(ABC, Generic[Answer]):
         The derivation starts after the marks were read, so it sees the changes behind them. A change
         that commits later leaves a mark that is not deleted here.
         """
+        with connection.cursor() as cursor:
+            # A suspended process must not keep pages waiting for its locks.
+            cursor.execute("SET LOCAL idle_in_transaction_session_timeout = '60s'")
         locked = self.marks.filter(key__in=keys).order_by("pk").select_for_update()
         if marks := dict(locked.values_list("pk", "key")):
             stale = set(marks.values())
@@ -79,15 +83,11 @@ class DerivedTable(ABC, Generic[Answer]):
         """Return the keys whose answer counts as current, but differs from a fresh derivation."""
         return [key for batch in self.split(self.get_keys()) for key in self._compare(batch)]
 
+    @read_snapshot()
     def _compare(self, keys: Collection[int]) -> set[int]:
-        is_outermost = not connection.in_atomic_block
-        with transaction.atomic():
-            if is_outermost:
-                with connection.cursor() as cursor:
-                    cursor.execute("SET TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY")
-            stored, fresh = self.load(keys), self.derive(keys)
-            different = {key for key in keys if stored.get(key) != fresh.get(key)}
-            return different and different - self.get_stale_keys()
+        stored, fresh = self.load(keys), self.derive(keys)
+        different = {key for key in keys if stored.get(key) != fresh.get(key)}
+        return different and different - self.get_stale_keys()
 
     def split(self, keys: Iterable[int]) -> Iterator[list[int]]:
         """Yield the keys in batches."""
