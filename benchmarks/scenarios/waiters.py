@@ -35,6 +35,8 @@ from tests import factories
 
 _WAITERS, _CROWD_FACTOR, _OPEN_FILES, _SETTLE_SECONDS = 500, 4, 8192, 3
 _MAX_DELAY_SECONDS, _MAX_CROWDED_DELAY_SECONDS, _MAX_SLOWDOWN, _MAX_CORES = 2, 5, 1.5, 0.1
+_MEASURED_SECONDS: Final = 2 * LONG_POLL_SECONDS
+"""Every pipeline renews its poll twice. One of the two renewals also records the token's last use."""
 _MODES: Final = ("approved", "clearance")
 _APPROVALS_PER_SECOND, _PAGES_PER_SECOND = 6, 20
 _POLICY: Final = {
@@ -77,8 +79,8 @@ def measure(context: BenchmarkContext) -> Iterator[Row]:
         exits = _start(jobs, pipelines, port)
         time.sleep(_SETTLE_SECONDS)
         cpu_before = get_cpu_seconds()
-        time.sleep(LONG_POLL_SECONDS)  # every pipeline renews its poll once
-        cores = (get_cpu_seconds() - cpu_before) / LONG_POLL_SECONDS
+        time.sleep(_MEASURED_SECONDS)
+        cores = (get_cpu_seconds() - cpu_before) / _MEASURED_SECONDS
         busy = _measure_pages(traffic, 15 * context.seconds)
         first = _measure_delays(early, exits[:split], port)
         exits += _start(jobs, further, port)

@@ -25,6 +25,7 @@ ingress:
   className: ""
   # The Secret with the certificate. If empty, the controller's default certificate is used.
   tlsSecret: ""
+  # Allow at least 60 seconds for a response, as ingress-nginx does by default. Pipelines wait in long polls.
   annotations: {}
 
 service:

@@ -570,6 +570,18 @@ MAX_ATTEMPTS = 6
 MAX_BACKOFF_SECONDS = 30.0
 RENEW_BEFORE_SECONDS = 180
 """Renew an exchanged API token this many seconds before it expires."""
+MIN_CUT_SECONDS = 1.0
+"""A long poll that fails sooner was not held, so the failure is an outage."""
+LONG_POLL_GRACE_SECONDS = 20.0
+"""How late a busy server may respond to a long poll."""
+
+
+class PollCutError(Exception):
+    """A long poll was open for ``seconds``, and then ended without a response from Gatehouse."""
+
+    def __init__(self, seconds: float) -> None:
+        super().__init__(seconds)
+        self.seconds = seconds
 
 
 class ApiClient:
@@ -656,7 +668,7 @@ class ApiClient:
         body = json.dumps(document).encode()
         return self.request("POST", path, body=body, key=key).json()
 
-    def request(
+    def request(  # noqa: PLR0913 -- independent keyword options
         self,
         method: str,
         path: str,
@@ -667,6 +679,7 @@ class ApiClient:
         etag: str = "",
         anonymous: bool = False,
         is_csv: bool = False,
+        hold: float = 0,
     ) -> HttpResponse:
         """Send a request with retries, and raise ``CommandError`` unless it succeeds.
 
@@ -675,6 +688,8 @@ class ApiClient:
             etag: the ETag of the cached response.
             anonymous: send the request without a token.
             is_csv: expect CSV instead of JSON.
+            hold: the seconds for which the server may hold the request. If a proxy ends such a
+                request, this raises ``PollCutError`` instead of retrying.
         """
         headers = {"Content-Type": content_type} if body is not None else {}
         if method == "POST":
@@ -684,7 +699,7 @@ class ApiClient:
         if not anonymous:
             headers["Authorization"] = f"Bearer {self.wait(self.authenticator.get_token)}"
         response: HttpResponse = self.wait(
-            lambda: self._send_with_retries(method, path, body, headers)
+            lambda: self._send_with_retries(method, path, body, headers, hold)
         )
         is_expected = (
             response.headers.get("content-type", "").startswith("text/csv")
@@ -700,7 +715,7 @@ class ApiClient:
         raise error
 
     def _send_with_retries(
-        self, method: str, path: str, body: bytes | None, headers: Mapping[str, str]
+        self, method: str, path: str, body: bytes | None, headers: Mapping[str, str], hold: float
     ) -> HttpResponse:
         from http.client import HTTPException
 
@@ -709,6 +724,7 @@ class ApiClient:
         for attempt in range(attempts):
             time.sleep(delay)
             delay = float(min(2**attempt, MAX_BACKOFF_SECONDS))
+            sent_at = time.monotonic()
             try:
                 url = f"{self.url}/api/v1/{path}"
                 response = send_http_request(
@@ -717,15 +733,18 @@ class ApiClient:
                     body=body,
                     headers=headers,
                     ca_file=self.ca_file,
-                    timeout=self.timeout,
+                    timeout=max(self.timeout, hold + LONG_POLL_GRACE_SECONDS),
                 )
             except (OSError, HTTPException) as error:
                 if "CERTIFICATE" in str(error):
                     raise CommandError(
                         EXIT_UNKNOWN, f"{error}. Use --ca-file to specify the CA certificate."
                     ) from error
+                raise_if_cut(hold, sent_at)
                 last_error = f"{type(error).__name__}: {error}"
                 continue
+            if is_proxy_error(response):
+                raise_if_cut(hold, sent_at)
             if not is_retryable(response):
                 return response
             last_error = f"HTTP {response.status}"
@@ -769,6 +788,21 @@ def is_retryable(response: HttpResponse) -> bool:
     if response.status == 409:
         return fields.get("code") == "still_in_progress"
     return response.status == 429 or response.status >= 500
+
+
+def is_proxy_error(response: HttpResponse) -> bool:
+    """Return whether a proxy gave up on the server. Most send 504, Heroku 503 and Cloudflare 524."""
+    if response.status < 500 and response.status != 408:
+        return False
+    problem = response.json()
+    return not (isinstance(problem, dict) and "code" in problem)
+
+
+def raise_if_cut(hold: float, sent_at: float) -> None:
+    """Raise ``PollCutError`` if a shorter hold could have avoided the request's failure."""
+    seconds = time.monotonic() - sent_at
+    if min(hold, seconds) > MIN_CUT_SECONDS:
+        raise PollCutError(seconds)
 
 
 def parse_retry_after(header: str | None) -> float:
@@ -2873,8 +2907,10 @@ def upload_report(
 # ── verdicts.py ───────────────────────────────────────────────────────────────────────────────────
 # Waiting for the verdict or clearance of a change request.
 
-LONG_POLL_SECONDS = 25
-"""How long the server keeps a verdict request open."""
+LONG_POLL_SECONDS = 55
+"""How long the server is asked to hold a poll. nginx and AWS load balancers allow 60 seconds."""
+SHORTENED_POLLS = 20
+"""Polls with a shorter hold after one was cut. The cause may have been a crash, not a proxy's limit."""
 MAX_JITTER_SECONDS = 0.5
 """Added to Retry-After at random, so that pipelines that start together drift apart."""
 GATE_RECHECK_SECONDS = 60.0
@@ -2893,13 +2929,13 @@ class VerdictPoller:
         self.path = f"change-requests/{number}/verdict/"
         self.verdict: dict[str, Any] = {}
         self.etag = ""
+        self._short_hold = 0
+        self._short_polls_left = 0
 
     def wait_for_change(self, until: float) -> bool:
         """Poll at least once, and return whether the verdict changed before the monotonic time."""
         while True:
-            wait = min(LONG_POLL_SECONDS, math.ceil(max(until - time.monotonic(), 0)))
-            query = {"wait": str(wait if self.verdict else 0)}
-            response = self.client.request("GET", with_query(self.path, query), etag=self.etag)
+            response = self._poll(until)
             if response.status != 304 and response.json() != self.verdict:
                 self.verdict, self.etag = response.json(), response.headers.get("etag", "")
                 return True
@@ -2909,6 +2945,20 @@ class VerdictPoller:
                 pause += MAX_JITTER_SECONDS * os.urandom(1)[0] / 255
             # The server does not hold requests for a final verdict.
             self.client.pause(remaining if self.verdict["done"] else min(pause, remaining))
+
+    def _poll(self, until: float) -> HttpResponse:
+        """Request the verdict, and repeat the request with a shorter hold if a proxy cuts it."""
+        while True:
+            limit = self._short_hold if self._short_polls_left > 0 else LONG_POLL_SECONDS
+            hold = min(limit, math.ceil(max(until - time.monotonic(), 0))) if self.verdict else 0
+            path = with_query(self.path, {"wait": str(hold)})
+            self._short_polls_left -= 1
+            try:
+                return self.client.request("GET", path, etag=self.etag, hold=hold)
+            except PollCutError as cut:
+                # A limit of 30 seconds gives 25. Halving covers a proxy that tries several servers.
+                self._short_hold = max(1, int(min(cut.seconds * 5 / 6, hold / 2)))
+                self._short_polls_left = SHORTENED_POLLS
 
 
 def wait_for_verdict(client: ApiClient, number: int, args: argparse.Namespace) -> int:

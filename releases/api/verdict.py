@@ -21,7 +21,10 @@ from releases.clearance.queue_order import describe_request_ahead_in_queue
 from releases.evaluation.target_dry_run import describe_outage
 from releases.states import FINAL_STATES, RETRY_HINT, ChangeRequestState
 
-MAX_WAIT_SECONDS: Final = 25.0
+MAX_WAIT_SECONDS: Final = 55.0
+"""nginx and AWS load balancers end a request after 60 seconds without a response."""
+MAX_THREAD_WAIT_SECONDS: Final = 25.0
+"""The limit for a long poll that occupies a thread. A stopping gunicorn waits 30 seconds for it."""
 DRY_RUN_WAIT_SECONDS: Final = 5.0
 """How long an approval waits for the target's dry run to finish."""
 POLL_INTERVAL_SECONDS: Final = 0.5
@@ -142,7 +145,7 @@ def poll_verdict(
     if not _long_poll_slots.acquire(blocking=False):
         return verdict, False
     try:
-        deadline = time.monotonic() + wait
+        deadline = time.monotonic() + min(wait, MAX_THREAD_WAIT_SECONDS)
         while (remaining := deadline - time.monotonic()) > 0:
             time.sleep(min(POLL_INTERVAL_SECONDS, remaining))
             check_access()

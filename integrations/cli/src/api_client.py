@@ -31,6 +31,18 @@ MAX_ATTEMPTS = 6
 MAX_BACKOFF_SECONDS = 30.0
 RENEW_BEFORE_SECONDS = 180
 """Renew an exchanged API token this many seconds before it expires."""
+MIN_CUT_SECONDS = 1.0
+"""A long poll that fails sooner was not held, so the failure is an outage."""
+LONG_POLL_GRACE_SECONDS = 20.0
+"""How late a busy server may respond to a long poll."""
+
+
+class PollCutError(Exception):
+    """A long poll was open for ``seconds``, and then ended without a response from Gatehouse."""
+
+    def __init__(self, seconds: float) -> None:
+        super().__init__(seconds)
+        self.seconds = seconds
 
 
 class ApiClient:
@@ -117,7 +129,7 @@ class ApiClient:
         body = json.dumps(document).encode()
         return self.request("POST", path, body=body, key=key).json()
 
-    def request(
+    def request(  # noqa: PLR0913 -- independent keyword options
         self,
         method: str,
         path: str,
@@ -128,6 +140,7 @@ class ApiClient:
         etag: str = "",
         anonymous: bool = False,
         is_csv: bool = False,
+        hold: float = 0,
     ) -> HttpResponse:
         """Send a request with retries, and raise ``CommandError`` unless it succeeds.
 
@@ -136,6 +149,8 @@ class ApiClient:
             etag: the ETag of the cached response.
             anonymous: send the request without a token.
             is_csv: expect CSV instead of JSON.
+            hold: the seconds for which the server may hold the request. If a proxy ends such a
+                request, this raises ``PollCutError`` instead of retrying.
         """
         headers = {"Content-Type": content_type} if body is not None else {}
         if method == "POST":
@@ -145,7 +160,7 @@ class ApiClient:
         if not anonymous:
             headers["Authorization"] = f"Bearer {self.wait(self.authenticator.get_token)}"
         response: HttpResponse = self.wait(
-            lambda: self._send_with_retries(method, path, body, headers)
+            lambda: self._send_with_retries(method, path, body, headers, hold)
         )
         is_expected = (
             response.headers.get("content-type", "").startswith("text/csv")
@@ -161,7 +176,7 @@ class ApiClient:
         raise error
 
     def _send_with_retries(
-        self, method: str, path: str, body: bytes | None, headers: Mapping[str, str]
+        self, method: str, path: str, body: bytes | None, headers: Mapping[str, str], hold: float
     ) -> HttpResponse:
         from http.client import HTTPException
 
@@ -170,6 +185,7 @@ class ApiClient:
         for attempt in range(attempts):
             time.sleep(delay)
             delay = float(min(2**attempt, MAX_BACKOFF_SECONDS))
+            sent_at = time.monotonic()
             try:
                 url = f"{self.url}/api/v1/{path}"
                 response = send_http_request(
@@ -178,15 +194,18 @@ class ApiClient:
                     body=body,
                     headers=headers,
                     ca_file=self.ca_file,
-                    timeout=self.timeout,
+                    timeout=max(self.timeout, hold + LONG_POLL_GRACE_SECONDS),
                 )
             except (OSError, HTTPException) as error:
                 if "CERTIFICATE" in str(error):
                     raise CommandError(
                         EXIT_UNKNOWN, f"{error}. Use --ca-file to specify the CA certificate."
                     ) from error
+                raise_if_cut(hold, sent_at)
                 last_error = f"{type(error).__name__}: {error}"
                 continue
+            if is_proxy_error(response):
+                raise_if_cut(hold, sent_at)
             if not is_retryable(response):
                 return response
             last_error = f"HTTP {response.status}"
@@ -230,6 +249,21 @@ def is_retryable(response: HttpResponse) -> bool:
     if response.status == 409:
         return fields.get("code") == "still_in_progress"
     return response.status == 429 or response.status >= 500
+
+
+def is_proxy_error(response: HttpResponse) -> bool:
+    """Return whether a proxy gave up on the server. Most send 504, Heroku 503 and Cloudflare 524."""
+    if response.status < 500 and response.status != 408:
+        return False
+    problem = response.json()
+    return not (isinstance(problem, dict) and "code" in problem)
+
+
+def raise_if_cut(hold: float, sent_at: float) -> None:
+    """Raise ``PollCutError`` if a shorter hold could have avoided the request's failure."""
+    seconds = time.monotonic() - sent_at
+    if min(hold, seconds) > MIN_CUT_SECONDS:
+        raise PollCutError(seconds)
 
 
 def parse_retry_after(header: str | None) -> float:

@@ -8,7 +8,7 @@ import os
 import time
 from typing import TYPE_CHECKING, Any
 
-from integrations.cli.src.api_client import ApiClient, parse_retry_after, with_query
+from integrations.cli.src.api_client import ApiClient, PollCutError, parse_retry_after, with_query
 from integrations.cli.src.artifacts import get_build_version
 from integrations.cli.src.ci import get_run_id
 from integrations.cli.src.errors import (
@@ -18,13 +18,16 @@ from integrations.cli.src.errors import (
 )
 from integrations.cli.src.git import get_checked_out_commit
 from integrations.cli.src.output import Console
+from integrations.cli.src.transport import HttpResponse
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
 
-LONG_POLL_SECONDS = 25
-"""How long the server keeps a verdict request open."""
+LONG_POLL_SECONDS = 55
+"""How long the server is asked to hold a poll. nginx and AWS load balancers allow 60 seconds."""
+SHORTENED_POLLS = 20
+"""Polls with a shorter hold after one was cut. The cause may have been a crash, not a proxy's limit."""
 MAX_JITTER_SECONDS = 0.5
 """Added to Retry-After at random, so that pipelines that start together drift apart."""
 GATE_RECHECK_SECONDS = 60.0
@@ -43,13 +46,13 @@ class VerdictPoller:
         self.path = f"change-requests/{number}/verdict/"
         self.verdict: dict[str, Any] = {}
         self.etag = ""
+        self._short_hold = 0
+        self._short_polls_left = 0
 
     def wait_for_change(self, until: float) -> bool:
         """Poll at least once, and return whether the verdict changed before the monotonic time."""
         while True:
-            wait = min(LONG_POLL_SECONDS, math.ceil(max(until - time.monotonic(), 0)))
-            query = {"wait": str(wait if self.verdict else 0)}
-            response = self.client.request("GET", with_query(self.path, query), etag=self.etag)
+            response = self._poll(until)
             if response.status != 304 and response.json() != self.verdict:
                 self.verdict, self.etag = response.json(), response.headers.get("etag", "")
                 return True
@@ -59,6 +62,20 @@ class VerdictPoller:
                 pause += MAX_JITTER_SECONDS * os.urandom(1)[0] / 255
             # The server does not hold requests for a final verdict.
             self.client.pause(remaining if self.verdict["done"] else min(pause, remaining))
+
+    def _poll(self, until: float) -> HttpResponse:
+        """Request the verdict, and repeat the request with a shorter hold if a proxy cuts it."""
+        while True:
+            limit = self._short_hold if self._short_polls_left > 0 else LONG_POLL_SECONDS
+            hold = min(limit, math.ceil(max(until - time.monotonic(), 0))) if self.verdict else 0
+            path = with_query(self.path, {"wait": str(hold)})
+            self._short_polls_left -= 1
+            try:
+                return self.client.request("GET", path, etag=self.etag, hold=hold)
+            except PollCutError as cut:
+                # A limit of 30 seconds gives 25. Halving covers a proxy that tries several servers.
+                self._short_hold = max(1, int(min(cut.seconds * 5 / 6, hold / 2)))
+                self._short_polls_left = SHORTENED_POLLS
 
 
 def wait_for_verdict(client: ApiClient, number: int, args: argparse.Namespace) -> int:

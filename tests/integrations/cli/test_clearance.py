@@ -72,7 +72,7 @@ def test_wait_for_clearance_prints_why_the_request_was_rejected(run, world, chec
 
 @pytest.fixture
 def served():
-    """A queue of the requests that the live server receives, as `gate` or `verdict?wait=25`."""
+    """A queue of the requests that the live server receives, as `gate` or `verdict?wait=55`."""
     requests = Queue()
 
     def note(environ, **_):
@@ -93,7 +93,7 @@ def test_wait_for_clearance_holds_a_verdict_request_between_gate_calls(run, worl
         waiting = pool.submit(run, "wait", "--for", "clearance", **GITLAB)
         while served.get(timeout=60) != "gate":
             pass
-        assert [served.get(timeout=60) for _ in range(2)] == ["verdict?wait=0", "verdict?wait=25"]
+        assert [served.get(timeout=60) for _ in range(2)] == ["verdict?wait=0", "verdict?wait=55"]
         for name in ("priya", "sofia"):
             digest = request.statement.digest
             approve(request.pk, statement_digest=digest, by=factories.person(name))

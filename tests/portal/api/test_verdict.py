@@ -126,6 +126,7 @@ def test_long_poll_releases_its_slot(world, ready, monkeypatch):
 @pytest.mark.django_db(transaction=True)
 def test_long_poll_returns_when_verdict_changes(world, monkeypatch):
     monkeypatch.setattr(change_requests, "MAX_WAIT_SECONDS", 3600)
+    monkeypatch.setattr(verdicts, "MAX_THREAD_WAIT_SECONDS", 3600)
     world.policy()
     ready = world.request()
     priya, verdicts_received = world.as_("priya"), []
