@@ -4,6 +4,7 @@ from collections.abc import Callable
 
 from django.db.models import Exists
 
+from catalog.derived.maintenance import DERIVED_TABLES
 from catalog.models import Environment
 from catalog.protection.overlaps import DESTINATION_SOURCE, DestinationSource
 from models_registry.display.sections import VERSION_SECTIONS, SectionProvider
@@ -23,6 +24,8 @@ from releases.hooks import (
     ObstacleFinder,
     TargetDescriber,
 )
+
+DERIVED_TABLES.append("deployments.inventory.table:INVENTORY")
 
 
 @STATEMENT_TARGET.register

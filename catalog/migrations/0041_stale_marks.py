@@ -4,7 +4,6 @@ from django.db import migrations, models
 
 
 class Migration(migrations.Migration):
-
     dependencies = [
         ("catalog", "0040_config_change_review"),
     ]
@@ -21,7 +20,12 @@ class Migration(migrations.Migration):
         migrations.CreateModel(
             name="StaleMark",
             fields=[
-                ("id", models.BigAutoField(auto_created=True, primary_key=True, serialize=False, verbose_name="ID")),
+                (
+                    "id",
+                    models.BigAutoField(
+                        auto_created=True, primary_key=True, serialize=False, verbose_name="ID"
+                    ),
+                ),
                 ("table_name", models.CharField(max_length=40)),
                 ("key", models.BigIntegerField()),
             ],

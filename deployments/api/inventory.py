@@ -16,8 +16,9 @@ from deployments.api.inventory_serializers import InventorySerializer
 from deployments.inventory.details import Match, describe_matches
 from deployments.inventory.findings import get_waiver_state
 from deployments.inventory.query_form import MISSING_QUERY_MESSAGE, InventoryQueryForm
-from deployments.inventory.running import RunningArtifact, get_running_artifacts
-from deployments.inventory.search import search_inventory
+from deployments.inventory.running import RunningArtifact
+from deployments.inventory.scope import open_inventory
+from deployments.inventory.search import SearchResult, search_inventory
 
 DEFAULT_PAGE_SIZE: Final = 200
 MAX_PAGE_SIZE: Final = 1000
@@ -73,12 +74,14 @@ class InventoryView(BaseApiView):
         fields = form.cleaned_data
         if fields["query"] is None:
             raise InvalidInput.for_field("vulnerability", MISSING_QUERY_MESSAGE)
-        running = get_running_artifacts(self.caller, tier=fields["tier"], project=fields["project"])
-        result = search_inventory(fields["query"], running, self.caller)
-        page, size = paging.validated_data["page"], paging.validated_data["page_size"]
-        shown = slice((page - 1) * size, page * size)
+        with open_inventory(self.caller, tier=fields["tier"], project=fields["project"]) as scope:
+            result = search_inventory(fields["query"], scope)
+            return self._build_page(result, **paging.validated_data)
+
+    def _build_page(self, result: SearchResult, page: int, page_size: int) -> Response:
+        shown = slice((page - 1) * page_size, page * page_size)
         has_next = shown.stop < max(len(result.matches), len(result.unknown), len(result.not_found))
-        url = build_public_url(request)
+        url = build_public_url(self.request)
         return Response(
             {
                 "next": replace_query_param(url, "page", page + 1) if has_next else None,
@@ -100,7 +103,7 @@ class InventoryView(BaseApiView):
                         "reason": unknown.reason,
                         "codes": sorted({doubt.code for doubt in unknown.doubts}),
                     }
-                    for unknown in result.unknown[shown]
+                    for unknown in map(result.explain_unknown, result.unknown[shown])
                 ],
                 "not_found": list(map(_format_artifact, result.not_found[shown])),
             }

@@ -27,22 +27,6 @@ REINDEXING_MESSAGE: Final = (
 _USABLE_OUTCOMES: Final = frozenset({EvidenceOutcome.PASS.value, EvidenceOutcome.FAIL.value})
 
 
-def is_fully_covered(item: RunningArtifact, kind: str) -> bool:
-    """A quick test for the usual case, in which none of the ``find_`` functions returns a doubt."""
-    has_kind = False
-    for report in item.reports:
-        if (
-            not report.is_complete
-            or report.outcome not in _USABLE_OUTCOMES
-            or report.valid_until is not None
-            or report.has_only_cves is not None
-            or "/" in report.name
-        ):
-            return False
-        has_kind = has_kind or report.kind == kind
-    return has_kind
-
-
 def find_gaps(item: RunningArtifact, kind: str, now: datetime) -> list[Doubt]:
     """Return what is missing or unusable among the artifact's reports of one kind."""
     if item.version_id is None:

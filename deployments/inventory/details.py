@@ -6,6 +6,7 @@ from datetime import datetime
 from typing import Final
 
 from catalog.models.quarantine import build_quarantines_sql
+from common.db.arrays import is_in
 from common.db.raw_sql import fetch_rows
 from deployments.inventory.coverage import SCAN
 from deployments.inventory.findings import (
@@ -131,10 +132,10 @@ class Match:
 def describe_matches(result: SearchResult, running: Sequence[RunningArtifact]) -> list[Match]:
     """Return the details of some of the result's matches. Runs at most four queries."""
     if result.aliases:
-        findings = load_findings(running, "vulnerability_id", result.aliases.rows)
+        findings = load_findings(running, is_in("vulnerability", result.aliases.rows))
     else:
         packages = {match.package_id for matches in result.by_report.values() for match in matches}
-        findings = load_findings(running, "package_id", packages)
+        findings = load_findings(running, is_in("package", packages))
     statements, waivers = load_statements(running), load_waivers(running)
     matches = _load_history(running)
     for match in matches:

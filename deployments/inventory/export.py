@@ -17,11 +17,11 @@ CSV_COLUMNS: Final = (
 
 def iter_csv_rows(result: SearchResult) -> Iterator[Sequence[Any]]:
     """Yield a row for each matching package, each unknown artifact and each artifact without a match."""
-    for match in describe_matches(result, result.matches):
+    for match in describe_matches(result, result.matches[:]):
         yield from _iter_match_rows(match)
-    for unknown in result.unknown:
+    for unknown in map(result.explain_unknown, result.unknown[:]):
         yield _build_row("unknown", unknown.item, unknown.reason)
-    for item in result.not_found:
+    for item in result.not_found[:]:
         yield _build_row("not_found", item)
 
 

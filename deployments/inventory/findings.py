@@ -4,16 +4,16 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Final, NamedTuple
 
-from django.db.models import Exists, OuterRef, Q, QuerySet
+from django.db.models import Exists, Func, OuterRef, Q, QuerySet
 from django.utils import timezone
 
+from common.db.arrays import is_in
 from common.db.compiled_query import compiled_query
-from common.db.raw_sql import fetch_with_custom_plan
-from deployments.inventory.running import RunningArtifact, format_ids
+from deployments.inventory.running import RunningArtifact
 from releases.gates.gate import GateItem
 from releases.gates.vex import find_applicable_statements, find_suppressing_statement
 from releases.gates.violations import UNLISTED_FINDINGS_MARKER
-from releases.models import Evidence, GateResult, Waiver
+from releases.models import Evidence, GateResult, ReportFinding, Waiver
 from report_formats.facts.severity import SEVERITIES
 from report_formats.outcomes import EvidenceOutcome
 from report_formats.port import Facts
@@ -21,19 +21,16 @@ from report_formats.readers.vulnerabilities.base import UNKNOWN_SEVERITY
 
 SEVERITY_ORDER: Final = (*SEVERITIES, UNKNOWN_SEVERITY)
 
-_FINDINGS_SQL: Final = """
-SELECT f.id, f.evidence_id, f.package_id, f.version, v.name, v.reported_id, v.identifiers, f.severity,
-    f.reported_name, f.purl, f.fixed_in, f.is_exploited, f.is_ignored
-FROM releases_reportfinding f JOIN releases_vulnerability v ON v.id = f.vulnerability_id
-WHERE f.evidence_id = ANY(%s::bigint[]) AND {condition}
-ORDER BY v.name, f.id
-"""
+_FINDING_FIELDS: Final = (
+    "evidence", "package", "version", "vulnerability__name", "vulnerability__reported_id",
+    "vulnerability__identifiers", "severity", "reported_name", "purl", "fixed_in", "is_exploited",
+    "is_ignored",
+)  # fmt: skip
 
 
 class IndexedFinding(NamedTuple):
     """A ``ReportFinding`` with its vulnerability."""
 
-    id: int
     report_id: int
     package_id: int
     version: str
@@ -49,26 +46,14 @@ class IndexedFinding(NamedTuple):
 
 
 def load_findings(
-    running: Iterable[RunningArtifact], column: str, ids: Iterable[int]
+    running: Iterable[RunningArtifact], *conditions: Func
 ) -> Mapping[int, Sequence[IndexedFinding]]:
-    """Return, by report, the findings whose ``package_id`` or ``vulnerability_id`` is listed. One query."""
-    return _load(running, f"f.{column} = ANY(%s::bigint[])", format_ids(ids))
-
-
-def load_critical_findings(
-    running: Iterable[RunningArtifact],
-) -> Mapping[int, Sequence[IndexedFinding]]:
-    """Return the critical findings by report. One query."""
-    return _load(running, "f.severity = %s", "critical")
-
-
-def _load(
-    running: Iterable[RunningArtifact], condition: str, value: str
-) -> Mapping[int, Sequence[IndexedFinding]]:
-    reports = format_ids(report.id for item in running for report in item.reports)
+    """Return the findings of the artifacts' reports, by report. Runs one query."""
+    reports = is_in("evidence", (report.id for item in running for report in item.reports))
+    rows = ReportFinding.objects.filter(reports, *conditions).order_by("vulnerability__name", "pk")
     findings = defaultdict(list)
-    for row in fetch_with_custom_plan(_FINDINGS_SQL.format(condition=condition), [reports, value]):
-        findings[row[1]].append(IndexedFinding._make(row))
+    for row in rows.values_list(*_FINDING_FIELDS):
+        findings[row[0]].append(IndexedFinding._make(row))
     return findings
 
 

@@ -1,4 +1,4 @@
-"""Find a package or vulnerability in the index rows of given reports."""
+"""Find a package or vulnerability in the index rows of the reports of running artifacts."""
 
 import re
 from collections.abc import Iterable, Sequence
@@ -6,47 +6,22 @@ from functools import reduce
 from operator import or_
 from typing import Final, NamedTuple
 
-from django.db import transaction
-from django.db.models import BooleanField, ExpressionWrapper, Q
+from django.contrib.postgres.aggregates import ArrayAgg
+from django.contrib.postgres.search import TrigramWordSimilarity
+from django.db import connection
+from django.db.models import BooleanField, Exists, ExpressionWrapper, F, Max, OuterRef, Q, Value
+from django.db.models.functions import Greatest, Length
 
 from catalog.errors import InvalidInput
 from catalog.models import User
-from common.db.raw_sql import fetch_with_custom_plan
+from common.db.arrays import is_in
 from deployments.inventory.query import PackageQuery
-from deployments.inventory.running import format_ids
-from releases.models import Package, Vulnerability
+from deployments.inventory.scope import InventoryScope
+from releases.models import Package, ReportComponent, ReportFinding, Vulnerability
 
 MAX_PACKAGE_VERSIONS: Final = 2000
 MAX_SIMILAR_PACKAGES: Final = 5
-
-_FINDINGS_SQL: Final = """
-SELECT p.id, p.ecosystem, p.name, entry.version, array_agg(entry.evidence_id)
-FROM releases_reportfinding entry JOIN releases_package p ON p.id = entry.package_id
-WHERE entry.evidence_id = ANY(%s::bigint[]) AND entry.vulnerability_id = ANY(%s::bigint[])
-GROUP BY p.id, entry.version ORDER BY p.name, entry.version
-"""
-_COMPONENTS_SQL: Final = """
-SELECT p.id, p.ecosystem, p.name,
-    CASE WHEN installed_package_id IS NULL THEN version ELSE installed_version END,
-    reports, distribution, matched.name, version, matched.id
-FROM (
-    SELECT package_id, version, distribution, installed_package_id, installed_version,
-        array_agg(evidence_id) AS reports
-    FROM releases_reportcomponent WHERE evidence_id = ANY(%s::bigint[]) AND package_id = ANY(%s::bigint[])
-    GROUP BY 1, 2, 3, 4, 5
-) entry
-JOIN releases_package matched ON matched.id = package_id
-JOIN releases_package p ON p.id = coalesce(installed_package_id, package_id)
-ORDER BY p.name, 4, installed_package_id NULLS FIRST
-"""
-_SIMILAR_SQL: Final = """
-SELECT name FROM releases_package p, unnest(%s::text[]) AS term
-WHERE term <%% key AND (
-    SELECT true FROM releases_reportcomponent
-    WHERE package_id = p.id AND evidence_id = ANY(%s::bigint[]) LIMIT 1
-)
-GROUP BY name ORDER BY max(word_similarity(term, key)) DESC, length(name), name LIMIT %s
-"""
+MIN_SIMILARITY: Final = "0.4"
 
 
 class PackageMatch(NamedTuple):
@@ -104,14 +79,18 @@ def resolve_aliases(wanted: Sequence[str], user: User) -> Aliases:
     return Aliases(sorted(identifiers), list(rows.values_list("pk", flat=True)), covers_advisories)
 
 
-def match_vulnerability(aliases: Aliases, reports: Iterable[int]) -> list[PackageMatch]:
+def match_vulnerability(aliases: Aliases, scope: InventoryScope) -> list[PackageMatch]:
     """Return the package versions in which the reports found the vulnerability. Runs one query."""
-    rows = fetch_with_custom_plan(_FINDINGS_SQL, [format_ids(reports), format_ids(aliases.rows)])
+    findings = ReportFinding.objects.filter(
+        _is_running(scope), is_in("vulnerability", aliases.rows)
+    )
+    rows = findings.values_list("package", "package__ecosystem", "package__name", "version")
+    rows = rows.annotate(reports=ArrayAgg("evidence")).order_by("package__name", "version")
     return [PackageMatch(*row) for row in rows]
 
 
-def match_packages(queries: Sequence[PackageQuery], reports: Iterable[int]) -> PackageMatches:
-    """Return the matching package versions, including those that cannot be compared. Runs two queries.
+def match_packages(queries: Sequence[PackageQuery], scope: InventoryScope) -> PackageMatches:
+    """Return the matching package versions, including those that cannot be compared. Runs three queries.
 
     Raises:
         InvalidInput: too many package versions match.
@@ -121,10 +100,10 @@ def match_packages(queries: Sequence[PackageQuery], reports: Iterable[int]) -> P
         "pk", *(ExpressionWrapper(condition, BooleanField()) for condition in conditions)
     )
     named_by = {pk: flags for pk, *flags in packages}
-    rows = fetch_with_custom_plan(_COMPONENTS_SQL, [format_ids(reports), format_ids(named_by)])
+    rows = _load_components(named_by, scope)
     result = PackageMatches([], [], [])
     for position, query in enumerate(queries):
-        named = [PackageMatch(*row) for *row, pk in rows if named_by[pk][position]]
+        named = [match for pk, match in rows if named_by[pk][position]]
         if len({(match.package_id, match.version) for match in named}) > MAX_PACKAGE_VERSIONS:
             raise InvalidInput.for_field(
                 "package",
@@ -142,17 +121,48 @@ def match_packages(queries: Sequence[PackageQuery], reports: Iterable[int]) -> P
     return result
 
 
-def find_similar_packages(queries: Sequence[PackageQuery], reports: Iterable[int]) -> list[str]:
+def find_similar_packages(queries: Sequence[PackageQuery], scope: InventoryScope) -> list[str]:
     """Return the most similar names that the reports list. Runs two queries."""
     terms = [Package.build_key(query.name).strip("*/").rpartition("/")[2] for query in queries]
-    with transaction.atomic():
-        fetch_with_custom_plan(
-            "SELECT set_config('pg_trgm.word_similarity_threshold', '0.4', true)", []
+    with connection.cursor() as cursor:
+        cursor.execute("SET LOCAL pg_trgm.word_similarity_threshold = %s", [MIN_SIMILARITY])
+    listed = ReportComponent.objects.filter(_is_running(scope), package=OuterRef("pk"))
+    similar = Package.objects.filter(
+        reduce(or_, (Q(key__trigram_word_similar=term) for term in terms)), Exists(listed)
+    )
+    similarity = Greatest(Value(0.0), *(TrigramWordSimilarity(term, "key") for term in terms))
+    ranked = similar.values("name").annotate(similarity=Max(similarity))
+    ranked = ranked.order_by("-similarity", Length("name"), "name")
+    return [row["name"] for row in ranked[:MAX_SIMILAR_PACKAGES]]
+
+
+def _is_running(scope: InventoryScope) -> Q:
+    return Q(evidence__in=scope.reports.values("evidence_id"))
+
+
+def _load_components(
+    packages: Iterable[int], scope: InventoryScope
+) -> list[tuple[int, PackageMatch]]:
+    """Return the installed packages that have one of the names, each with the ID of that name."""
+    components = ReportComponent.objects.filter(_is_running(scope), is_in("package", packages))
+    rows = (
+        components.values_list(
+            "package", "version", "distribution", "installed_package", "installed_version"
         )
-        rows = fetch_with_custom_plan(
-            _SIMILAR_SQL, [terms, format_ids(reports), MAX_SIMILAR_PACKAGES]
+        .annotate(reports=ArrayAgg("evidence"))
+        .order_by(F("installed_package").asc(nulls_first=True))
+    )
+    named = Package.objects.filter(is_in("pk", (pk for row in rows for pk in (row[0], row[3]))))
+    names = {pk: rest for pk, *rest in named.values_list("pk", "ecosystem", "name")}
+    matches = []
+    for pk, version, distribution, installed, installed_version, reports in rows:
+        own, own_version = (pk, version) if installed is None else (installed, installed_version)
+        ecosystem, name = names[own]
+        match = PackageMatch(
+            own, ecosystem, name, own_version, reports, distribution, names[pk][1], version
         )
-    return [name for (name,) in rows]
+        matches.append((pk, match))
+    return sorted(matches, key=lambda row: (row[1].name, row[1].version))
 
 
 def _is_in_range(match: PackageMatch, query: PackageQuery) -> bool | None:

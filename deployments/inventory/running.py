@@ -1,49 +1,33 @@
-"""Everything that runs, or may run, in the environments that a user can see, with its current reports."""
+"""Everything that runs, or may run, in environments, with its current reports."""
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from dataclasses import fields as get_fields
 from datetime import datetime
 from itertools import groupby
 from operator import itemgetter
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, Self
 
 import orjson
-from django.utils import timezone
 
-from catalog.models import Tier, User
-from catalog.models.visibility import build_visible_project_ids_sql, get_visibility_parameters
+from catalog.models import Environment
+from common.db.arrays import format_ids
 from common.db.raw_sql import fetch_rows
 from deployments.live_state.deployed_versions import (
     LEFT_UNKNOWN_STATE_SQL,
     UnknownDeploymentState,
 )
 from deployments.models import UNFINISHED, DeploymentState
-from deployments.observation.display import NO_WATCHER_MESSAGE, NOT_OBSERVED_YET_MESSAGE
-from deployments.observation.polling import MAX_READING_AGE, STALE_READING_MESSAGE, get_polled_kinds
+from deployments.models.inventory import Observation
+from deployments.observation.display import NOT_OBSERVED_YET_MESSAGE
+from deployments.observation.polling import get_polled_kinds
 from releases.models.inventory import INDEX_FORMAT, INDEXED_KINDS
 
 # The subqueries with OFFSET 0 keep each lookup on its index, so that history does not slow it.
-_ENVIRONMENTS_SQL: Final = f"""
-SELECT e.id, p.id, p.slug, e.name, e.tier,
-    CASE WHEN t.cluster_id IS NOT NULL OR t.executor = ANY(%(polled)s) THEN coalesce(
-    (SELECT CASE WHEN NOT s.is_known THEN s.why_not
-                 WHEN t.executor = ANY(%(polled)s)
-                     THEN CASE WHEN t.polled_at > %(polled_after)s THEN '' ELSE %(stale)s END
-                 WHEN EXISTS (SELECT FROM deployments_watcher WHERE lease_until > statement_timestamp())
-                     THEN ''
-                 ELSE %(no_watcher)s END
-     FROM deployments_snapshot s WHERE s.environment_id = e.id ORDER BY s.seen_at DESC, s.id DESC LIMIT 1),
-    %(not_observed)s) END
-FROM catalog_environment e
-JOIN catalog_project p ON p.id = e.project_id
-LEFT JOIN deployments_target t ON t.environment_id = e.id
-WHERE e.retired_at IS NULL AND %(tier)s IN ('', e.tier) AND %(project)s IN ('', p.slug)
-    AND (%(sees_everything)s OR p.id IN ({build_visible_project_ids_sql()}))
-ORDER BY array_position(%(tiers)s::text[], e.tier::text) DESC, p.slug, e.position
-"""  # noqa: S608 -- composed of constants
-
-ATTEMPTS_SQL: Final = f"""
+_ITEMS_SQL: Final = f"""
+SELECT environment_id, item.* FROM unnest(%(environments)s::bigint[]) AS env (environment_id)
+CROSS JOIN LATERAL (
     SELECT a.name, v.id, v.version, v.digest, bad.id, cr.number, cr.release_id,
         coalesce(bad.finished_at, bad.started_at), bad.state
     FROM deployments_deployment bad
@@ -60,10 +44,7 @@ ATTEMPTS_SQL: Final = f"""
             WHERE s.deployment_id = bad.id AND s.verb = 'verify'
         ), true))
     OFFSET 0
-"""  # noqa: S608 -- composed of constants
-_ITEMS_SQL: Final = f"""
-SELECT environment_id, item.* FROM unnest(%(environments)s::bigint[]) AS env (environment_id)
-CROSS JOIN LATERAL ({ATTEMPTS_SQL}) AS item (name, id, version, digest, deployment)
+) AS item (name, id, version, digest, deployment)
 ORDER BY environment_id, name, deployment DESC
 """  # noqa: S608 -- composed of constants
 
@@ -131,8 +112,6 @@ class Location(NamedTuple):
     project: str
     name: str
     tier: str
-    why_unobserved: str | None
-    """Empty if the live state is known, and None if the target is neither watched nor polled."""
 
 
 class Report(NamedTuple):
@@ -175,6 +154,34 @@ class RunningArtifact:
     doubts: tuple[Doubt, ...] = ()
     """Why something else may be running."""
     reports: Sequence[Report] = ()
+    observation: str = ""
+    """The ``Observation`` that confirmed it, if any."""
+
+    @classmethod
+    def from_fields(cls, location: Location, fields: Mapping[str, Any]) -> Self:
+        """Return the artifact of an ``InventoryEntry``."""
+        item = cls(location, *(fields[name] for name in STORED_FIELDS))
+        item.doubts = tuple(map(Doubt._make, fields["doubts"]))
+        item.reports = [
+            Report(
+                pk,
+                kind,
+                name,
+                named_by,
+                datetime.fromisoformat(added),
+                until and datetime.fromisoformat(until),
+                *rest,
+            )
+            for pk, kind, name, named_by, added, until, *rest in fields["reports"]
+        ]
+        return item
+
+    def to_fields(self) -> dict[str, Any]:
+        """Return the fields of its ``InventoryEntry``."""
+        return {name: getattr(self, name) for name in STORED_FIELDS} | {
+            "doubts": list(map(list, self.doubts)),
+            "reports": orjson.loads(orjson.dumps(list(map(list, self.reports)))),
+        }
 
     @property
     def scanned_at(self) -> datetime | None:
@@ -194,35 +201,28 @@ class RunningArtifact:
         return newest
 
 
-def get_running_artifacts(
-    user: User, *, tier: str = "", project: str = ""
-) -> list[RunningArtifact]:
-    """Return what runs in the user's projects, production first. Runs four queries."""
-    parameters = {
-        **get_visibility_parameters(user),
-        "tier": tier,
-        "project": project,
-        "tiers": Tier.values,
-        "no_watcher": NO_WATCHER_MESSAGE,
-        "not_observed": NOT_OBSERVED_YET_MESSAGE,
-        "polled": get_polled_kinds(),
-        "polled_after": timezone.now() - MAX_READING_AGE,
-        "stale": STALE_READING_MESSAGE,
-    }
-    rows = fetch_rows(_ENVIRONMENTS_SQL, parameters, binary=True)
-    return get_artifacts_in(list(map(Location._make, rows)))
+STORED_FIELDS: Final = tuple(field.name for field in get_fields(RunningArtifact)[1:])
 
 
-def get_artifacts_in(locations: Sequence[Location]) -> list[RunningArtifact]:
-    """Return what runs in the environments. Runs three queries."""
-    environments = {"environments": format_ids(location.id for location in locations)}
-    items = _group(fetch_rows(_ITEMS_SQL, environments, binary=True))
-    drift = _group(fetch_rows(_DRIFT_SQL, environments))
+def doubt_live_state(reason: str) -> Doubt:
+    """Return the doubt about an environment that is not being observed."""
+    return Doubt("live_state_unknown", f"Live state unknown: {reason}")
+
+
+def get_artifacts_in(environments: Sequence[Environment]) -> list[RunningArtifact]:
+    """Return what runs in environments from ``with_live_status``. Runs three queries."""
+    parameters = {"environments": format_ids(environment.pk for environment in environments)}
+    items = _group(fetch_rows(_ITEMS_SQL, parameters, binary=True))
+    drift = _group(fetch_rows(_DRIFT_SQL, parameters))
     running: list[RunningArtifact] = []
-    for location in locations:
-        deployed = _iter_deployed(location, items.get(location.id, ()))
-        findings = drift.get(location.id)
-        running += _apply_drift(location, list(deployed), findings) if findings else deployed
+    for environment in environments:
+        project = environment.project
+        location = Location(
+            environment.pk, project.pk, project.slug, environment.name, environment.tier
+        )
+        deployed = list(_iter_deployed(location, items.get(location.id, ())))
+        _apply_snapshot(environment, deployed)
+        running += _apply_drift(location, deployed, drift.get(location.id, ()))
     _attach_reports(running)
     return running
 
@@ -232,16 +232,6 @@ def build_reports_sql(release: str) -> str:
     return f"""({_VERSION_REPORTS_SQL}) UNION ALL
     SELECT {_REPORT_COLUMNS} FROM releases_evidence e
     WHERE e.release_id = {release} AND e.replaced_by_id IS NULL AND e.kind IN ({_KINDS})"""  # noqa: S608 -- callers pass a column
-
-
-def format_array(ids: Iterable[int]) -> str:
-    """Return an array literal. For thousands of IDs, this is much faster than adapting a list."""
-    return f"{{{orjson.dumps(list(ids))[1:-1].decode()}}}"
-
-
-def format_ids(ids: Iterable[int | None]) -> str:
-    """Return an array literal of the distinct IDs, in the order of their index."""
-    return format_array(sorted({pk for pk in ids if pk is not None}))
 
 
 def _group(rows: Sequence[tuple[Any, ...]]) -> Mapping[int, Sequence[tuple[Any, ...]]]:
@@ -258,10 +248,6 @@ def _iter_deployed(
     for name, attempts in groupby(items, itemgetter(0)):
         by_digest: dict[str, RunningArtifact] = {}
         doubts: tuple[Doubt, ...] = ()
-        if location.why_unobserved:
-            doubts = (
-                Doubt("live_state_unknown", f"Live state unknown: {location.why_unobserved}"),
-            )
         for row in attempts:
             item = RunningArtifact(location, *row)
             by_digest[item.digest] = item
@@ -273,6 +259,21 @@ def _iter_deployed(
         for item in by_digest.values():
             item.doubts = doubts
             yield item
+
+
+def _apply_snapshot(environment: Environment, deployed: Sequence[RunningArtifact]) -> None:
+    """Add a doubt if the target is watched or polled, and its last snapshot does not show it."""
+    target = getattr(environment, "target", None)
+    is_polled = target is not None and target.executor in get_polled_kinds()
+    if target is None or not (is_polled or target.cluster_id):
+        return
+    snapshot = vars(environment)["live_status"]["snapshot"] or {"is_known": False, "why_not": ""}
+    for item in deployed:
+        if snapshot["is_known"]:
+            item.observation = Observation.POLLING if is_polled else Observation.WATCHER
+        else:
+            reason = snapshot["why_not"] or NOT_OBSERVED_YET_MESSAGE
+            item.doubts = (doubt_live_state(reason), *item.doubts)
 
 
 def _apply_drift(
@@ -305,4 +306,4 @@ def _attach_reports(running: Sequence[RunningArtifact]) -> None:
         report = Report._make(row[1:])
         (of_release if report.is_about_release else of_version)[row[0]].append(report)
     for item in running:
-        item.reports = of_version[item.version_id] + of_release[item.release_id]
+        item.reports = sorted(of_version[item.version_id]) + sorted(of_release[item.release_id])

@@ -1,21 +1,25 @@
 """Answer "Where does this run?": split what runs into matches, unknowns and artifacts without a match."""
 
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Set as AbstractSet
+from dataclasses import dataclass
+from datetime import datetime
 from typing import Final, NamedTuple
 
+from django.contrib.postgres.aggregates import BoolOr
+from django.db.models import Count, Min, Q
 from django.template.defaultfilters import pluralize
 from django.utils import timezone
 
-from catalog.models import Tier, User
+from catalog.models import Tier
+from common.db.arrays import is_in
 from deployments.inventory.coverage import (
     SBOM,
     SCAN,
     find_gaps,
     find_missing_cves,
     find_unindexed,
-    is_fully_covered,
 )
 from deployments.inventory.matching import (
     Aliases,
@@ -27,6 +31,7 @@ from deployments.inventory.matching import (
 )
 from deployments.inventory.query import InventoryQuery
 from deployments.inventory.running import Doubt, RunningArtifact
+from deployments.inventory.scope import EntryList, InventoryScope
 
 MAX_OTHER_VERSIONS: Final = 20
 
@@ -56,15 +61,20 @@ class SearchResult:
     """Every running artifact is in at least one list. A match can also be unknown."""
 
     query: InventoryQuery
-    aliases: Aliases | None = None
-    by_report: dict[int, list[PackageMatch]] = field(default_factory=dict)
-    matches: list[RunningArtifact] = field(default_factory=list)
-    unknown: list[UnknownArtifact] = field(default_factory=list)
-    not_found: list[RunningArtifact] = field(default_factory=list)
+    aliases: Aliases | None
+    by_report: Mapping[int, Sequence[PackageMatch]]
+    environments: Mapping[int, AbstractSet[tuple[int, str]]]
+    """The IDs and tiers of the environments in which each report of ``by_report`` runs."""
+    matches: EntryList
+    unknown: EntryList
+    not_found: EntryList
     """Oldest report first, because a scan cannot find what was published after it."""
-    other_versions: list[OtherVersion] = field(default_factory=list)
-    similar_packages: list[str] = field(default_factory=list)
-    is_incomplete: bool = False
+    unknown_environments: int
+    oldest_report_at: datetime | None
+    """That of the first artifact in ``not_found``."""
+    other_versions: list[OtherVersion]
+    similar_packages: list[str]
+    is_incomplete: bool
     """Whether reports are waiting to be indexed."""
 
     @property
@@ -72,15 +82,12 @@ class SearchResult:
         """The answer in a few words."""
         if not self.matches:
             return "No matches so far" if self.is_incomplete else "No matches"
-        return f"Found in {describe_environments(self.matches)}"
+        return f"Found in {self.describe_environments(self.by_report)}"
 
     @property
     def unknown_summary(self) -> str:
         """What the answer does not cover, or an empty string."""
-        artifacts, environments = (
-            len(self.unknown),
-            len({row.item.location for row in self.unknown}),
-        )
+        artifacts, environments = len(self.unknown), self.unknown_environments
         if not artifacts:
             return ""
         return (
@@ -88,71 +95,87 @@ class SearchResult:
             f"in {environments} environment{pluralize(environments)}"
         )
 
+    def describe_environments(self, reports: Iterable[int]) -> str:
+        """Return where matching reports run, such as "9 environments, 5 in production"."""
+        found = {environment for pk in reports for environment in self.environments[pk]}
+        production = sum(tier == Tier.PRODUCTION for _, tier in found)
+        return f"{len(found)} environment{pluralize(len(found))}, {production} in production"
 
-def describe_environments(running: Iterable[RunningArtifact]) -> str:
-    """Return a text such as "9 environments, 5 in production"."""
-    locations = {item.location for item in running}
-    production = sum(location.tier == Tier.PRODUCTION for location in locations)
-    return f"{len(locations)} environment{pluralize(len(locations))}, {production} in production"
+    def explain_unknown(self, item: RunningArtifact) -> UnknownArtifact:
+        """Return the doubts about an entry of ``unknown``."""
+        gaps = find_unindexed(item)
+        if not any(report.id in self.by_report for report in item.reports):
+            gaps = [*find_gaps(item, SCAN if self.aliases else SBOM, timezone.now()), *gaps]
+            if self.aliases and not self.aliases.covers_advisories:
+                gaps += find_missing_cves(item)
+        return UnknownArtifact(item, [*gaps, *item.doubts])
 
 
-def search_inventory(
-    query: InventoryQuery, running: Sequence[RunningArtifact], user: User
-) -> SearchResult:
+def search_inventory(query: InventoryQuery, scope: InventoryScope) -> SearchResult:
     """Search the running artifacts for vulnerability IDs or packages.
 
     Raises:
         InvalidInput: too many package versions match.
     """
-    reports = [report.id for item in running for report in item.reports]
-    result = SearchResult(query)
+    aliases, others, similar = None, list[PackageMatch](), []
     if query.packages:
-        packages, other_versions, unlisted = match_packages(query.packages, reports)
-        result.other_versions = _count_environments(other_versions, running)
-        if unlisted and not (packages or other_versions):
-            result.similar_packages = find_similar_packages(unlisted, reports)
+        packages, others, unlisted = match_packages(query.packages, scope)
+        if unlisted and not (packages or others):
+            similar = find_similar_packages(unlisted, scope)
     else:
-        result.aliases = resolve_aliases(query.vulnerabilities, user)
-        packages = match_vulnerability(result.aliases, reports)
+        aliases = resolve_aliases(query.vulnerabilities, scope.user)
+        packages = match_vulnerability(aliases, scope)
+    by_report = defaultdict(list)
     for package in packages:
-        for report_id in set(package.reports):
-            result.by_report.setdefault(report_id, []).append(package)
-    _classify(result, running)
-    return result
-
-
-def _classify(result: SearchResult, running: Sequence[RunningArtifact]) -> None:
-    kind, now = SCAN if result.aliases else SBOM, timezone.now()
-    matching = set(result.by_report)
-    for item in running:
-        is_covered = is_fully_covered(item, kind)
-        gaps = [] if is_covered else find_unindexed(item)
-        result.is_incomplete |= bool(gaps)
-        is_match = not matching.isdisjoint([report.id for report in item.reports])
-        if is_match:
-            result.matches.append(item)
-        elif not is_covered:
-            gaps = [*find_gaps(item, kind, now), *gaps]
-            if result.aliases and not result.aliases.covers_advisories:
-                gaps += find_missing_cves(item)
-        if gaps or item.doubts:
-            result.unknown.append(UnknownArtifact(item, [*gaps, *item.doubts]))
-        elif not is_match:
-            result.not_found.append(item)
-    result.not_found.sort(
-        key=lambda item: (item.sbom_at if kind == SBOM else item.scanned_at) or now
+        for report in set(package.reports):
+            by_report[report].append(package)
+    reports = [*by_report, *(report for other in others for report in other.reports)]
+    links = scope.reports.filter(is_in("evidence_id", reports))
+    environments, entries = defaultdict(set), set()
+    for report, entry, *environment in links.values_list(
+        "evidence_id", "entry", "environment", "tier"
+    ):
+        environments[report].add(tuple(environment))
+        if report in by_report:
+            entries.add(entry)
+    is_match, reported_at = Q(is_in("pk", entries)), "scanned_at" if aliases else "sbom_at"
+    is_unknown = scope.is_doubtful | (_build_gap_condition(aliases) & ~is_match)
+    is_not_found = ~(scope.is_doubtful | _build_gap_condition(aliases) | is_match)
+    totals = scope.entries.aggregate(
+        unknown=Count("pk", filter=is_unknown),
+        environments=Count("environment", distinct=True, filter=is_unknown),
+        not_found=Count("pk", filter=is_not_found),
+        oldest=Min(reported_at, filter=is_not_found),
+        is_incomplete=BoolOr("is_unindexed", default=False),
+    )
+    return SearchResult(
+        query=query,
+        aliases=aliases,
+        by_report=dict(by_report),
+        environments=environments,
+        matches=EntryList(scope, is_match, len(entries)),
+        unknown=EntryList(scope, is_unknown, totals["unknown"]),
+        not_found=EntryList(scope, is_not_found, totals["not_found"], (reported_at,)),
+        unknown_environments=totals["environments"],
+        oldest_report_at=totals["oldest"],
+        other_versions=_count_environments(others, environments),
+        similar_packages=similar,
+        is_incomplete=totals["is_incomplete"],
     )
 
 
+def _build_gap_condition(aliases: Aliases | None) -> Q:
+    """Return the condition that an entry's reports cannot rule out a match."""
+    if aliases is None:
+        return Q(lacks_sbom=True)
+    return Q(lacks_scan=True) | (Q() if aliases.covers_advisories else Q(lacks_cves=True))
+
+
 def _count_environments(
-    matches: Sequence[PackageMatch], running: Sequence[RunningArtifact]
+    matches: Sequence[PackageMatch], by_report: Mapping[int, AbstractSet[tuple[int, str]]]
 ) -> list[OtherVersion]:
     """Return the versions that run in the most environments."""
-    by_report: dict[int, set[int]] = defaultdict(set)
-    by_version: dict[tuple[str, str], set[int]] = defaultdict(set)
-    for item in running if matches else ():
-        for report in item.reports:
-            by_report[report.id].add(item.location.id)
+    by_version: dict[tuple[str, str], set[tuple[int, str]]] = defaultdict(set)
     for match in matches:
         for report_id in match.reports:
             by_version[match.matched_name, match.matched_version] |= by_report[report_id]

@@ -10,6 +10,12 @@ from deployments.models.deployment import (
     StepState,
     StepType,
 )
+from deployments.models.inventory import (
+    EnvironmentSummary,
+    EnvironmentVulnerability,
+    InventoryEntry,
+    RunningReport,
+)
 from deployments.models.observation import Snapshot, Watcher
 from deployments.models.target import Cluster, ReviewedOverlap, Target, WorkloadBinding
 from deployments.models.target_test import ConnectionTestResult, TargetTest
@@ -26,8 +32,12 @@ __all__ = [
     "Deployment",
     "DeploymentState",
     "DeploymentStep",
+    "EnvironmentSummary",
+    "EnvironmentVulnerability",
     "FindingDiff",
+    "InventoryEntry",
     "ReviewedOverlap",
+    "RunningReport",
     "Snapshot",
     "StepState",
     "StepType",

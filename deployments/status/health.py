@@ -1,6 +1,7 @@
 """The one definition of an environment's health, for its page, the project page and the dashboard.
 
-``deployments.status.problems`` finds the environments whose status is ``problem`` in bulk.
+``EnvironmentSummary`` stores whether it is ``problem``, so a new kind of problem needs a trigger
+on its inputs. See ``deployments.inventory.derivation``.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -90,7 +91,7 @@ def assess_health(
     """Return the health of an environment from ``with_live_status``. Runs no queries.
 
     Args:
-        critical: ``Exposure.critical``.
+        critical: ``EnvironmentSummary.critical``.
     """
     live = get_live_status(environment)
     issues = sorted(

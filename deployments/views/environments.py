@@ -17,7 +17,7 @@ from catalog.views.page import PageAction
 from deployments.executors.registry import get_executor
 from deployments.executors.watching import is_watched
 from deployments.forms import ReasonForm
-from deployments.inventory.exposure import get_exposures, with_exposure
+from deployments.inventory.exposure import get_critical_vulnerabilities, with_exposure
 from deployments.live_state.deployed_versions import DeployedState, get_deployed_state
 from deployments.live_state.quarantined_environments import get_quarantines_by_environment
 from deployments.live_state.rollback import find_rollback_release, roll_back
@@ -144,8 +144,8 @@ class EnvironmentPage(BaseTargetPage):
         """Return the health and the live state, which is None for a target that cannot be watched."""
         environment = self.environment
         quarantines = get_quarantines_by_environment([(environment, state)])[environment.pk]
-        exposure = get_exposures([environment])[environment.pk]
-        health = assess_health(environment, state, quarantines, exposure.critical)
+        critical = get_critical_vulnerabilities([environment])[environment.pk]
+        health = assess_health(environment, state, quarantines, critical)
         is_observed = get_watched_location(self.target) is not None
         live_state = get_live_states([environment.pk])[environment.pk] if is_observed else None
         rows = list(build_artifact_rows(state, live_state, health.drifted))
@@ -160,7 +160,7 @@ class EnvironmentPage(BaseTargetPage):
     def get_environment_queryset(self) -> "QuerySet[Environment]":
         """Return the visible environments with their targets and active policies."""
         return (
-            with_exposure(with_live_status(super().get_environment_queryset()))
+            with_exposure(with_live_status(super().get_environment_queryset()), timezone.now())
             .select_related("enforcement")
             .annotate(
                 baselines=build_baselines_annotation(),

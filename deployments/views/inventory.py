@@ -1,6 +1,6 @@
 """The inventory page."""
 
-from collections.abc import Sequence
+from contextlib import AbstractContextManager
 from typing import Any, Final
 
 from django.core.paginator import Paginator
@@ -10,12 +10,12 @@ from catalog.errors import InvalidInput
 from catalog.models import ProjectUserObjectPermission
 from catalog.permissions import Permission, is_administrator
 from catalog.views.page import Page
-from deployments.inventory.coverage import REINDEXING_MESSAGE, find_unindexed
+from deployments.inventory.coverage import REINDEXING_MESSAGE
 from deployments.inventory.details import describe_matches
 from deployments.inventory.findings import SEVERITY_ORDER
-from deployments.inventory.overview import build_overview
+from deployments.inventory.overview import add_package_names, build_overview, explain_unknown
 from deployments.inventory.query_form import InventoryQueryForm
-from deployments.inventory.running import RunningArtifact, get_running_artifacts
+from deployments.inventory.scope import InventoryScope, open_inventory
 from deployments.inventory.search import SearchResult, search_inventory
 
 PAGE_SIZE: Final = 25
@@ -30,17 +30,15 @@ class InventoryPage(Page):
     def form(self) -> InventoryQueryForm:
         return InventoryQueryForm(self.request.GET, self.caller)
 
-    @cached_property
-    def running(self) -> list[RunningArtifact]:
+    def open_inventory(self) -> AbstractContextManager[InventoryScope]:
+        """Open the environments that the valid form selects."""
         fields = self.form.cleaned_data
-        return get_running_artifacts(self.caller, tier=fields["tier"], project=fields["project"])
+        return open_inventory(self.caller, tier=fields["tier"], project=fields["project"])
 
-    def search(self) -> SearchResult | None:
-        """Return the result, or None if there is no query or the form has errors."""
-        if not self.form.is_valid() or self.form.cleaned_data["query"] is None:
-            return None
+    def search(self, scope: InventoryScope) -> SearchResult | None:
+        """Return the result, or None after adding an error to the form."""
         try:
-            return search_inventory(self.form.cleaned_data["query"], self.running, self.caller)
+            return search_inventory(self.form.cleaned_data["query"], scope)
         except InvalidInput as error:
             self.form.add_error("package", error.message)
             return None
@@ -48,12 +46,17 @@ class InventoryPage(Page):
     def get_context(self) -> dict[str, Any]:
         """Return the form with the result, the overview or only its errors."""
         context = {"form": self.form}
-        if result := self.search():
-            return context | self._describe_result(result)
-        return context if self.form.errors else context | self._describe_overview()
+        if not self.form.is_valid():
+            return context
+        with self.open_inventory() as scope:
+            if self.form.cleaned_data["query"] is None:
+                return context | self._describe_overview(scope)
+            result = self.search(scope)
+            return context | (self._describe_result(result) if result else {})
 
     def _describe_result(self, result: SearchResult) -> dict[str, Any]:
         page = self._paginate(result.matches, "page")
+        unknown = self._paginate(result.unknown, "unknown_page")
         grants = ProjectUserObjectPermission.objects.granted_to(
             self.caller, Permission.QUARANTINE_CONTENT.codename
         )
@@ -66,24 +69,28 @@ class InventoryPage(Page):
             "matches": {**page, "rows": describe_matches(result, page["rows"])},
             "incomplete": REINDEXING_MESSAGE if result.is_incomplete else "",
             "may_quarantine_in": projects,
-            "unknown": self._paginate(result.unknown, "unknown_page"),
-            "not_found": self._paginate(result.not_found, "not_found_page"),
+            "unknown": {**unknown, "rows": list(map(result.explain_unknown, unknown["rows"]))},
+            "not_found": self._paginate(result.not_found, "not_found_page")
+            if self.request.GET.get("not_found_page")
+            else None,
         }
 
-    def _describe_overview(self) -> dict[str, Any]:
-        overview = build_overview(self.running)
+    def _describe_overview(self, scope: InventoryScope) -> dict[str, Any]:
+        overview = build_overview(scope)
         severity = self.request.GET.get("severity")
         severity = severity if severity in SEVERITY_ORDER else None
         listed = [row for row in overview.vulnerabilities if severity in {None, row.severity}]
+        page = self._paginate(listed, "page")
+        unknown = self._paginate(overview.unknown, "unknown_page")
         return {
             "overview": overview,
-            "incomplete": REINDEXING_MESSAGE if any(map(find_unindexed, self.running)) else "",
+            "incomplete": REINDEXING_MESSAGE if overview.unindexed else "",
             "severity": severity,
-            "vulnerabilities": self._paginate(listed, "page"),
-            "unknown": self._paginate(overview.unknown, "unknown_page"),
+            "vulnerabilities": {**page, "rows": add_package_names(page["rows"])},
+            "unknown": {**unknown, "rows": list(map(explain_unknown, unknown["rows"]))},
         }
 
-    def _paginate(self, rows: Sequence[Any], parameter: str) -> dict[str, Any]:
+    def _paginate(self, rows: Any, parameter: str) -> dict[str, Any]:
         page = Paginator(rows, PAGE_SIZE).get_page(self.request.GET.get(parameter))
 
         def build_url(number: int) -> str:

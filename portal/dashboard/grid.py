@@ -13,8 +13,7 @@ from django.utils import timezone
 
 from catalog.models import Environment, EnvironmentUserObjectPermission, User
 from catalog.permissions import Permission, is_administrator
-from common.db.compiled_query import compiled_query
-from deployments.inventory.exposure import get_exposures, with_exposure
+from deployments.inventory.exposure import get_critical_vulnerabilities, with_exposure
 from deployments.live_state.deployed_versions import DeployedState, get_deployed_states
 from deployments.live_state.quarantined_environments import get_quarantines_by_environment
 from deployments.status.health import Condition, Health, assess_health, find_restrictions
@@ -93,10 +92,11 @@ class Row:
 
 def load_rows(projects: Sequence[ProjectSummary], user: User) -> list[Row]:
     """Return a row for each of the projects, which the user must be allowed to see."""
-    environments = _load_environments([project.pk for project in projects], user.pk, timezone.now())
+    now = timezone.now()
+    environments = list(_load_environments([project.pk for project in projects], user.pk, now))
     states = get_deployed_states(environments)
     quarantines = get_quarantines_by_environment(states)
-    exposures, now = get_exposures(environments), timezone.now()
+    critical = get_critical_vulnerabilities(environments)
     calendars = load_environment_calendars(environments, at=now)
     cells: dict[int, list[Cell]] = defaultdict(list)
     for environment, state in states:
@@ -105,7 +105,7 @@ def load_rows(projects: Sequence[ProjectSummary], user: User) -> list[Row]:
             environment=environment,
             state=state,
             health=assess_health(
-                environment, state, quarantines[environment.pk], exposures[environment.pk].critical
+                environment, state, quarantines[environment.pk], critical[environment.pk]
             ),
             restrictions=find_restrictions(environment, calendars[environment.pk], now),
             pending=[PendingChange(**change) for change in annotations["pending"]["first"]],
@@ -117,14 +117,13 @@ def load_rows(projects: Sequence[ProjectSummary], user: User) -> list[Row]:
     return [Row(project, cells[project.pk]) for project in projects]
 
 
-@compiled_query("target")
 def _load_environments(projects: list[int], user: int, now: datetime) -> QuerySet[Environment]:
     grants = EnvironmentUserObjectPermission.objects.with_permission(
         Permission.SUBMIT_CHANGE.codename, now
     ).filter(user=user)
     environments = Environment.objects.in_use().filter(project__in=projects)
     return (
-        with_exposure(with_live_status(environments))
+        with_exposure(with_live_status(environments), now)
         .annotate(
             pending=_PENDING_CHANGES,
             may_submit=Exists(grants.filter(content_object=OuterRef("pk"))),

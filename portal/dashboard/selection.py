@@ -10,7 +10,7 @@ from django.db.models import TextChoices
 from catalog.models import User
 from catalog.models.visibility import build_visible_project_ids_sql, get_visibility_parameters
 from common.db.raw_sql import fetch_rows
-from deployments.status.problems import find_problems
+from deployments.inventory.exposure import find_problems
 from releases.states import ACTIVE_STATES
 
 _SELECTION_SQL: Final = f"""

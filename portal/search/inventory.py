@@ -12,8 +12,8 @@ from catalog.models import User
 from deployments.inventory.coverage import REINDEXING_MESSAGE
 from deployments.inventory.query import InventoryQuery, PackageQuery
 from deployments.inventory.query_form import InventoryQueryForm
-from deployments.inventory.running import get_running_artifacts
-from deployments.inventory.search import SearchResult, describe_environments, search_inventory
+from deployments.inventory.scope import open_inventory
+from deployments.inventory.search import SearchResult, search_inventory
 from portal.search.engine import Hit, SearchResults, get_limit, search
 from portal.search.registry import get_sources
 from portal.search.source import Result
@@ -47,7 +47,8 @@ def search_with_inventory(
     if query.packages and is_name and has_exact_hits and not is_listed and not is_outdated():
         return found, None
     try:
-        result = search_inventory(query, get_running_artifacts(user), user)
+        with open_inventory(user) as scope:
+            result = search_inventory(query, scope)
     except InvalidInput:  # The text is part of too many names to be about one package.
         return found, None
     value = text if query.packages else ", ".join(query.vulnerabilities)
@@ -61,17 +62,14 @@ def search_with_inventory(
 
 
 def _iter_results(result: SearchResult, url: str) -> Iterator[Result]:
-    running = defaultdict(list)
-    for item in result.matches:
-        for match in (
-            each for report in item.reports for each in result.by_report.get(report.id, ())
-        ):
+    reports = defaultdict(list)
+    for report, matches in result.by_report.items():
+        for match in matches:
             title = ", ".join(result.query.vulnerabilities) or f"{match.name} {match.version}"
-            running[title.strip()].append(item)
-    for title in sorted(running):
-        yield Result(
-            title=title, url=url, detail=f"Found in {describe_environments(running[title])}"
-        )
+            reports[title.strip()].append(report)
+    for title in sorted(reports):
+        detail = f"Found in {result.describe_environments(reports[title])}"
+        yield Result(title=title, url=url, detail=detail)
 
 
 def _add_results(

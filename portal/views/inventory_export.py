@@ -16,13 +16,14 @@ class InventoryExport(InventoryPage):
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
         """Return the CSV file, or the page with the errors of the query."""
-        result = self.search()
-        if result is None:
-            if not self.form.errors:
-                self.form.add_error("vulnerability", MISSING_QUERY_MESSAGE)
-            return self.render_page(HTTPStatus.BAD_REQUEST)
-        return HttpResponse(
-            build_csv(CSV_COLUMNS, iter_csv_rows(result)),
-            content_type="text/csv; charset=utf-8",
-            headers={"Content-Disposition": 'attachment; filename="inventory.csv"'},
-        )
+        if self.form.is_valid() and self.form.cleaned_data["query"] is None:
+            self.form.add_error("vulnerability", MISSING_QUERY_MESSAGE)
+        if self.form.is_valid():
+            with self.open_inventory() as scope:
+                if result := self.search(scope):
+                    return HttpResponse(
+                        build_csv(CSV_COLUMNS, iter_csv_rows(result)),
+                        content_type="text/csv; charset=utf-8",
+                        headers={"Content-Disposition": 'attachment; filename="inventory.csv"'},
+                    )
+        return self.render_page(HTTPStatus.BAD_REQUEST)

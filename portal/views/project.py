@@ -14,7 +14,7 @@ from catalog.models import Environment, Tier
 from catalog.permissions import Permission
 from catalog.templatetags.status_styles import StatusStyle
 from catalog.views.projects import ProjectPage
-from deployments.inventory.exposure import get_exposures, with_exposure
+from deployments.inventory.exposure import get_critical_vulnerabilities, with_exposure
 from deployments.live_state.deployed_versions import DeployedState, get_deployed_states
 from deployments.live_state.quarantined_environments import get_quarantines_by_environment
 from deployments.status.health import Condition, Health, assess_health, find_restrictions
@@ -38,7 +38,9 @@ MAX_REQUESTS_PER_CARD: Final = 3
 
 def _load_environments(project: int) -> list[Environment]:
     environments = Environment.objects.filter(project=project).order_by("position")
-    return list(with_exposure(with_live_status(environments)).select_related("target"))
+    return list(
+        with_exposure(with_live_status(environments), timezone.now()).select_related("target")
+    )
 
 
 def _load_releases(project: int) -> list[Release]:
@@ -106,7 +108,7 @@ class OverviewPage(ProjectPage):
             get_quarantines_by_environment(states),
         )
         in_progress = _group_in_progress(requests)
-        exposures, now = get_exposures(all_environments), timezone.now()
+        critical, now = get_critical_vulnerabilities(all_environments), timezone.now()
         calendars = load_environment_calendars([environment for environment, _ in states], at=now)
         return {
             **super().get_context(),
@@ -118,7 +120,7 @@ class OverviewPage(ProjectPage):
                         environment,
                         state,
                         quarantines[environment.pk],
-                        exposures[environment.pk].critical,
+                        critical[environment.pk],
                     ),
                     find_restrictions(environment, calendars[environment.pk], now),
                 )

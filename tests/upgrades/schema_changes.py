@@ -20,6 +20,8 @@ SELECT indexrelid::regclass::text, indrelid::regclass::text, pg_get_indexdef(ind
 FROM pg_index WHERE indisunique AND indexrelid NOT IN (SELECT conindid FROM pg_constraint)
 UNION ALL SELECT tgname::text, tgrelid::regclass::text, pg_get_triggerdef(oid)
 FROM pg_trigger WHERE NOT tgisinternal
+    -- Those of catalog.derived.triggers reject nothing.
+    AND pg_get_functiondef(tgfoid) !~ 'BEGIN\\s+INSERT INTO catalog_stalemark [^;]+;\\s+RETURN NULL;'
 """
 OBJECT_PERMISSIONS = """
 SELECT model, codename FROM auth_permission JOIN django_content_type t ON t.id = content_type_id

@@ -1,6 +1,7 @@
 """What the SageMaker, Lambda and Seldon executors have in common."""
 
 import pytest
+from django.db.models import Q
 from django.urls import reverse
 from django.utils import timezone
 
@@ -8,7 +9,7 @@ from catalog.errors import InvalidInput
 from deployments.errors import InvalidTarget
 from deployments.executors.registry import get_executor
 from deployments.findings.remediation import adopt_live_state, revert_drift
-from deployments.inventory.running import get_running_artifacts
+from deployments.inventory.scope import open_inventory
 from deployments.live_state.rollback import roll_back
 from deployments.models import Target
 from deployments.observation.polling import MAX_READING_AGE, STALE_READING_MESSAGE
@@ -85,7 +86,8 @@ def test_stopped_deployment_is_moved_back(team):
 
 def test_inventory_doubts_only_an_old_or_failed_reading(team):
     def get_doubts():
-        [item] = get_running_artifacts(factories.admin())
+        with open_inventory(factories.admin()) as scope:
+            [item] = scope.load(Q(), slice(None))
         return [doubt.message for doubt in item.doubts]
 
     team.deploy("1")

@@ -1,0 +1,127 @@
+"""Read the stored inventory of the environments that a user can see."""
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
+from functools import cached_property
+from typing import Final, TypeVar
+
+from django.db.models import BooleanField, Case, Exists, ExpressionWrapper, Q, QuerySet, Value, When
+from django.utils import timezone
+
+from catalog.models import Project, Tier, User
+from catalog.models.project import get_visible_project_ids
+from catalog.models.visibility import can_view_all_projects
+from common.db.snapshot import read_snapshot
+from deployments.inventory.running import (
+    STORED_FIELDS,
+    Location,
+    RunningArtifact,
+    doubt_live_state,
+)
+from deployments.inventory.table import INVENTORY
+from deployments.models import InventoryEntry, RunningReport, Target, Watcher
+from deployments.models.inventory import InventoryRow, Observation
+from deployments.observation.display import NO_WATCHER_MESSAGE
+from deployments.observation.polling import MAX_READING_AGE, STALE_READING_MESSAGE
+
+Row = TypeVar("Row", bound=InventoryRow)
+
+_PRODUCTION_FIRST: Final = (
+    Case(*(When(tier=tier, then=Value(-rank)) for rank, tier in enumerate(Tier.values))),
+    "project__slug",
+    "environment__position",
+    "environment",
+    "position",
+)
+_LOCATION_FIELDS: Final = ("environment", "project", "project__slug", "environment__name", "tier")
+_WHY_UNOBSERVED: Final = {
+    Observation.WATCHER: NO_WATCHER_MESSAGE,
+    Observation.POLLING: STALE_READING_MESSAGE,
+}
+
+
+@dataclass
+class InventoryScope:
+    """The stored rows that match the filters. Use it only inside ``open_inventory``."""
+
+    user: User
+    condition: Q
+
+    def filter(self, model: type[Row]) -> QuerySet[Row]:
+        return model._default_manager.filter(self.condition)
+
+    @property
+    def entries(self) -> QuerySet[InventoryEntry]:
+        return self.filter(InventoryEntry)
+
+    @property
+    def reports(self) -> QuerySet[RunningReport]:
+        return self.filter(RunningReport)
+
+    @cached_property
+    def is_unobserved(self) -> Q:
+        """The condition that an entry's last snapshot is too old. It depends on the clock."""
+        now = timezone.now()
+        polled = Target.objects.filter(polled_at__gt=now - MAX_READING_AGE).values("environment")
+        watchers = Watcher.objects.filter(lease_until__gt=now)
+        return Q(~Exists(watchers), observation=Observation.WATCHER) | Q(
+            ~Q(environment__in=polled), observation=Observation.POLLING
+        )
+
+    @property
+    def is_doubtful(self) -> Q:
+        """The condition that an entry is unknown to every search, even if it matches."""
+        return Q(has_doubts=True) | Q(is_unindexed=True) | self.is_unobserved
+
+    def load(self, condition: Q, window: slice, *order: str) -> list[RunningArtifact]:
+        """Return some of the entries, by default with production first."""
+        entries = self.entries.filter(condition).order_by(*order, *_PRODUCTION_FIRST)
+        rows = entries.values(
+            *_LOCATION_FIELDS,
+            *STORED_FIELDS,
+            is_unobserved=ExpressionWrapper(self.is_unobserved, BooleanField()),
+        )
+        items = []
+        for row in rows[window]:
+            item = RunningArtifact.from_fields(Location(*map(row.get, _LOCATION_FIELDS)), row)
+            if row["is_unobserved"]:
+                item.doubts = (doubt_live_state(_WHY_UNOBSERVED[row["observation"]]), *item.doubts)
+            items.append(item)
+        return items
+
+
+@dataclass
+class EntryList:
+    """Entries whose number is known, and of which one page at a time is loaded."""
+
+    scope: InventoryScope
+    condition: Q
+    length: int
+    order: tuple[str, ...] = ()
+
+    def __len__(self) -> int:
+        return self.length
+
+    def __getitem__(self, window: slice) -> list[RunningArtifact]:
+        if (window.start or 0) >= self.length:
+            return []
+        return self.scope.load(self.condition, window, *self.order)
+
+
+@contextmanager
+def open_inventory(user: User, *, tier: str = "", project: str = "") -> Iterator[InventoryScope]:
+    """Derive the user's stale projects again, then read one state of the inventory.
+
+    Otherwise a version that is deployed between two queries of a search could count as not found.
+    """
+    condition = Q(tier=tier) if tier else Q()
+    if project:
+        condition &= Q(project__slug=project)
+    if not can_view_all_projects(user):
+        condition &= Q(project__in=get_visible_project_ids(user))
+    if stale := INVENTORY.get_stale_keys():
+        projects = Project.objects.visible_to(user).filter(Q(slug=project) if project else Q())
+        INVENTORY.refresh(stale.intersection(projects.values_list("pk", flat=True)))
+    with read_snapshot():
+        yield InventoryScope(user, condition)
