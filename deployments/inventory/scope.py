@@ -6,12 +6,13 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import Final, TypeVar
 
-from django.db.models import BooleanField, Case, Exists, ExpressionWrapper, Q, QuerySet, Value, When
+from django.db.models import BooleanField, Case, ExpressionWrapper, Q, QuerySet, Value, When
 from django.utils import timezone
 
 from catalog.models import Project, Tier, User
 from catalog.models.project import get_visible_project_ids
 from catalog.models.visibility import can_view_all_projects
+from common.db.arrays import is_in
 from common.db.snapshot import read_snapshot
 from deployments.inventory.running import (
     STORED_FIELDS,
@@ -23,7 +24,7 @@ from deployments.inventory.table import INVENTORY
 from deployments.models import InventoryEntry, RunningReport, Target, Watcher
 from deployments.models.inventory import InventoryRow, Observation
 from deployments.observation.display import NO_WATCHER_MESSAGE
-from deployments.observation.polling import MAX_READING_AGE, STALE_READING_MESSAGE
+from deployments.observation.polling import MAX_READING_AGE, STALE_READING_MESSAGE, get_polled_kinds
 
 Row = TypeVar("Row", bound=InventoryRow)
 
@@ -61,13 +62,17 @@ class InventoryScope:
 
     @cached_property
     def is_unobserved(self) -> Q:
-        """The condition that an entry's last snapshot is too old. It depends on the clock."""
+        """The condition that an entry's last snapshot is too old, which depends on the clock."""
         now = timezone.now()
-        polled = Target.objects.filter(polled_at__gt=now - MAX_READING_AGE).values("environment")
-        watchers = Watcher.objects.filter(lease_until__gt=now)
-        return Q(~Exists(watchers), observation=Observation.WATCHER) | Q(
-            ~Q(environment__in=polled), observation=Observation.POLLING
+        is_old = Q(polled_at=None) | Q(polled_at__lte=now - MAX_READING_AGE)
+        unread = Target.objects.filter(is_old, executor__in=get_polled_kinds())
+        condition = Q(
+            is_in("environment", unread.values_list("environment", flat=True)),
+            observation=Observation.POLLING,
         )
+        if Watcher.objects.filter(lease_until__gt=now).exists():
+            return condition
+        return condition | Q(observation=Observation.WATCHER)
 
     @property
     def is_doubtful(self) -> Q:

@@ -16,6 +16,7 @@ from django.db import connection
 from psycopg import sql
 
 from audit.models import Event
+from catalog.derived.maintenance import refresh_stale_answers
 from catalog.models import ConfigChange, Identity, Project, User
 from integrations.ci_gates.models import GateConnection
 from integrations.notifications.actions.subscribe import subscribe
@@ -52,6 +53,7 @@ MODELS_WITHOUT_MARKER = {
         "in tests/deployments/findings/test_configuration.py"
     ),
     "deployments.ReviewedOverlap": LINKS_ONLY,
+    "deployments.RunningReport": LINKS_ONLY,
     "releases.AutoPromotion": LINKS_ONLY,
     "releases.BaselinePolicy": LINKS_ONLY,
     "releases.Contributor": LINKS_ONLY,
@@ -261,6 +263,7 @@ def check_routes(values, olga, lena):
 
 def check_inventory(*outsiders):
     admin = Visitor(factories.admin())
+    assert admin.find_leak("get", "/inventory/"), "the overview lists the marker"
     for path in ("/inventory/", "/inventory/export.csv", "/api/v1/inventory/"):
         for query in (f"vulnerability={scenario.SHARED_CVE}", "package=shared"):
             assert admin.find_leak("get", f"{path}?{query}"), "the inventory lists the marker"
@@ -290,6 +293,7 @@ def test_outsiders_never_see_a_marker(settings, tmp_path, server, caplog):
         by=lena,
     )
     server.answers["POST /"] = (200, {})
+    refresh_stale_answers()
     queue_all()
     send_due()
     ledger = PackBuilder(settings.LOG_ROOT)
