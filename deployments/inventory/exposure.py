@@ -4,7 +4,8 @@ from collections.abc import Collection, Mapping
 from datetime import datetime
 from typing import NamedTuple
 
-from django.db.models import Case, Exists, OuterRef, Q, QuerySet, When
+from django.contrib.postgres.aggregates import ArrayAgg
+from django.db.models import Case, Count, Exists, Func, OuterRef, Q, QuerySet, When
 
 from catalog.models import Environment
 from common.db.arrays import is_in
@@ -39,15 +40,14 @@ def get_critical_vulnerabilities(environments: Collection[Environment]) -> Mappi
 
 
 def find_problems(project_ids: Collection[int]) -> Problems:
-    """Assess the environments that the projects use. Runs three queries if no row is stale."""
+    """Assess the environments that the projects use. Runs four queries if no row is stale."""
     INVENTORY.refresh(INVENTORY.get_stale_keys().intersection(project_ids))
     summaries = EnvironmentSummary.objects.filter(
-        Q(has_problem=True) | Q(has_gaps=True),
-        is_in("project", project_ids),
-        environment__retired_at=None,
-    ).values_list("project", "has_problem", "has_gaps", "critical")
-    return Problems(
-        {project for project, has_problem, _, _ in summaries if has_problem},
-        sum(has_gaps for _, _, has_gaps, _ in summaries),
-        len({name for _, _, _, critical in summaries for name in critical}),
+        is_in("project", project_ids), environment__retired_at=None
     )
+    totals = summaries.aggregate(
+        projects=ArrayAgg("project", filter=Q(has_problem=True), default=[]),
+        unscanned=Count("pk", filter=Q(has_gaps=True)),
+    )
+    critical = summaries.values(name=Func("critical", function="unnest")).distinct().count()
+    return Problems(set(totals["projects"]), totals["unscanned"], critical)
