@@ -191,7 +191,7 @@ schema: dev  ## Regenerate docs/openapi.json
 	@DJANGO_SETTINGS_MODULE=portal.settings.test \
 	  $(PY) manage.py spectacular --validate --fail-on-warn --format openapi-json --file docs/openapi.json
 
-bench: dev  ## Run the benchmarks (see docs/internals/performance.md)
+bench: dev  ## Run the benchmarks (see benchmarks/README.md)
 	@$(PY) -m benchmarks $(ARGS)
 
 # $(call locked,NAME,SOURCES): compiles SOURCES into requirements/NAME.lock

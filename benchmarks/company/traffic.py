@@ -1,4 +1,4 @@
-"""The requests of a company. docs/internals/performance.md explains the mix."""
+"""The requests of a company. benchmarks/README.md explains the mix."""
 
 import copy
 import json
