@@ -6,6 +6,7 @@ from typing import NamedTuple
 
 from django.contrib.postgres.aggregates import ArrayAgg
 from django.db.models import Case, Count, Exists, Func, OuterRef, Q, QuerySet, When
+from django.utils import timezone
 
 from catalog.models import Environment
 from common.db.arrays import is_in
@@ -23,10 +24,8 @@ class Problems(NamedTuple):
 
 def with_exposure(environments: "QuerySet[Environment]", now: datetime) -> "QuerySet[Environment]":
     """Add the annotation that ``get_critical_vulnerabilities`` reads."""
-    is_marked = Exists(INVENTORY.marks.filter(key=OuterRef("project")))
-    return environments.annotate(
-        critical=Case(When(is_outdated(now) | Q(is_marked), then=None), default="summary__critical")
-    )
+    critical = Case(When(_is_stale(now), then=None), default="summary__critical")
+    return environments.annotate(critical=critical)
 
 
 def get_critical_vulnerabilities(environments: Collection[Environment]) -> Mapping[int, list[str]]:
@@ -40,14 +39,21 @@ def get_critical_vulnerabilities(environments: Collection[Environment]) -> Mappi
 
 
 def find_problems(project_ids: Collection[int]) -> Problems:
-    """Assess the environments that the projects use. Runs four queries if no row is stale."""
-    INVENTORY.refresh(INVENTORY.get_stale_keys().intersection(project_ids))
-    summaries = EnvironmentSummary.objects.filter(
-        is_in("project", project_ids), environment__retired_at=None
+    """Assess the environments that the projects use. Runs two queries if no row is stale."""
+    environments = Environment.objects.in_use().filter(is_in("project", project_ids)).order_by()
+    aggregates = {
+        "projects": ArrayAgg("project", filter=Q(summary__has_problem=True), default=[]),
+        "unscanned": Count("pk", filter=Q(summary__has_gaps=True)),
+    }
+    totals = environments.aggregate(
+        **aggregates, stale=ArrayAgg("project", filter=_is_stale(timezone.now()))
     )
-    totals = summaries.aggregate(
-        projects=ArrayAgg("project", filter=Q(has_problem=True), default=[]),
-        unscanned=Count("pk", filter=Q(has_gaps=True)),
-    )
-    critical = summaries.values(name=Func("critical", function="unnest")).distinct().count()
-    return Problems(set(totals["projects"]), totals["unscanned"], critical)
+    if totals["stale"]:
+        INVENTORY.refresh(totals["stale"])
+        totals = environments.aggregate(**aggregates)
+    critical = environments.values(cve=Func("summary__critical", function="unnest")).distinct()
+    return Problems(set(totals["projects"]), totals["unscanned"], critical.count())
+
+
+def _is_stale(now: datetime) -> Q:
+    return is_outdated(now) | Q(Exists(INVENTORY.marks.filter(key=OuterRef("project"))))

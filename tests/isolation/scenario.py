@@ -177,7 +177,16 @@ def create_marked_release(world, label, report=PASSED, **fields):
     add_evidence(version, kind="junit", stream=stream, file_name=f"{MARKER}.xml", by=world.priya)
     package = {"bom-ref": "1", "name": f"shared-{MARKER}", "version": f"1.0-{MARKER}"}
     finding = {"id": SHARED_CVE, "references": [{"id": MARKER}], "affects": [{"ref": "1"}]}
-    bom = {"bomFormat": "CycloneDX", "components": [package], "vulnerabilities": [finding]}
+    critical = {
+        "id": f"OSV-{MARKER}",
+        "ratings": [{"severity": "critical"}],
+        "affects": [{"ref": "1"}],
+    }
+    bom = {
+        "bomFormat": "CycloneDX",
+        "components": [package],
+        "vulnerabilities": [finding, critical],
+    }
     for kind in ("sbom", "vulnerabilities"):
         add_evidence(
             version, kind=kind, stream=io.BytesIO(json.dumps(bom).encode()), by=world.priya
