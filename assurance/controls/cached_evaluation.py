@@ -6,6 +6,7 @@ cached result with its timestamp.
 
 import hashlib
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any, Final
@@ -32,7 +33,7 @@ from catalog.workers.enqueue import enqueue_task
 
 EVALUATE_TASK: Final = "audit.count_controls"
 INLINE_EVALUATION_TIMEOUT: Final = "2s"
-"""The statement timeout for evaluating in the request when nothing is cached."""
+"""The statement timeout for evaluating in the request."""
 CACHE_REFRESH_AGE: Final = timedelta(minutes=5)
 CACHE_RETENTION: Final = timedelta(days=2)
 _FORMER_ROW_LENGTH: Final = 4
@@ -61,18 +62,16 @@ def get_control_evaluation(
 ) -> ControlEvaluation:
     """Return live or cached results. Takes the same arguments as ``evaluate_controls``."""
     checks = get_unique_checks(controls)
+    with suppress(OperationalError):
+        rows = query_check_rows(
+            checks, scope.document, shown=shown, within=INLINE_EVALUATION_TIMEOUT
+        )
+        results = parse_check_rows(checks, rows, whole=whole)
+        return ControlEvaluation(answers=build_control_results(controls, results))
     key = _build_cache_key(checks, scope.document, shown)
     count = ControlCount.objects.filter(key=key).first()
     if count is None:
-        try:
-            rows = query_check_rows(
-                checks, scope.document, shown=shown, within=INLINE_EVALUATION_TIMEOUT
-            )
-        except OperationalError:
-            count = _queue_evaluation(key, checks, scope.document, shown)
-        else:
-            results = parse_check_rows(checks, rows, whole=whole)
-            return ControlEvaluation(answers=build_control_results(controls, results))
+        count = _queue_evaluation(key, checks, scope.document, shown)
     elif any(len(row) == _FORMER_ROW_LENGTH for row in count.found or ()):
         count.found = None
         _queue_refresh(count)

@@ -1,5 +1,6 @@
-"""Evaluate any number of checks and controls in a single query."""
+"""Evaluate any number of checks and controls in a fixed number of queries."""
 
+from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from enum import StrEnum
@@ -11,6 +12,7 @@ from django.db import connection, transaction
 from assurance.controls.catalog import ComplianceControl
 from assurance.controls.checks import get_shared_ctes
 from assurance.controls.scope import ControlScope
+from assurance.controls.stored_outcomes import StoredOutcomes, count_stored_outcomes
 from assurance.rules.check import ControlCheck
 
 DEFAULT_EXCEPTION_LIMIT: Final = 5
@@ -143,7 +145,7 @@ def evaluate_controls(
     whole: bool,
     shown: int = DEFAULT_EXCEPTION_LIMIT,
 ) -> list[ControlResult]:
-    """Evaluate the controls in one query and return the results in the same order.
+    """Evaluate the controls and return the results in the same order.
 
     Args:
         whole: Whether the user can read the whole audit log.
@@ -184,7 +186,7 @@ def run_checks(
 def query_check_rows(
     checks: Sequence[ControlCheck], parameters: Mapping[str, Any], *, shown: int, within: str = ""
 ) -> list[Sequence[Any]]:
-    """Run the checks and return one raw row per check.
+    """Run the checks, with the stored outcomes that are current, and return one raw row per check.
 
     Args:
         shown: The maximum number of exceptions to return per check.
@@ -201,11 +203,26 @@ def query_check_rows(
         cursor.execute(f"SET LOCAL jit = off; SET LOCAL work_mem = '{WORK_MEMORY}'")
         if within:
             cursor.execute("SELECT set_config('statement_timeout', %s, true)", [within])
-        cursor.execute(build_checks_sql(checks), {**parameters, "shown": shown})
-        rows: list[Sequence[Any]] = cursor.fetchall()
+        stored = StoredOutcomes([], Counter())
+        if any(check.is_about_changes for check in checks):
+            stored = count_stored_outcomes(checks, parameters, shown=shown)
+        cursor.execute(
+            build_checks_sql(checks, is_limited=True),
+            {**parameters, "shown": shown, "changes": stored.to_evaluate},
+        )
+        rows = [_add_stored_counts(checks[row[0]], row, stored) for row in cursor.fetchall()]
         if within:
             cursor.execute("SET LOCAL statement_timeout TO DEFAULT")
     return rows
+
+
+def _add_stored_counts(
+    check: ControlCheck, row: Sequence[Any], stored: StoredOutcomes
+) -> Sequence[Any]:
+    index, cases, exceptions, reported, not_shown_count, unproven = row
+    passed, failed, unknown = (stored.counts[check.name, holds] for holds in (True, False, None))
+    cases += passed + failed + unknown
+    return index, cases, exceptions + failed, reported, not_shown_count + unknown, unproven
 
 
 def parse_check_rows(
@@ -217,14 +234,18 @@ def parse_check_rows(
     }
 
 
-def build_checks_sql(checks: Sequence[ControlCheck]) -> str:
-    """Build SQL that returns each check's index, counts and latest reported records."""
+def build_checks_sql(checks: Sequence[ControlCheck], *, is_limited: bool = False) -> str:
+    """Build SQL that returns each check's index, counts and latest reported records.
+
+    It reads no stored outcomes. ``is_limited`` is as in ``get_shared_ctes``.
+    """
     cases = [f"cases_{n} AS MATERIALIZED ({check.sql})" for n, check in enumerate(checks)]
     counts = [
         _COUNT_SQL.format(n=n, **(_LISTED if check.informational else _EXCEPTIONS))
         for n, check in enumerate(checks)
     ]
-    return f"WITH {', '.join([*get_shared_ctes(checks), *cases])}\n{' UNION ALL '.join(counts)}"
+    shared = get_shared_ctes(checks, is_limited=is_limited)
+    return f"WITH {', '.join([*shared, *cases])}\n{' UNION ALL '.join(counts)}"
 
 
 _EXCEPTIONS: Final = {"total": "sum(cases)", "reported": "NOT holds"}

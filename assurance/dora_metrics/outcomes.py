@@ -9,19 +9,23 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Any, Final
 
+from assurance.change_facts.models import DeploymentFacts
+from assurance.dora_metrics.facts import build_facts_sql
 from assurance.dora_metrics.scope import IN_SCOPE_SQL, ReportScope
 from common.db.raw_sql import fetch_with_custom_plan
 
 MAX_FIX_CANDIDATES: Final = 20
 """An emergency change is matched against this many earlier deployments of its environment."""
 
+_FACTS_SQL: Final = build_facts_sql(DeploymentFacts)
+
 # A fix belongs to the latest earlier deployment, preferably one of the same artifact. Failed attempts
 # at a fix and earlier fixes for the same incident are skipped, so that an incident has one cause.
 # A rollback of a successful deployment needs no matching, because it changes that request's state.
 _FIXES_SQL: Final = f"""
 SELECT DISTINCT ON (cause.id) cause.id AS deployment, d.finished_at, cr.number, cr.incident
-FROM deployments_deployment d
-    JOIN releases_changerequest cr ON cr.number = d.change_request_id
+FROM {_FACTS_SQL} d
+    JOIN releases_changerequest cr ON cr.number = d.number
     JOIN catalog_environment en ON en.id = d.environment_id
     CROSS JOIN LATERAL (
         SELECT * FROM (
@@ -40,37 +44,22 @@ FROM deployments_deployment d
             GROUP BY v.artifact_id HAVING count(DISTINCT i.release_id) = 2
         ) OR candidate.release_id = cr.release_id DESC, candidate.id DESC LIMIT 1
     ) cause
-WHERE d.state = 'succeeded' AND d.finished_at >= %(start)s AND cr.kind <> 'promotion' AND {IN_SCOPE_SQL}
+WHERE d.succeeded AND d.finished_at >= %(start)s AND d.kind <> 'promotion' AND {IN_SCOPE_SQL}
     AND (cr.kind = 'emergency' OR cause.state <> 'succeeded')
 ORDER BY cause.id, cr.kind = 'rollback' DESC, d.id DESC
 """  # noqa: S608 -- interpolates only constants
 
 OUTCOMES_SQL: Final = f"""
-WITH fixes AS MATERIALIZED ({_FIXES_SQL}), finished AS MATERIALIZED (
-    SELECT d.id, d.finished_at, d.state, cr.number, cr.project_id, cr.release_id, cr.kind, d.environment_id,
-        cr.state AS request_state, cr.notices <> '[]' AS has_notices,
-        cr.state_since - cr.deployed_at AS lasted, max(v.registered_at) AS built_at,
-        bool_or(coalesce(v.artifact_id, 0) IN (SELECT id FROM catalog_artifact WHERE kind = 'model'))
-            AS has_model
-    FROM deployments_deployment d
-        JOIN releases_changerequest cr ON cr.number = d.change_request_id
-        JOIN catalog_environment en ON en.id = d.environment_id
-        LEFT JOIN releases_releaseitem i ON i.release_id = cr.release_id
-        LEFT JOIN catalog_artifactversion v ON v.id = i.artifact_version_id
-    WHERE d.finished_at >= %(start)s AND d.finished_at < %(end)s AND cr.imported IS NULL AND {IN_SCOPE_SQL}
-    GROUP BY d.id, cr.number
-)
-SELECT d.id, d.finished_at, d.environment_id, d.number, d.project_id, d.release_id, d.kind,
-    d.has_model, d.state = 'succeeded' AS succeeded,
-    CASE WHEN d.state <> 'succeeded' THEN d.state
-        WHEN request_state = 'rolled_back' OR has_notices AND request_state = 'deployed' THEN 'rolled_back'
-        WHEN fix.number IS NOT NULL THEN 'emergency_fix'
-        ELSE 'succeeded' END AS outcome,
-    CASE WHEN d.state = 'succeeded' THEN date_part('epoch', d.finished_at - built_at) END AS lead,
-    date_part('epoch', CASE WHEN request_state = 'rolled_back' AND d.state = 'succeeded'
-        THEN lasted ELSE fix.finished_at - d.finished_at END) AS restore,
+WITH fixes AS MATERIALIZED ({_FIXES_SQL})
+SELECT cr.id, cr.finished_at, cr.environment_id, cr.number, en.project_id, cr.release_id, cr.kind,
+    cr.has_model, cr.succeeded,
+    CASE WHEN cr.outcome = 'succeeded' AND fix.number IS NOT NULL THEN 'emergency_fix' ELSE cr.outcome END
+        AS outcome,
+    cr.lead, coalesce(cr.lasted, date_part('epoch', fix.finished_at - cr.finished_at)) AS restore,
     fix.number AS fixed_by, fix.incident
-FROM finished d LEFT JOIN fixes fix ON fix.deployment = d.id AND request_state <> 'rolled_back'
+FROM {_FACTS_SQL} cr JOIN catalog_environment en ON en.id = cr.environment_id
+    LEFT JOIN fixes fix ON fix.deployment = cr.id AND NOT cr.is_rolled_back
+WHERE cr.finished_at >= %(start)s AND cr.finished_at < %(end)s AND NOT cr.is_import AND {IN_SCOPE_SQL}
 """  # noqa: S608 -- interpolates only constants
 """One row per deployment that finished in the period, including rollbacks."""
 

@@ -4,7 +4,11 @@ import math
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
+from functools import cached_property
 from typing import Any, Final
+
+from assurance.change_facts.staleness import find_stale_changes
+from assurance.dora_metrics import facts
 
 MAX_DAILY_BUCKETS: Final = 45
 MAX_WEEKLY_BUCKETS: Final = 60
@@ -12,9 +16,9 @@ EARLIEST_START: Final = datetime(1, 1, 3, tzinfo=UTC)
 """The earliest time that every time zone can represent."""
 
 IN_SCOPE_SQL: Final = (
-    "cr.project_id = ANY(%(projects)s::bigint[]) AND (%(tier)s::text IS NULL OR en.tier = %(tier)s)"
+    "en.project_id = ANY(%(projects)s::bigint[]) AND (%(tier)s::text IS NULL OR en.tier = %(tier)s)"
 )
-"""SQL condition on ``releases_changerequest cr`` and ``catalog_environment en``."""
+"""SQL condition on ``catalog_environment en``."""
 
 
 @dataclass(frozen=True)
@@ -65,10 +69,11 @@ class ReportScope:
         edges = [self.start, *(end - step * back for back in reversed(range(count)))]
         return [replace(self, start=edges[n], end=edges[n + 1]) for n in range(count)]
 
-    @property
+    @cached_property
     def parameters(self) -> dict[str, Any]:
-        """The SQL parameters."""
+        """The SQL parameters. ``changes`` are the requests whose facts are derived in the query."""
         return {
+            "changes": find_stale_changes(list(self.projects), delivery=facts.VERSION),
             "projects": list(self.projects),
             "start": self.start,
             "end": self.end,

@@ -4,6 +4,8 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final
 
+from assurance.change_facts.models import ApprovalFacts
+from assurance.dora_metrics.facts import build_facts_sql
 from assurance.dora_metrics.scope import IN_SCOPE_SQL, ReportScope
 from common.db.raw_sql import fetch_rows, fetch_with_custom_plan
 from releases.audit_events import ReleaseEvent
@@ -30,15 +32,9 @@ SELECT state, sum(extract(epoch FROM until - recorded_at)) FROM (
 
 _APPROVAL_WAITS_SQL: Final = f"""
 WITH waits AS MATERIALIZED (
-    SELECT a.roles,
-        greatest(0, date_part('epoch', a.given_at - coalesce(max(e.recorded_at), cr.requested_at))) AS seconds
-    FROM releases_approval a
-        JOIN releases_changerequest cr ON cr.number = a.change_request_id
-        JOIN catalog_environment en ON en.id = cr.environment_id
-        LEFT JOIN audit_event e ON e.stream = 'change-request/' || cr.number
-            AND e.type = '{ReleaseEvent.AWAITING_APPROVAL}' AND e.recorded_at <= a.given_at
-    WHERE a.decision = 'approved' AND a.given_at >= %(start)s AND a.given_at < %(end)s AND {IN_SCOPE_SQL}
-    GROUP BY a.id, cr.number
+    SELECT cr.roles, cr.seconds
+    FROM {build_facts_sql(ApprovalFacts)} cr JOIN catalog_environment en ON en.id = cr.environment_id
+    WHERE cr.given_at >= %(start)s AND cr.given_at < %(end)s AND {IN_SCOPE_SQL}
 )
 SELECT coalesce(held.slug, ''), count(*),
     percentile_cont(0.5) WITHIN GROUP (ORDER BY seconds) AS median,

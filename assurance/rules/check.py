@@ -20,6 +20,9 @@ from typing import Final
 CHECK_RESULT_COLUMNS: Final = ("about", "id", "label", "at", "holds", "why", "cases")
 """The result columns: object type, key, label, time, pass flag, failure reason and case count."""
 
+CHANGE_SOURCES: Final = ("carried", "signatures", "submitted")
+"""The shared CTEs that select the deployments, approvals and change requests of the scope."""
+
 CHANGE_COLUMNS_SQL: Final = (
     "'change-request' AS about, c.number::text AS id, 'CR-' || c.number AS label"
 )
@@ -68,6 +71,10 @@ class ControlCheck:
     needs: Sequence[str] = ()
     is_global: bool = False
     informational: bool = False
+
+    @property
+    def is_about_changes(self) -> bool:
+        return not set(CHANGE_SOURCES).isdisjoint(self.needs)
 
 
 @dataclass(frozen=True, kw_only=True)

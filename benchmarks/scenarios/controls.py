@@ -1,6 +1,6 @@
 """Reports that read every project's history: the compliance controls through the API, and Insights.
 
-Neither uses cached results.
+Both read the stored facts of change requests, and neither caches its response.
 """
 
 from collections.abc import Iterator

@@ -27,6 +27,7 @@ def refresh_stale_answers() -> None:
     """Derive the stale and missing answers, for a limited time."""
     for table in get_derived_tables():
         deadline = time.monotonic() + SWEEP_SECONDS
+        table.spread_marks()
         for batch in table.split(table.get_stale_keys()):
             table.refresh(batch)
             if time.monotonic() > deadline:

@@ -50,6 +50,12 @@ class DerivedTable(ABC, Generic[Answer]):
     def marks(self) -> QuerySet[StaleMark]:
         return StaleMark.objects.filter(table_name=self.name)
 
+    def spread_marks(self) -> None:
+        """Replace the marks of inputs that many keys share with marks of those keys.
+
+        Until then, ``get_outdated_keys`` must return the keys.
+        """
+
     def get_stale_keys(self) -> set[int]:
         """Return the keys whose answer must not be read."""
         return {*self.marks.values_list("key", flat=True).distinct(), *self.get_outdated_keys()}

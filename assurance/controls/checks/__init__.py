@@ -13,7 +13,12 @@ from assurance.controls.checks import (
     monitoring,
     releases,
 )
-from assurance.rules.check import CHECK_RESULT_COLUMNS, ControlCheck, ControlCheckGroup
+from assurance.rules.check import (
+    CHANGE_SOURCES,
+    CHECK_RESULT_COLUMNS,
+    ControlCheck,
+    ControlCheckGroup,
+)
 
 SOURCES: Final[Sequence[ControlCheckGroup]] = (
     log.SOURCE,
@@ -31,11 +36,16 @@ def get_all_checks() -> Mapping[str, ControlCheck]:
     return {check.name: check for source in SOURCES for check in source.checks}
 
 
-def get_shared_ctes(checks: Sequence[ControlCheck]) -> list[str]:
-    """Return the common table expressions that the checks need."""
+def get_shared_ctes(checks: Sequence[ControlCheck], *, is_limited: bool = False) -> list[str]:
+    """Return the common table expressions that the checks need.
+
+    Args:
+        is_limited: Whether to select only the change requests in the parameter ``changes``.
+    """
     needed = {part for check in checks for part in check.needs}
+    limited = "SELECT * FROM ({}) c WHERE number = ANY(%(changes)s::bigint[])"
     return [
-        f"{name} AS MATERIALIZED ({sql})"
+        f"{name} AS MATERIALIZED ({limited.format(sql) if is_limited and name in CHANGE_SOURCES else sql})"
         for source in SOURCES
         for name, sql in source.shared.items()
         if name in needed

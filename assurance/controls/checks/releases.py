@@ -4,6 +4,7 @@ import json
 from typing import Final
 
 from assurance.rules.check import (
+    CHANGE_COLUMNS_SQL,
     IN_PERIOD_SQL,
     IN_PROJECTS_SQL,
     IN_USE_SQL,
@@ -129,15 +130,19 @@ SELECT 'change-request' AS about, s.number::text AS id, 'CR-' || s.number AS lab
 FROM signatures s
 """
 
-_HAS_REASON_SQL: Final = f"""
-SELECT 'change-request' AS about, cr.number::text AS id, 'CR-' || cr.number AS label,
-    cr.requested_at AS at, btrim(cr.reason) <> '' AS holds,
-    'The change request has no reason.' AS why, 1::bigint AS cases
+_REQUESTS_SQL: Final = f"""
+SELECT cr.number, cr.requested_at, btrim(cr.reason) <> '' AS has_reason
 FROM releases_changerequest cr
     LEFT JOIN catalog_project p ON p.id = cr.project_id
     LEFT JOIN catalog_environment en ON en.id = cr.environment_id
 WHERE {IN_PERIOD_SQL.format("cr.requested_at")} AND {IN_PROJECTS_SQL.format("p.slug")}
     AND {CHANGE_IN_ENVIRONMENT_SQL}
+"""
+
+_HAS_REASON_SQL: Final = f"""
+SELECT {CHANGE_COLUMNS_SQL}, c.requested_at AS at, c.has_reason AS holds,
+    'The change request has no reason.' AS why, 1::bigint AS cases
+FROM submitted c
 """
 
 _ACCESS_REVIEWED_SQL: Final = f"""
@@ -156,7 +161,11 @@ WHERE {IN_PROJECTS_SQL.format("p.slug")} AND p.created_at < {PERIOD_END_SQL}
 """
 
 SOURCE: Final = ControlCheckGroup(
-    shared={"activations": _ACTIVATIONS_SQL, "signatures": _APPROVALS_SQL},
+    shared={
+        "activations": _ACTIVATIONS_SQL,
+        "signatures": _APPROVALS_SQL,
+        "submitted": _REQUESTS_SQL,
+    },
     checks=(
         ControlCheck(
             name="policies-activated-by-event",
@@ -218,6 +227,7 @@ SOURCE: Final = ControlCheckGroup(
             cases="change requests",
             source=("releases_changerequest",),
             sql=_HAS_REASON_SQL,
+            needs=("submitted",),
         ),
     ),
 )

@@ -28,6 +28,7 @@ class Command(BaseCommand):
                 differences += len(keys)
                 self.stdout.write(f"{table.title}: {len(keys)} differed.")
             else:
+                table.spread_marks()
                 keys = list(table.get_keys())
                 table.refresh({*keys, *table.get_stale_keys()})
                 self.stdout.write(f"{table.title}: {len(keys)} rebuilt.")

@@ -219,5 +219,6 @@ def test_query_count_does_not_grow_with_changes(world, django_assert_num_queries
     control = [find_control("soc2/CC8.1")]
     for _ in range(2):
         world.deployed()
-        with django_assert_num_queries(4):  # SAVEPOINT or BEGIN, the JIT setting, the query, COMMIT
+        # BEGIN, the settings, the stale changes, the stored outcomes, the checks, COMMIT
+        with django_assert_num_queries(6):
             evaluate_controls(control, ControlScope(projects=None), whole=True)

@@ -57,6 +57,12 @@ def test_slow_evaluation_runs_in_worker_and_page_shows_its_time(slow_evaluations
     assert get_keys(tasks, EVALUATE_TASK) == []
 
 
+def test_cached_result_is_not_shown_once_evaluation_is_fast(slow_evaluations, monkeypatch):
+    evaluate_controls_task(enqueue_evaluation())
+    monkeypatch.setattr(cached_evaluation, "INLINE_EVALUATION_TIMEOUT", "1min")
+    assert "Last evaluated" not in get_page()
+
+
 def test_stale_result_is_shown_and_refreshed_once(slow_evaluations):
     pk = enqueue_evaluation()
     evaluate_controls_task(pk)

@@ -96,7 +96,12 @@ def test_invalid_filter_is_rejected(db, params):
 def test_project_table_has_pages(delivered, client, monkeypatch):
     monkeypatch.setattr(pages, "PAGE_SIZE", 1)
     first_request = ChangeRequest.objects.earliest("pk")
-    ChangeRequest.objects.filter(pk=first_request.pk).update(project=factories.project("ledger"))
+    ledger = factories.project("ledger")
+    environment = ledger.environments.earliest("position")
+    ChangeRequest.objects.filter(pk=first_request.pk).update(
+        project=ledger, environment=environment
+    )
+    first_request.deployments.update(environment=environment)
     client.force_login(factories.admin())
     first = client.get("/delivery/", {"tier": ""}).context
     second = client.get(first["next_projects_url"].partition("#")[0]).context

@@ -9,6 +9,7 @@ import pytest
 from django.db import transaction
 from django.utils import timezone
 
+from assurance.change_facts.models import ChangeFacts
 from assurance.packs import build as building
 from assurance.packs.assembly import PackAssembler
 from assurance.packs.build import build_evidence_pack, claim_pack
@@ -24,12 +25,14 @@ from audit.tlog.keys import SignatureType, SigningKey
 from audit.verify import gatehouse_verify as verifier
 from catalog.actions.end_membership import end_membership
 from catalog.actions.update_environment import update_environment
+from catalog.derived.maintenance import refresh_stale_answers
 from catalog.models import get_system_user
 from common.leases import LeaseLost
 from deployments.audit_events import DeploymentEvent
 from releases.actions.withdraw import withdraw
 from releases.audit_events import ReleaseEvent
 from tests import factories
+from tests.assurance.change_report.report import run_check
 from tests.assurance.packs.pack_builder import (
     add_timestamp,
     extract_pack,
@@ -398,6 +401,17 @@ def test_build_records_progress_steps(world, ledger):
 
 
 # Packs for a control
+
+
+def test_control_pack_ignores_stored_outcomes(world, ledger):
+    world.deployed()
+    refresh_stale_answers()
+    ChangeFacts.objects.update(outcomes=b"")
+    assert run_check("approved-before-deployment").cases == 0, "the page trusts the falsified row"
+    pack = ledger.pack(world.audrey, project="payments", control="soc2/CC8.1")
+    with zipfile.ZipFile(io.BytesIO(read_pack_zip(pack))) as archive:
+        checks = json.loads(archive.read("control.json"))["checks"]
+    assert {row["name"]: row["cases"] for row in checks}["approved-before-deployment"] == 1
 
 
 def test_control_pack_lists_cases_of_each_check(world, ledger):

@@ -1,0 +1,1 @@
+"""Stored control outcomes and DORA facts of change requests. Evidence packs never read them."""

@@ -1,0 +1,84 @@
+"""Find the change requests whose stored rows must not be read.
+
+A trigger cannot list the requests that a shared input affects, because it would miss one that another
+transaction is creating. It marks the input's release, version, project or user instead. Readers resolve
+those marks, until the sweep replaces them with marks of the requests.
+"""
+
+import zlib
+from collections.abc import Sequence
+from typing import Final
+
+from django.db import connection
+
+from assurance.rules.no_self_approval import HAS_ADDED_AUTHORS_SQL
+from common.db.raw_sql import fetch_with_custom_plan
+
+TABLE_NAME: Final = "change"
+_MAX_FILTERED_PROJECTS: Final = 100
+"""For more, it is faster to compare the indexes of all requests and all stored rows."""
+_SHARED_INPUTS: Final = ("change_release", "change_version", "change_project", "change_user")
+
+# Any address can belong to an author, so a user's mark covers every request with authors left to match.
+_AFFECTED_SQL: Final = f"""
+SELECT number FROM releases_changerequest WHERE release_id = ANY(ARRAY(
+    SELECT key FROM marks WHERE table_name = 'change_release'
+    UNION SELECT i.release_id FROM catalog_artifactversion v
+        JOIN catalog_artifactversion label USING (artifact_id, digest)
+        JOIN releases_releaseitem i ON i.artifact_version_id = label.id
+    WHERE v.id = ANY(ARRAY(SELECT key FROM marks WHERE table_name = 'change_version'))))
+UNION SELECT number FROM releases_changerequest
+WHERE EXISTS (SELECT FROM marks WHERE table_name = 'change_project')
+    AND project_id IN (SELECT key FROM marks WHERE table_name = 'change_project')
+UNION SELECT change_request_id FROM releases_approval
+WHERE EXISTS (SELECT FROM marks WHERE table_name = 'change_user')
+    AND person_id IN (SELECT key FROM marks WHERE table_name = 'change_user')
+UNION SELECT number FROM releases_changerequest
+WHERE EXISTS (SELECT FROM marks WHERE table_name = 'change_user')
+    AND (unknown_authors IS DISTINCT FROM '[]' OR release_id IN (
+        SELECT i.release_id FROM releases_releaseitem i
+            JOIN catalog_artifactversion v ON v.id = i.artifact_version_id
+        WHERE {HAS_ADDED_AUTHORS_SQL}))
+"""  # noqa: S608 -- interpolates only constants
+_SHARED_MARKS_SQL: Final = f"FROM catalog_stalemark WHERE table_name IN {_SHARED_INPUTS}"
+_STALE_SQL: Final = f"""
+WITH marks AS (SELECT * {_SHARED_MARKS_SQL})
+{_AFFECTED_SQL}
+UNION SELECT key FROM catalog_stalemark WHERE table_name = '{TABLE_NAME}'
+UNION SELECT number FROM releases_changerequest cr
+WHERE (%(projects)s::bigint[] IS NULL OR project_id = ANY(%(projects)s::bigint[]))
+    AND NOT EXISTS (SELECT FROM assurance_changefacts stored WHERE stored.number = cr.number
+        AND (%(controls)s::int IS NULL OR controls_version = %(controls)s)
+        AND (%(delivery)s::int IS NULL OR delivery_version = %(delivery)s))
+"""  # noqa: S608 -- interpolates only constants
+_SPREAD_SQL: Final = f"""
+WITH marks AS (DELETE {_SHARED_MARKS_SQL} RETURNING *)
+INSERT INTO catalog_stalemark (table_name, key) SELECT '{TABLE_NAME}', number FROM ({_AFFECTED_SQL}) affected
+"""  # noqa: S608 -- interpolates only constants
+
+
+def get_version(sql: str) -> int:
+    """Return the version of the rows that this SQL derives, so that editing a rule outdates them."""
+    return zlib.crc32(sql.encode()) >> 1
+
+
+def find_stale_changes(
+    projects: Sequence[int] | None = None,
+    *,
+    controls: int | None = None,
+    delivery: int | None = None,
+) -> list[int]:
+    """Return the numbers of the requests that are marked, missing or stored in another version.
+
+    With ``projects``, it may leave out the requests of other projects.
+    """
+    if projects and len(projects) > _MAX_FILTERED_PROJECTS:
+        projects = None
+    parameters = {"projects": projects, "controls": controls, "delivery": delivery}
+    return [number for (number,) in fetch_with_custom_plan(_STALE_SQL, parameters)]
+
+
+def spread_shared_marks() -> None:
+    """Replace the marks of shared inputs with marks of the requests that they affect."""
+    with connection.cursor() as cursor:
+        cursor.execute(_SPREAD_SQL)
