@@ -14,6 +14,9 @@ def mark_stale(
 ) -> RunSQL:
     """Return the operation that creates the triggers on one input table.
 
+    Set ``atomic = False`` in the migration. Locking several busy tables at once could deadlock with
+    a running process, and the operation can be repeated after a failure.
+
     Args:
         table_name: the ``DerivedTable.name``.
         source: the database table that the derivation reads.
@@ -25,7 +28,7 @@ def mark_stale(
     name = f"{source}_marks_{table_name}"[:55]
     old, new = (", ".join(f"{row}.{column}" for column in columns) for row in ("OLD", "NEW"))
     create = f"""
-CREATE FUNCTION {name}() RETURNS trigger LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION {name}() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     INSERT INTO catalog_stalemark (table_name, key)
     SELECT '{table_name}', key FROM (
@@ -34,9 +37,9 @@ BEGIN
     RETURN NULL;
 END
 $$;
-CREATE TRIGGER {name} AFTER {"INSERT OR DELETE" if on_insert else "DELETE"} ON {source}
+CREATE OR REPLACE TRIGGER {name} AFTER {"INSERT OR DELETE" if on_insert else "DELETE"} ON {source}
     FOR EACH ROW EXECUTE FUNCTION {name}();
-CREATE TRIGGER {name}_update AFTER UPDATE ON {source}
+CREATE OR REPLACE TRIGGER {name}_update AFTER UPDATE ON {source}
     FOR EACH ROW WHEN (ROW({old}) IS DISTINCT FROM ROW({new})) EXECUTE FUNCTION {name}();
 """  # noqa: S608 -- migrations pass constants
     return RunSQL(create, f"DROP FUNCTION {name} CASCADE")

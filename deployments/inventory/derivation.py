@@ -61,7 +61,11 @@ def derive_environments(project_ids: Collection[int]) -> dict[int, dict[int, Env
     derived: dict[int, dict[int, EnvironmentRows]] = defaultdict(dict)
     for environment, state in states:
         pk = environment.pk
-        entries = [_build_entry(item, position, now) for position, item in enumerate(items[pk])]
+        entries = [
+            _build_entry(item, now)
+            | {"environment_position": environment.position, "position": position}
+            for position, item in enumerate(items[pk])
+        ]
         critical = sorted({each.finding.name for each in listed[pk] if each.is_exposed})
         health = assess_health(environment, state, quarantines[pk], critical)
         summary = {
@@ -78,10 +82,11 @@ def derive_environments(project_ids: Collection[int]) -> dict[int, dict[int, Env
     return derived
 
 
-def _build_entry(item: RunningArtifact, position: int, now: datetime) -> Fields:
+def _build_entry(item: RunningArtifact, now: datetime) -> Fields:
     return {
         **item.to_fields(),
-        "position": position,
+        "project_slug": item.location.project,
+        "environment_name": item.location.name,
         "report_ids": [report.id for report in item.reports],
         "scanned_at": item.scanned_at,
         "sbom_at": item.sbom_at,

@@ -4,12 +4,22 @@ import re
 from collections.abc import Iterable, Sequence
 from functools import reduce
 from operator import or_
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from django.contrib.postgres.aggregates import ArrayAgg
 from django.contrib.postgres.search import TrigramWordSimilarity
 from django.db import connection
-from django.db.models import BooleanField, Exists, ExpressionWrapper, F, Max, OuterRef, Q, Value
+from django.db.models import (
+    BooleanField,
+    Exists,
+    ExpressionWrapper,
+    F,
+    Max,
+    OuterRef,
+    Q,
+    QuerySet,
+    Value,
+)
 from django.db.models.functions import Greatest, Length
 
 from catalog.errors import InvalidInput
@@ -84,8 +94,11 @@ def match_vulnerability(aliases: Aliases, scope: InventoryScope) -> list[Package
     findings = ReportFinding.objects.filter(
         _is_running(scope), is_in("vulnerability", aliases.rows)
     )
-    rows = findings.values_list("package", "package__ecosystem", "package__name", "version")
-    rows = rows.annotate(reports=ArrayAgg("evidence")).order_by("package__name", "version")
+    rows: QuerySet[ReportFinding, Any] = (
+        findings.values_list("package", "package__ecosystem", "package__name", "version")
+        .annotate(reports=ArrayAgg("evidence"))
+        .order_by("package__name", "version")
+    )
     return [PackageMatch(*row) for row in rows]
 
 

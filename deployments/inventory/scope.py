@@ -30,12 +30,12 @@ Row = TypeVar("Row", bound=InventoryRow)
 
 _PRODUCTION_FIRST: Final = (
     Case(*(When(tier=tier, then=Value(-rank)) for rank, tier in enumerate(Tier.values))),
-    "project__slug",
-    "environment__position",
-    "environment",
+    "project_slug",
+    "environment_position",
+    "environment_id",
     "position",
 )
-_LOCATION_FIELDS: Final = ("environment", "project", "project__slug", "environment__name", "tier")
+_LOCATION_FIELDS: Final = ("environment", "project", "project_slug", "environment_name", "tier")
 _WHY_UNOBSERVED: Final = {
     Observation.WATCHER: NO_WATCHER_MESSAGE,
     Observation.POLLING: STALE_READING_MESSAGE,

@@ -132,10 +132,10 @@ def search_inventory(query: InventoryQuery, scope: InventoryScope) -> SearchResu
     reports = [*by_report, *(report for other in others for report in other.reports)]
     links = scope.reports.filter(is_in("evidence_id", reports))
     environments, entries = defaultdict(set), set()
-    for report, entry, *environment in links.values_list(
+    for report, entry, environment, tier in links.values_list(
         "evidence_id", "entry", "environment", "tier"
     ):
-        environments[report].add(tuple(environment))
+        environments[report].add((environment, tier))
         if report in by_report:
             entries.add(entry)
     is_match, reported_at = Q(is_in("pk", entries)), "scanned_at" if aliases else "sbom_at"

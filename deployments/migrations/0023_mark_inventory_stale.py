@@ -13,6 +13,8 @@ ENVIRONMENT = "SELECT project_id FROM catalog_environment WHERE id = {row}.envir
 
 
 class Migration(migrations.Migration):
+    atomic = False  # lock one table at a time, because the previous version keeps writing
+
     dependencies = [
         ("catalog", "0041_stale_marks"),
         ("deployments", "0022_stored_inventory"),
@@ -21,8 +23,11 @@ class Migration(migrations.Migration):
     ]
 
     operations = [
+        on_change(source="catalog_project", keys="SELECT {row}.id", columns=["slug"], on_insert=False),
         on_change(
-            source="catalog_environment", keys=PROJECT, columns=["project_id", "tier", "retired_at"]
+            source="catalog_environment",
+            keys=PROJECT,
+            columns=["project_id", "name", "tier", "position", "retired_at"],
         ),
         on_change(
             source="catalog_artifact",

@@ -57,6 +57,10 @@ class Observation(models.TextChoices):
 class InventoryEntry(InventoryRow):
     """A ``RunningArtifact``, and the kinds of search that its reports cannot answer."""
 
+    project_slug = models.TextField()
+    environment_name = models.TextField()
+    environment_position = models.PositiveIntegerField()
+    """These three are copied, so that a page of entries is sorted without joins."""
     position = models.PositiveIntegerField()
     artifact = models.TextField(blank=True)
     version_id = models.BigIntegerField(null=True)

@@ -344,7 +344,7 @@ CREATE CONSTRAINT TRIGGER models_registry_finding_needs_an_event
         DEFERRABLE INITIALLY DEFERRED
         FOR EACH ROW EXECUTE FUNCTION audit_require_event('model', 'model_id');
 INSERT INTO "django_migrations" ("app", "name", "applied") VALUES ('models_registry', '0002_no_state_change_without_its_event', now()) RETURNING "django_migrations"."id";
-ALTER TABLE "models_registry_modelversion" ADD COLUMN "intake_due_at" timestamp with time zone DEFAULT '2026-12-31 01:26:44.777019+00:00'::timestamptz NOT NULL;
+ALTER TABLE "models_registry_modelversion" ADD COLUMN "intake_due_at" timestamp with time zone DEFAULT '2026-12-31 01:34:44.524138+00:00'::timestamptz NOT NULL;
 ALTER TABLE "models_registry_modelversion" ALTER COLUMN "intake_due_at" DROP DEFAULT;
 ALTER TABLE "models_registry_modelversion" ADD COLUMN "intake_tries" smallint DEFAULT 0 NOT NULL CHECK ("intake_tries" >= 0);
 ALTER TABLE "models_registry_modelversion" ALTER COLUMN "intake_tries" DROP DEFAULT;
@@ -1781,7 +1781,7 @@ $$;
 CREATE TRIGGER audit_event_marks_change AFTER INSERT ON audit_event FOR EACH ROW
     WHEN (starts_with(NEW.stream, 'change-request/') AND NEW.stream ~ '^change-request/[0-9]{1,18}$')
     EXECUTE FUNCTION event_marks_change();
-CREATE FUNCTION releases_changerequest_marks_change() RETURNS trigger LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION releases_changerequest_marks_change() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     INSERT INTO catalog_stalemark (table_name, key)
     SELECT 'change', key FROM (
@@ -1790,11 +1790,11 @@ BEGIN
     RETURN NULL;
 END
 $$;
-CREATE TRIGGER releases_changerequest_marks_change AFTER INSERT OR DELETE ON releases_changerequest
+CREATE OR REPLACE TRIGGER releases_changerequest_marks_change AFTER INSERT OR DELETE ON releases_changerequest
     FOR EACH ROW EXECUTE FUNCTION releases_changerequest_marks_change();
-CREATE TRIGGER releases_changerequest_marks_change_update AFTER UPDATE ON releases_changerequest
+CREATE OR REPLACE TRIGGER releases_changerequest_marks_change_update AFTER UPDATE ON releases_changerequest
     FOR EACH ROW WHEN (ROW(OLD.number, OLD.project_id, OLD.environment_id, OLD.release_id, OLD.kind, OLD.reason, OLD.requested_by_id, OLD.requested_at, OLD.state, OLD.state_since, OLD.policy_version_id, OLD.statement_id, OLD.rules, OLD.running, OLD.notices, OLD.unknown_authors, OLD.deployed_at, OLD.takes_back_id, OLD.imported, OLD.report_only, OLD.tests, OLD.code_review) IS DISTINCT FROM ROW(NEW.number, NEW.project_id, NEW.environment_id, NEW.release_id, NEW.kind, NEW.reason, NEW.requested_by_id, NEW.requested_at, NEW.state, NEW.state_since, NEW.policy_version_id, NEW.statement_id, NEW.rules, NEW.running, NEW.notices, NEW.unknown_authors, NEW.deployed_at, NEW.takes_back_id, NEW.imported, NEW.report_only, NEW.tests, NEW.code_review)) EXECUTE FUNCTION releases_changerequest_marks_change();
-CREATE FUNCTION releases_approval_marks_change() RETURNS trigger LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION releases_approval_marks_change() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     INSERT INTO catalog_stalemark (table_name, key)
     SELECT 'change', key FROM (
@@ -1803,11 +1803,11 @@ BEGIN
     RETURN NULL;
 END
 $$;
-CREATE TRIGGER releases_approval_marks_change AFTER INSERT OR DELETE ON releases_approval
+CREATE OR REPLACE TRIGGER releases_approval_marks_change AFTER INSERT OR DELETE ON releases_approval
     FOR EACH ROW EXECUTE FUNCTION releases_approval_marks_change();
-CREATE TRIGGER releases_approval_marks_change_update AFTER UPDATE ON releases_approval
+CREATE OR REPLACE TRIGGER releases_approval_marks_change_update AFTER UPDATE ON releases_approval
     FOR EACH ROW WHEN (ROW(OLD.change_request_id, OLD.statement_id, OLD.person_id, OLD.person_name, OLD.roles, OLD.decision, OLD.given_at, OLD.voided_at) IS DISTINCT FROM ROW(NEW.change_request_id, NEW.statement_id, NEW.person_id, NEW.person_name, NEW.roles, NEW.decision, NEW.given_at, NEW.voided_at)) EXECUTE FUNCTION releases_approval_marks_change();
-CREATE FUNCTION releases_statement_marks_change() RETURNS trigger LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION releases_statement_marks_change() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     INSERT INTO catalog_stalemark (table_name, key)
     SELECT 'change', key FROM (
@@ -1816,11 +1816,11 @@ BEGIN
     RETURN NULL;
 END
 $$;
-CREATE TRIGGER releases_statement_marks_change AFTER DELETE ON releases_statement
+CREATE OR REPLACE TRIGGER releases_statement_marks_change AFTER DELETE ON releases_statement
     FOR EACH ROW EXECUTE FUNCTION releases_statement_marks_change();
-CREATE TRIGGER releases_statement_marks_change_update AFTER UPDATE ON releases_statement
+CREATE OR REPLACE TRIGGER releases_statement_marks_change_update AFTER UPDATE ON releases_statement
     FOR EACH ROW WHEN (ROW(OLD.change_request_id, OLD.digest, OLD.document) IS DISTINCT FROM ROW(NEW.change_request_id, NEW.digest, NEW.document)) EXECUTE FUNCTION releases_statement_marks_change();
-CREATE FUNCTION releases_gateresult_marks_change() RETURNS trigger LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION releases_gateresult_marks_change() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     INSERT INTO catalog_stalemark (table_name, key)
     SELECT 'change', key FROM (
@@ -1829,11 +1829,11 @@ BEGIN
     RETURN NULL;
 END
 $$;
-CREATE TRIGGER releases_gateresult_marks_change AFTER INSERT OR DELETE ON releases_gateresult
+CREATE OR REPLACE TRIGGER releases_gateresult_marks_change AFTER INSERT OR DELETE ON releases_gateresult
     FOR EACH ROW EXECUTE FUNCTION releases_gateresult_marks_change();
-CREATE TRIGGER releases_gateresult_marks_change_update AFTER UPDATE ON releases_gateresult
+CREATE OR REPLACE TRIGGER releases_gateresult_marks_change_update AFTER UPDATE ON releases_gateresult
     FOR EACH ROW WHEN (ROW(OLD.change_request_id, OLD.name, OLD.item_id, OLD.outcome, OLD.applicable, OLD.evidence_id) IS DISTINCT FROM ROW(NEW.change_request_id, NEW.name, NEW.item_id, NEW.outcome, NEW.applicable, NEW.evidence_id)) EXECUTE FUNCTION releases_gateresult_marks_change();
-CREATE FUNCTION releases_contributor_marks_change() RETURNS trigger LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION releases_contributor_marks_change() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     INSERT INTO catalog_stalemark (table_name, key)
     SELECT 'change', key FROM (
@@ -1842,11 +1842,11 @@ BEGIN
     RETURN NULL;
 END
 $$;
-CREATE TRIGGER releases_contributor_marks_change AFTER INSERT OR DELETE ON releases_contributor
+CREATE OR REPLACE TRIGGER releases_contributor_marks_change AFTER INSERT OR DELETE ON releases_contributor
     FOR EACH ROW EXECUTE FUNCTION releases_contributor_marks_change();
-CREATE TRIGGER releases_contributor_marks_change_update AFTER UPDATE ON releases_contributor
+CREATE OR REPLACE TRIGGER releases_contributor_marks_change_update AFTER UPDATE ON releases_contributor
     FOR EACH ROW WHEN (ROW(OLD.change_request_id, OLD.person_id, OLD.may_approve) IS DISTINCT FROM ROW(NEW.change_request_id, NEW.person_id, NEW.may_approve)) EXECUTE FUNCTION releases_contributor_marks_change();
-CREATE FUNCTION releases_review_marks_change() RETURNS trigger LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION releases_review_marks_change() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     INSERT INTO catalog_stalemark (table_name, key)
     SELECT 'change', key FROM (
@@ -1855,11 +1855,11 @@ BEGIN
     RETURN NULL;
 END
 $$;
-CREATE TRIGGER releases_review_marks_change AFTER INSERT OR DELETE ON releases_review
+CREATE OR REPLACE TRIGGER releases_review_marks_change AFTER INSERT OR DELETE ON releases_review
     FOR EACH ROW EXECUTE FUNCTION releases_review_marks_change();
-CREATE TRIGGER releases_review_marks_change_update AFTER UPDATE ON releases_review
+CREATE OR REPLACE TRIGGER releases_review_marks_change_update AFTER UPDATE ON releases_review
     FOR EACH ROW WHEN (ROW(OLD.change_request_id, OLD.due_at, OLD.reviewed_at) IS DISTINCT FROM ROW(NEW.change_request_id, NEW.due_at, NEW.reviewed_at)) EXECUTE FUNCTION releases_review_marks_change();
-CREATE FUNCTION releases_override_marks_change() RETURNS trigger LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION releases_override_marks_change() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     INSERT INTO catalog_stalemark (table_name, key)
     SELECT 'change', key FROM (
@@ -1868,11 +1868,11 @@ BEGIN
     RETURN NULL;
 END
 $$;
-CREATE TRIGGER releases_override_marks_change AFTER INSERT OR DELETE ON releases_override
+CREATE OR REPLACE TRIGGER releases_override_marks_change AFTER INSERT OR DELETE ON releases_override
     FOR EACH ROW EXECUTE FUNCTION releases_override_marks_change();
-CREATE TRIGGER releases_override_marks_change_update AFTER UPDATE ON releases_override
+CREATE OR REPLACE TRIGGER releases_override_marks_change_update AFTER UPDATE ON releases_override
     FOR EACH ROW WHEN (ROW(OLD.change_request_id) IS DISTINCT FROM ROW(NEW.change_request_id)) EXECUTE FUNCTION releases_override_marks_change();
-CREATE FUNCTION deployments_deploymentstep_marks_change() RETURNS trigger LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION deployments_deploymentstep_marks_change() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     INSERT INTO catalog_stalemark (table_name, key)
     SELECT 'change', key FROM (
@@ -1881,11 +1881,11 @@ BEGIN
     RETURN NULL;
 END
 $$;
-CREATE TRIGGER deployments_deploymentstep_marks_change AFTER INSERT OR DELETE ON deployments_deploymentstep
+CREATE OR REPLACE TRIGGER deployments_deploymentstep_marks_change AFTER INSERT OR DELETE ON deployments_deploymentstep
     FOR EACH ROW EXECUTE FUNCTION deployments_deploymentstep_marks_change();
-CREATE TRIGGER deployments_deploymentstep_marks_change_update AFTER UPDATE ON deployments_deploymentstep
+CREATE OR REPLACE TRIGGER deployments_deploymentstep_marks_change_update AFTER UPDATE ON deployments_deploymentstep
     FOR EACH ROW WHEN (ROW(OLD.deployment_id, OLD.verb, OLD.state, OLD.record) IS DISTINCT FROM ROW(NEW.deployment_id, NEW.verb, NEW.state, NEW.record)) EXECUTE FUNCTION deployments_deploymentstep_marks_change();
-CREATE FUNCTION deployments_deployment_marks_change_release() RETURNS trigger LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION deployments_deployment_marks_change_release() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     INSERT INTO catalog_stalemark (table_name, key)
     SELECT 'change_release', key FROM (
@@ -1894,11 +1894,11 @@ BEGIN
     RETURN NULL;
 END
 $$;
-CREATE TRIGGER deployments_deployment_marks_change_release AFTER INSERT OR DELETE ON deployments_deployment
+CREATE OR REPLACE TRIGGER deployments_deployment_marks_change_release AFTER INSERT OR DELETE ON deployments_deployment
     FOR EACH ROW EXECUTE FUNCTION deployments_deployment_marks_change_release();
-CREATE TRIGGER deployments_deployment_marks_change_release_update AFTER UPDATE ON deployments_deployment
+CREATE OR REPLACE TRIGGER deployments_deployment_marks_change_release_update AFTER UPDATE ON deployments_deployment
     FOR EACH ROW WHEN (ROW(OLD.change_request_id, OLD.environment_id, OLD.state, OLD.started_at, OLD.finished_at) IS DISTINCT FROM ROW(NEW.change_request_id, NEW.environment_id, NEW.state, NEW.started_at, NEW.finished_at)) EXECUTE FUNCTION deployments_deployment_marks_change_release();
-CREATE FUNCTION releases_changerequest_marks_change_release() RETURNS trigger LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION releases_changerequest_marks_change_release() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     INSERT INTO catalog_stalemark (table_name, key)
     SELECT 'change_release', key FROM (
@@ -1907,11 +1907,11 @@ BEGIN
     RETURN NULL;
 END
 $$;
-CREATE TRIGGER releases_changerequest_marks_change_release AFTER DELETE ON releases_changerequest
+CREATE OR REPLACE TRIGGER releases_changerequest_marks_change_release AFTER DELETE ON releases_changerequest
     FOR EACH ROW EXECUTE FUNCTION releases_changerequest_marks_change_release();
-CREATE TRIGGER releases_changerequest_marks_change_release_update AFTER UPDATE ON releases_changerequest
+CREATE OR REPLACE TRIGGER releases_changerequest_marks_change_release_update AFTER UPDATE ON releases_changerequest
     FOR EACH ROW WHEN (ROW(OLD.release_id, OLD.report_only) IS DISTINCT FROM ROW(NEW.release_id, NEW.report_only)) EXECUTE FUNCTION releases_changerequest_marks_change_release();
-CREATE FUNCTION releases_release_marks_change_release() RETURNS trigger LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION releases_release_marks_change_release() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     INSERT INTO catalog_stalemark (table_name, key)
     SELECT 'change_release', key FROM (
@@ -1920,11 +1920,11 @@ BEGIN
     RETURN NULL;
 END
 $$;
-CREATE TRIGGER releases_release_marks_change_release AFTER DELETE ON releases_release
+CREATE OR REPLACE TRIGGER releases_release_marks_change_release AFTER DELETE ON releases_release
     FOR EACH ROW EXECUTE FUNCTION releases_release_marks_change_release();
-CREATE TRIGGER releases_release_marks_change_release_update AFTER UPDATE ON releases_release
+CREATE OR REPLACE TRIGGER releases_release_marks_change_release_update AFTER UPDATE ON releases_release
     FOR EACH ROW WHEN (ROW(OLD.sealed_by_id) IS DISTINCT FROM ROW(NEW.sealed_by_id)) EXECUTE FUNCTION releases_release_marks_change_release();
-CREATE FUNCTION releases_releaseitem_marks_change_release() RETURNS trigger LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION releases_releaseitem_marks_change_release() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     INSERT INTO catalog_stalemark (table_name, key)
     SELECT 'change_release', key FROM (
@@ -1933,11 +1933,11 @@ BEGIN
     RETURN NULL;
 END
 $$;
-CREATE TRIGGER releases_releaseitem_marks_change_release AFTER INSERT OR DELETE ON releases_releaseitem
+CREATE OR REPLACE TRIGGER releases_releaseitem_marks_change_release AFTER INSERT OR DELETE ON releases_releaseitem
     FOR EACH ROW EXECUTE FUNCTION releases_releaseitem_marks_change_release();
-CREATE TRIGGER releases_releaseitem_marks_change_release_update AFTER UPDATE ON releases_releaseitem
+CREATE OR REPLACE TRIGGER releases_releaseitem_marks_change_release_update AFTER UPDATE ON releases_releaseitem
     FOR EACH ROW WHEN (ROW(OLD.release_id, OLD.artifact_version_id) IS DISTINCT FROM ROW(NEW.release_id, NEW.artifact_version_id)) EXECUTE FUNCTION releases_releaseitem_marks_change_release();
-CREATE FUNCTION releases_evidence_marks_change_release() RETURNS trigger LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION releases_evidence_marks_change_release() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     INSERT INTO catalog_stalemark (table_name, key)
     SELECT 'change_release', key FROM (
@@ -1946,11 +1946,11 @@ BEGIN
     RETURN NULL;
 END
 $$;
-CREATE TRIGGER releases_evidence_marks_change_release AFTER INSERT OR DELETE ON releases_evidence
+CREATE OR REPLACE TRIGGER releases_evidence_marks_change_release AFTER INSERT OR DELETE ON releases_evidence
     FOR EACH ROW EXECUTE FUNCTION releases_evidence_marks_change_release();
-CREATE TRIGGER releases_evidence_marks_change_release_update AFTER UPDATE ON releases_evidence
+CREATE OR REPLACE TRIGGER releases_evidence_marks_change_release_update AFTER UPDATE ON releases_evidence
     FOR EACH ROW WHEN (ROW(OLD.release_id, OLD.kind, OLD.added_at) IS DISTINCT FROM ROW(NEW.release_id, NEW.kind, NEW.added_at)) EXECUTE FUNCTION releases_evidence_marks_change_release();
-CREATE FUNCTION releases_evidence_marks_change_version() RETURNS trigger LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION releases_evidence_marks_change_version() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     INSERT INTO catalog_stalemark (table_name, key)
     SELECT 'change_version', key FROM (
@@ -1959,11 +1959,11 @@ BEGIN
     RETURN NULL;
 END
 $$;
-CREATE TRIGGER releases_evidence_marks_change_version AFTER INSERT OR DELETE ON releases_evidence
+CREATE OR REPLACE TRIGGER releases_evidence_marks_change_version AFTER INSERT OR DELETE ON releases_evidence
     FOR EACH ROW EXECUTE FUNCTION releases_evidence_marks_change_version();
-CREATE TRIGGER releases_evidence_marks_change_version_update AFTER UPDATE ON releases_evidence
+CREATE OR REPLACE TRIGGER releases_evidence_marks_change_version_update AFTER UPDATE ON releases_evidence
     FOR EACH ROW WHEN (ROW(OLD.artifact_version_id, OLD.kind, OLD.outcome, OLD.added_at, OLD.replaced_by_id) IS DISTINCT FROM ROW(NEW.artifact_version_id, NEW.kind, NEW.outcome, NEW.added_at, NEW.replaced_by_id)) EXECUTE FUNCTION releases_evidence_marks_change_version();
-CREATE FUNCTION catalog_artifactversion_marks_change_version() RETURNS trigger LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION catalog_artifactversion_marks_change_version() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     INSERT INTO catalog_stalemark (table_name, key)
     SELECT 'change_version', key FROM (
@@ -1972,11 +1972,11 @@ BEGIN
     RETURN NULL;
 END
 $$;
-CREATE TRIGGER catalog_artifactversion_marks_change_version AFTER DELETE ON catalog_artifactversion
+CREATE OR REPLACE TRIGGER catalog_artifactversion_marks_change_version AFTER DELETE ON catalog_artifactversion
     FOR EACH ROW EXECUTE FUNCTION catalog_artifactversion_marks_change_version();
-CREATE TRIGGER catalog_artifactversion_marks_change_version_update AFTER UPDATE ON catalog_artifactversion
+CREATE OR REPLACE TRIGGER catalog_artifactversion_marks_change_version_update AFTER UPDATE ON catalog_artifactversion
     FOR EACH ROW WHEN (ROW(OLD.authors, OLD.authors_named_by, OLD.registered_at) IS DISTINCT FROM ROW(NEW.authors, NEW.authors_named_by, NEW.registered_at)) EXECUTE FUNCTION catalog_artifactversion_marks_change_version();
-CREATE FUNCTION models_registry_modelversion_marks_change_version() RETURNS trigger LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION models_registry_modelversion_marks_change_version() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     INSERT INTO catalog_stalemark (table_name, key)
     SELECT 'change_version', key FROM (
@@ -1985,11 +1985,11 @@ BEGIN
     RETURN NULL;
 END
 $$;
-CREATE TRIGGER models_registry_modelversion_marks_change_version AFTER INSERT OR DELETE ON models_registry_modelversion
+CREATE OR REPLACE TRIGGER models_registry_modelversion_marks_change_version AFTER INSERT OR DELETE ON models_registry_modelversion
     FOR EACH ROW EXECUTE FUNCTION models_registry_modelversion_marks_change_version();
-CREATE TRIGGER models_registry_modelversion_marks_change_version_update AFTER UPDATE ON models_registry_modelversion
+CREATE OR REPLACE TRIGGER models_registry_modelversion_marks_change_version_update AFTER UPDATE ON models_registry_modelversion
     FOR EACH ROW WHEN (ROW(OLD.artifact_version_id) IS DISTINCT FROM ROW(NEW.artifact_version_id)) EXECUTE FUNCTION models_registry_modelversion_marks_change_version();
-CREATE FUNCTION releases_changerequest_marks_change_project() RETURNS trigger LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION releases_changerequest_marks_change_project() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     INSERT INTO catalog_stalemark (table_name, key)
     SELECT 'change_project', key FROM (
@@ -1998,11 +1998,11 @@ BEGIN
     RETURN NULL;
 END
 $$;
-CREATE TRIGGER releases_changerequest_marks_change_project AFTER INSERT OR DELETE ON releases_changerequest
+CREATE OR REPLACE TRIGGER releases_changerequest_marks_change_project AFTER INSERT OR DELETE ON releases_changerequest
     FOR EACH ROW EXECUTE FUNCTION releases_changerequest_marks_change_project();
-CREATE TRIGGER releases_changerequest_marks_change_project_update AFTER UPDATE ON releases_changerequest
+CREATE OR REPLACE TRIGGER releases_changerequest_marks_change_project_update AFTER UPDATE ON releases_changerequest
     FOR EACH ROW WHEN (ROW(OLD.environment_id, OLD.imported, OLD.deployed_at) IS DISTINCT FROM ROW(NEW.environment_id, NEW.imported, NEW.deployed_at)) EXECUTE FUNCTION releases_changerequest_marks_change_project();
-CREATE FUNCTION catalog_environment_marks_change_project() RETURNS trigger LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION catalog_environment_marks_change_project() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     INSERT INTO catalog_stalemark (table_name, key)
     SELECT 'change_project', key FROM (
@@ -2011,11 +2011,11 @@ BEGIN
     RETURN NULL;
 END
 $$;
-CREATE TRIGGER catalog_environment_marks_change_project AFTER INSERT OR DELETE ON catalog_environment
+CREATE OR REPLACE TRIGGER catalog_environment_marks_change_project AFTER INSERT OR DELETE ON catalog_environment
     FOR EACH ROW EXECUTE FUNCTION catalog_environment_marks_change_project();
-CREATE TRIGGER catalog_environment_marks_change_project_update AFTER UPDATE ON catalog_environment
+CREATE OR REPLACE TRIGGER catalog_environment_marks_change_project_update AFTER UPDATE ON catalog_environment
     FOR EACH ROW WHEN (ROW(OLD.project_id, OLD.tier, OLD.position, OLD.created_at, OLD.retired_at) IS DISTINCT FROM ROW(NEW.project_id, NEW.tier, NEW.position, NEW.created_at, NEW.retired_at)) EXECUTE FUNCTION catalog_environment_marks_change_project();
-CREATE FUNCTION catalog_artifact_marks_change_project() RETURNS trigger LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION catalog_artifact_marks_change_project() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     INSERT INTO catalog_stalemark (table_name, key)
     SELECT 'change_project', key FROM (
@@ -2024,11 +2024,11 @@ BEGIN
     RETURN NULL;
 END
 $$;
-CREATE TRIGGER catalog_artifact_marks_change_project AFTER DELETE ON catalog_artifact
+CREATE OR REPLACE TRIGGER catalog_artifact_marks_change_project AFTER DELETE ON catalog_artifact
     FOR EACH ROW EXECUTE FUNCTION catalog_artifact_marks_change_project();
-CREATE TRIGGER catalog_artifact_marks_change_project_update AFTER UPDATE ON catalog_artifact
+CREATE OR REPLACE TRIGGER catalog_artifact_marks_change_project_update AFTER UPDATE ON catalog_artifact
     FOR EACH ROW WHEN (ROW(OLD.kind) IS DISTINCT FROM ROW(NEW.kind)) EXECUTE FUNCTION catalog_artifact_marks_change_project();
-CREATE FUNCTION catalog_artifactversion_marks_change_project() RETURNS trigger LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION catalog_artifactversion_marks_change_project() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     INSERT INTO catalog_stalemark (table_name, key)
     SELECT 'change_project', key FROM (
@@ -2037,11 +2037,11 @@ BEGIN
     RETURN NULL;
 END
 $$;
-CREATE TRIGGER catalog_artifactversion_marks_change_project AFTER DELETE ON catalog_artifactversion
+CREATE OR REPLACE TRIGGER catalog_artifactversion_marks_change_project AFTER DELETE ON catalog_artifactversion
     FOR EACH ROW EXECUTE FUNCTION catalog_artifactversion_marks_change_project();
-CREATE TRIGGER catalog_artifactversion_marks_change_project_update AFTER UPDATE ON catalog_artifactversion
+CREATE OR REPLACE TRIGGER catalog_artifactversion_marks_change_project_update AFTER UPDATE ON catalog_artifactversion
     FOR EACH ROW WHEN (ROW(OLD.artifact_id, OLD.digest) IS DISTINCT FROM ROW(NEW.artifact_id, NEW.digest)) EXECUTE FUNCTION catalog_artifactversion_marks_change_project();
-CREATE FUNCTION catalog_identity_marks_change_user() RETURNS trigger LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION catalog_identity_marks_change_user() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     INSERT INTO catalog_stalemark (table_name, key)
     SELECT 'change_user', key FROM (
@@ -2050,11 +2050,11 @@ BEGIN
     RETURN NULL;
 END
 $$;
-CREATE TRIGGER catalog_identity_marks_change_user AFTER INSERT OR DELETE ON catalog_identity
+CREATE OR REPLACE TRIGGER catalog_identity_marks_change_user AFTER INSERT OR DELETE ON catalog_identity
     FOR EACH ROW EXECUTE FUNCTION catalog_identity_marks_change_user();
-CREATE TRIGGER catalog_identity_marks_change_user_update AFTER UPDATE ON catalog_identity
+CREATE OR REPLACE TRIGGER catalog_identity_marks_change_user_update AFTER UPDATE ON catalog_identity
     FOR EACH ROW WHEN (ROW(OLD.user_id, OLD.kind, OLD.value) IS DISTINCT FROM ROW(NEW.user_id, NEW.kind, NEW.value)) EXECUTE FUNCTION catalog_identity_marks_change_user();
-CREATE FUNCTION catalog_user_marks_change_user() RETURNS trigger LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION catalog_user_marks_change_user() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     INSERT INTO catalog_stalemark (table_name, key)
     SELECT 'change_user', key FROM (
@@ -2063,9 +2063,9 @@ BEGIN
     RETURN NULL;
 END
 $$;
-CREATE TRIGGER catalog_user_marks_change_user AFTER INSERT OR DELETE ON catalog_user
+CREATE OR REPLACE TRIGGER catalog_user_marks_change_user AFTER INSERT OR DELETE ON catalog_user
     FOR EACH ROW EXECUTE FUNCTION catalog_user_marks_change_user();
-CREATE TRIGGER catalog_user_marks_change_user_update AFTER UPDATE ON catalog_user
+CREATE OR REPLACE TRIGGER catalog_user_marks_change_user_update AFTER UPDATE ON catalog_user
     FOR EACH ROW WHEN (ROW(OLD.email, OLD.kind, OLD.pseudonym) IS DISTINCT FROM ROW(NEW.email, NEW.kind, NEW.pseudonym)) EXECUTE FUNCTION catalog_user_marks_change_user();
 INSERT INTO "django_migrations" ("app", "name", "applied") VALUES ('assurance', '0006_change_facts_triggers', now()) RETURNING "django_migrations"."id";
 CREATE TABLE "ci_identity_usedtoken" ("id" bigint NOT NULL PRIMARY KEY GENERATED BY DEFAULT AS IDENTITY, "digest" varchar(64) NOT NULL UNIQUE, "key_digest" varchar(64) NOT NULL, "until" timestamp with time zone NOT NULL);
@@ -2126,7 +2126,7 @@ ALTER TABLE "deployment_gates_gateconnection" ADD COLUMN "tested_at" timestamp w
 INSERT INTO "django_migrations" ("app", "name", "applied") VALUES ('deployment_gates', '0005_connection_test', now()) RETURNING "django_migrations"."id";
 CREATE TABLE "deployments_environmentsummary" ("environment_id" bigint NOT NULL PRIMARY KEY, "critical" text[] NOT NULL, "has_gaps" boolean NOT NULL, "has_problem" boolean NOT NULL, "valid_until" timestamp with time zone NULL, "index_format" smallint NOT NULL CHECK ("index_format" >= 0), "project_id" bigint NOT NULL);
 CREATE TABLE "deployments_environmentvulnerability" ("id" bigint NOT NULL PRIMARY KEY GENERATED BY DEFAULT AS IDENTITY, "tier" varchar(20) NOT NULL, "name" text NOT NULL, "rank" smallint NOT NULL CHECK ("rank" >= 0), "is_exploited" boolean NOT NULL, "is_fixable" boolean NOT NULL, "is_suppressed" boolean NOT NULL, "first_package" bigint NOT NULL, "last_package" bigint NOT NULL, "environment_id" bigint NOT NULL, "project_id" bigint NOT NULL);
-CREATE TABLE "deployments_inventoryentry" ("id" bigint NOT NULL PRIMARY KEY GENERATED BY DEFAULT AS IDENTITY, "tier" varchar(20) NOT NULL, "position" integer NOT NULL CHECK ("position" >= 0), "artifact" text NOT NULL, "version_id" bigint NULL, "version" text NOT NULL, "digest" text NOT NULL, "deployment_id" bigint NULL, "number" bigint NULL, "release_id" bigint NULL, "arrived_at" timestamp with time zone NULL, "state" text NOT NULL, "doubts" jsonb NOT NULL, "reports" jsonb NOT NULL, "observation" varchar(7) NOT NULL, "scanned_at" timestamp with time zone NULL, "sbom_at" timestamp with time zone NULL, "has_doubts" boolean NOT NULL, "is_unindexed" boolean NOT NULL, "lacks_sbom" boolean NOT NULL, "lacks_scan" boolean NOT NULL, "lacks_cves" boolean NOT NULL, "environment_id" bigint NOT NULL, "project_id" bigint NOT NULL);
+CREATE TABLE "deployments_inventoryentry" ("id" bigint NOT NULL PRIMARY KEY GENERATED BY DEFAULT AS IDENTITY, "tier" varchar(20) NOT NULL, "project_slug" text NOT NULL, "environment_name" text NOT NULL, "environment_position" integer NOT NULL CHECK ("environment_position" >= 0), "position" integer NOT NULL CHECK ("position" >= 0), "artifact" text NOT NULL, "version_id" bigint NULL, "version" text NOT NULL, "digest" text NOT NULL, "deployment_id" bigint NULL, "number" bigint NULL, "release_id" bigint NULL, "arrived_at" timestamp with time zone NULL, "state" text NOT NULL, "doubts" jsonb NOT NULL, "reports" jsonb NOT NULL, "observation" varchar(7) NOT NULL, "scanned_at" timestamp with time zone NULL, "sbom_at" timestamp with time zone NULL, "has_doubts" boolean NOT NULL, "is_unindexed" boolean NOT NULL, "lacks_sbom" boolean NOT NULL, "lacks_scan" boolean NOT NULL, "lacks_cves" boolean NOT NULL, "environment_id" bigint NOT NULL, "project_id" bigint NOT NULL);
 CREATE TABLE "deployments_runningreport" ("id" bigint NOT NULL PRIMARY KEY GENERATED BY DEFAULT AS IDENTITY, "tier" varchar(20) NOT NULL, "evidence_id" bigint NOT NULL, "entry_id" bigint NOT NULL, "environment_id" bigint NOT NULL, "project_id" bigint NOT NULL);
 CREATE INDEX "deployments_environmentsummary_project_id_7cea9235" ON "deployments_environmentsummary" ("project_id");
 CREATE INDEX "deployments_environmentvulnerability_project_id_aadcf711" ON "deployments_environmentvulnerability" ("project_id");
@@ -2135,7 +2135,20 @@ CREATE INDEX "deployments_runningreport_evidence_id_0bab367a" ON "deployments_ru
 CREATE INDEX "deployments_runningreport_entry_id_3511d874" ON "deployments_runningreport" ("entry_id");
 CREATE INDEX "deployments_runningreport_project_id_2271764f" ON "deployments_runningreport" ("project_id");
 INSERT INTO "django_migrations" ("app", "name", "applied") VALUES ('deployments', '0022_stored_inventory', now()) RETURNING "django_migrations"."id";
-CREATE FUNCTION catalog_environment_marks_inventory() RETURNS trigger LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION catalog_project_marks_inventory() RETURNS trigger LANGUAGE plpgsql AS $$
+BEGIN
+    INSERT INTO catalog_stalemark (table_name, key)
+    SELECT 'inventory', key FROM (
+        (SELECT OLD.id) UNION (SELECT NEW.id)
+    ) AS affected (key) WHERE key IS NOT NULL;
+    RETURN NULL;
+END
+$$;
+CREATE OR REPLACE TRIGGER catalog_project_marks_inventory AFTER DELETE ON catalog_project
+    FOR EACH ROW EXECUTE FUNCTION catalog_project_marks_inventory();
+CREATE OR REPLACE TRIGGER catalog_project_marks_inventory_update AFTER UPDATE ON catalog_project
+    FOR EACH ROW WHEN (ROW(OLD.slug) IS DISTINCT FROM ROW(NEW.slug)) EXECUTE FUNCTION catalog_project_marks_inventory();
+CREATE OR REPLACE FUNCTION catalog_environment_marks_inventory() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     INSERT INTO catalog_stalemark (table_name, key)
     SELECT 'inventory', key FROM (
@@ -2144,11 +2157,11 @@ BEGIN
     RETURN NULL;
 END
 $$;
-CREATE TRIGGER catalog_environment_marks_inventory AFTER INSERT OR DELETE ON catalog_environment
+CREATE OR REPLACE TRIGGER catalog_environment_marks_inventory AFTER INSERT OR DELETE ON catalog_environment
     FOR EACH ROW EXECUTE FUNCTION catalog_environment_marks_inventory();
-CREATE TRIGGER catalog_environment_marks_inventory_update AFTER UPDATE ON catalog_environment
-    FOR EACH ROW WHEN (ROW(OLD.project_id, OLD.tier, OLD.retired_at) IS DISTINCT FROM ROW(NEW.project_id, NEW.tier, NEW.retired_at)) EXECUTE FUNCTION catalog_environment_marks_inventory();
-CREATE FUNCTION catalog_artifact_marks_inventory() RETURNS trigger LANGUAGE plpgsql AS $$
+CREATE OR REPLACE TRIGGER catalog_environment_marks_inventory_update AFTER UPDATE ON catalog_environment
+    FOR EACH ROW WHEN (ROW(OLD.project_id, OLD.name, OLD.tier, OLD.position, OLD.retired_at) IS DISTINCT FROM ROW(NEW.project_id, NEW.name, NEW.tier, NEW.position, NEW.retired_at)) EXECUTE FUNCTION catalog_environment_marks_inventory();
+CREATE OR REPLACE FUNCTION catalog_artifact_marks_inventory() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     INSERT INTO catalog_stalemark (table_name, key)
     SELECT 'inventory', key FROM (
@@ -2157,11 +2170,11 @@ BEGIN
     RETURN NULL;
 END
 $$;
-CREATE TRIGGER catalog_artifact_marks_inventory AFTER DELETE ON catalog_artifact
+CREATE OR REPLACE TRIGGER catalog_artifact_marks_inventory AFTER DELETE ON catalog_artifact
     FOR EACH ROW EXECUTE FUNCTION catalog_artifact_marks_inventory();
-CREATE TRIGGER catalog_artifact_marks_inventory_update AFTER UPDATE ON catalog_artifact
+CREATE OR REPLACE TRIGGER catalog_artifact_marks_inventory_update AFTER UPDATE ON catalog_artifact
     FOR EACH ROW WHEN (ROW(OLD.project_id, OLD.name, OLD.kind) IS DISTINCT FROM ROW(NEW.project_id, NEW.name, NEW.kind)) EXECUTE FUNCTION catalog_artifact_marks_inventory();
-CREATE FUNCTION catalog_artifactversion_marks_inventory() RETURNS trigger LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION catalog_artifactversion_marks_inventory() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     INSERT INTO catalog_stalemark (table_name, key)
     SELECT 'inventory', key FROM (
@@ -2170,11 +2183,11 @@ BEGIN
     RETURN NULL;
 END
 $$;
-CREATE TRIGGER catalog_artifactversion_marks_inventory AFTER INSERT OR DELETE ON catalog_artifactversion
+CREATE OR REPLACE TRIGGER catalog_artifactversion_marks_inventory AFTER INSERT OR DELETE ON catalog_artifactversion
     FOR EACH ROW EXECUTE FUNCTION catalog_artifactversion_marks_inventory();
-CREATE TRIGGER catalog_artifactversion_marks_inventory_update AFTER UPDATE ON catalog_artifactversion
+CREATE OR REPLACE TRIGGER catalog_artifactversion_marks_inventory_update AFTER UPDATE ON catalog_artifactversion
     FOR EACH ROW WHEN (ROW(OLD.artifact_id, OLD.version, OLD.digest) IS DISTINCT FROM ROW(NEW.artifact_id, NEW.version, NEW.digest)) EXECUTE FUNCTION catalog_artifactversion_marks_inventory();
-CREATE FUNCTION catalog_bar_marks_inventory() RETURNS trigger LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION catalog_bar_marks_inventory() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     INSERT INTO catalog_stalemark (table_name, key)
     SELECT 'inventory', key FROM (
@@ -2183,11 +2196,11 @@ BEGIN
     RETURN NULL;
 END
 $$;
-CREATE TRIGGER catalog_bar_marks_inventory AFTER INSERT OR DELETE ON catalog_bar
+CREATE OR REPLACE TRIGGER catalog_bar_marks_inventory AFTER INSERT OR DELETE ON catalog_bar
     FOR EACH ROW EXECUTE FUNCTION catalog_bar_marks_inventory();
-CREATE TRIGGER catalog_bar_marks_inventory_update AFTER UPDATE ON catalog_bar
+CREATE OR REPLACE TRIGGER catalog_bar_marks_inventory_update AFTER UPDATE ON catalog_bar
     FOR EACH ROW WHEN (ROW(OLD.project_id, OLD.everywhere, OLD.digest, OLD.lifted_at) IS DISTINCT FROM ROW(NEW.project_id, NEW.everywhere, NEW.digest, NEW.lifted_at)) EXECUTE FUNCTION catalog_bar_marks_inventory();
-CREATE FUNCTION models_registry_finding_marks_inventory() RETURNS trigger LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION models_registry_finding_marks_inventory() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     INSERT INTO catalog_stalemark (table_name, key)
     SELECT 'inventory', key FROM (
@@ -2196,11 +2209,11 @@ BEGIN
     RETURN NULL;
 END
 $$;
-CREATE TRIGGER models_registry_finding_marks_inventory AFTER INSERT OR DELETE ON models_registry_finding
+CREATE OR REPLACE TRIGGER models_registry_finding_marks_inventory AFTER INSERT OR DELETE ON models_registry_finding
     FOR EACH ROW EXECUTE FUNCTION models_registry_finding_marks_inventory();
-CREATE TRIGGER models_registry_finding_marks_inventory_update AFTER UPDATE ON models_registry_finding
+CREATE OR REPLACE TRIGGER models_registry_finding_marks_inventory_update AFTER UPDATE ON models_registry_finding
     FOR EACH ROW WHEN (ROW(OLD.environment_id, OLD.model_id, OLD.kind, OLD.state, OLD.severity, OLD.sentence, OLD.facts, OLD.found_at) IS DISTINCT FROM ROW(NEW.environment_id, NEW.model_id, NEW.kind, NEW.state, NEW.severity, NEW.sentence, NEW.facts, NEW.found_at)) EXECUTE FUNCTION models_registry_finding_marks_inventory();
-CREATE FUNCTION releases_evidence_marks_inventory() RETURNS trigger LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION releases_evidence_marks_inventory() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     INSERT INTO catalog_stalemark (table_name, key)
     SELECT 'inventory', key FROM (
@@ -2209,11 +2222,11 @@ BEGIN
     RETURN NULL;
 END
 $$;
-CREATE TRIGGER releases_evidence_marks_inventory AFTER INSERT OR DELETE ON releases_evidence
+CREATE OR REPLACE TRIGGER releases_evidence_marks_inventory AFTER INSERT OR DELETE ON releases_evidence
     FOR EACH ROW EXECUTE FUNCTION releases_evidence_marks_inventory();
-CREATE TRIGGER releases_evidence_marks_inventory_update AFTER UPDATE ON releases_evidence
+CREATE OR REPLACE TRIGGER releases_evidence_marks_inventory_update AFTER UPDATE ON releases_evidence
     FOR EACH ROW WHEN (ROW(OLD.artifact_version_id, OLD.release_id, OLD.kind, OLD.name, OLD.named_by, OLD.outcome, OLD.facts, OLD.added_at, OLD.valid_until, OLD.replaced_by_id, OLD.spans_labels) IS DISTINCT FROM ROW(NEW.artifact_version_id, NEW.release_id, NEW.kind, NEW.name, NEW.named_by, NEW.outcome, NEW.facts, NEW.added_at, NEW.valid_until, NEW.replaced_by_id, NEW.spans_labels)) EXECUTE FUNCTION releases_evidence_marks_inventory();
-CREATE FUNCTION releases_indexedreport_marks_inventory() RETURNS trigger LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION releases_indexedreport_marks_inventory() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     INSERT INTO catalog_stalemark (table_name, key)
     SELECT 'inventory', key FROM (
@@ -2222,11 +2235,11 @@ BEGIN
     RETURN NULL;
 END
 $$;
-CREATE TRIGGER releases_indexedreport_marks_inventory AFTER INSERT OR DELETE ON releases_indexedreport
+CREATE OR REPLACE TRIGGER releases_indexedreport_marks_inventory AFTER INSERT OR DELETE ON releases_indexedreport
     FOR EACH ROW EXECUTE FUNCTION releases_indexedreport_marks_inventory();
-CREATE TRIGGER releases_indexedreport_marks_inventory_update AFTER UPDATE ON releases_indexedreport
+CREATE OR REPLACE TRIGGER releases_indexedreport_marks_inventory_update AFTER UPDATE ON releases_indexedreport
     FOR EACH ROW WHEN (ROW(OLD.is_complete, OLD.format) IS DISTINCT FROM ROW(NEW.is_complete, NEW.format)) EXECUTE FUNCTION releases_indexedreport_marks_inventory();
-CREATE FUNCTION releases_waiver_marks_inventory() RETURNS trigger LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION releases_waiver_marks_inventory() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     INSERT INTO catalog_stalemark (table_name, key)
     SELECT 'inventory', key FROM (
@@ -2235,11 +2248,11 @@ BEGIN
     RETURN NULL;
 END
 $$;
-CREATE TRIGGER releases_waiver_marks_inventory AFTER INSERT OR DELETE ON releases_waiver
+CREATE OR REPLACE TRIGGER releases_waiver_marks_inventory AFTER INSERT OR DELETE ON releases_waiver
     FOR EACH ROW EXECUTE FUNCTION releases_waiver_marks_inventory();
-CREATE TRIGGER releases_waiver_marks_inventory_update AFTER UPDATE ON releases_waiver
+CREATE OR REPLACE TRIGGER releases_waiver_marks_inventory_update AFTER UPDATE ON releases_waiver
     FOR EACH ROW WHEN (ROW(OLD.change_request_id, OLD.artifact_version_id, OLD.gate, OLD.scope, OLD.waived_at, OLD.needs_confirmation, OLD.expires_at, OLD.ended_at) IS DISTINCT FROM ROW(NEW.change_request_id, NEW.artifact_version_id, NEW.gate, NEW.scope, NEW.waived_at, NEW.needs_confirmation, NEW.expires_at, NEW.ended_at)) EXECUTE FUNCTION releases_waiver_marks_inventory();
-CREATE FUNCTION releases_gateresult_marks_inventory() RETURNS trigger LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION releases_gateresult_marks_inventory() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     INSERT INTO catalog_stalemark (table_name, key)
     SELECT 'inventory', key FROM (
@@ -2248,11 +2261,11 @@ BEGIN
     RETURN NULL;
 END
 $$;
-CREATE TRIGGER releases_gateresult_marks_inventory AFTER INSERT OR DELETE ON releases_gateresult
+CREATE OR REPLACE TRIGGER releases_gateresult_marks_inventory AFTER INSERT OR DELETE ON releases_gateresult
     FOR EACH ROW EXECUTE FUNCTION releases_gateresult_marks_inventory();
-CREATE TRIGGER releases_gateresult_marks_inventory_update AFTER UPDATE ON releases_gateresult
+CREATE OR REPLACE TRIGGER releases_gateresult_marks_inventory_update AFTER UPDATE ON releases_gateresult
     FOR EACH ROW WHEN (ROW(OLD.name, OLD.evidence_id) IS DISTINCT FROM ROW(NEW.name, NEW.evidence_id)) EXECUTE FUNCTION releases_gateresult_marks_inventory();
-CREATE FUNCTION deployments_target_marks_inventory() RETURNS trigger LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION deployments_target_marks_inventory() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     INSERT INTO catalog_stalemark (table_name, key)
     SELECT 'inventory', key FROM (
@@ -2261,11 +2274,11 @@ BEGIN
     RETURN NULL;
 END
 $$;
-CREATE TRIGGER deployments_target_marks_inventory AFTER INSERT OR DELETE ON deployments_target
+CREATE OR REPLACE TRIGGER deployments_target_marks_inventory AFTER INSERT OR DELETE ON deployments_target
     FOR EACH ROW EXECUTE FUNCTION deployments_target_marks_inventory();
-CREATE TRIGGER deployments_target_marks_inventory_update AFTER UPDATE ON deployments_target
+CREATE OR REPLACE TRIGGER deployments_target_marks_inventory_update AFTER UPDATE ON deployments_target
     FOR EACH ROW WHEN (ROW(OLD.executor, OLD.cluster_id) IS DISTINCT FROM ROW(NEW.executor, NEW.cluster_id)) EXECUTE FUNCTION deployments_target_marks_inventory();
-CREATE FUNCTION deployments_snapshot_marks_inventory() RETURNS trigger LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION deployments_snapshot_marks_inventory() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     INSERT INTO catalog_stalemark (table_name, key)
     SELECT 'inventory', key FROM (
@@ -2274,11 +2287,11 @@ BEGIN
     RETURN NULL;
 END
 $$;
-CREATE TRIGGER deployments_snapshot_marks_inventory AFTER INSERT OR DELETE ON deployments_snapshot
+CREATE OR REPLACE TRIGGER deployments_snapshot_marks_inventory AFTER INSERT OR DELETE ON deployments_snapshot
     FOR EACH ROW EXECUTE FUNCTION deployments_snapshot_marks_inventory();
-CREATE TRIGGER deployments_snapshot_marks_inventory_update AFTER UPDATE ON deployments_snapshot
+CREATE OR REPLACE TRIGGER deployments_snapshot_marks_inventory_update AFTER UPDATE ON deployments_snapshot
     FOR EACH ROW WHEN (ROW(OLD.seen_at, OLD.is_known, OLD.why_not) IS DISTINCT FROM ROW(NEW.seen_at, NEW.is_known, NEW.why_not)) EXECUTE FUNCTION deployments_snapshot_marks_inventory();
-CREATE FUNCTION deployments_deployment_marks_inventory() RETURNS trigger LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION deployments_deployment_marks_inventory() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     INSERT INTO catalog_stalemark (table_name, key)
     SELECT 'inventory', key FROM (
@@ -2287,11 +2300,11 @@ BEGIN
     RETURN NULL;
 END
 $$;
-CREATE TRIGGER deployments_deployment_marks_inventory AFTER INSERT OR DELETE ON deployments_deployment
+CREATE OR REPLACE TRIGGER deployments_deployment_marks_inventory AFTER INSERT OR DELETE ON deployments_deployment
     FOR EACH ROW EXECUTE FUNCTION deployments_deployment_marks_inventory();
-CREATE TRIGGER deployments_deployment_marks_inventory_update AFTER UPDATE ON deployments_deployment
+CREATE OR REPLACE TRIGGER deployments_deployment_marks_inventory_update AFTER UPDATE ON deployments_deployment
     FOR EACH ROW WHEN (ROW(OLD.state, OLD.started_at, OLD.finished_at, OLD.replaced_by) IS DISTINCT FROM ROW(NEW.state, NEW.started_at, NEW.finished_at, NEW.replaced_by)) EXECUTE FUNCTION deployments_deployment_marks_inventory();
-CREATE FUNCTION deployments_deploymentstep_marks_inventory() RETURNS trigger LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION deployments_deploymentstep_marks_inventory() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     INSERT INTO catalog_stalemark (table_name, key)
     SELECT 'inventory', key FROM (
@@ -2300,9 +2313,9 @@ BEGIN
     RETURN NULL;
 END
 $$;
-CREATE TRIGGER deployments_deploymentstep_marks_inventory AFTER INSERT OR DELETE ON deployments_deploymentstep
+CREATE OR REPLACE TRIGGER deployments_deploymentstep_marks_inventory AFTER INSERT OR DELETE ON deployments_deploymentstep
     FOR EACH ROW EXECUTE FUNCTION deployments_deploymentstep_marks_inventory();
-CREATE TRIGGER deployments_deploymentstep_marks_inventory_update AFTER UPDATE ON deployments_deploymentstep
+CREATE OR REPLACE TRIGGER deployments_deploymentstep_marks_inventory_update AFTER UPDATE ON deployments_deploymentstep
     FOR EACH ROW WHEN (ROW(OLD.verb, OLD.state, OLD.record) IS DISTINCT FROM ROW(NEW.verb, NEW.state, NEW.record)) EXECUTE FUNCTION deployments_deploymentstep_marks_inventory();
 INSERT INTO "django_migrations" ("app", "name", "applied") VALUES ('deployments', '0023_mark_inventory_stale', now()) RETURNING "django_migrations"."id";
 CREATE TABLE "sso_identityprovider" ("id" bigint NOT NULL PRIMARY KEY GENERATED BY DEFAULT AS IDENTITY, "slug" varchar(50) NOT NULL UNIQUE, "name" varchar(100) NOT NULL, "kind" varchar(10) NOT NULL, "issuer" varchar(500) NOT NULL, "client_id" varchar(255) NOT NULL, "encrypted_client_secret" text NOT NULL, "scopes" varchar(500) NOT NULL, "metadata_url" varchar(1000) NOT NULL, "metadata_xml" text NOT NULL, "subject_claim" varchar(255) NOT NULL, "username_claim" varchar(255) NOT NULL, "email_claim" varchar(255) NOT NULL, "name_claim" varchar(255) NOT NULL, "groups_claim" varchar(255) NOT NULL, "create_accounts" boolean NOT NULL, "enabled" boolean NOT NULL, "from_settings" boolean NOT NULL, "created_at" timestamp with time zone NOT NULL, CONSTRAINT "identity_provider_kind_is_known" CHECK ("kind" IN ('oidc', 'saml')));
@@ -2421,7 +2434,7 @@ ALTER TABLE "mfa_authenticator" ADD CONSTRAINT "mfa_authenticator_user_id_type_7
 ALTER TABLE "mfa_authenticator" ADD CONSTRAINT "mfa_authenticator_user_id_0c3a50c0_fk_catalog_user_id" FOREIGN KEY ("user_id") REFERENCES "catalog_user" ("id") DEFERRABLE INITIALLY DEFERRED;
 CREATE INDEX "mfa_authenticator_user_id_0c3a50c0" ON "mfa_authenticator" ("user_id");
 INSERT INTO "django_migrations" ("app", "name", "applied") VALUES ('mfa', '0001_initial', now()) RETURNING "django_migrations"."id";
-ALTER TABLE "mfa_authenticator" ADD COLUMN "created_at" timestamp with time zone DEFAULT '2026-12-31 01:27:28.631081+00:00'::timestamptz NOT NULL;
+ALTER TABLE "mfa_authenticator" ADD COLUMN "created_at" timestamp with time zone DEFAULT '2026-12-31 01:35:15.005596+00:00'::timestamptz NOT NULL;
 ALTER TABLE "mfa_authenticator" ALTER COLUMN "created_at" DROP DEFAULT;
 ALTER TABLE "mfa_authenticator" ADD COLUMN "last_used_at" timestamp with time zone NULL;
 INSERT INTO "django_migrations" ("app", "name", "applied") VALUES ('mfa', '0002_authenticator_timestamps', now()) RETURNING "django_migrations"."id";

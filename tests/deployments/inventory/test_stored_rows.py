@@ -30,7 +30,6 @@ from tests.support.sql_tables import record_tables
 
 SCAN_GATE = {"name": "scan", "evidence": "vulnerabilities", "expression": "evidence.critical == 0"}
 TABLES_WITHOUT_TRIGGER = {
-    "catalog_project": "only its ID is used",
     "deployments_watcher": "the lease is checked when the rows are read",
     "models_registry_modelversion": "verification does not decide whether there is a problem",
     "releases_pin": "a pin is not a problem",
