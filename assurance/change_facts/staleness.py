@@ -1,8 +1,8 @@
 """Find the change requests whose stored rows must not be read.
 
 A trigger cannot list the requests that a shared input affects, because it would miss one that another
-transaction is creating. It marks the input's release, version, project or user instead. Readers resolve
-those marks, until the sweep replaces them with marks of the requests.
+transaction is creating. It marks the input's release, version, project, user or author name instead.
+Readers resolve those marks, until the sweep replaces them with marks of the requests.
 """
 
 import zlib
@@ -11,34 +11,40 @@ from typing import Final
 
 from django.db import connection
 
-from assurance.rules.no_self_approval import HAS_ADDED_AUTHORS_SQL
 from common.db.raw_sql import fetch_with_custom_plan
 
 TABLE_NAME: Final = "change"
 _MAX_FILTERED_PROJECTS: Final = 100
 """For more, it is faster to compare the indexes of all requests and all stored rows."""
-_SHARED_INPUTS: Final = ("change_release", "change_version", "change_project", "change_user")
+_SHARED_INPUTS: Final = (
+    "change_release",
+    "change_version",
+    "change_project",
+    "change_user",
+    "change_name",
+)
 
-# Any address can belong to an author, so a user's mark covers every request with authors left to match.
+# The key of an email address or login is its hash.
+_HAS_MARKED_NAME_SQL: Final = """EXISTS (SELECT FROM marks WHERE table_name = 'change_name') AND EXISTS (
+    SELECT FROM jsonb_path_query({}, '$[*].*') name
+    WHERE hashtext(lower(name ->> 0)) IN (SELECT key FROM marks WHERE table_name = 'change_name'))"""
 _AFFECTED_SQL: Final = f"""
 SELECT number FROM releases_changerequest WHERE release_id = ANY(ARRAY(
     SELECT key FROM marks WHERE table_name = 'change_release'
     UNION SELECT i.release_id FROM catalog_artifactversion v
         JOIN catalog_artifactversion label USING (artifact_id, digest)
         JOIN releases_releaseitem i ON i.artifact_version_id = label.id
-    WHERE v.id = ANY(ARRAY(SELECT key FROM marks WHERE table_name = 'change_version'))))
+    WHERE v.id = ANY(ARRAY(SELECT key FROM marks WHERE table_name = 'change_version'))
+    UNION SELECT i.release_id FROM catalog_artifactversion v
+        JOIN releases_releaseitem i ON i.artifact_version_id = v.id
+    WHERE {_HAS_MARKED_NAME_SQL.format("v.authors")}))
 UNION SELECT number FROM releases_changerequest
 WHERE EXISTS (SELECT FROM marks WHERE table_name = 'change_project')
     AND project_id IN (SELECT key FROM marks WHERE table_name = 'change_project')
 UNION SELECT change_request_id FROM releases_approval
 WHERE EXISTS (SELECT FROM marks WHERE table_name = 'change_user')
     AND person_id IN (SELECT key FROM marks WHERE table_name = 'change_user')
-UNION SELECT number FROM releases_changerequest
-WHERE EXISTS (SELECT FROM marks WHERE table_name = 'change_user')
-    AND (unknown_authors IS DISTINCT FROM '[]' OR release_id IN (
-        SELECT i.release_id FROM releases_releaseitem i
-            JOIN catalog_artifactversion v ON v.id = i.artifact_version_id
-        WHERE {HAS_ADDED_AUTHORS_SQL}))
+UNION SELECT number FROM releases_changerequest WHERE {_HAS_MARKED_NAME_SQL.format("unknown_authors")}
 """  # noqa: S608 -- interpolates only constants
 _SHARED_MARKS_SQL: Final = f"FROM catalog_stalemark WHERE table_name IN {_SHARED_INPUTS}"
 _STALE_SQL: Final = f"""

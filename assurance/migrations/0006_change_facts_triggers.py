@@ -165,15 +165,22 @@ class Migration(migrations.Migration):
             on_insert=False,
         ),
         mark_stale(
-            "change_user",
+            "change_name",
             source="catalog_identity",
-            keys="SELECT {row}.user_id",
+            keys="SELECT hashtext(lower({row}.value))",
             columns=["user_id", "kind", "value"],
+        ),
+        mark_stale(
+            "change_name",
+            source="catalog_user",
+            keys="SELECT hashtext(lower({row}.email)) WHERE {row}.email <> ''",
+            columns=["email"],
         ),
         mark_stale(
             "change_user",
             source="catalog_user",
-            keys="SELECT {row}.id WHERE {row}.email <> '' OR TG_OP = 'UPDATE'",
-            columns=["email", "kind", "pseudonym"],
+            keys="SELECT {row}.id",
+            columns=["kind", "pseudonym"],
+            on_insert=False,
         ),
     ]

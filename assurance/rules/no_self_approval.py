@@ -55,9 +55,6 @@ FROM approved_changes c
 """,
 )
 
-HAS_ADDED_AUTHORS_SQL: Final = "(v.authors_named_by <> '{}' OR v.authors @? '$[*].mlflow')"
-"""SQL condition that a person or a registry may have added authors to the version ``v``."""
-
 # An email or login can be linked to its account after the deployment. As in the gate, each author maps
 # to one account: the first matching name decides, and a linked identity takes precedence over an
 # account's own email. Requests from 0.4.0 and earlier did not record their unknown authors, so all of
@@ -78,7 +75,7 @@ WITH names AS (
     FROM requests q JOIN releases_releaseitem i USING (release_id)
         JOIN catalog_artifactversion v ON v.id = i.artifact_version_id
     WHERE q.unknown_authors IS NULL OR (
-        {HAS_ADDED_AUTHORS_SQL}
+        (v.authors_named_by <> '{{}}' OR v.authors @? '$[*].mlflow')
         AND NOT q.running @> jsonb_build_array(jsonb_build_object('digest', v.digest)))
 ), authors AS MATERIALIZED (
     SELECT DISTINCT ON (list.authors, author) list.authors, author, n.person_id

@@ -344,7 +344,7 @@ CREATE CONSTRAINT TRIGGER models_registry_finding_needs_an_event
         DEFERRABLE INITIALLY DEFERRED
         FOR EACH ROW EXECUTE FUNCTION audit_require_event('model', 'model_id');
 INSERT INTO "django_migrations" ("app", "name", "applied") VALUES ('models_registry', '0002_no_state_change_without_its_event', now()) RETURNING "django_migrations"."id";
-ALTER TABLE "models_registry_modelversion" ADD COLUMN "intake_due_at" timestamp with time zone DEFAULT '2026-12-31 01:34:44.524138+00:00'::timestamptz NOT NULL;
+ALTER TABLE "models_registry_modelversion" ADD COLUMN "intake_due_at" timestamp with time zone DEFAULT '2026-12-31 01:38:19.852661+00:00'::timestamptz NOT NULL;
 ALTER TABLE "models_registry_modelversion" ALTER COLUMN "intake_due_at" DROP DEFAULT;
 ALTER TABLE "models_registry_modelversion" ADD COLUMN "intake_tries" smallint DEFAULT 0 NOT NULL CHECK ("intake_tries" >= 0);
 ALTER TABLE "models_registry_modelversion" ALTER COLUMN "intake_tries" DROP DEFAULT;
@@ -2041,32 +2041,45 @@ CREATE OR REPLACE TRIGGER catalog_artifactversion_marks_change_project AFTER DEL
     FOR EACH ROW EXECUTE FUNCTION catalog_artifactversion_marks_change_project();
 CREATE OR REPLACE TRIGGER catalog_artifactversion_marks_change_project_update AFTER UPDATE ON catalog_artifactversion
     FOR EACH ROW WHEN (ROW(OLD.artifact_id, OLD.digest) IS DISTINCT FROM ROW(NEW.artifact_id, NEW.digest)) EXECUTE FUNCTION catalog_artifactversion_marks_change_project();
-CREATE OR REPLACE FUNCTION catalog_identity_marks_change_user() RETURNS trigger LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION catalog_identity_marks_change_name() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     INSERT INTO catalog_stalemark (table_name, key)
-    SELECT 'change_user', key FROM (
-        (SELECT OLD.user_id) UNION (SELECT NEW.user_id)
+    SELECT 'change_name', key FROM (
+        (SELECT hashtext(lower(OLD.value))) UNION (SELECT hashtext(lower(NEW.value)))
     ) AS affected (key) WHERE key IS NOT NULL;
     RETURN NULL;
 END
 $$;
-CREATE OR REPLACE TRIGGER catalog_identity_marks_change_user AFTER INSERT OR DELETE ON catalog_identity
-    FOR EACH ROW EXECUTE FUNCTION catalog_identity_marks_change_user();
-CREATE OR REPLACE TRIGGER catalog_identity_marks_change_user_update AFTER UPDATE ON catalog_identity
-    FOR EACH ROW WHEN (ROW(OLD.user_id, OLD.kind, OLD.value) IS DISTINCT FROM ROW(NEW.user_id, NEW.kind, NEW.value)) EXECUTE FUNCTION catalog_identity_marks_change_user();
+CREATE OR REPLACE TRIGGER catalog_identity_marks_change_name AFTER INSERT OR DELETE ON catalog_identity
+    FOR EACH ROW EXECUTE FUNCTION catalog_identity_marks_change_name();
+CREATE OR REPLACE TRIGGER catalog_identity_marks_change_name_update AFTER UPDATE ON catalog_identity
+    FOR EACH ROW WHEN (ROW(OLD.user_id, OLD.kind, OLD.value) IS DISTINCT FROM ROW(NEW.user_id, NEW.kind, NEW.value)) EXECUTE FUNCTION catalog_identity_marks_change_name();
+CREATE OR REPLACE FUNCTION catalog_user_marks_change_name() RETURNS trigger LANGUAGE plpgsql AS $$
+BEGIN
+    INSERT INTO catalog_stalemark (table_name, key)
+    SELECT 'change_name', key FROM (
+        (SELECT hashtext(lower(OLD.email)) WHERE OLD.email <> '') UNION (SELECT hashtext(lower(NEW.email)) WHERE NEW.email <> '')
+    ) AS affected (key) WHERE key IS NOT NULL;
+    RETURN NULL;
+END
+$$;
+CREATE OR REPLACE TRIGGER catalog_user_marks_change_name AFTER INSERT OR DELETE ON catalog_user
+    FOR EACH ROW EXECUTE FUNCTION catalog_user_marks_change_name();
+CREATE OR REPLACE TRIGGER catalog_user_marks_change_name_update AFTER UPDATE ON catalog_user
+    FOR EACH ROW WHEN (ROW(OLD.email) IS DISTINCT FROM ROW(NEW.email)) EXECUTE FUNCTION catalog_user_marks_change_name();
 CREATE OR REPLACE FUNCTION catalog_user_marks_change_user() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     INSERT INTO catalog_stalemark (table_name, key)
     SELECT 'change_user', key FROM (
-        (SELECT OLD.id WHERE OLD.email <> '' OR TG_OP = 'UPDATE') UNION (SELECT NEW.id WHERE NEW.email <> '' OR TG_OP = 'UPDATE')
+        (SELECT OLD.id) UNION (SELECT NEW.id)
     ) AS affected (key) WHERE key IS NOT NULL;
     RETURN NULL;
 END
 $$;
-CREATE OR REPLACE TRIGGER catalog_user_marks_change_user AFTER INSERT OR DELETE ON catalog_user
+CREATE OR REPLACE TRIGGER catalog_user_marks_change_user AFTER DELETE ON catalog_user
     FOR EACH ROW EXECUTE FUNCTION catalog_user_marks_change_user();
 CREATE OR REPLACE TRIGGER catalog_user_marks_change_user_update AFTER UPDATE ON catalog_user
-    FOR EACH ROW WHEN (ROW(OLD.email, OLD.kind, OLD.pseudonym) IS DISTINCT FROM ROW(NEW.email, NEW.kind, NEW.pseudonym)) EXECUTE FUNCTION catalog_user_marks_change_user();
+    FOR EACH ROW WHEN (ROW(OLD.kind, OLD.pseudonym) IS DISTINCT FROM ROW(NEW.kind, NEW.pseudonym)) EXECUTE FUNCTION catalog_user_marks_change_user();
 INSERT INTO "django_migrations" ("app", "name", "applied") VALUES ('assurance', '0006_change_facts_triggers', now()) RETURNING "django_migrations"."id";
 CREATE TABLE "ci_identity_usedtoken" ("id" bigint NOT NULL PRIMARY KEY GENERATED BY DEFAULT AS IDENTITY, "digest" varchar(64) NOT NULL UNIQUE, "key_digest" varchar(64) NOT NULL, "until" timestamp with time zone NOT NULL);
 CREATE TABLE "ci_identity_trust" ("id" bigint NOT NULL PRIMARY KEY GENERATED BY DEFAULT AS IDENTITY, "kind" varchar(20) NOT NULL, "issuer" varchar(500) NOT NULL, "identity" varchar(1000) NOT NULL, "claims" jsonb NOT NULL, "scopes" varchar(20)[] NOT NULL, "keys" jsonb NULL, "created_at" timestamp with time zone NOT NULL, "last_used_at" timestamp with time zone NULL, "ended_at" timestamp with time zone NULL, "account_id" bigint NOT NULL, "created_by_id" bigint NOT NULL, "ended_by_id" bigint NULL);
@@ -2434,7 +2447,7 @@ ALTER TABLE "mfa_authenticator" ADD CONSTRAINT "mfa_authenticator_user_id_type_7
 ALTER TABLE "mfa_authenticator" ADD CONSTRAINT "mfa_authenticator_user_id_0c3a50c0_fk_catalog_user_id" FOREIGN KEY ("user_id") REFERENCES "catalog_user" ("id") DEFERRABLE INITIALLY DEFERRED;
 CREATE INDEX "mfa_authenticator_user_id_0c3a50c0" ON "mfa_authenticator" ("user_id");
 INSERT INTO "django_migrations" ("app", "name", "applied") VALUES ('mfa', '0001_initial', now()) RETURNING "django_migrations"."id";
-ALTER TABLE "mfa_authenticator" ADD COLUMN "created_at" timestamp with time zone DEFAULT '2026-12-31 01:35:15.005596+00:00'::timestamptz NOT NULL;
+ALTER TABLE "mfa_authenticator" ADD COLUMN "created_at" timestamp with time zone DEFAULT '2026-12-31 01:38:51.469051+00:00'::timestamptz NOT NULL;
 ALTER TABLE "mfa_authenticator" ALTER COLUMN "created_at" DROP DEFAULT;
 ALTER TABLE "mfa_authenticator" ADD COLUMN "last_used_at" timestamp with time zone NULL;
 INSERT INTO "django_migrations" ("app", "name", "applied") VALUES ('mfa', '0002_authenticator_timestamps', now()) RETURNING "django_migrations"."id";

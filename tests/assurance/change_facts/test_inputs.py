@@ -100,6 +100,17 @@ WRITES = {
     "artifact kind": ["UPDATE catalog_artifact SET kind = 'model'"],
     "linked address": [UNKNOWN_AUTHOR, LINK],
     "unlinked address": [UNKNOWN_AUTHOR, LINK, "DELETE FROM catalog_identity"],
+    "linked login on a request of 0.4.0": [
+        "UPDATE releases_changerequest SET unknown_authors = NULL",
+        """UPDATE catalog_artifactversion SET authors = '[{"login": "TomB"}]'""",
+        f"INSERT INTO catalog_identity (user_id, kind, value) VALUES ({TOM}, 'scm_login', 'tomb')",
+    ],
+    "added author": [
+        "UPDATE releases_changerequest SET unknown_authors = NULL",
+        f"""UPDATE catalog_artifactversion SET authors = (
+            SELECT jsonb_build_array(jsonb_build_object('email', email))
+            FROM catalog_user WHERE id = {TOM})""",
+    ],
     "account's address": [
         UNKNOWN_AUTHOR,
         "UPDATE catalog_user SET email = 't@example.org' WHERE username = 'tom'",
@@ -149,11 +160,13 @@ def test_audit_event_marks_its_change(promoted):
     )
 
 
-def test_new_build_and_sign_in_mark_no_finished_change(promoted, client):
+def test_new_build_user_and_sign_in_mark_no_finished_change(promoted, client):
+    execute_sql(UNKNOWN_AUTHOR)
     store()
     world = World.there()
     world.count = 10
     request = world.request()
+    factories.person("newcomer")
     client.force_login(world.tom)
     assert CHANGE_FACTS.get_stale_keys() == {request.number}
 
