@@ -8,6 +8,7 @@ gunicorn's version.
 import os
 import resource
 import selectors
+import socket
 import threading
 import time
 from collections.abc import Callable, Iterable
@@ -23,6 +24,7 @@ from gunicorn.workers.gthread import TConn, ThreadWorker
 
 from common.long_polls.channels import listen
 from common.long_polls.hold import ENVIRON_KEY, Hold
+from portal.server.thread_pool import LifoThreadPool
 from portal.server.waiting_room import WaitingRoom
 
 MAX_HELD_REQUESTS: Final = 5000
@@ -69,6 +71,10 @@ class LongPollWorker(ThreadWorker):  # type: ignore[misc]  # gunicorn has no typ
         self._capacity = min(max(files - reserved, files // 2), MAX_HELD_REQUESTS)
         self.worker_connections += self._capacity
         super().init_process()
+
+    def get_thread_pool(self) -> LifoThreadPool:
+        """Use few threads, and thus few database connections, while the load is low."""
+        return LifoThreadPool(self.cfg.threads)
 
     def load_wsgi(self) -> None:
         """Wrap the application, and apply its keep-alive unless gunicorn was given one."""
@@ -153,6 +159,16 @@ class LongPollWorker(ThreadWorker):  # type: ignore[misc]  # gunicorn has no typ
             attempt.unchanged = None
             self.enqueue_req(conn)
 
+    def on_client_socket_readable(self, conn: TConn, client: socket.socket) -> None:
+        """Close an idle connection that its client has closed. gunicorn would wake a thread for that."""
+        if not _is_closed_by_peer(client):
+            super().on_client_socket_readable(conn, client)
+            return
+        self.poller.unregister(client)
+        self.keepalived_conns.remove(conn)
+        self.nr_conns -= 1
+        conn.close()
+
     def wait_for_and_dispatch_events(self, timeout: float) -> None:
         """Run one round of the event loop, and resume the requests that are due."""
         super().wait_for_and_dispatch_events(min(timeout, self._room.seconds_until_due))
@@ -196,6 +212,13 @@ class LongPollWorker(ThreadWorker):  # type: ignore[misc]  # gunicorn has no typ
         """Pass a call from the listener's thread to the event loop."""
         if self.alive:
             self.method_queue.defer(callback, argument)
+
+
+def _is_closed_by_peer(client: socket.socket) -> bool:
+    try:
+        return not client.recv(1, socket.MSG_PEEK)
+    except (OSError, ValueError):  # a TLS socket cannot peek
+        return False
 
 
 def _raise_file_limit(wanted: int) -> int:
