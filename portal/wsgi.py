@@ -31,3 +31,5 @@ _ = get_resolver().url_patterns
 # the shared memory pages.
 gc.collect()
 gc.freeze()
+# A page allocates thousands of objects, and frees nearly all of them without the collector.
+gc.set_threshold(10_000)
