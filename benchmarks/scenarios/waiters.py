@@ -36,7 +36,7 @@ from tests import factories
 _WAITERS, _CROWD_FACTOR, _OPEN_FILES, _SETTLE_SECONDS = 500, 4, 8192, 3
 _MAX_DELAY_SECONDS, _MAX_CROWDED_DELAY_SECONDS, _MAX_SLOWDOWN, _MAX_CORES = 2, 5, 1.5, 0.1
 _MEASURED_SECONDS: Final = 2 * LONG_POLL_SECONDS
-"""Every pipeline renews its poll twice. One of the two renewals also records the token's last use."""
+"""Whole poll periods, so that every pipeline renews its poll equally often."""
 _MODES: Final = ("approved", "clearance")
 _APPROVALS_PER_SECOND, _PAGES_PER_SECOND = 6, 20
 _POLICY: Final = {

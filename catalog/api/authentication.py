@@ -31,7 +31,8 @@ INVALID_CREDENTIALS_MESSAGE: Final = (
 )
 _CACHE_ATTRIBUTE: Final = "token_account"
 """Caches the result on the request, because the idempotency middleware authenticates first."""
-LAST_USED_UPDATE_INTERVAL: Final = timedelta(minutes=1)
+LAST_USED_UPDATE_INTERVAL: Final = timedelta(minutes=10)
+"""Each update is a durable commit, which would otherwise be part of most polls."""
 
 # Skips the row if a concurrent request is already updating it.
 _UPDATE_LAST_USED_SQL = """

@@ -81,14 +81,14 @@ def test_the_token_and_its_account_take_one_query(nobody, anybody):
     assert sum("catalog_apitoken" in query["sql"] for query in queries) == 1
 
 
-def test_last_use_is_recorded_at_most_once_a_minute(nobody, anybody):
+def test_last_use_is_not_recorded_by_every_request(nobody, anybody):
     token = create_api_token(anybody)
     get_me(nobody, token)
     last_used_at = ApiToken.objects.get().last_used_at
     assert last_used_at is not None
     get_me(nobody, token)
     assert ApiToken.objects.get().last_used_at == last_used_at
-    ApiToken.objects.update(last_used_at=last_used_at - timedelta(minutes=2))
+    ApiToken.objects.update(last_used_at=last_used_at - timedelta(minutes=11))
     get_me(nobody, token)
     assert ApiToken.objects.get().last_used_at > last_used_at
 
