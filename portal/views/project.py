@@ -35,6 +35,18 @@ MAX_IN_PROGRESS_REQUESTS: Final = 100
 MAX_REQUESTS_PER_CARD: Final = 3
 """The limit for each environment card."""
 
+_USER_FIELDS: Final = ("username", "full_name", "first_name", "last_name", "kind")
+_REQUESTS: Final = (
+    ChangeRequest.objects.order_by("-number")
+    .select_related("release", "requested_by", "review__owner")
+    .only(
+        "project", "environment", "state", "kind", "requested_at", "blocking", "rules", "held_until",
+        "reason", "report_only", "incident", "release__version", "review__due_at", "review__reviewed_at",
+        *(f"{user}__{name}" for user in ("requested_by", "review__owner") for name in _USER_FIELDS),
+    )
+)  # fmt: skip
+"""The columns that the page shows. A whole row has several large JSON documents."""
+
 
 def _load_environments(project: int) -> list[Environment]:
     environments = Environment.objects.filter(project=project).order_by("position")
@@ -59,11 +71,7 @@ def _load_requests(project: int) -> list[ChangeRequest]:
         newest.filter(review__isnull=False, review__reviewed_at=None)[:MAX_RECENT_REQUESTS],
         all=True,
     )
-    return list(
-        ChangeRequest.objects.filter(pk__in=ids)
-        .order_by("-number")
-        .select_related("release", "requested_by", "review", "review__owner")
-    )
+    return list(_REQUESTS.filter(pk__in=ids))
 
 
 @dataclass(kw_only=True)
