@@ -5,63 +5,85 @@ from django.db import migrations, models
 
 
 class Migration(migrations.Migration):
-
     dependencies = [
-        ('assurance', '0004_omitted_attachments'),
+        ("assurance", "0004_omitted_attachments"),
     ]
 
     operations = [
         migrations.CreateModel(
-            name='ApprovalFacts',
+            name="ApprovalFacts",
             fields=[
-                ('id', models.BigIntegerField(primary_key=True, serialize=False)),
-                ('number', models.BigIntegerField(db_index=True)),
-                ('environment_id', models.BigIntegerField()),
-                ('given_at', models.DateTimeField()),
-                ('seconds', models.FloatField()),
-                ('roles', django.contrib.postgres.fields.ArrayField(base_field=models.TextField(), size=None)),
+                ("id", models.BigIntegerField(primary_key=True, serialize=False)),
+                ("number", models.BigIntegerField(db_index=True)),
+                ("environment_id", models.BigIntegerField()),
+                ("given_at", models.DateTimeField()),
+                ("seconds", models.FloatField()),
+                (
+                    "roles",
+                    django.contrib.postgres.fields.ArrayField(
+                        base_field=models.TextField(), size=None
+                    ),
+                ),
             ],
             options={
-                'indexes': [models.Index(fields=['environment_id', 'given_at'], name='approved_in_environment')],
+                "indexes": [
+                    models.Index(
+                        fields=["environment_id", "given_at"], name="approved_in_environment"
+                    )
+                ],
             },
         ),
         migrations.CreateModel(
-            name='ChangeFacts',
+            name="ChangeFacts",
             fields=[
-                ('number', models.BigIntegerField(primary_key=True, serialize=False)),
-                ('controls_version', models.IntegerField()),
-                ('delivery_version', models.IntegerField()),
-                ('project_id', models.BigIntegerField(db_index=True)),
-                ('environment_id', models.BigIntegerField()),
-                ('statement_id', models.BigIntegerField(null=True)),
-                ('is_production', models.BooleanField()),
-                ('first_at', models.DateTimeField()),
-                ('last_at', models.DateTimeField()),
-                ('outcomes', models.BinaryField(null=True)),
+                ("number", models.BigIntegerField(primary_key=True, serialize=False)),
+                ("controls_version", models.IntegerField()),
+                ("delivery_version", models.IntegerField()),
+                ("project_id", models.BigIntegerField(db_index=True)),
+                ("environment_id", models.BigIntegerField()),
+                ("statement_id", models.BigIntegerField(null=True)),
+                ("is_production", models.BooleanField()),
+                ("first_at", models.DateTimeField()),
+                ("last_at", models.DateTimeField()),
+                ("outcomes", models.BinaryField(null=True)),
             ],
             options={
-                'indexes': [models.Index(fields=['number', 'controls_version', 'delivery_version'], name='change_versions')],
+                "indexes": [
+                    models.Index(
+                        fields=["number", "controls_version", "delivery_version"],
+                        name="change_versions",
+                    )
+                ],
             },
         ),
         migrations.CreateModel(
-            name='DeploymentFacts',
+            name="DeploymentFacts",
             fields=[
-                ('id', models.BigIntegerField(primary_key=True, serialize=False)),
-                ('number', models.BigIntegerField(db_index=True)),
-                ('environment_id', models.BigIntegerField()),
-                ('release_id', models.BigIntegerField()),
-                ('finished_at', models.DateTimeField()),
-                ('lead', models.FloatField(null=True)),
-                ('lasted', models.FloatField(null=True)),
-                ('succeeded', models.BooleanField()),
-                ('has_model', models.BooleanField()),
-                ('is_import', models.BooleanField()),
-                ('is_rolled_back', models.BooleanField()),
-                ('kind', models.TextField()),
-                ('outcome', models.TextField()),
+                ("id", models.BigIntegerField(primary_key=True, serialize=False)),
+                ("number", models.BigIntegerField(db_index=True)),
+                ("environment_id", models.BigIntegerField()),
+                ("release_id", models.BigIntegerField()),
+                ("finished_at", models.DateTimeField()),
+                ("lead", models.FloatField(null=True)),
+                ("lasted", models.FloatField(null=True)),
+                ("succeeded", models.BooleanField()),
+                ("has_model", models.BooleanField()),
+                ("is_import", models.BooleanField()),
+                ("is_rolled_back", models.BooleanField()),
+                ("kind", models.TextField()),
+                ("outcome", models.TextField()),
             ],
             options={
-                'indexes': [models.Index(fields=['environment_id', 'finished_at'], name='finished_in_environment'), models.Index(condition=models.Q(('kind', 'promotion'), _negated=True), fields=['finished_at'], name='possible_fixes')],
+                "indexes": [
+                    models.Index(
+                        fields=["environment_id", "finished_at"], name="finished_in_environment"
+                    ),
+                    models.Index(
+                        condition=models.Q(("kind", "promotion"), _negated=True),
+                        fields=["finished_at"],
+                        name="possible_fixes",
+                    ),
+                ],
             },
         ),
     ]

@@ -3,15 +3,15 @@
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
-from functools import cached_property, reduce
+from functools import cache, cached_property, reduce
 from operator import or_
 from typing import Any
 
-from django.db.models import Case, Q, TextField, When
+from django.db.models import Case, Q, QuerySet, TextField, When
 from django.db.models.fields.json import KeyTextTransform, KeyTransform
 from django.db.models.functions import Coalesce
 
-from catalog.models import ArtifactVersion
+from catalog.models import ArtifactVersion, CommitList
 from catalog.models.artifact import NULL_COMMIT, REPORTED_BY_CI
 
 
@@ -98,16 +98,7 @@ class VersionGraph:
         return self._load_nodes(Q(artifact__in={row.artifact_id for row, _ in self._pairs}))
 
     def _load_nodes(self, condition: Q) -> dict[int, VersionNode]:
-        oldest = KeyTextTransform("id", KeyTransform("-1", "commit_list__commits"))
-        versions = ArtifactVersion.objects.filter(condition)
-        rows = versions.annotate(base=Coalesce("registered_since", "authors_since")).values_list(
-            "pk", "artifact", "digest", "commit", "authors_since", "base", "starting_commit",
-            Case(When(REPORTED_BY_CI, then=False), default=True),
-            Case(When(commit_list__isnull=False, then=True), default=False),
-            Case(When(commit_list__other_commits__isnull=False, then=True), default=False),
-            Case(When(base="", then=oldest), output_field=TextField()),
-        )  # fmt: skip
-        nodes = {row[0]: VersionNode(*row) for row in rows.order_by("pk")}
+        nodes = {row[0]: VersionNode(*row) for row in _select_node_fields().filter(condition)}
         linkers: dict[int, _Linker] = defaultdict(_Linker)
         for node in nodes.values():
             linkers[node.artifact_id].add(node)
@@ -136,15 +127,32 @@ class VersionGraph:
             self.versions |= rows.in_bulk(missing)
 
     def get_commits(self, node: VersionNode) -> Sequence[Mapping[str, Any]]:
-        """Return the listed commits of a loaded version."""
-        row = getattr(self.versions[node.pk], "commit_list", None)
+        """Return the listed commits of a version, which must be loaded if it has a list."""
+        row = self._get_commit_list(node)
         return row.commits if row else []
 
     def get_commit_ids(self, node: VersionNode) -> set[str]:
-        """Return the IDs of a loaded version's commits, including those outside its source paths."""
-        row = getattr(self.versions[node.pk], "commit_list", None)
+        """Return the IDs of a version's commits, including those outside its source paths."""
+        row = self._get_commit_list(node)
         others = (row.other_commits if row else None) or ()
         return {node.commit, *others, *(commit["id"] for commit in self.get_commits(node))}
+
+    def _get_commit_list(self, node: VersionNode) -> CommitList | None:
+        return getattr(self.versions[node.pk], "commit_list", None) if node.has_list else None
+
+
+@cache
+def _select_node_fields() -> "QuerySet[ArtifactVersion, Any]":
+    """Select the fields of ``VersionNode``. Resolving these expressions takes longer than the query."""
+    oldest = KeyTextTransform("id", KeyTransform("-1", "commit_list__commits"))
+    versions = ArtifactVersion.objects.annotate(base=Coalesce("registered_since", "authors_since"))
+    return versions.order_by("pk").values_list(
+        "pk", "artifact", "digest", "commit", "authors_since", "base", "starting_commit",
+        Case(When(REPORTED_BY_CI, then=False), default=True),
+        Case(When(commit_list__isnull=False, then=True), default=False),
+        Case(When(commit_list__other_commits__isnull=False, then=True), default=False),
+        Case(When(base="", then=oldest), output_field=TextField()),
+    )  # fmt: skip
 
 
 class _Linker:

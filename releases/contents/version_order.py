@@ -62,7 +62,9 @@ def find_version_order(
             ours, theirs = (walk([node], VersionNode.get_known_parents) for node in (one, other))
             searches.append(((first.pk, second.pk), other, ours - theirs))
             searches.append(((second.pk, first.pk), one, theirs - ours))
-    graph.load_versions(node for _, ancestor, nodes in searches for node in (ancestor, *nodes))
+    graph.load_versions(
+        node for _, ancestor, nodes in searches for node in (ancestor, *nodes) if node.has_list
+    )
     return VersionOrder(
         frozenset(
             ids

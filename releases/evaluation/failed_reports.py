@@ -85,7 +85,9 @@ def find_failed_reports(
         Q(artifact_version__in=set().union(*content.values()))
         | Q(release__in=[row.pk for row in find_same_releases(versions)])
     )
-    kinds = reports.filter(outcome__in=_FAILED).values("kind")
+    kinds = set(reports.filter(outcome__in=_FAILED).values_list("kind", flat=True))
+    if not kinds:
+        return
     rows = reports.filter(kind__in=kinds).order_by("pk")
     rows = rows.select_related("run", "added_by", "release__project", "artifact_version__artifact")
     changed = [step.to for step in steps if step.changes_content] or versions
