@@ -8,19 +8,21 @@ REQUEST = "SELECT {row}.change_request_id"
 
 # The signer and sequencer record events too, and cannot write marks. Events are never changed.
 EVENT_TRIGGER = """
-CREATE FUNCTION event_marks_change() RETURNS trigger LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION event_marks_change() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     INSERT INTO catalog_stalemark (table_name, key) VALUES ('change', substr(NEW.stream, 16)::bigint);
     RETURN NULL;
 END
 $$;
-CREATE TRIGGER audit_event_marks_change AFTER INSERT ON audit_event FOR EACH ROW
+CREATE OR REPLACE TRIGGER audit_event_marks_change AFTER INSERT ON audit_event FOR EACH ROW
     WHEN (starts_with(NEW.stream, 'change-request/') AND NEW.stream ~ '^change-request/[0-9]{1,18}$')
     EXECUTE FUNCTION event_marks_change();
 """
 
 
 class Migration(migrations.Migration):
+    atomic = False  # lock one table at a time, because the previous version keeps writing
+
     dependencies = [
         ("assurance", "0005_change_facts"),
         ("audit", "0022_reword_labels"),

@@ -344,7 +344,7 @@ CREATE CONSTRAINT TRIGGER models_registry_finding_needs_an_event
         DEFERRABLE INITIALLY DEFERRED
         FOR EACH ROW EXECUTE FUNCTION audit_require_event('model', 'model_id');
 INSERT INTO "django_migrations" ("app", "name", "applied") VALUES ('models_registry', '0002_no_state_change_without_its_event', now()) RETURNING "django_migrations"."id";
-ALTER TABLE "models_registry_modelversion" ADD COLUMN "intake_due_at" timestamp with time zone DEFAULT '2026-12-31 01:38:19.852661+00:00'::timestamptz NOT NULL;
+ALTER TABLE "models_registry_modelversion" ADD COLUMN "intake_due_at" timestamp with time zone DEFAULT '2026-12-31 01:43:49.336507+00:00'::timestamptz NOT NULL;
 ALTER TABLE "models_registry_modelversion" ALTER COLUMN "intake_due_at" DROP DEFAULT;
 ALTER TABLE "models_registry_modelversion" ADD COLUMN "intake_tries" smallint DEFAULT 0 NOT NULL CHECK ("intake_tries" >= 0);
 ALTER TABLE "models_registry_modelversion" ALTER COLUMN "intake_tries" DROP DEFAULT;
@@ -1772,13 +1772,13 @@ CREATE INDEX "assurance_deploymentfacts_number_c0c0d00f" ON "assurance_deploymen
 CREATE INDEX "finished_in_environment" ON "assurance_deploymentfacts" ("environment_id", "finished_at");
 CREATE INDEX "possible_fixes" ON "assurance_deploymentfacts" ("finished_at") WHERE NOT ("kind" = 'promotion');
 INSERT INTO "django_migrations" ("app", "name", "applied") VALUES ('assurance', '0005_change_facts', now()) RETURNING "django_migrations"."id";
-CREATE FUNCTION event_marks_change() RETURNS trigger LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION event_marks_change() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     INSERT INTO catalog_stalemark (table_name, key) VALUES ('change', substr(NEW.stream, 16)::bigint);
     RETURN NULL;
 END
 $$;
-CREATE TRIGGER audit_event_marks_change AFTER INSERT ON audit_event FOR EACH ROW
+CREATE OR REPLACE TRIGGER audit_event_marks_change AFTER INSERT ON audit_event FOR EACH ROW
     WHEN (starts_with(NEW.stream, 'change-request/') AND NEW.stream ~ '^change-request/[0-9]{1,18}$')
     EXECUTE FUNCTION event_marks_change();
 CREATE OR REPLACE FUNCTION releases_changerequest_marks_change() RETURNS trigger LANGUAGE plpgsql AS $$
@@ -2447,7 +2447,7 @@ ALTER TABLE "mfa_authenticator" ADD CONSTRAINT "mfa_authenticator_user_id_type_7
 ALTER TABLE "mfa_authenticator" ADD CONSTRAINT "mfa_authenticator_user_id_0c3a50c0_fk_catalog_user_id" FOREIGN KEY ("user_id") REFERENCES "catalog_user" ("id") DEFERRABLE INITIALLY DEFERRED;
 CREATE INDEX "mfa_authenticator_user_id_0c3a50c0" ON "mfa_authenticator" ("user_id");
 INSERT INTO "django_migrations" ("app", "name", "applied") VALUES ('mfa', '0001_initial', now()) RETURNING "django_migrations"."id";
-ALTER TABLE "mfa_authenticator" ADD COLUMN "created_at" timestamp with time zone DEFAULT '2026-12-31 01:38:51.469051+00:00'::timestamptz NOT NULL;
+ALTER TABLE "mfa_authenticator" ADD COLUMN "created_at" timestamp with time zone DEFAULT '2026-12-31 01:44:22.228233+00:00'::timestamptz NOT NULL;
 ALTER TABLE "mfa_authenticator" ALTER COLUMN "created_at" DROP DEFAULT;
 ALTER TABLE "mfa_authenticator" ADD COLUMN "last_used_at" timestamp with time zone NULL;
 INSERT INTO "django_migrations" ("app", "name", "applied") VALUES ('mfa', '0002_authenticator_timestamps', now()) RETURNING "django_migrations"."id";
