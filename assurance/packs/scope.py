@@ -6,7 +6,6 @@ from datetime import datetime
 from enum import StrEnum
 from typing import Any, Final, Self
 
-from assurance.controls.catalog import find_control
 from assurance.packs.errors import PackRequestError
 from audit.entries.timestamps import format_utc
 from catalog.models import Tier
@@ -157,6 +156,9 @@ class PackScope:
         Raises:
             PackRequestError: The scope is invalid.
         """
+        # Every process imports this module for its models, and few need the checks and executors.
+        from assurance.controls.catalog import find_control  # noqa: PLC0415 -- slow to import
+
         if self.environment and not self.project:
             raise PackRequestError(
                 "Select a project to filter by environment. To cover all projects, select a tier instead.",

@@ -6,6 +6,7 @@ from typing import NamedTuple
 
 from django.contrib.postgres.aggregates import ArrayAgg
 from django.db.models import Case, Count, Exists, Func, OuterRef, Q, QuerySet, When
+from django.db.models.functions import Now
 from django.utils import timezone
 
 from catalog.models import Environment
@@ -22,9 +23,9 @@ class Problems(NamedTuple):
     critical_vulnerabilities: int
 
 
-def with_exposure(environments: "QuerySet[Environment]", now: datetime) -> "QuerySet[Environment]":
+def with_exposure(environments: "QuerySet[Environment]") -> "QuerySet[Environment]":
     """Add the annotation that ``get_critical_vulnerabilities`` reads."""
-    critical = Case(When(_is_stale(now), then=None), default="summary__critical")
+    critical = Case(When(_is_stale(Now()), then=None), default="summary__critical")
     return environments.annotate(critical=critical)
 
 
@@ -55,5 +56,5 @@ def find_problems(project_ids: Collection[int]) -> Problems:
     return Problems(set(totals["projects"]), totals["unscanned"], critical.count())
 
 
-def _is_stale(now: datetime) -> Q:
+def _is_stale(now: datetime | Now) -> Q:
     return is_outdated(now) | Q(Exists(INVENTORY.marks.filter(key=OuterRef("project"))))

@@ -10,6 +10,7 @@ from datetime import datetime
 from typing import Any, Final
 
 from django.db.models import Model, Q
+from django.db.models.functions import Now
 from django.utils import timezone
 
 from catalog.derived.table import DerivedTable
@@ -27,7 +28,7 @@ _Rows = Mapping[int, Mapping[int, EnvironmentRows]]
 _INSERT_BATCH_SIZE: Final = 2000
 
 
-def is_outdated(now: datetime) -> Q:
+def is_outdated(now: datetime | Now) -> Q:
     """Return the condition that an environment's summary is missing, expired or in an older format."""
     return (
         Q(summary=None)

@@ -160,7 +160,7 @@ class EnvironmentPage(BaseTargetPage):
     def get_environment_queryset(self) -> "QuerySet[Environment]":
         """Return the visible environments with their targets and active policies."""
         return (
-            with_exposure(with_live_status(super().get_environment_queryset()), timezone.now())
+            with_exposure(with_live_status(super().get_environment_queryset()))
             .select_related("enforcement")
             .annotate(
                 baselines=build_baselines_annotation(),

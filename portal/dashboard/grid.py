@@ -13,6 +13,7 @@ from django.utils import timezone
 
 from catalog.models import Environment, EnvironmentUserObjectPermission, User
 from catalog.permissions import Permission, is_administrator
+from common.db.compiled_query import compiled_query
 from deployments.inventory.exposure import get_critical_vulnerabilities, with_exposure
 from deployments.live_state.deployed_versions import DeployedState, get_deployed_states
 from deployments.live_state.quarantined_environments import get_quarantines_by_environment
@@ -93,7 +94,7 @@ class Row:
 def load_rows(projects: Sequence[ProjectSummary], user: User) -> list[Row]:
     """Return a row for each of the projects, which the user must be allowed to see."""
     now = timezone.now()
-    environments = list(_load_environments([project.pk for project in projects], user.pk, now))
+    environments = _load_environments([project.pk for project in projects], user.pk, now)
     states = get_deployed_states(environments)
     quarantines = get_quarantines_by_environment(states)
     critical = get_critical_vulnerabilities(environments)
@@ -117,13 +118,14 @@ def load_rows(projects: Sequence[ProjectSummary], user: User) -> list[Row]:
     return [Row(project, cells[project.pk]) for project in projects]
 
 
+@compiled_query("target")
 def _load_environments(projects: list[int], user: int, now: datetime) -> QuerySet[Environment]:
     grants = EnvironmentUserObjectPermission.objects.with_permission(
         Permission.SUBMIT_CHANGE.codename, now
     ).filter(user=user)
     environments = Environment.objects.in_use().filter(project__in=projects)
     return (
-        with_exposure(with_live_status(environments), now)
+        with_exposure(with_live_status(environments))
         .annotate(
             pending=_PENDING_CHANGES,
             may_submit=Exists(grants.filter(content_object=OuterRef("pk"))),

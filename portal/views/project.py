@@ -35,6 +35,7 @@ MAX_IN_PROGRESS_REQUESTS: Final = 100
 MAX_REQUESTS_PER_CARD: Final = 3
 """The limit for each environment card."""
 
+_ENVIRONMENTS: Final = with_exposure(with_live_status(Environment.objects.order_by("position")))
 _USER_FIELDS: Final = ("username", "full_name", "first_name", "last_name", "kind")
 _REQUESTS: Final = (
     ChangeRequest.objects.order_by("-number")
@@ -46,13 +47,6 @@ _REQUESTS: Final = (
     )
 )  # fmt: skip
 """The columns that the page shows. A whole row has several large JSON documents."""
-
-
-def _load_environments(project: int) -> list[Environment]:
-    environments = Environment.objects.filter(project=project).order_by("position")
-    return list(
-        with_exposure(with_live_status(environments), timezone.now()).select_related("target")
-    )
 
 
 def _load_releases(project: int) -> list[Release]:
@@ -107,7 +101,7 @@ class OverviewPage(ProjectPage):
 
     def get_context(self) -> dict[str, Any]:
         """Show the environments and recent activity."""
-        all_environments = _load_environments(self.project.pk)
+        all_environments = list(_ENVIRONMENTS.filter(project=self.project.pk))
         states = get_deployed_states(
             environment for environment in all_environments if environment.retired_at is None
         )
