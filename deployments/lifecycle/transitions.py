@@ -12,11 +12,14 @@ from django.utils import timezone
 
 from audit.recording.record import record
 from catalog.models import get_system_user
+from catalog.workers.enqueue import RECHECK_PROJECT_TASK, enqueue_task
 from common.db.compiled_query import compiled_query, compiled_values
 from common.db.raw_sql import fetch_rows
 from common.long_polls.channels import get_request_channel, publish_on_commit
 from deployments.audit_events import DeploymentEvent
 from deployments.executors.work import sanitize_message
+from deployments.findings.kinds.gate_regression import KIND as GATE_REGRESSION
+from deployments.findings.kinds.retired_model import KIND as RETIRED_MODEL
 from deployments.findings.kinds.rollback_unavailable import KIND as NOT_TAKEN_BACK
 from deployments.findings.transitions import close_finding
 from deployments.lifecycle.observed_bindings import store_observed_bindings
@@ -66,8 +69,7 @@ def mark_succeeded(deployment: Deployment, *, summary: str) -> None:
     _close(deployment, DeploymentState.SUCCEEDED)
     store_observed_bindings(deployment)
     _mark_replaced(deployment)
-    for finding in _load_rollback_findings(deployment.environment_id):
-        close_finding(finding, "A later deployment succeeded.")
+    _settle_findings(deployment)
     record(DeploymentEvent.SUCCEEDED, subject=deployment, by=system_user)
     transitions.mark_deployed(
         change_request,
@@ -98,9 +100,20 @@ def _mark_replaced(deployment: Deployment) -> None:
         earlier.save(update_fields=["replaced_by"])
 
 
+def _settle_findings(deployment: Deployment) -> None:
+    """Close, or have a worker recheck, the findings about what ran before."""
+    findings = _load_earlier_findings(deployment.environment_id)
+    for finding in findings:
+        if finding.kind == NOT_TAKEN_BACK.name:
+            close_finding(finding, "A later deployment succeeded.")
+    if any(finding.kind != NOT_TAKEN_BACK.name for finding in findings):
+        enqueue_task(RECHECK_PROJECT_TASK, deployment.change_request.project_id)
+
+
 @compiled_query()
-def _load_rollback_findings(environment_id: int) -> QuerySet[Finding]:
-    return Finding.objects.unsettled().filter(environment=environment_id, kind=NOT_TAKEN_BACK.name)
+def _load_earlier_findings(environment_id: int) -> QuerySet[Finding]:
+    kinds = [kind.name for kind in (NOT_TAKEN_BACK, GATE_REGRESSION, RETIRED_MODEL)]
+    return Finding.objects.unsettled().filter(environment=environment_id, kind__in=kinds)
 
 
 @compiled_values

@@ -7,12 +7,13 @@ import pytest
 from django.utils import timezone
 
 from deployments.actions.recheck_gates import recheck_gates
-from deployments.tasks import recheck_all_gates, recheck_version_gates
+from deployments.tasks import recheck_all_gates, recheck_project, recheck_version_gates
 from models_registry.models import Finding
 from releases.actions.revoke_waiver import revoke_waiver
 from releases.actions.waive import waive_gate
 from releases.models import Evidence
 from tests.portal.pages.sample_project import FAILED, PASSED, POLICY
+from tests.support.broker import capture_tasks, get_keys
 
 
 @pytest.fixture
@@ -47,8 +48,9 @@ def test_finding_resolves_when_another_version_is_deployed(world):
     world.evidence(bad, FAILED)
     recheck_all_gates()
     assert open_findings(world.staging)
-    world.deployed(world.request(world.release()))
-    recheck_all_gates()
+    with capture_tasks() as tasks:
+        world.deployed(world.request(world.release()))
+    recheck_project(*get_keys(tasks, recheck_project.name))
     assert open_findings(world.staging) == []
 
 
