@@ -61,3 +61,6 @@ REST_FRAMEWORK = {
     "DEFAULT_PAGINATION_CLASS": "rest_framework.pagination.PageNumberPagination",
     "PAGE_SIZE": 50,
 }
+
+# Read by the gunicorn worker, which both servers use.
+WEB_KEEP_ALIVE_SECONDS = 2
