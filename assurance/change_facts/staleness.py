@@ -47,15 +47,18 @@ WHERE EXISTS (SELECT FROM marks WHERE table_name = 'change_user')
 UNION SELECT number FROM releases_changerequest WHERE {_HAS_MARKED_NAME_SQL.format("unknown_authors")}
 """  # noqa: S608 -- interpolates only constants
 _SHARED_MARKS_SQL: Final = f"FROM catalog_stalemark WHERE table_name IN {_SHARED_INPUTS}"
+_IS_CURRENT_SQL: Final = """(%(controls)s::int IS NULL OR controls_version = %(controls)s)
+    AND (%(delivery)s::int IS NULL OR delivery_version = %(delivery)s)"""
+# Requests are never deleted, so none is missing if the counts agree. Counting is faster than joining.
 _STALE_SQL: Final = f"""
 WITH marks AS (SELECT * {_SHARED_MARKS_SQL})
 {_AFFECTED_SQL}
 UNION SELECT key FROM catalog_stalemark WHERE table_name = '{TABLE_NAME}'
 UNION SELECT number FROM releases_changerequest cr
 WHERE (%(projects)s::bigint[] IS NULL OR project_id = ANY(%(projects)s::bigint[]))
-    AND NOT EXISTS (SELECT FROM assurance_changefacts stored WHERE stored.number = cr.number
-        AND (%(controls)s::int IS NULL OR controls_version = %(controls)s)
-        AND (%(delivery)s::int IS NULL OR delivery_version = %(delivery)s))
+    AND (%(projects)s::bigint[] IS NOT NULL OR (SELECT count(*) FROM releases_changerequest)
+        <> (SELECT count(*) FROM assurance_changefacts WHERE {_IS_CURRENT_SQL}))
+    AND NOT EXISTS (SELECT FROM assurance_changefacts WHERE number = cr.number AND {_IS_CURRENT_SQL})
 """  # noqa: S608 -- interpolates only constants
 _SPREAD_SQL: Final = f"""
 WITH marks AS (DELETE {_SHARED_MARKS_SQL} RETURNING *)
