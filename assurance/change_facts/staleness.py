@@ -24,10 +24,12 @@ _SHARED_INPUTS: Final = (
     "change_name",
 )
 
-# The key of an email address or login is its hash.
+# The key of an email address or login is its hash. IS TRUE makes PostgreSQL hash the marks once. As a
+# join, it would read them again for each version, and a directory sync leaves thousands.
 _HAS_MARKED_NAME_SQL: Final = """EXISTS (SELECT FROM marks WHERE table_name = 'change_name') AND EXISTS (
     SELECT FROM jsonb_path_query({}, '$[*].*') name
-    WHERE hashtext(lower(name ->> 0)) IN (SELECT key FROM marks WHERE table_name = 'change_name'))"""
+    WHERE (hashtext(lower(name ->> 0)) IN (SELECT key FROM marks WHERE table_name = 'change_name'))
+        IS TRUE)"""
 _AFFECTED_SQL: Final = f"""
 SELECT number FROM releases_changerequest WHERE release_id = ANY(ARRAY(
     SELECT key FROM marks WHERE table_name = 'change_release'
@@ -40,10 +42,10 @@ SELECT number FROM releases_changerequest WHERE release_id = ANY(ARRAY(
     WHERE {_HAS_MARKED_NAME_SQL.format("v.authors")}))
 UNION SELECT number FROM releases_changerequest
 WHERE EXISTS (SELECT FROM marks WHERE table_name = 'change_project')
-    AND project_id IN (SELECT key FROM marks WHERE table_name = 'change_project')
+    AND project_id = ANY(ARRAY(SELECT DISTINCT key FROM marks WHERE table_name = 'change_project'))
 UNION SELECT change_request_id FROM releases_approval
 WHERE EXISTS (SELECT FROM marks WHERE table_name = 'change_user')
-    AND person_id IN (SELECT key FROM marks WHERE table_name = 'change_user')
+    AND (person_id IN (SELECT key FROM marks WHERE table_name = 'change_user')) IS TRUE
 UNION SELECT number FROM releases_changerequest WHERE {_HAS_MARKED_NAME_SQL.format("unknown_authors")}
 """  # noqa: S608 -- interpolates only constants
 _SHARED_MARKS_SQL: Final = f"FROM catalog_stalemark WHERE table_name IN {_SHARED_INPUTS}"
