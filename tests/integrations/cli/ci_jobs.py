@@ -6,6 +6,7 @@ The sources of the claims are cited in integrations/ci_identity/issuers/.
 import json
 import re
 from pathlib import Path
+from urllib.parse import quote
 
 import yaml
 
@@ -55,8 +56,9 @@ def start_job(kind, tag, directory, issuer, fake_api):
             "GATEHOUSE_ID_TOKEN": token,
         }  # fmt: skip
     if kind == "jenkins":
+        name = quote(quote(tag, safe=""))  # encoded once as a job name, and again in the URL
         token = issuer.token(
-            sub=f"{MULTIBRANCH}job/{tag}/", tag_name=tag, change_id="$CHANGE_ID", build_number=job,
+            sub=f"{MULTIBRANCH}job/{name}/", tag_name=tag, change_id="$CHANGE_ID", build_number=job,
             jti=None,
         )  # fmt: skip
         return {
