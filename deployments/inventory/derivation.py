@@ -1,4 +1,4 @@
-"""Derive what runs in environments, with their exposure and health.
+"""Derive the running artifacts of environments, with their exposure and health.
 
 The triggers in the migration ``0023_mark_inventory_stale`` cover every column that this reads.
 """

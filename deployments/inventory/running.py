@@ -210,7 +210,7 @@ def doubt_live_state(reason: str) -> Doubt:
 
 
 def get_artifacts_in(environments: Sequence[Environment]) -> list[RunningArtifact]:
-    """Return what runs in environments from ``with_live_status``. Runs three queries."""
+    """Return the running artifacts of environments from ``with_live_status``. Runs three queries."""
     parameters = {"environments": format_ids(environment.pk for environment in environments)}
     items = _group(fetch_rows(_ITEMS_SQL, parameters, binary=True))
     drift = _group(fetch_rows(_DRIFT_SQL, parameters))

@@ -101,7 +101,7 @@ def _mark_replaced(deployment: Deployment) -> None:
 
 
 def _settle_findings(deployment: Deployment) -> None:
-    """Close, or have a worker recheck, the findings about what ran before."""
+    """Close, or have a worker recheck, the findings about earlier versions."""
     findings = _load_earlier_findings(deployment.environment_id)
     for finding in findings:
         if finding.kind == NOT_TAKEN_BACK.name:

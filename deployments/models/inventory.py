@@ -1,4 +1,4 @@
-"""What runs, as stored by ``deployments.inventory.table``.
+"""The running artifacts, as stored by ``deployments.inventory.table``.
 
 Foreign key constraints are omitted, because a refresh would lock the rows that actions write.
 """

@@ -22,7 +22,7 @@ def _check_comparisons() -> Iterator[Component]:
                 name=table.title,
                 status=ComponentStatus.NOTICE,
                 message=f"The comparison on {when} corrected {count} answer{pluralize(count)}.",
-                next_step="Unless the database was edited by hand, report this as a bug with the "
+                next_step="Unless the database was edited manually, report this as a bug with the "
                 "worker's log.",
             )
         else:
