@@ -1,6 +1,6 @@
 """Evaluate controls for a page within a fixed time limit.
 
-Fast evaluations run in the request. Slow ones move to a worker, and the page shows the latest
+Fast evaluations run in the request. Slow ones move to a worker, and the page shows a recent
 cached result with its timestamp.
 """
 
@@ -26,7 +26,7 @@ from assurance.controls.evaluation import (
     parse_check_rows,
     query_check_rows,
 )
-from assurance.controls.models import ControlCount
+from assurance.controls.models import CLAIM_TIMEOUT, ControlCount
 from assurance.controls.scope import ControlScope
 from assurance.rules.check import ControlCheck
 from catalog.workers.enqueue import enqueue_task
@@ -35,7 +35,8 @@ EVALUATE_TASK: Final = "audit.count_controls"
 INLINE_EVALUATION_TIMEOUT: Final = "2s"
 """The statement timeout for evaluating in the request."""
 CACHE_REFRESH_AGE: Final = timedelta(minutes=5)
-CACHE_RETENTION: Final = timedelta(days=2)
+CACHE_MAX_AGE: Final = CACHE_REFRESH_AGE + CLAIM_TIMEOUT
+"""An older result is not shown, because it may miss an exception. Allows for the slowest refresh."""
 _FORMER_ROW_LENGTH: Final = 4
 """During a rolling upgrade, 0.4.0 queues evaluations without a tier, and reads and stores shorter rows."""
 
@@ -45,7 +46,7 @@ class ControlEvaluation:
     """Control results for a page.
 
     Attributes:
-        answers: The results in control order, or None until a worker first computes them.
+        answers: The results in control order, or None while there is no recent result.
         at: When a cached result was computed. None for a live result.
     """
 
@@ -75,9 +76,9 @@ def get_control_evaluation(
     elif any(len(row) == _FORMER_ROW_LENGTH for row in count.found or ()):
         count.found = None
         _queue_refresh(count)
-    elif count.counted_at is None or count.counted_at < timezone.now() - CACHE_REFRESH_AGE:
+    elif _is_older(count, CACHE_REFRESH_AGE):
         _queue_refresh(count)
-    if count.found is None:
+    if count.found is None or _is_older(count, CACHE_MAX_AGE):
         return ControlEvaluation(answers=None)
     results = parse_check_rows(checks, count.found, whole=whole)
     return ControlEvaluation(answers=build_control_results(controls, results), at=count.counted_at)
@@ -101,12 +102,16 @@ def run_queued_evaluation(pk: int) -> None:
 
 
 def sweep_evaluations() -> None:
-    """Re-enqueue pending evaluations and delete cached results that are no longer used."""
+    """Re-enqueue pending evaluations and delete cached results that are too old to show."""
     ControlCount.objects.filter(
-        wanted_at=None, counted_at__lt=timezone.now() - CACHE_RETENTION
+        wanted_at=None, counted_at__lt=timezone.now() - CACHE_MAX_AGE
     ).delete()
     for pk in ControlCount.objects.waiting().values_list("pk", flat=True)[:20]:
         enqueue_task(EVALUATE_TASK, pk)
+
+
+def _is_older(count: ControlCount, age: timedelta) -> bool:
+    return count.counted_at is None or count.counted_at < timezone.now() - age
 
 
 def _queue_evaluation(

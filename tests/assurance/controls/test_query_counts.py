@@ -73,6 +73,20 @@ def test_stale_result_is_shown_and_refreshed_once(slow_evaluations):
     assert get_keys(tasks, EVALUATE_TASK) == [pk]
 
 
+def test_old_result_is_not_shown_while_workers_are_stopped(slow_evaluations):
+    pk = enqueue_evaluation()
+    evaluate_controls_task(pk)
+    ControlCount.objects.update(counted_at=timezone.now() - cached_evaluation.CACHE_MAX_AGE)
+    assert enqueue_evaluation() == pk
+    sweep()
+    page = get_page()
+    assert "Evaluating controls" in page
+    assert "CC8.1" not in page
+
+    evaluate_controls_task(pk)
+    assert "CC8.1" in get_page()
+
+
 def test_evaluations_cross_a_rolling_upgrade(slow_evaluations):
     pk = enqueue_evaluation()
     parameters = ControlCount.objects.get().parameters
@@ -103,6 +117,6 @@ def test_sweep_requeues_abandoned_evaluations_and_deletes_unused_ones(slow_evalu
         sweep()
     assert get_keys(tasks, EVALUATE_TASK) == [pk]
     evaluate_controls_task(pk)
-    ControlCount.objects.update(counted_at=timezone.now() - cached_evaluation.CACHE_RETENTION)
+    ControlCount.objects.update(counted_at=timezone.now() - cached_evaluation.CACHE_MAX_AGE)
     sweep()
     assert not ControlCount.objects.exists()
