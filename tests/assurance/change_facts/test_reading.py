@@ -9,6 +9,7 @@ from django.test.utils import CaptureQueriesContext
 from django.utils import timezone
 
 from assurance.change_facts.models import ApprovalFacts, ChangeFacts, DeploymentFacts
+from assurance.change_facts.staleness import find_stale_changes
 from assurance.controls.evaluation import run_checks
 from assurance.controls.scope import ControlScope
 from assurance.controls.stored_outcomes import count_stored_outcomes
@@ -19,6 +20,8 @@ from catalog.actions.erase_user import erase_user
 from catalog.actions.request_erasure import request_erasure
 from catalog.actions.set_global_permissions import set_global_permissions
 from catalog.derived.maintenance import compare_table
+from catalog.models.derived import StaleMark
+from common.db.raw_sql import fetch_with_custom_plan
 from releases.actions.review_emergency import review_emergency
 from releases.models import Approval, ChangeRequest, Review
 from tests import factories
@@ -195,3 +198,30 @@ def test_query_count_does_not_depend_on_the_changes(team):
     ship(team)
     ship(team)
     assert count_queries() == first
+
+
+def iter_plan_nodes(node):
+    yield node
+    for child in node.get("Plans", ()):
+        yield from iter_plan_nodes(child)
+
+
+def test_marks_of_a_directory_sync_are_not_read_again_for_each_version(team):
+    for _ in range(3):
+        ship(team)
+    store()
+    StaleMark.objects.bulk_create(
+        StaleMark(table_name=name, key=-key)
+        for name in ("change_name", "change_user")
+        for key in range(1, 1000)
+    )
+    with connection.cursor() as cursor:
+        # PostgreSQL chooses nested loops while its statistics still say that there are few marks.
+        cursor.execute("SET LOCAL enable_hashjoin = off; SET LOCAL enable_mergejoin = off")
+        cursor.execute("SET LOCAL enable_hashagg = off; SET LOCAL enable_material = off")
+    with CaptureQueriesContext(connection) as queries:
+        assert find_stale_changes() == []
+
+    [(plans,)] = fetch_with_custom_plan(f"EXPLAIN (ANALYZE, FORMAT JSON) {queries[0]['sql']}", None)
+    nodes = iter_plan_nodes(plans[0]["Plan"])
+    assert max(node["Actual Loops"] for node in nodes if node.get("CTE Name") == "marks") == 1
