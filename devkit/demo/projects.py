@@ -7,6 +7,7 @@ import httpx
 from catalog.actions.create_environment import create_environment
 from catalog.actions.create_project import create_project
 from catalog.models import Artifact, ArtifactKind, Environment, Project, Tier, User
+from common.http.tls import get_ssl_context
 from deployments.actions.add_binding import BindingSpec, add_binding
 from deployments.actions.set_target import TargetSpec, set_target
 from deployments.clients.cluster import WorkloadKind
@@ -93,6 +94,8 @@ def bind_models(demo_project: DemoProject, *, by: User) -> None:
 
 def _create_namespace(server: str, name: str) -> None:
     body = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}}
-    response = httpx.post(f"{server}/api/v1/namespaces", json=body, timeout=10)
+    response = httpx.post(
+        f"{server}/api/v1/namespaces", json=body, timeout=10, verify=get_ssl_context()
+    )
     if response.status_code != httpx.codes.CONFLICT:
         response.raise_for_status()
