@@ -66,7 +66,7 @@ def derive_environments(project_ids: Collection[int]) -> dict[int, dict[int, Env
             | {"environment_position": environment.position, "position": position}
             for position, item in enumerate(items[pk])
         ]
-        critical = sorted({each.finding.name for each in listed[pk] if each.is_exposed})
+        critical = sorted({row.finding.name for row in listed[pk] if row.is_exposed})
         health = assess_health(environment, state, quarantines[pk], critical)
         summary = {
             "critical": critical,
@@ -75,9 +75,9 @@ def derive_environments(project_ids: Collection[int]) -> dict[int, dict[int, Env
             "valid_until": _find_next_expiry(items[pk], waivers.get(pk, ()), now),
             "index_format": INDEX_FORMAT,
         }
-        rows = ([], []) if environment.retired_at else (entries, _merge_findings(listed[pk]))
+        tables = ([], []) if environment.retired_at else (entries, _merge_findings(listed[pk]))
         derived[environment.project_id][pk] = EnvironmentRows(
-            summary, *([{"tier": environment.tier, **row} for row in each] for each in rows)
+            summary, *([{"tier": environment.tier, **row} for row in rows] for rows in tables)
         )
     return derived
 
@@ -124,16 +124,16 @@ def _list_findings(
 def _merge_findings(listed: Iterable[_Listed]) -> Iterator[Fields]:
     """Yield one row for each vulnerability that has an ID."""
     by_name = defaultdict(list)
-    for each in listed:
-        by_name[each.finding.name].append(each)
+    for row in listed:
+        by_name[row.finding.name].append(row)
     for name in sorted(filter(None, by_name)):
-        findings = [each.finding for each in by_name[name]]
+        findings = [row.finding for row in by_name[name]]
         yield {
             "name": name,
             "rank": min(SEVERITY_ORDER.index(finding.severity) for finding in findings),
             "is_exploited": any(finding.is_exploited for finding in findings),
             "is_fixable": any(finding.fixed_in for finding in findings),
-            "is_suppressed": all(each.is_suppressed for each in by_name[name]),
+            "is_suppressed": all(row.is_suppressed for row in by_name[name]),
             "first_package": min(finding.package_id for finding in findings),
             "last_package": max(finding.package_id for finding in findings),
         }

@@ -32,7 +32,7 @@ def with_exposure(environments: "QuerySet[Environment]") -> "QuerySet[Environmen
 def get_critical_vulnerabilities(environments: Collection[Environment]) -> Mapping[int, list[str]]:
     """Return ``EnvironmentSummary.critical`` of environments from ``with_exposure``, by ID."""
     critical = {environment.pk: vars(environment)["critical"] for environment in environments}
-    if stale := {each.project_id for each in environments if critical[each.pk] is None}:
+    if stale := {row.project_id for row in environments if critical[row.pk] is None}:
         INVENTORY.refresh(stale)
         summaries = EnvironmentSummary.objects.filter(project__in=stale)
         critical.update(summaries.values_list("pk", "critical"))

@@ -25,7 +25,7 @@ def get_critical(world):
 
 
 def get_status():
-    return next(each.status for each in GROUP.check() if each.name == INVENTORY.title)
+    return next(check.status for check in GROUP.check() if check.name == INVENTORY.title)
 
 
 def in_another_connection(function):

@@ -56,11 +56,11 @@ class Actions:
         self._start(world, self._build(world))
 
     def finish_deployments(self, world, result=""):
-        for each in Deployment.objects.filter(
+        for deployment in Deployment.objects.filter(
             environment__project=world.project, state__in=UNFINISHED
         ):
             outcome = result or self.random.choice(["succeeded", "failed"])
-            submit_manual_result(each.pk, result=outcome, comment="Done.", by=world.omar)
+            submit_manual_result(deployment.pk, result=outcome, comment="Done.", by=world.omar)
 
     def fail_rollback(self, world):
         self.start_deployment(world)
@@ -160,9 +160,9 @@ def test_stored_rows_equal_a_fresh_derivation(world, monkeypatch, seed):
     worlds = [world, World.make("lending")]
     actions, now, done = Actions(worlds, seed), timezone.now, set()
     monkeypatch.setattr(timezone, "now", lambda: now() + actions.offset)
-    for each in worlds:
-        each.policy(f"{each.project.slug}-strict", only=each.production, gates=[SCAN_GATE])
-        deploy(each, trivy(LOG4SHELL))
+    for team in worlds:
+        team.policy(f"{team.project.slug}-strict", only=team.production, gates=[SCAN_GATE])
+        deploy(team, trivy(LOG4SHELL))
     steps = [name for name in vars(Actions) if not name.startswith("_")]
 
     for step in actions.random.sample(steps * 3, len(steps) * 3):
