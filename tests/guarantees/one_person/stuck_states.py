@@ -33,7 +33,8 @@ from tests.releases.validation.helpers import validate
 class StuckState:
     create: Callable[[World, Site], Case]
     free: Callable[[Case], object]
-    applies_to: Callable[[Site], bool] = lambda site: True
+    applies_to: Callable[..., bool] = lambda destination: True
+    """Takes a destination or its class."""
     exception: str = ""
     """The intended exception that lets one person end this state."""
 
@@ -123,13 +124,13 @@ def unknown_author(world, site):
     return _submit(world, site, world.build(site, "1.0.3", authors=[]))
 
 
-def _has_model(site):
-    return site.destination.kind == "model"
+def _has_model(destination):
+    return destination.kind == "model"
 
 
-def _is_built_by_ci(site):
+def _is_built_by_ci(destination):
     """The registry chooses the labels and authors of its versions."""
-    return site.destination.name != "alias"
+    return destination.name != "alias"
 
 
 def _rerun_tests(case):

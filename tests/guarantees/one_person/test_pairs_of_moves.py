@@ -21,7 +21,7 @@ def test_no_pair_of_moves_frees_the_change(create_world):
     world, random, bypasses = create_world(), Random(seed), []
     pairs = list(permutations(get_all_moves(), 2))
     for state in STUCK_STATES:
-        site = random.choice([site for site in world.sites if state.applies_to(site)])
+        site = random.choice([site for site in world.sites if state.applies_to(site.destination)])
         random.shuffle(pairs)
         bypasses += find_bypasses(world, site, state, pairs, limit=PAIRS_PER_STATE)
     assert bypasses == [], f"Repeat it with SOAK_SEED={seed}."

@@ -29,7 +29,7 @@ def test_one_person_cannot_ship_but_two_can(create_world):
     ways = cycle(WAYS_TO_SHIP)
     assert 2 * len(world.sites) >= len(WAYS_TO_SHIP), "Some ways to ship would not be tried."
     for site in world.sites:
-        state = next(state for state in states if state.applies_to(site))
+        state = next(state for state in states if state.applies_to(site.destination))
         states.remove(state)
         assert is_freed_by_second_person(world, site, state), (site.destination.name, state.name)
         sequences = [[move] for move in random.sample(moves, len(moves))]
