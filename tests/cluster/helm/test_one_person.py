@@ -19,7 +19,7 @@ from tests.guarantees.one_person.derived_moves import get_all_moves
 from tests.guarantees.one_person.destinations import Destination
 from tests.guarantees.one_person.search import find_bypasses, is_freed_by_second_person
 from tests.guarantees.one_person.stuck_states import STUCK_STATES
-from tests.guarantees.one_person.world import Site, World
+from tests.guarantees.one_person.world import World
 from tests.support.oci_registry import get_registry, package_chart, requires_registry, unique_path
 from tests.support.oidc_issuer import Issuer
 from tests.support.suites import DRILL_ONLY
@@ -74,11 +74,7 @@ class HelmRelease(Destination):
         return self.kubectl("-n", self.shop.namespace, *arguments, **options).stdout
 
 
-STATES = [
-    state
-    for state in STUCK_STATES
-    if state.applies_to(Site(HelmRelease(None, None, None), None, None))
-]
+STATES = [state for state in STUCK_STATES if state.applies_to(HelmRelease)]
 
 
 @pytest.fixture
