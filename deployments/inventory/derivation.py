@@ -70,7 +70,8 @@ def derive_environments(project_ids: Collection[int]) -> dict[int, dict[int, Env
         health = assess_health(environment, state, quarantines[pk], critical)
         summary = {
             "critical": critical,
-            "has_gaps": any(entry["lacks_scan"] or entry["is_unindexed"] for entry in entries),
+            "has_gaps": any(entry["lacks_scan"] or entry["is_unindexed"] for entry in entries)
+            or any(doubt.code == "drift" for item in items[pk] for doubt in item.doubts),
             "has_problem": health.status == HealthStatus.PROBLEM,
             "valid_until": _find_next_expiry(items[pk], waivers.get(pk, ()), now),
             "index_format": INDEX_FORMAT,

@@ -48,13 +48,17 @@ CROSS JOIN LATERAL (
 ORDER BY environment_id, name, deployment DESC
 """  # noqa: S608 -- composed of constants
 
+# A finding about pods has their digests, one about a workload's spec has its image, and one about a
+# polled target has the version. A tag identifies no content.
 _DRIFT_SQL: Final = """
 SELECT f.environment_id, coalesce(f.facts ->> 'artifact', ''), f.sentence, f.found_at, (
     SELECT json_agg(json_build_array(known.id, known.version, known.digest)) FROM (
         SELECT DISTINCT ON (v.digest) v.id, v.version, v.digest
         FROM catalog_artifact a JOIN catalog_artifactversion v ON v.artifact_id = a.id
-        WHERE a.project_id = f.project_id AND a.name = f.facts ->> 'artifact'
-            AND v.digest = ANY(ARRAY(SELECT jsonb_array_elements_text(f.facts -> 'digests')))
+        WHERE a.project_id = f.project_id AND a.name = f.facts ->> 'artifact' AND (
+            v.digest = ANY(ARRAY(SELECT jsonb_array_elements_text(f.facts -> 'digests')))
+            OR v.digest = split_part(f.facts ->> 'image', '@', 2) OR v.version = f.facts ->> 'version'
+        )
         ORDER BY v.digest, v.id
     ) known
 )

@@ -23,7 +23,7 @@ class EnvironmentSummary(models.Model):
     critical = ArrayField(models.TextField())
     """The IDs of the critical vulnerabilities that are neither suppressed nor waived."""
     has_gaps = models.BooleanField()
-    """Whether an artifact has no usable scan, or a report that is not indexed yet."""
+    """Whether an artifact has drifted, has no usable scan, or has a report that is not indexed yet."""
     has_problem = models.BooleanField()
     """Whether its health is ``problem``."""
     valid_until = models.DateTimeField(null=True)

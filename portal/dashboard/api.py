@@ -97,7 +97,7 @@ class DashboardTotals(serializers.Serializer[Any]):
     projects = serializers.IntegerField()
     projects_with_problems = serializers.IntegerField()
     unscanned_environments = serializers.IntegerField(
-        help_text="Environments that run an artifact without a usable, indexed vulnerability scan."
+        help_text="Environments with drift, or an artifact without a usable, indexed vulnerability scan."
     )
     critical_vulnerabilities = serializers.IntegerField(
         help_text="Distinct critical vulnerabilities that are deployed and not waived."

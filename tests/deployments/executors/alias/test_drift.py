@@ -18,6 +18,7 @@ from deployments.runner.polling import poll_target
 from tests import factories
 from tests.assurance.change_report.report import read_rows
 from tests.deployments.executors.gitops.scenario import turn
+from tests.deployments.inventory.reports import sbom, upload
 from tests.models_registry.scenario import register_trained_version
 from tests.support.api_clients import create_api_client
 
@@ -39,6 +40,16 @@ def test_moved_alias_is_one_critical_finding_until_remedied(team, remedy, expect
     assert [(row.finding, row.result) for row in read_rows() if row.finding] == [
         (finding.pk, "resolved")
     ]
+
+
+def test_inventory_finds_the_version_that_the_alias_was_moved_to(team):
+    team.deploy(1)
+    upload(team.version(2), sbom("pkg:pypi/torch@2.0.0"))
+    team.move(2)
+    team.poll()
+
+    answer = create_api_client(factories.admin()).get("/api/v1/inventory/?package=torch").json()
+    assert [(row["version"], row["change_request"]) for row in answer["results"]] == [("2", None)]
 
 
 def test_time_without_readings_is_reported_as_not_watched(team):
