@@ -127,13 +127,15 @@ def test_gate_that_did_not_pass_is_an_exception(world):
     assert "A gate did not pass" in result.shown[0].why
 
 
-def test_gate_that_checked_nothing_is_listed_and_not_counted(world):
+def test_gate_that_checked_nothing_is_listed_and_not_counted(world, client):
     world.policy("models", gates=[POLICY["gates"][0] | {"applies_to": {"kinds": ["model"]}}])
     world.deployed()
     assert run_check("gates-let-through").cases == 0
     assert [row.why for row in run_check("gates-not-applicable").listed] == [
         "Not applicable: tests."
     ]
+    client.force_login(factories.admin())
+    assert "Changes with a gate that checked nothing: 1" in client.get("/audit/compliance/").text
 
 
 def test_production_deployment_without_earlier_environment_is_an_exception(world):
