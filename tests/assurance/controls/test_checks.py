@@ -10,6 +10,7 @@ from assurance.controls.catalog import find_control
 from assurance.controls.checks import build_check_rows_sql, get_all_checks
 from assurance.controls.evaluation import ControlStatus, evaluate_controls, run_checks
 from assurance.controls.scope import ControlScope
+from audit.models import Event, Pending
 from audit.recording.record import record
 from catalog.actions.add_identity import add_identity
 from catalog.actions.deactivate_user import deactivate_user
@@ -203,8 +204,11 @@ def test_denied_approvals_are_recorded(world):
 
 
 def test_recent_unsealed_events_are_not_an_exception(world):
-    result = run_check("log-sealed")
-    assert result.exceptions == 0  # All events are less than a minute old.
+    since = timezone.now()  # the cached fixture's events can be more than a minute old
+    world.version()
+    recent = Event.objects.filter(recorded_at__gte=since, project="payments")
+    assert Pending.objects.filter(event_id__in=recent.values("pk")).exists()
+    assert run_check("log-sealed", since=since).exceptions == 0
 
 
 def test_global_exception_details_require_global_audit_permission(world):
