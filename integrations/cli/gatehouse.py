@@ -3906,7 +3906,7 @@ def skip_deployed_request(client: ApiClient, number: int, environment: Mapping[s
 
 # ── main.py ───────────────────────────────────────────────────────────────────────────────────────
 
-VERSION = "0.5.0"
+VERSION = "0.6.0"
 
 
 def build_parser() -> argparse.ArgumentParser:
