@@ -114,12 +114,14 @@ class HttpClient:
     def _convert_status(self, response: requests.Response) -> RegistryError:
         status = response.status_code
         message = f"{self.label} returned HTTP {status}."
+        delay = parse_retry_after(response.headers.get("Retry-After", ""))
+        if status == HTTPStatus.SERVICE_UNAVAILABLE and delay:
+            return RegistryRateLimited(message, retry_after=delay)
         if status == HTTPStatus.TOO_MANY_REQUESTS:
             headers = {name.lower(): value for name, value in response.headers.items()}
-            asked = parse_retry_after(headers.get("retry-after", ""))
             return RegistryRateLimited(
                 f"{self.label} is rate limiting requests (HTTP 429). Gatehouse retries automatically.",
-                retry_after=get_rate_limit_delay(status, headers, b"", retry_after=asked) or 1,
+                retry_after=get_rate_limit_delay(status, headers, b"", retry_after=delay) or 1,
             )
         if status == HTTPStatus.REQUEST_TIMEOUT or status >= HTTPStatus.INTERNAL_SERVER_ERROR:
             return RegistryUnavailable(message)

@@ -105,6 +105,10 @@ def train_without_model_ids():
         for dataset, value in zip(DATASETS[1:], (0.55, 1.0), strict=False):
             mlflow.log_metric("accuracy", value, dataset=dataset)
         log_model(registered_model_name=f"{PREFIX}-datasets")
+    with mlflow.start_run():
+        mlflow.log_metric("accuracy", 0.99)
+        log_model(registered_model_name=f"{PREFIX}-after")
+        mlflow.log_metric("accuracy", 0.6)
     with mlflow.start_run() as run:  # as MLflow 2 did
         for step, value in enumerate((0.5, 0.6)):
             mlflow.log_metric("accuracy", value, step=step)
@@ -115,13 +119,16 @@ def train_without_model_ids():
         client.create_model_version(
             f"{PREFIX}-run", mlflow.get_artifact_uri("model"), run.info.run_id
         )
+    # The client of 3.12 links no value to a model that was logged before it.
+    is_linked = client.get_logged_model(next(iter(logged_for))).metrics
     return {
-        f"{PREFIX}-weak": {"accuracy ": 0.4},
-        f"{PREFIX}-good": {"accuracy ": 0.9},
+        f"{PREFIX}-weak": {"accuracy ": 0.4} if is_linked else {},
+        f"{PREFIX}-good": {"accuracy ": 0.9} if is_linked else {},
         f"{PREFIX}-only": {"accuracy ": 0.8, "f1 ": 0.7},
         f"{PREFIX}-run": {"accuracy ": 0.6, "f1 ": 0.3},
         f"{PREFIX}-epochs": {"accuracy ": 0.5},
-        f"{PREFIX}-first": {"accuracy ": 0.4},
+        f"{PREFIX}-first": {"accuracy ": 0.4} if is_linked else {},
+        f"{PREFIX}-after": {"accuracy ": 0.6},
         f"{PREFIX}-second": {},
         f"{PREFIX}-datasets": {"accuracy ": 0.55},
     }

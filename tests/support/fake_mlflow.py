@@ -499,7 +499,7 @@ def search_logged_models(standin, params):
 
 def get_metric_history(standin, params):
     rows = [row for row in run_of(standin, params)["history"] if row["key"] == params["metric_key"]]
-    return without_empty({"metrics": rows})
+    return page(rows, params, 0, "metrics")  # the default size of MLflow 3.4 to 3.13
 
 
 def log_outputs(standin, params):

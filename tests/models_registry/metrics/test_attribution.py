@@ -2,10 +2,12 @@
 
 import pytest
 
+from models_registry.clients.base import RemoteRun
 from models_registry.clients.registries.mlflow.attribution import (
     LoggedModel,
     select_latest_values,
     select_own_values,
+    select_values,
 )
 from models_registry.display.metric_names import get_metric_direction, rank_metric
 
@@ -53,6 +55,20 @@ def test_value_of_another_model_never_counts(first, second, expected):
         for model, other in (models, models[::-1])
     )
     assert tuple([row["value"] for row in rows] for rows in found) == expected
+
+
+@pytest.mark.parametrize(("last", "expected"), [(value(0.4, 25), []), (value(0.9, 15), [0.9])])
+def test_copy_does_not_count_if_unlinked_value_follows_second_model(last, expected):
+    first = LoggedModel("a", "training", 10, {}, [])
+    second = LoggedModel("b", "training", 20, {}, [value(0.9, 15)])
+    own, unlinked = select_values(second, [first], RemoteRun("training", metrics=[last]))
+    assert [row["value"] for row in own + unlinked] == expected
+
+
+def test_unlinked_value_after_only_model_must_pass_too():
+    model = LoggedModel("a", "training", 10, {}, [value(0.99, 5)])
+    own, _ = select_values(model, [], RemoteRun("training", metrics=[value(0.6, 15)]))
+    assert select_latest_values(own) == [value(0.6, 15) | {"earlier": [0.99], "is_ambiguous": True}]
 
 
 def test_later_run_replaces_the_last_step_but_not_the_training_curve():

@@ -73,6 +73,9 @@ def test_pattern_without_a_match_is_named(lab, anna, patterns):
         ("https://mlflow.sagemaker.eu-west-1.app.aws", "SageMaker"),
         ("https://databricks.com.example/azureml.ms", ""),
         ("https://sagemaker.example", ""),
+        ("https://git.example/api/v4/projects/7/ml/mlflow", "GitLab"),
+        ("https://example.com/gitlab/api/v4/projects/ml%2Fchurn/ml/mlflow/", "GitLab"),
+        ("https://gitlab.example/ml/mlflow", ""),
     ],
 )
 def test_managed_service_is_recognized_by_its_uri(url, service):
@@ -85,3 +88,8 @@ def test_managed_service_is_named_in_the_settings(lab, uri):
     assert message in str(RegistryForm({"tracking_url": uri}, product=lab.registry.product).errors)
     with pytest.raises(InvalidRegistry, match=message):
         lab.change(tracking_url=uri)
+
+
+def test_failed_sync_names_gitlab(lab, standin):
+    lab.change(tracking_url=f"{standin.url}/api/v4/projects/7/ml/mlflow")
+    assert "does not support MLflow on GitLab" in lab.sync().sentence

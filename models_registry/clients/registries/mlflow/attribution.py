@@ -5,7 +5,8 @@ A run's own metrics name neither a model nor a dataset. MLflow 3.19 also links t
 * ``log_model`` copies every value that the run has at its step to the new model, including those of
   other models, without their dataset (``log_model_metrics_for_step`` in mlflow/models/model.py).
 * Without ``model_id``, ``log_metrics`` logs to every model of that step, and ``log_metric`` to the first
-  (``_get_model_ids_for_new_metric_if_exist`` in mlflow/tracking/fluent.py).
+  (``_get_model_ids_for_new_metric_if_exist`` in mlflow/tracking/fluent.py). The client of 3.12
+  links them to no model.
 """
 
 from collections import defaultdict
@@ -110,14 +111,21 @@ def select_values(
     model: LoggedModel | None, others: Sequence[LoggedModel], run: RemoteRun
 ) -> tuple[list[Metric], list[Metric]]:
     """Return the values that count from the logged model, and those that count from the run."""
-    last = {row["key"]: row for row in run.metrics}
+    last = {row["key"]: {**row, "run": run.run_id} for row in run.metrics}
     own = []
     if model:
         is_first = all(
             other.logged_at >= model.logged_at for other in others if other.run_id == run.run_id
         )
+        linked = {_identify(row) for owner in (model, *others) for row in owner.metrics}
         for row in select_own_values(model, others):
             end = last.get(row["key"], row)
+            is_followed = end["step"] == row["step"] and _identify(end) not in linked
+            if is_followed and model.may_be_copy(row):
+                if not is_first:
+                    continue  # a value follows each model, so the copy is the previous model's
+                if not others and end["value"] != row["value"]:
+                    own.append({**end, "is_ambiguous": True})
             # Without `step`, `log_model` copies the start of the training curve.
             is_start = model.may_be_copy(row) and row["step"] == 0 < end["step"]
             if not is_start or (is_first and end["at"] > model.logged_at):

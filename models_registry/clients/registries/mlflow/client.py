@@ -55,6 +55,9 @@ MODELS_PER_PAGE: Final = 1000
 VERSIONS_PER_PAGE: Final = 2_500
 """Well below MLflow's maximum of 200,000, so that its workers can build pages in parallel."""
 MODEL_VERSIONS_PER_PAGE: Final = 10_000
+METRICS_PER_PAGE: Final = 25_000
+"""As in MLflow's client. Without a size, 3.4 to 3.13 return no values (mlflow/mlflow#23916)."""
+MAX_METRIC_VALUES: Final = 2_000_000
 RUNS_PER_CALL: Final = 200
 MAX_INDIVIDUAL_RUN_FETCHES: Final = 8
 """Up to this many runs are fetched individually. Larger sets use the search endpoint."""
@@ -71,6 +74,7 @@ def connect(tracking_url: str, secret: str, workspace: str = "") -> "MlflowRegis
     user, token = (user, "") if colon else ("", secret)
     host, ca_file = tracking_url.rstrip("/"), settings.MLFLOW_CA_FILE
     client = MlflowRegistry(Transport(host, user, password, token, ca_file, workspace))
+    client.transport.check_retry_after()
     # An older server ignores the header, and would serve its models under any workspace name.
     if workspace and not client.has_feature(WORKSPACES):
         raise RegistryRejected(
@@ -249,13 +253,19 @@ class MlflowRegistry:
 
     def metric_history(self, run_id: str, key: str) -> list[Metric]:
         """Return every value of a run's metric, or nothing if the account cannot see the run."""
+        params = {"run_id": run_id, "metric_key": key, "max_results": METRICS_PER_PAGE}
+        fetch = self._build_page_fetcher("metrics/get-history", params, missing_ok=True)
+        values: list[Metric] = []
         try:
-            document = self._get_object(
-                "metrics/get-history", {"run_id": run_id, "metric_key": key}
-            )
+            for page in iter_pages(fetch):
+                values += map(parse_metric, get_object_list(page.document, "metrics"))
+                if len(values) > MAX_METRIC_VALUES:
+                    raise RegistryUnavailable(
+                        f"The metric {key} exceeds the limit of {MAX_METRIC_VALUES} values."
+                    )
         except RegistryObjectNotVisible:
             return []
-        return [parse_metric(row) for row in get_object_list(document or {}, "metrics")]
+        return values
 
     def download_uri(self, name: str, number: int) -> str:
         """Return the URI of a version's files, or an empty string if MLflow has none."""
@@ -301,13 +311,15 @@ class MlflowRegistry:
         self.transport.post(f"{_API}/model-versions/set-tag", body)
 
     def _build_page_fetcher(
-        self, endpoint: str, params: dict[str, Any], *, post: bool = False
+        self, endpoint: str, params: dict[str, Any], *, post: bool = False, missing_ok: bool = False
     ) -> PageFetcher:
         """Return a function that fetches one page from a list endpoint."""
         send = self.transport.post if post else self.transport.get
 
         def ask(token: str) -> ListPage:
             raw = send(f"{_API}/{endpoint}", {**params, **({"page_token": token} if token else {})})
+            if raw is None and missing_ok:
+                return ListPage({}, "", "")
             if raw is None:
                 raise RegistryRejected(f"MLflow does not support the endpoint {endpoint}.")
             document = parse_json_object(raw, endpoint)

@@ -48,6 +48,8 @@ _MANAGED_SERVICES: Final = {
     ),
     "Azure ML": ("azureml:", r"azureml\.ms|ml\.azure\.(com|us|cn)"),
     "SageMaker": (r"arn:aws[\w-]*:sagemaker:", r"sagemaker\.aws|sagemaker\.[\w-]+\.app\.aws"),
+    # On any host: https://docs.gitlab.com/17.6/user/project/ml/experiment_tracking/mlflow_client
+    "GitLab": (r".*/api/v4/projects/[^/]+/ml/mlflow(/|$)", r"gitlab\.com"),
 }
 """The patterns of each service's tracking URIs and domains."""
 

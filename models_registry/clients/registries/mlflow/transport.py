@@ -5,26 +5,32 @@ plain JSON with size and time limits, because the SDK's protobuf conversion is s
 server.
 """
 
+import math
 import os
 import threading
 import time
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import astuple, dataclass, field
 from http import HTTPStatus
+from http.cookiejar import DefaultCookiePolicy
 from typing import Any, Final
 
 os.environ.setdefault("MLFLOW_DISABLE_TELEMETRY", "true")
 os.environ.setdefault("GIT_PYTHON_REFRESH", "quiet")
 
 import requests
+from django.core.cache import cache
+from django.utils.crypto import salted_hmac
 from mlflow.exceptions import MlflowException
 from mlflow.utils import request_utils
 from mlflow.utils.rest_utils import MlflowHostCreds, http_request
 
 from common.http.guard import OutboundHostUnavailable, OutboundRequestBlocked
+from common.retries import parse_retry_after
 from models_registry.clients.base import (
     RegistryError,
     RegistryObjectNotVisible,
+    RegistryRateLimited,
     RegistryRejected,
     RegistryServerError,
     RegistryUnavailable,
@@ -44,6 +50,10 @@ _CHUNK_BYTES: Final = 1024 * 1024
 _MAX_DETAIL_LENGTH: Final = 200
 _RETRYABLE_STATUSES: Final = frozenset(
     {HTTPStatus.REQUEST_TIMEOUT, HTTPStatus.TOO_EARLY, HTTPStatus.TOO_MANY_REQUESTS}
+)
+# RFC 6585, section 4, and RFC 9110, section 10.2.3.
+_RETRY_AFTER_STATUSES: Final = frozenset(
+    {HTTPStatus.TOO_MANY_REQUESTS, HTTPStatus.SERVICE_UNAVAILABLE}
 )
 _NOT_FOUND_CODE: Final = "RESOURCE_DOES_NOT_EXIST"
 _AUTH_STATUSES: Final = frozenset({HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN})
@@ -115,6 +125,32 @@ class Transport:
             _read_body(response, path)  # returns the connection to the pool
         return response.headers.get("ETag", "") if response.status_code == HTTPStatus.OK else ""
 
+    def check_retry_after(self) -> None:
+        """Raise ``RegistryRateLimited`` until a Retry-After that any worker received has passed."""
+        message, retry_at = cache.get(self._retry_after_key, ("", 0))
+        if (seconds := retry_at - time.time()) > 0:
+            raise RegistryRateLimited(message, retry_after=seconds)
+
+    @property
+    def _retry_after_key(self) -> str:
+        """The cache key. It covers the credentials, because a limit may apply to one account."""
+        account = salted_hmac("mlflow account", repr(astuple(self)), algorithm="sha256")
+        return f"models_registry.retry_after.{account.hexdigest()}"
+
+    def _raise_for_retry_after(self, response: requests.Response) -> None:
+        seconds = parse_retry_after(response.headers.get("Retry-After", ""))
+        if not seconds or response.status_code not in _RETRY_AFTER_STATUSES:
+            return
+        response.close()
+        message = (
+            f"MLflow returned HTTP {response.status_code} with Retry-After. Gatehouse retries "
+            "automatically after that delay."
+        )
+        error = RegistryRateLimited(message, retry_after=seconds)
+        retry_at = time.time() + error.retry_after
+        cache.set(self._retry_after_key, (message, retry_at), math.ceil(error.retry_after))
+        raise error
+
     def _fetch_body(self, method: str, path: str, **options: Any) -> bytes | None:
         with self._call(method, path, READ_TIMEOUT_SECONDS, **options) as response:
             body = _read_body(response, path)
@@ -136,6 +172,7 @@ class Transport:
             )
         except MlflowException as error:
             raise _convert_sdk_error(error, self.host) from error
+        self._raise_for_retry_after(response)
         return response
 
     def _credentials(self) -> MlflowHostCreds:
@@ -149,10 +186,11 @@ class Transport:
 
 
 def _guard_sdk_session() -> None:
-    """Apply SSRF protection to the session that the SDK will use."""
+    """Apply SSRF protection to the SDK's session. All registries share it, so it stores no cookies."""
     session = request_utils._get_request_session(**_NO_RETRY_OPTIONS)  # noqa: SLF001 -- no public way to it
     with _GUARD_LOCK:  # pages are fetched concurrently, and every request must be guarded
         if session.trust_env:
+            session.cookies.set_policy(DefaultCookiePolicy(allowed_domains=[]))
             guard_session(session)
 
 
