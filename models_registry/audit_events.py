@@ -58,6 +58,10 @@ class ModelEvent(EventName):
         "{object} in the registry matches the imported version again.",
     )
     FOUND = "models_registry.found", "{what}"
+    FINDING_ESCALATED = (
+        "models_registry.finding_escalated",
+        "A finding is critical because it affects {environment}: {what}",
+    )
     FINDING_SETTLED = (
         "models_registry.finding_settled",
         "{actor} resolved the finding: {what} {comment}",

@@ -23,6 +23,7 @@ from models_registry.sync.aliases import (
     get_last_alias_update,
 )
 from models_registry.sync.artifact_names import set_registry_names, update_artifact_names
+from models_registry.sync.deletion_findings import escalate_deletion_findings
 from models_registry.sync.findings import open_model_finding
 from models_registry.sync.leases import lock_leased_sync
 from models_registry.sync.prompts.tags import get_artifact_kind
@@ -117,6 +118,7 @@ def _mark_replaced(row: RegisteredModel, *, by: User) -> None:
         "Gatehouse keeps the imported data and imports the new model as a separate artifact.",
         by=by,
     )
+    escalate_deletion_findings(row.registry, by=by)
 
 
 def _create_model(registry: Registry, remote: RemoteModel, *, by: User) -> RegisteredModel:

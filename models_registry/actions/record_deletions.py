@@ -8,7 +8,8 @@ from django.utils import timezone
 from catalog.models import User
 from catalog.workers.enqueue import REEVALUATE_PROJECT_TASK, enqueue_task
 from common.governance import Safeguard, governed
-from models_registry.models import FindingKind, ModelVersion, RegisteredModel
+from models_registry.models import FindingKind, ModelVersion, RegisteredModel, Registry
+from models_registry.sync.deletion_findings import escalate_deletion_findings
 from models_registry.sync.findings import open_model_finding
 from models_registry.sync.leases import lock_leased_sync
 
@@ -37,6 +38,7 @@ def mark_model_deleted(model: RegisteredModel, *, holder: str, by: User) -> None
         by=by,
         versions=count,
     )
+    escalate_deletion_findings(model.registry, by=by)
 
 
 @governed(Safeguard.SYSTEM_ONLY)
@@ -66,3 +68,16 @@ def mark_versions_deleted(
             by=by,
             version=row,
         )
+    escalate_deletion_findings(model.registry, by=by)
+
+
+@governed(Safeguard.SYSTEM_ONLY)
+@transaction.atomic(durable=True)
+def recheck_deletions(registry: Registry, *, holder: str, by: User) -> None:
+    """Escalate the open findings about earlier deletions whose versions are deployed.
+
+    Raises:
+        LeaseLost: Another worker is syncing the registry.
+    """
+    lock_leased_sync(registry, holder)
+    escalate_deletion_findings(registry, by=by)

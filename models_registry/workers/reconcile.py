@@ -21,7 +21,11 @@ from models_registry.actions.import_models import (
 )
 from models_registry.actions.import_versions import import_versions
 from models_registry.actions.lease import report_sync_progress
-from models_registry.actions.record_deletions import mark_model_deleted, mark_versions_deleted
+from models_registry.actions.record_deletions import (
+    mark_model_deleted,
+    mark_versions_deleted,
+    recheck_deletions,
+)
 from models_registry.actions.update_versions import update_versions
 from models_registry.clients.base import (
     ModelRegistry,
@@ -99,6 +103,7 @@ class RegistryReconciler:
         self._detect_deleted_models()
         if self.pages != list(pages_before):
             self._detect_deleted_versions()
+        recheck_deletions(self.registry, holder=self.holder, by=self.by)
 
     def sync_model(self, name: str) -> None:
         if not matches_patterns(name, self.registry.model_patterns):
