@@ -7,7 +7,10 @@ from django.core.management import call_command
 from django.utils import timezone
 from rest_framework.test import APIClient
 
-from catalog.models import ApiToken
+from catalog.models import ApiToken, get_system_user
+from models_registry.actions.lease import claim_sync_lease, release_sync_lease
+from models_registry.actions.record_deletions import mark_versions_deleted
+from models_registry.models import RegisteredModel
 from releases.models import LiftedBlock, Release
 from tests.e2e.api_client import ApiClient
 from tests.support.api_scenario import JUNIT, POLICY
@@ -81,6 +84,15 @@ def use_new_features(admin: APIClient) -> None:
     assert all(response.status_code < 300 for response in responses), [r.content for r in responses]
     assert not ApiToken.objects.get(name="Unconfirmed").is_confirmed
     assert LiftedBlock.objects.filter(quarantine=quarantine.json()["id"]).exists()
+    _record_deletion_of_deployed_model()
+
+
+def _record_deletion_of_deployed_model() -> None:
+    model = RegisteredModel.objects.get(name="churn")
+    registry = wait_for(lambda: claim_sync_lease(model.registry_id, holder="current"), 60)
+    mark_versions_deleted(model, [2], holder="current", by=get_system_user())
+    release_sync_lease(registry, holder="current")
+    assert model.findings.get(kind="version_deleted").severity == "critical"
 
 
 def wait_for_state(client: ApiClient, path: str, state: str) -> None:

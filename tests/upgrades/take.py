@@ -13,15 +13,21 @@ import shutil
 import subprocess
 import tarfile
 import time
+from contextlib import closing
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
 
+import httpx
 import psycopg
+import yaml
 
 from devkit.launcher.binaries import find_postgres_binary
 from tests.e2e.api_client import ApiClient
-from tests.upgrades.released import CLIENT, DATABASE, FILES, GUIDE, HERE, SCHEMA
+from tests.support.fake_mlflow import FakeMlflow
+from tests.support.mlflow_writer import MlflowWriter
+from tests.support.wait import wait_for
+from tests.upgrades.released import CLIENT, DATABASE, FILES, GUIDE, HERE, SCHEMA, VERIFIER
 
 SNAPSHOT_FILES = (
     "cluster.json", "evidence", "log", "pack-key", "packs", "signer/key", "signer/state.json", "witness",
@@ -33,6 +39,7 @@ SARIF = b'{"version": "2.1.0", "runs": [{"tool": {"driver": {"name": "scan"}}, "
 COVERAGE = b"SF:refunds.py\nDA:1,1\nend_of_record\n"
 EMERGENCY = {"kind": "emergency", "reason": "Refunds are paid twice.", "incident": "INC-7"}
 TIMEOUT_SECONDS = 60
+CHURN = "projects/churn/"
 
 
 class Demo:
@@ -52,7 +59,7 @@ class Demo:
             self.callers[account] = ApiClient(self.server, process.stdout.split()[-1])
         return self.callers[account]
 
-    def release(self, version: str) -> dict[str, Any]:
+    def release(self, version: str, coverage: bytes = COVERAGE) -> dict[str, Any]:
         """Register both images, upload their evidence and create a release."""
         images = []
         for artifact in ("payments-api", "payments-worker"):
@@ -66,7 +73,7 @@ class Demo:
             evidence = f"artifact-versions/{image}/evidence/"
             self.ci.upload(evidence, "junit", JUNIT)
             self.ci.upload(evidence, "sarif", SARIF)
-            self.ci.upload(evidence, "coverage", COVERAGE)
+            self.ci.upload(evidence, "coverage", coverage)
             images.append(image)
         sealed = {"version": version, "artifact_versions": images}
         return self.ci.post(
@@ -115,6 +122,9 @@ def add_history(demo: Demo) -> None:
     demo.approve(later, "priya", "sofia")
     add_exceptions(demo)
     add_reviewed_inputs(demo)
+    add_churn_project(demo)
+    add_unbound_model(demo)
+    add_report_only_deployment(demo)
 
     auditor = demo.caller("audrey")
     emergencies = {"project": "payments", "text": "emergency"}
@@ -128,12 +138,14 @@ def add_exceptions(demo: Demo) -> None:
     """Add a waiver and a delegate, each with a pending approval, and a subscription with a secret."""
     admin = demo.caller("admin")
     next_week = (datetime.now(UTC) + timedelta(days=7)).isoformat()
-    [blocked] = admin.get("change-requests/", project="payments", state="blocked")["results"]
-    path = f"change-requests/{blocked['number']}/"
+    untested = demo.release("3.6.2", coverage=COVERAGE.replace(b"DA:1,1", b"DA:1,0"))
+    blocked = demo.submit(untested["id"], "staging", reason="Partial refunds.")
+    path = f"change-requests/{blocked}/"
+    demo.wait_for(path, "blocked")
     for gate in {gate["name"] for gate in admin.get(path)["gates"] if gate["outcome"] != "pass"}:
         waiver = {"gate": gate, "reason": "Not reachable in production.", "expires_at": next_week}
         demo.caller("rashid").post(f"{path}waivers/", waiver)
-    demo.approve(blocked["number"], "priya")
+    demo.approve(blocked, "priya")
 
     absence = {"starts_at": datetime.now(UTC).isoformat(), "ends_at": next_week}
     absence = demo.caller("sofia").post("absences/", absence)
@@ -179,6 +191,112 @@ def add_reviewed_inputs(demo: Demo) -> None:
     production = "projects/payments/environments/production/"
     response = admin.http.patch(production, json={"protected": False})
     assert response.status_code == 202, response.text
+
+
+def add_churn_project(demo: Demo) -> None:
+    """Add a project with an invitation, and with three model versions imported from MLflow."""
+    admin = demo.caller("admin")
+    admin.post("projects/", {"slug": "churn", "name": "Churn", "risk_tier": "low"})
+    for username, role in (
+        ("priya", "release-manager"),
+        ("sofia", "security"),
+        ("tom", "developer"),
+    ):
+        admin.post(f"{CHURN}members/", {"user": username, "role": role})
+    invitation = {"email": "noor@demo.example", "project": "churn", "role": "developer"}
+    admin.post("invitations/", invitation | {"send_email": False})
+    policy = {
+        "schema": "gatehouse.policy/v1",
+        "gates": [],
+        "approvals": [
+            {"name": role, "roles": [role], "required": 1}
+            for role in ("release-manager", "security")
+        ],
+        "separation_of_duties": {"unknown_authors": "allow"},
+    }
+    admin.post("policies/", {"name": "churn"})
+    admin.post("policies/churn/versions/", policy)
+    admin.post("policies/churn/versions/1/publish/", status=200)
+    for name in ("staging", "trial"):
+        admin.post(f"{CHURN}environments/", {"name": name, "tier": "staging"})
+        admin.put(f"{CHURN}environments/{name}/policy/", {"policy": "churn", "version": 1})
+
+    with closing(MlflowWriter(FakeMlflow().url)) as mlflow:  # it serves until this script exits
+        mlflow.model("churn")
+        for accuracy in (0.75, 0.88, 0.9):
+            run_id = mlflow.run()
+            model_id = mlflow.logged_model(run_id)
+            mlflow.measure(
+                run_id, model_id, ("accuracy", accuracy, 0), dataset=("holdout", "1" * 8)
+            )
+            mlflow.file(f"0/models/{model_id}/artifacts/MLmodel", f"model_id: {model_id}".encode())
+            mlflow.version("churn", source=f"models:/{model_id}", run_id=run_id)
+        admin.post(f"{CHURN}model-registries/", {"name": "main", "tracking_url": mlflow.url})
+    wait_for(lambda: len(admin.get(f"{CHURN}artifact-versions/")["results"]) == 3, 120, every=1)
+
+
+def add_unbound_model(demo: Demo) -> None:
+    """Deploy an image with model version 2, and request version 3. The workload loads version 1."""
+    admin, tom = demo.caller("admin"), demo.caller("tom")
+    kubeconfig = yaml.safe_load((demo.checkout / ".gatehouse/clusters/sandbox").read_text())
+    cluster = kubeconfig["clusters"][0]["cluster"]["server"]
+    namespace = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "churn-staging"}}
+    httpx.post(f"{cluster}/api/v1/namespaces", json=namespace).raise_for_status()
+    target = f"{CHURN}environments/staging/target/"
+    admin.put(
+        target, {"executor": "kubernetes", "cluster": "sandbox", "namespace": "churn-staging"}
+    )
+    versions = f"{CHURN}artifact-versions/"
+    models = {row["version"]: row["id"] for row in admin.get(versions, artifact="churn")["results"]}
+
+    def create_release(number: str) -> None:
+        image = {
+            "artifact": "churn-server", "kind": "image", "version": f"1.{number}.0",
+            "digest": f"sha256:{number * 64}", "uri": "registry.demo.example/churn/server",
+        }  # fmt: skip
+        items = [tom.post(versions, image)["id"], models[number]]
+        tom.post(f"{CHURN}releases/", {"version": image["version"], "artifact_versions": items})
+
+    def submit(release: str) -> int:
+        request = {"release": release, "environment": "staging", "reason": "A better model."}
+        return tom.post(f"{CHURN}change-requests/", request)["number"]
+
+    create_release("2")
+    admin.post(
+        f"{target}bindings/", {"artifact": "churn-server", "workload": "churn", "container": "app"}
+    )
+    deployed = submit("1.2.0")
+    demo.approve(deployed, "priya", "sofia")
+    demo.wait_for(f"change-requests/{deployed}/", "deployed")
+    container = {"name": "app", "env": [{"name": "MODEL_URI", "value": "models:/churn/1"}]}
+    httpx.patch(
+        f"{cluster}/apis/apps/v1/namespaces/churn-staging/deployments/churn?fieldManager=kubectl-set",
+        json={"spec": {"template": {"spec": {"containers": [container]}}}},
+        headers={"Content-Type": "application/strategic-merge-patch+json"},
+    ).raise_for_status()
+    create_release("3")
+    demo.approve(submit("1.3.0"), "priya")
+
+
+def add_report_only_deployment(demo: Demo) -> None:
+    """Deploy from a pipeline without approval, using the released CLI."""
+    admin, trial = demo.caller("admin"), f"{CHURN}environments/trial/"
+    admin.put(f"{trial}target/", {"executor": "pipeline"})
+    admin.http.patch(trial, json={"report_only": True}).raise_for_status()
+    admin.post(f"{CHURN}service-accounts/", {"username": "ci-churn"})
+    admin.post(f"{CHURN}members/", {"user": "ci-churn", "role": "ci"})
+    ci = demo.caller("ci-churn")
+    request = {"release": "1.2.0", "environment": "trial", "reason": "Try the policy."}
+    number = ci.post(f"{CHURN}change-requests/", request)["number"]
+    variables = {
+        "GATEHOUSE_URL": demo.server,
+        "GATEHOUSE_PROJECT": "churn",
+        "GATEHOUSE_TOKEN": ci.http.headers["Authorization"].split()[-1],
+    }
+    client = [".venv/bin/python", "integrations/cli/gatehouse.py"]
+    deploy = [*client, "deploy", "trial", "--version", "1.2.0", "--", "true"]
+    subprocess.run(deploy, cwd=demo.checkout, env=variables, check=True)
+    demo.wait_for(f"change-requests/{number}/", "deployed")
 
 
 def write_snapshot(home: Path, target: Path) -> None:
@@ -244,6 +362,8 @@ def main() -> None:
     shutil.copy(args.checkout / "docs" / "integrations" / "ci-pipelines.md", target / GUIDE)
     client = (args.checkout / "integrations" / "cli" / "gatehouse.py").read_bytes()
     (target / CLIENT).write_bytes(gzip.compress(client, mtime=0))
+    verifier = (args.checkout / "audit" / "verify" / "gatehouse_verify.py").read_bytes()
+    (target / VERIFIER).write_bytes(gzip.compress(verifier, mtime=0))
 
 
 if __name__ == "__main__":

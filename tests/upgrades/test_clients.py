@@ -20,6 +20,7 @@ CLI_SECTIONS = {
     "fa761d8": ("Register what was built", "Seal and ask"),
     "99c30c40": ("Register artifacts", "Create a release and submit a request"),
     "b2e28b56": ("Register artifacts", "Create a release and submit a request"),
+    "cf89bf17": ("Register artifacts", "Create a release and submit a request"),
 }
 """The sections of each version's CI guide that lead from a build to a change request."""
 

@@ -197,7 +197,7 @@ def test_pending_approvals_stay_valid_after_upgrade(upgraded):
     assert approval_count > 5
 
 
-@pytest.mark.parametrize("stored", ["fa761d8", "99c30c40", "b2e28b56"], indirect=True)
+@pytest.mark.parametrize("stored", ["fa761d8", "99c30c40", "b2e28b56", "cf89bf17"], indirect=True)
 def test_reevaluation_keeps_states_and_waivers_and_blocks_nothing_again(upgraded):
     pending = ChangeRequest.objects.filter(state__in=["awaiting_approval", "blocked"])
     waived = GateResult.objects.filter(change_request__in=pending, outcome="waived")
@@ -228,13 +228,13 @@ def test_stored_credentials_are_confirmed_after_upgrade(upgraded):
             assert not model._default_manager.exclude(confirmation_ids=[]).exists(), model
 
 
-@pytest.mark.parametrize("stored", ["99c30c40", "b2e28b56"], indirect=True)
+@pytest.mark.parametrize("stored", ["99c30c40", "b2e28b56", "cf89bf17"], indirect=True)
 def test_stored_quarantine_removal_and_validation_count_as_lifted_blocks(upgraded):
     blocks = set(LiftedBlock.objects.values_list("kind", "lifted_by__username"))
     assert blocks >= {("objection", "priya"), ("validation", "viktor")}
 
 
-@pytest.mark.parametrize("stored", ["99c30c40", "b2e28b56"], indirect=True)
+@pytest.mark.parametrize("stored", ["99c30c40", "b2e28b56", "cf89bf17"], indirect=True)
 def test_pending_configuration_change_can_be_approved_after_upgrade(upgraded):
     change = ConfigChange.objects.pending().get(
         project__slug="payments", proposed_by__username="admin"
@@ -246,7 +246,7 @@ def test_pending_configuration_change_can_be_approved_after_upgrade(upgraded):
     assert not Environment.objects.get(project__slug="payments", name="production").protected
 
 
-@pytest.mark.parametrize("stored", ["b2e28b56"], indirect=True)
+@pytest.mark.parametrize("stored", ["b2e28b56", "cf89bf17"], indirect=True)
 def test_unconfirmed_token_waits_for_its_confirmation_after_upgrade(upgraded):
     tokens = ApiToken.objects.filter(name="After protection")
     assert not tokens.get().is_confirmed

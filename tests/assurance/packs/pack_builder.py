@@ -3,12 +3,12 @@
 # ruff: noqa: S608 -- table and column names come from our own packs
 
 import csv
+import gzip
 import hashlib
 import io
 import sqlite3
 import subprocess
 import sys
-import tarfile
 import zipfile
 from contextlib import closing
 from dataclasses import dataclass, field
@@ -31,6 +31,7 @@ from audit.tlog.notes import Note, sign_checkpoint
 from audit.verify import gatehouse_verify as verifier
 from tests import factories
 from tests.support.audit_log import ORIGIN, connected, sequence
+from tests.upgrades.released import HERE, VERIFIER, WITH_VERIFIER
 
 
 @dataclass
@@ -93,7 +94,7 @@ def read_pack_zip(pack: Pack) -> bytes:
 
 def extract_pack(data: bytes, folder: Path) -> Path:
     with zipfile.ZipFile(io.BytesIO(data)) as archive:
-        archive.extractall(folder)  # noqa: S202 -- our own ZIP file
+        archive.extractall(folder)
     return folder
 
 
@@ -105,15 +106,14 @@ def run_verifier(path, *options):
     return report.status(strict=False), output
 
 
-def assert_released_verifier_accepts(folder: Path):
+def assert_released_verifier_accepts(folder: Path, *options: str):
     script = folder.with_name("released.py")
-    with tarfile.open(settings.BASE_DIR / "tests/upgrades/b2e28b56/source.tar.xz") as source:
-        member = next(row for row in source if row.name.endswith("verify/gatehouse_verify.py"))
-        script.write_bytes(source.extractfile(member).read())
-    result = subprocess.run(
-        [sys.executable, script, folder], capture_output=True, text=True, check=False
-    )
-    assert result.returncode == 0, result.stdout
+    for version in WITH_VERIFIER:
+        script.write_bytes(gzip.decompress((HERE / version / VERIFIER).read_bytes()))
+        result = subprocess.run(
+            [sys.executable, script, folder, *options], capture_output=True, text=True, check=False
+        )
+        assert result.returncode == 0, result.stdout
 
 
 def join_references(folder: Path) -> set[str]:

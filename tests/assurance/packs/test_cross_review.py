@@ -2,11 +2,7 @@
 
 import csv
 import json
-import subprocess
-import sys
-import tarfile
 from datetime import timedelta
-from pathlib import Path
 
 import pytest
 from django.utils import timezone
@@ -18,12 +14,11 @@ from catalog.models import ArtifactVersion
 from tests import factories
 from tests.assurance.change_report.report import read_rows
 from tests.assurance.controls.test_checks import run_check
+from tests.assurance.packs.pack_builder import assert_released_verifier_accepts
 from tests.assurance.packs.test_untampered_packs import assert_verified
 from tests.audit.verify.in_memory_log import entry
 from tests.releases.team import Team, author
 from tests.support.api_clients import TokenClient
-
-RELEASED_SOURCE = Path(__file__).parents[2] / "upgrades/b2e28b56/source.tar.xz"
 
 
 def get_findings(name="makers-did-not-sign"):
@@ -41,12 +36,7 @@ def test_a_pack_with_a_confirmation_passes_this_verifier_and_the_released_one(le
         row = next(csv.DictReader(file))
     assert (row["approved_by"], row["confirmed_by"]) == (team.ben.pseudonym, team.ann.pseudonym)
 
-    with tarfile.open(RELEASED_SOURCE) as archive:
-        [name] = [name for name in archive.getnames() if name.endswith("/gatehouse_verify.py")]
-        (tmp_path / "verify.py").write_bytes(archive.extractfile(name).read())
-    command = [sys.executable, "verify.py", "pack", "--log-key", ledger.vkey]
-    result = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
-    assert result.returncode == 0, result.stdout
+    assert_released_verifier_accepts(tmp_path / "pack", "--log-key", ledger.vkey)
 
 
 def test_the_creator_of_a_release_may_approve_a_rollback_to_it(ledger, tmp_path):
