@@ -15,8 +15,11 @@ from catalog.models.project import RiskTier
 from catalog.templatetags.ui import duration
 from deployments.actions.accept_finding import MAX_REASON_LENGTH
 from deployments.clients.serving import ServingMode
+from deployments.delivery.references import SCHEMES
+from deployments.delivery.settings import CONTAINER_KINDS
 from deployments.executors.approved_rendering import RENDER_FIELDS
 from deployments.executors.fields import PLAIN_TEXT_ATTRS
+from deployments.executors.indirect_fields import INDIRECT_FIELDS
 from deployments.executors.kubernetes.target_fields import CLUSTER_FIELD
 from deployments.executors.kubernetes.workloads import WORKLOADS
 from deployments.executors.registry import get_executors, target_fields
@@ -24,7 +27,9 @@ from deployments.executors.watching import WATCH_FIELDS
 from deployments.findings.registry import get_finding_titles
 from deployments.lifecycle.results import MAX_COMMENT_LENGTH
 from deployments.lineage.dataset_versions import MAX_QUERY_LENGTH
+from deployments.models import ReferenceForm
 from deployments.states import ReportedDeploymentResult
+from deployments.targets.model_bindings import MAX_VARIABLE_LENGTH
 from models_registry.models import FindingState, Severity
 from models_registry.models.finding import FindingQuerySet
 
@@ -151,7 +156,7 @@ class DeploymentTargetForm(forms.Form):
             for executor in get_executors().values()
         )
         self.fields["timeout_seconds"].help_text = f"Leave empty to use the default: {defaults}."
-        shared_fields = [field.name for field in (*WATCH_FIELDS, *RENDER_FIELDS)]
+        shared_fields = [field.name for field in (*WATCH_FIELDS, *RENDER_FIELDS, *INDIRECT_FIELDS)]
         own_fields = [name for name in target_fields() if name not in shared_fields]
         self.order_fields(["executor", *own_fields, *shared_fields])
 
@@ -172,8 +177,8 @@ class _OptionalJSONField(forms.JSONField):
 
 
 _FIELDS_BY_KIND: Final = {
-    "Deployment": ("container", "security_context"),
-    "InferenceService": (
+    tuple(sorted(CONTAINER_KINDS)): ("container", "security_context"),
+    ("InferenceService",): (
         "model_format", "runtime", "service_account", "resources", "serving_mode",
         "canary_percents", "canary_hold_seconds",
     ),
@@ -182,13 +187,13 @@ _FIELDS_BY_KIND: Final = {
 
 
 class WorkloadBindingForm(forms.Form):
-    """Bind an image to a container, or a model to an InferenceService."""
+    """Bind an image to a container, or a model to a variable or an InferenceService."""
 
     artifact = forms.TypedChoiceField(
-        coerce=int, help_text="A container image or model in this project."
+        coerce=int, help_text="A container image, model or prompt in this project."
     )
     workload_kind = forms.ChoiceField(
-        choices=[(kind, f"{kind}: {each.rule}") for kind, each in WORKLOADS.items()],
+        choices=[(kind, kind) for kind in WORKLOADS],
         help_text="Only the fields of the selected kind are saved.",
     )
     workload = forms.CharField(
@@ -199,16 +204,28 @@ class WorkloadBindingForm(forms.Form):
     container = forms.CharField(
         required=False,
         max_length=63,
-        help_text="The container that runs the image.",
+        help_text="The container that runs the image or loads the model.",
         widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
+    )
+    env_var = forms.CharField(
+        required=False,
+        max_length=MAX_VARIABLE_LENGTH,
+        label="Variable",
+        help_text="For a model or prompt in a container, the variable that names it, such as MODEL_URI.",
+        widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
+    )
+    reference = forms.ChoiceField(
+        required=False,
+        choices=ReferenceForm.choices,
+        help_text="What the variable is set to. A registry URI looks like models:/churn/7.",
     )
     replicas = forms.IntegerField(
         required=False,
         min_value=0,
         max_value=1000,
         help_text=(
-            "For a Deployment, used only when Gatehouse creates it. For a model, the minimum "
-            "number of replicas."
+            "For a Deployment, used only when Gatehouse creates it. For an InferenceService, the "
+            "minimum number of replicas."
         ),
     )
     adopt = forms.BooleanField(
@@ -276,11 +293,14 @@ class WorkloadBindingForm(forms.Form):
         self, data: Any = None, *, artifacts: Iterable[Artifact] = (), **options: Any
     ) -> None:
         super().__init__(data, **options)
-        for kind, names in _FIELDS_BY_KIND.items():
+        for kinds, names in _FIELDS_BY_KIND.items():
             for name in names:
                 show_field_when(
-                    self.fields[name], "workload_kind", [kind], is_needed=name == "container"
+                    self.fields[name], "workload_kind", kinds, is_needed=name == "container"
                 )
+        models = [str(artifact.pk) for artifact in artifacts if artifact.kind in SCHEMES]
+        for name in ("env_var", "reference"):
+            show_field_when(self.fields[name], "artifact", models)
         field = self.fields["artifact"]
         if isinstance(field, forms.TypedChoiceField):
             field.choices = [

@@ -8,6 +8,7 @@ from catalog.derived.maintenance import DERIVED_TABLES
 from catalog.models import Environment
 from catalog.protection.overlaps import DESTINATION_SOURCE, DestinationSource
 from models_registry.display.sections import VERSION_SECTIONS, SectionProvider
+from models_registry.sync.hooks import VERSION_ENVIRONMENTS, EnvironmentFinder
 from releases.contents.deployed_versions import (
     DEPLOYED_VERSIONS,
     ROLLOUTS,
@@ -17,10 +18,12 @@ from releases.contents.deployed_versions import (
 from releases.contents.own_commits import RECORDED_COMMITS, RecordedCommitFinder
 from releases.hooks import (
     STATEMENT_TARGET,
+    TARGET_NOT_APPLIED,
     TARGET_OBSTACLES,
     TARGET_PINS_IMAGES,
     TARGET_TAKES_VALUES,
     WAS_VERIFIED,
+    NotAppliedFinder,
     ObstacleFinder,
     TargetDescriber,
 )
@@ -40,6 +43,13 @@ def _load_target_obstacles() -> ObstacleFinder:
     from deployments.targets.obstacles import find_target_obstacles
 
     return find_target_obstacles
+
+
+@TARGET_NOT_APPLIED.register
+def _load_not_applied() -> NotAppliedFinder:
+    from deployments.targets.obstacles import forecast_not_applied
+
+    return forecast_not_applied
 
 
 @TARGET_PINS_IMAGES.register
@@ -82,6 +92,13 @@ def _load_deployed_versions() -> DeployedVersionsProvider:
     from deployments.live_state import version_history
 
     return version_history
+
+
+@VERSION_ENVIRONMENTS.register
+def _load_version_environments() -> EnvironmentFinder:
+    from deployments.runner.model_checks import find_deployed_versions
+
+    return find_deployed_versions
 
 
 @DESTINATION_SOURCE.register

@@ -1,6 +1,6 @@
 """What ``releases`` needs from higher apps: deployment targets and monitoring rules."""
 
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from datetime import datetime
 from typing import Any, Final, NamedTuple
 
@@ -17,6 +17,16 @@ STATEMENT_TARGET: Final = Hook[TargetDescriber]("statement target", setting="STA
 
 TARGET_OBSTACLES: Final = Hook[ObstacleFinder]("target obstacles", setting="TARGET_OBSTACLES")
 """Returns why the target cannot deploy the versions, and whether it supports a dry run."""
+
+NotAppliedFinder = Callable[
+    [Sequence[ArtifactVersion], Environment, Mapping[str, Any] | None], Mapping[int, str]
+]
+
+TARGET_NOT_APPLIED: Final = Hook[NotAppliedFinder]("target not applied")
+"""Returns a message by artifact ID for each of a request's versions that the target will not apply.
+
+The third argument is ``ChangeRequest.delivery``.
+"""
 
 TARGET_PINS_IMAGES: Final = Hook[Callable[[int], bool]]("target pins images")
 """Returns whether the target of the environment with this ID deploys images by digest."""

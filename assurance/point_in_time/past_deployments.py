@@ -80,7 +80,7 @@ def get_past_deployment(environment: Environment, history: EventHistory) -> Past
         return PastDeployment(until=history.cite_optional(later))
     number, since = max(deploy_events.items(), key=lambda entry: entry[1].pk)
     state = _get_state_after(environment, number)
-    request_by_artifact = {entry.artifact: entry.number for entry in state.runs}
+    request_by_artifact = {entry.artifact: entry.number for entry in state.applied}
     streams = [
         ChangeRequest(number=entry).audit_stream
         for entry in {number, *request_by_artifact.values()}
@@ -124,15 +124,14 @@ def _find_latest_items(
 ) -> Iterator[tuple[ChangeRequest, ReleaseItem]]:
     """Yield the latest request and item for each artifact.
 
-    Items of older releases count only if they are images or are still deployed.
+    Items other than images count only if they were applied and are still deployed.
     """
     seen: set[int] = set()
-    for position, request in enumerate(requests):
+    for request in requests:
         for item in request.release.items.all():
             artifact = item.artifact_version.artifact
             is_replaced = (
-                position > 0
-                and artifact.kind != ArtifactKind.IMAGE
+                artifact.kind != ArtifactKind.IMAGE
                 and request_by_artifact.get(artifact.name) != request.pk
             )
             if artifact.pk not in seen and not is_replaced:
@@ -158,8 +157,6 @@ def _add_proofs(
     ):
         version = item.artifact_version
         run = result.state.by_artifact.get(version.artifact.name)
-        if run is not None and run.verification == DigestVerificationStatus.NOT_APPLIED:
-            continue
         is_unproven = (
             run is not None and run.verification == DigestVerificationStatus.UNVERIFIED_DIGEST
         )

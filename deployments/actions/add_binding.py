@@ -1,4 +1,4 @@
-"""Bind an image to a container, or a model to an InferenceService."""
+"""Bind an image to a container, or a model or prompt to a variable or an InferenceService."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
@@ -15,12 +15,14 @@ from common.governance import Safeguard, governed
 from deployments.audit_events import DeploymentEvent
 from deployments.clients.cluster import WorkloadKind
 from deployments.clients.serving import ServingMode
+from deployments.delivery.references import SCHEMES
 from deployments.errors import InvalidTarget
 from deployments.executors.kubernetes.workloads import WORKLOADS, WorkloadBindingType
 from deployments.lifecycle.queue import enqueue_environment_reevaluation
-from deployments.models import Target, WorkloadBinding
+from deployments.models import ModelBinding, ReferenceForm, Target, WorkloadBinding
 from deployments.protection.targets import describe_binding, describe_target, review_target_change
 from deployments.targets.change_lock import lock_target, require_no_deployment_in_progress
+from deployments.targets.model_bindings import check_model_binding, save_model_binding
 
 
 @storable("BindingSpec")
@@ -41,20 +43,22 @@ class BindingSpec:
     serving_mode: str = ServingMode.STANDARD
     canary_percents: Sequence[int] = ()
     canary_hold_seconds: int = 60
+    env_var: str = ""
+    reference: str = ReferenceForm.REGISTRY.value
 
 
 @governed(Safeguard.SECOND_PERSON)
 @reviewed_action("add_binding")
 def add_binding(
     environment: Environment, artifact: Artifact, spec: BindingSpec, *, by: User
-) -> WorkloadBinding:
+) -> WorkloadBinding | ModelBinding:
     """Add a binding to the environment's deployment target.
 
     Raises:
         NotPermitted: without ``manage_project``.
         DeploymentInProgress: a deployment to the environment is in progress.
         InvalidTarget, InvalidInput: a field is invalid.
-        AlreadyExists: the container or service is already bound to an artifact.
+        AlreadyExists: the container, variable or service is already bound to an artifact.
         ApprovalRequired: the change needs a second user's approval and was saved as a proposal.
     """
     target = lock_target(environment)
@@ -63,15 +67,13 @@ def add_binding(
     kind = WORKLOADS.get(str(spec.workload_kind))
     if kind is None:
         raise InvalidTarget.for_field("workload_kind", f"Use one of {', '.join(WORKLOADS)}.")
-    _check_artifact(artifact, target.environment, kind)
-    binding = _build_binding(target, artifact, kind, spec)
-    _validate_binding(binding, kind, target)
-    duplicate_message = (
-        f"{binding.place} is already bound to an artifact. Remove that binding first."
-    )
+    _check_artifact(artifact, target.environment, kind, spec)
     destinations = DestinationCheck(environment.project_id)
-    with reject_duplicates("container" if binding.container else "workload", duplicate_message):
-        binding.save(force_insert=True)
+    binding = (
+        _bind_variable(target, artifact, spec)
+        if spec.env_var
+        else _bind_workload(target, artifact, kind, spec)
+    )
     review_target_change(
         target,
         destinations,
@@ -94,6 +96,25 @@ def add_binding(
     return binding
 
 
+def _bind_variable(target: Target, artifact: Artifact, spec: BindingSpec) -> ModelBinding:
+    settings = {name: str(getattr(spec, name)) for name in ModelBinding.SETTINGS}
+    binding = ModelBinding(pk=0, artifact_name=artifact.name, **settings)
+    check_model_binding(binding, target)
+    _check_unique_name(binding, target)
+    return save_model_binding(binding, target)
+
+
+def _bind_workload(
+    target: Target, artifact: Artifact, kind: WorkloadBindingType, spec: BindingSpec
+) -> WorkloadBinding:
+    binding = _build_binding(target, artifact, kind, spec)
+    _validate_binding(binding, kind, target)
+    message = f"{binding.place} is already bound to an artifact. Remove that binding first."
+    with reject_duplicates("container" if binding.container else "workload", message):
+        binding.save(force_insert=True)
+    return binding
+
+
 def _build_binding(
     target: Target, artifact: Artifact, kind: WorkloadBindingType, spec: BindingSpec
 ) -> WorkloadBinding:
@@ -113,15 +134,18 @@ def _build_binding(
 
 
 def _check_artifact(
-    artifact: Artifact, environment: Environment, kind: WorkloadBindingType
+    artifact: Artifact, environment: Environment, kind: WorkloadBindingType, spec: BindingSpec
 ) -> None:
     if artifact.project_id != environment.project_id:
         raise InvalidTarget.for_field("artifact", "The artifact does not belong to this project.")
-    if artifact.kind != kind.artifact_kind:
-        kind_label = artifact.get_kind_display().lower()
+    subject = f"Cannot bind {artifact.name} ({artifact.get_kind_display().lower()})"
+    if spec.env_var and artifact.kind not in SCHEMES:
         raise InvalidTarget.for_field(
-            "artifact", f"Cannot bind {artifact.name} ({kind_label}) because {kind.rule}."
+            "env_var", f"{subject} because a variable names a model or a prompt."
         )
+    if not spec.env_var and artifact.kind != kind.artifact_kind:
+        hint = " Enter the variable (env_var) that names it." if artifact.kind in SCHEMES else ""
+        raise InvalidTarget.for_field("artifact", f"{subject} because {kind.rule}.{hint}")
 
 
 def _validate_binding(binding: WorkloadBinding, kind: WorkloadBindingType, target: Target) -> None:
@@ -130,10 +154,10 @@ def _validate_binding(binding: WorkloadBinding, kind: WorkloadBindingType, targe
     _check_unique_name(binding, target)
 
 
-def _check_unique_name(binding: WorkloadBinding, target: Target) -> None:
+def _check_unique_name(binding: WorkloadBinding | ModelBinding, target: Target) -> None:
     """Require unique workload names, because steps and pages identify workloads by name."""
-    others = target.bindings.filter(workload=binding.workload)
-    if others.exclude(workload_kind=binding.workload_kind).exists():
+    kinds = {kind for kind, name in target.get_bound_workloads() if name == binding.workload}
+    if kinds - {binding.workload_kind}:
         raise InvalidTarget.for_field(
             "workload",
             f"This target already has a workload of another kind named {binding.workload}. Rename "

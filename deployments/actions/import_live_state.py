@@ -75,6 +75,13 @@ def import_live_state(
     sidecars = [digest for digests in inventory["sidecars"].values() for digest in digests]
     _require_not_quarantined(environment, sidecars)
     versions = [_register(environment, by, **fields) for fields in _list_versions(plan)]
+    known = ArtifactVersion.objects.filter(artifact__project=environment.project_id)
+    versions += [
+        known.select_related("artifact").get(
+            artifact__name=entry["artifact"], version=entry["version"]
+        )
+        for entry in plan.get("models", ())
+    ]
     release = _get_release(environment, versions, by)
     with transaction.atomic(durable=True):
         current = lock_target(environment)

@@ -12,6 +12,7 @@ from common.governance import Safeguard, governed
 from common.leases import Lease
 from common.retries import backoff
 from deployments.actions.claim_dry_run import DRY_RUN_LEASE_DURATION
+from deployments.delivery.plan import Delivery
 from deployments.executors.work import sanitize_message
 from releases.changes.locking import lock_change_request
 from releases.evaluation.target_dry_run import DryRun, DryRunResult
@@ -42,6 +43,7 @@ class RenderedChanges:
     content: dict[str, Any] | None = None
     inputs: dict[str, str] = field(default_factory=dict)
     problems: list[str] = field(default_factory=list)
+    delivery: Delivery | None = None
 
 
 @governed(Safeguard.SYSTEM_ONLY)
@@ -52,6 +54,7 @@ def record_dry_run(
     result: DryRunResult,
     sentence: str,
     changes: RenderedChanges | None = None,
+    delivery: Delivery | None = None,
 ) -> None:
     """Store the result and re-evaluate the request. Discard the result if the target has changed since.
 
@@ -83,10 +86,16 @@ def record_dry_run(
     change_request.dry_run = {**stored, "tries": attempts}
     if changes is not None:
         change_request.dry_run["diff"] = changes.summary
+    if delivery is not None:
+        change_request.delivery = delivery.serialize()
     lease = Lease(claimed, DRY_RUN_LEASE_DURATION, expiry_field="dry_run_due_at", holder_field=None)
     is_urgent = change_request.kind != ChangeKind.PROMOTION  # these do not back off
     change_request.dry_run_due_at = _next_run_at(now, result, 0 if is_urgent else attempts)
-    if not lease.release(change_request.dry_run_due_at, dry_run=change_request.dry_run):
+    if not lease.release(
+        change_request.dry_run_due_at,
+        dry_run=change_request.dry_run,
+        delivery=change_request.delivery,
+    ):
         return
     if changes is not None and is_new_diff:
         _store_diff(change_request, changes)

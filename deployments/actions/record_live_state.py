@@ -1,6 +1,6 @@
 """Record changes to a target's live state and update its findings."""
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from datetime import datetime
 
 from django.db import transaction
@@ -19,6 +19,7 @@ from deployments.findings.sync import sync_findings, sync_pointer_findings
 from deployments.models import Deployment, Snapshot, Target
 from deployments.observation.cache import NamespaceObservation, ObservationResult
 from deployments.observation.location import get_watched_location
+from deployments.observation.model_references import observe_models
 from deployments.observation.objects import ObservedImage
 from deployments.observation.polling import MAX_READING_AGE, POLLING_GAP_MESSAGE
 
@@ -45,10 +46,17 @@ def record_live_state(
         return None  # observed before the target changed
     if current is not None and SELECTOR_FIELD.of(current) != SELECTOR_FIELD.of(target):
         return None
-    snapshot = _take_snapshot(environment, sighting)
+    models = observe_models(target, sighting.observation) if sighting.observation else []
+    # Pods do not follow a ConfigMap, so it does not show what they have loaded.
+    loaded = [model.as_image() for model in models if model.location.container]
+    snapshot = _take_snapshot(environment, sighting, loaded)
     if sighting.observation is not None:
         sync_findings(
-            environment, target, sighting.observation, waiting or ProblemGracePeriodTracker()
+            environment,
+            target,
+            sighting.observation,
+            waiting or ProblemGracePeriodTracker(),
+            models,
         )
     return snapshot
 
@@ -91,11 +99,14 @@ def record_polled_state(
     sync_pointer_findings(environment, states)
 
 
-def _take_snapshot(environment: Environment, result: ObservationResult) -> Snapshot | None:
+def _take_snapshot(
+    environment: Environment, result: ObservationResult, models: Sequence[ObservedImage] = ()
+) -> Snapshot | None:
     last = Snapshot.objects.filter(environment=environment).first()
     if result.observation is None:
         return _record_unknown_state(environment, last, sanitize_message(result.error))
-    images = [image.as_json() for image in result.observation.images]
+    observed = [*result.observation.images, *sorted(models)]
+    images = [image.as_json() for image in observed]
     if last is not None and last.is_known and last.images == images:
         return None
     snapshot = Snapshot.objects.create(environment=environment, images=images)
@@ -104,7 +115,7 @@ def _take_snapshot(environment: Environment, result: ObservationResult) -> Snaps
         DeploymentEvent.LIVE_STATE_CHANGED,
         subject=environment,
         by=get_system_user(),
-        what=_describe_changes(before, set(result.observation.images)),
+        what=_describe_changes(before, set(observed)),
         snapshot=snapshot.pk,
     )
     return snapshot

@@ -1,5 +1,6 @@
 """API views for deployment targets and their workload bindings."""
 
+from dataclasses import asdict
 from typing import Any
 
 from rest_framework import serializers
@@ -24,17 +25,18 @@ from deployments.clients.serving import ServingMode
 from deployments.executors.kubernetes.workloads import WORKLOADS
 from deployments.executors.kubernetes.workloads.inference_services import MAX_CANARY_STEPS
 from deployments.executors.registry import get_executor_choices, target_fields
-from deployments.models import Target
+from deployments.models import ModelBinding, ReferenceForm, Target, WorkloadBinding
+from deployments.targets.model_bindings import MAX_VARIABLE_LENGTH
 
 MAX_INT32 = 2**31 - 1
 MAX_REPLICAS = 32767
 
 
 class BindingSerializer(serializers.Serializer[Any]):
-    """A binding of an image to a container, or of a model to an InferenceService."""
+    """A binding of an image to a container, or of a model to a variable or an InferenceService."""
 
     id = serializers.IntegerField()
-    artifact = serializers.CharField(source="artifact.name")
+    artifact = serializers.CharField(source="artifact_name")
     workload_kind = serializers.CharField()
     workload = serializers.CharField()
     container = serializers.CharField(help_text="Empty for an InferenceService.")
@@ -50,6 +52,17 @@ class BindingSerializer(serializers.Serializer[Any]):
     serving_mode = serializers.CharField(help_text="For an InferenceService: Standard or Knative.")
     canary_percents = serializers.ListField(child=serializers.IntegerField())
     canary_hold_seconds = serializers.IntegerField()
+    env_var = serializers.CharField(
+        default="", help_text="The variable that names a model or prompt."
+    )
+    reference = serializers.CharField(default="", help_text="Empty without `env_var`.")
+
+    def to_representation(self, instance: WorkloadBinding | ModelBinding) -> dict[str, Any]:
+        """Give a variable's binding the defaults of the other fields."""
+        if isinstance(instance, WorkloadBinding):
+            return super().to_representation(instance)
+        defaults = asdict(BindingSpec(workload=""))
+        return super().to_representation({**defaults, **asdict(instance), "id": instance.pk})
 
 
 SerializerFields = dict[str, serializers.Field[Any, Any, Any, Any]]
@@ -66,7 +79,7 @@ class TargetSerializer(serializers.Serializer[Any]):
             **{name: field.in_answer() for name, field in target_fields().items()},
             "timeout_seconds": serializers.IntegerField(),
             "revision": serializers.IntegerField(),
-            "bindings": BindingSerializer(many=True),
+            "bindings": BindingSerializer(many=True, source="get_all_bindings"),
         }
 
 
@@ -83,7 +96,7 @@ class WantedTargetSerializer(StrictSerializer):
 
 
 class NewBindingSerializer(StrictSerializer):
-    """A new binding of an image to a container, or of a model to an InferenceService."""
+    """A new binding of an image to a container, or of a model to a variable or an InferenceService."""
 
     artifact = StrictCharField(max_length=200, help_text="The artifact name.")
     workload = StrictCharField(max_length=63)
@@ -92,6 +105,17 @@ class NewBindingSerializer(StrictSerializer):
         required=False,
         allow_blank=True,
         help_text="The container name. Required for workloads that run images.",
+    )
+    env_var = StrictCharField(
+        max_length=MAX_VARIABLE_LENGTH,
+        required=False,
+        allow_blank=True,
+        help_text="For a model or prompt, the container's variable that is set to its reference.",
+    )
+    reference = StrictChoiceField(
+        ReferenceForm.choices,
+        required=False,
+        help_text="What `env_var` is set to. The default is `registry`, such as models:/churn/7.",
     )
     workload_kind = StrictChoiceField(list(WORKLOADS), required=False)
     replicas = StrictIntegerField(

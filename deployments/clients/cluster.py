@@ -13,6 +13,8 @@ from datetime import datetime, timedelta
 from enum import StrEnum
 from typing import Any, Protocol
 
+from deployments.clients.container_settings import Variables
+
 FIELD_MANAGER = "gatehouse"
 """Gatehouse's field manager name for server-side apply."""
 
@@ -122,6 +124,9 @@ class WorkloadState:
     """Image reference by container name, init containers included."""
     security: Mapping[str, Any] = field(default_factory=dict)
     """The security contexts that Gatehouse owns, by container."""
+    settings: Mapping[str, str] = field(default_factory=dict, repr=False)
+    """The containers' variables and arguments; see ``container_settings``. They can be secrets."""
+    config_maps: tuple[str, ...] = ()
     generation: int = 0
     observed_generation: int = 0
     replicas: int = 0
@@ -292,11 +297,12 @@ class Cluster(Protocol):
         A Rollout with ``workloadRef`` is read and applied through the Deployment that it references.
         """
 
-    def apply(
+    def apply(  # noqa: PLR0913 -- the parts and options of one request
         self,
         workload: Workload,
         images: Mapping[str, str],
         *,
+        variables: Variables | None = None,
         security: Mapping[str, Any] | None = None,
         annotations: Mapping[str, str] | None = None,
         template: Mapping[str, Any] | None = None,
@@ -309,6 +315,7 @@ class Cluster(Protocol):
         Idempotent. Gatehouse takes ownership of only the images and its own annotations and labels.
 
         Args:
+            variables: set in the same apply, and always taken from other managers.
             security: the security contexts to own, by container. Omitted ones are released.
             template: a partial ``spec`` used to create a missing workload. ``{}`` creates one
                 replica.

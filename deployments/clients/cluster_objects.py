@@ -13,6 +13,8 @@ from deployments.clients.cluster import (
     WorkloadKind,
     WorkloadState,
 )
+from deployments.clients.configuration import find_config_maps
+from deployments.clients.container_settings import read_container_settings
 
 KubernetesObject = dict[str, Any]
 FieldOwner = tuple[str, datetime | None]
@@ -34,6 +36,8 @@ def parse_workload_state(workload: Workload, live: KubernetesObject) -> Workload
             for kind in _CONTAINERS
             for container in pod.get(kind) or []
         },
+        settings=read_container_settings(pod),
+        config_maps=find_config_maps(workload.kind, live),
         generation=metadata.get("generation", 0),
         observed_generation=status.get("observedGeneration", 0),
         replicas=spec.get("replicas", 1),

@@ -148,7 +148,7 @@ def _flatten(path: str, node: Any, owners: Sequence[_Owner]) -> Iterator[tuple[s
             yield from _flatten(f"{path}[{item[key]}]", rest, _select(owners, key, item[key]))
     else:
         at, by = max((owner[:2] for owner in owners), default=("", ""))
-        yield path, FieldValue(_format_value(path, node), by, at)
+        yield path, FieldValue(format_value(path, node), by, at)
 
 
 def _find_list_key(node: Any) -> str:
@@ -183,7 +183,8 @@ def _select(owners: Sequence[_Owner], key: str, value: Any) -> list[_Owner]:
     return selected or [owner for owner in owners if not owner[2]]
 
 
-def _format_value(path: str, node: Any) -> str:
+def format_value(path: str, node: Any) -> str:
+    """Return a value as a ``Configuration`` keeps it."""
     text = (
         node if isinstance(node, str) else orjson.dumps(node, option=orjson.OPT_SORT_KEYS).decode()
     )

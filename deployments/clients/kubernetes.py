@@ -29,6 +29,7 @@ from deployments.clients.cluster import (
     WorkloadState,
 )
 from deployments.clients.connection import ClusterConnection
+from deployments.clients.container_settings import Variables
 from deployments.clients.kserve import KServeClient
 from deployments.clients.serving import ServingCluster
 from deployments.clients.watch_client import WatchClient
@@ -119,6 +120,8 @@ class KubernetesCluster(KServeClient, WatchClient):
         return replace(
             own,
             images=specified.images,
+            settings=specified.settings,
+            config_maps=specified.config_maps,
             annotations=specified.annotations,
             security=manifests.get_restorable_security_contexts(source.kind, template),
             is_idle=workload.kind is WorkloadKind.CRON_JOB
@@ -178,11 +181,12 @@ class KubernetesCluster(KServeClient, WatchClient):
         except (WorkloadMissing, ClusterAccessDenied):
             return []
 
-    def apply(
+    def apply(  # noqa: PLR0913 -- the parts and options of one request
         self,
         workload: Workload,
         images: Mapping[str, str],
         *,
+        variables: Variables | None = None,
         security: Mapping[str, Any] | None = None,
         annotations: Mapping[str, str] | None = None,
         template: Mapping[str, Any] | None = None,
@@ -190,7 +194,8 @@ class KubernetesCluster(KServeClient, WatchClient):
         force: bool = False,
         restore: bool = False,
     ) -> WorkloadState:
-        if not restore:
+        variables = variables or {}
+        if not restore and (images or not variables):
             manifests.check_images(workload, images)
         try:
             found = self._get_object(workload)
@@ -206,7 +211,13 @@ class KubernetesCluster(KServeClient, WatchClient):
         )
         manifests.set_security_contexts(body, images, security or {}, keep=keep)
         manifests.set_annotations(body, annotations)
-        applied, warnings = self._apply(workload, body, dry_run=dry_run, force=force)
+        manifests.set_variables(workload, body, live or body, variables)
+        try:
+            applied, warnings = self._apply(workload, body, dry_run=dry_run, force=force)
+        except ClusterRejected as error:
+            if not manifests.are_only_variables(error.conflicts, variables):
+                raise
+            applied, warnings = self._apply(workload, body, dry_run=dry_run, force=True)
         warnings += get_update_strategy_warnings(applied)
         return replace(cluster_objects.parse_workload_state(workload, applied), warnings=warnings)
 

@@ -3,7 +3,7 @@
 import copy
 import json
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from deployments.clients import cluster_objects
@@ -12,10 +12,12 @@ from deployments.clients.cluster import (
     FIELD_MANAGER,
     LABEL_MANAGED_BY,
     ClusterRejected,
+    FieldConflict,
     Workload,
     WorkloadKind,
     WorkloadMissing,
 )
+from deployments.clients.container_settings import Variables, set_variable
 
 KubernetesObject = dict[str, Any]
 
@@ -64,7 +66,8 @@ def build_manifest(
                 **body.get("metadata", {}),
                 "resourceVersion": _resource_version(live),
             }
-        _set_existing_images(workload, spec, pod, images)
+        for container, image in images.items():
+            _own_container(workload, spec, pod, container)["image"] = image
     body["apiVersion"], body["kind"] = API_RESOURCES[workload.kind].api_version, workload.kind.value
     metadata = body.setdefault("metadata", {})
     metadata["name"], metadata["namespace"] = workload.name, workload.namespace
@@ -170,21 +173,43 @@ def _set_images(pod: KubernetesObject, images: Mapping[str, str]) -> None:
         ] = image
 
 
-def _set_existing_images(
-    workload: Workload, owned: KubernetesObject, live: KubernetesObject, images: Mapping[str, str]
-) -> None:
-    """Set the images of existing containers.
+def _own_container(
+    workload: Workload, owned: KubernetesObject, live: KubernetesObject, name: str
+) -> KubernetesObject:
+    """Return an existing container's entry in the manifest. An unknown name would add a container."""
+    kinds = [kind for kind in _CONTAINERS if _has_container(live.get(kind), name)]
+    if not kinds:
+        names = [entry["name"] for kind in _CONTAINERS for entry in live.get(kind) or []]
+        raise ClusterRejected(
+            f"{workload} has no container {name!r}. Bind one of its containers: {', '.join(names)}."
+        )
+    return _get_or_add_container(owned.setdefault(kinds[0], []), name)
 
-    An unknown name is rejected, because it would add a container.
-    """
-    for container, image in images.items():
-        kinds = [kind for kind in _CONTAINERS if _has_container(live.get(kind), container)]
-        if not kinds:
-            names = [entry["name"] for kind in _CONTAINERS for entry in live.get(kind) or []]
-            raise ClusterRejected(
-                f"{workload} has no container {container!r}. Bind one of its containers: {', '.join(names)}."
-            )
-        _get_or_add_container(owned.setdefault(kinds[0], []), container)["image"] = image
+
+def set_variables(
+    workload: Workload, body: KubernetesObject, live: KubernetesObject, variables: Variables
+) -> None:
+    """Set variables in a manifest. Raise ClusterRejected for one that cannot have a value."""
+    for container, values in variables.items():
+        owned, pod = (get_pod_template(workload.kind, side)["spec"] for side in (body, live))
+        for entry in _own_container(workload, pod, pod, container).get("env") or []:
+            if entry["name"] in values and entry.get("valueFrom"):
+                raise ClusterRejected(
+                    f"The variable {entry['name']} of {workload} uses valueFrom, which an apply "
+                    "cannot remove. Give it a plain value first."
+                )
+        for name, value in values.items():
+            set_variable(_own_container(workload, owned, pod, container), name, value)
+
+
+def are_only_variables(conflicts: Sequence[FieldConflict], variables: Variables) -> bool:
+    """Return whether there are conflicts, and all of them are about these variables."""
+    endings = tuple(
+        f'[name="{container}"].env[name="{name}"].value'
+        for container, values in variables.items()
+        for name in values
+    )
+    return bool(conflicts) and all(conflict.field.endswith(endings) for conflict in conflicts)
 
 
 def _has_container(containers: Any, name: str) -> bool:

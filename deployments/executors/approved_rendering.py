@@ -8,13 +8,16 @@ from collections.abc import Sequence
 from typing import Final, Literal
 
 from catalog.db.validation import FieldErrors
+from catalog.models import ArtifactVersion
+from deployments.delivery.rendered_models import RenderedModels
 from deployments.executors.fields import TargetField
+from deployments.executors.registry import get_executor
 from deployments.executors.work import DeploymentBlocked, Work
-from deployments.models import Target
+from deployments.models import StepType, Target
 from deployments.rendering import Manifest, Rendering
 from deployments.rendering.comparison import Objects, index_objects
 from releases.contents.values import get_digest_key, keyed_digest
-from releases.models import ChangeRequest
+from releases.models import ChangeKind, ChangeRequest
 
 
 class PatternsField(TargetField):
@@ -81,13 +84,14 @@ def matches_approved(
 
 
 def require_approved_rendering(work: Work, rendering: Rendering) -> None:
-    """Stop the deployment unless the rendering is the approved one.
+    """Stop the deployment unless the rendering is the approved one, and record what it applies.
 
     The runner has rendered just before the start, and sent the request back for approval if that
     differed. This check covers the time since, when the approval is already used.
 
     Raises:
         RenderingChanged: the objects before or after the change differ.
+        DeploymentBlocked: they name other models than the approved ones.
     """
     request, target = work.change_request, work.target
     if not (
@@ -98,3 +102,16 @@ def require_approved_rendering(work: Work, rendering: Rendering) -> None:
             "The manifest diff is no longer the approved one, so it was not applied. Submit a new "
             "change request to approve the current diff."
         )
+    for step in work.open(StepType.PLAN):
+        models = check_models(work.versions, target, rendering)
+        if models.problems and request.kind != ChangeKind.ROLLBACK:  # approved before version 0.6.0
+            raise DeploymentBlocked(" ".join(models.problems))
+        if delivery := models.delivery.serialize():
+            work.remember(step, **delivery)
+
+
+def check_models(
+    versions: Sequence[ArtifactVersion], target: Target, rendering: Rendering
+) -> RenderedModels:
+    written = get_executor(target).find_written(versions, target)
+    return RenderedModels(versions, target, rendering, written)

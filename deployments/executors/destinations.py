@@ -86,7 +86,7 @@ def get_namespace_destinations(target: Target) -> list[Destination]:
                     f"{namespace} {binding.workload_kind} {binding.workload}",
                     f"the {binding.workload_kind} {binding.workload}",
                 )
-                for binding in target.bindings.all()
+                for binding in target.get_all_bindings()
             ),
         ]
     return destinations

@@ -43,12 +43,14 @@ class Comparison:
     Attributes:
         differences: why the namespace does not run the release yet. Empty if it does.
         compared: the artifacts whose digest was confirmed in at least one container.
+        models: the models and prompts whose reference was confirmed.
         removed: the bound containers that no longer exist.
     """
 
     matches: list[Match] = field(default_factory=list)
     differences: list[str] = field(default_factory=list)
     compared: set[str] = field(default_factory=set)
+    models: set[str] = field(default_factory=set)
     removed: list[ContainerKey] = field(default_factory=list)
     pods: set[str] = field(default_factory=set)
 

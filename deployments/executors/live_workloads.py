@@ -45,7 +45,7 @@ def list_live_workloads(cluster: ClusterClient, target: Target) -> list[LiveWork
     not bind.
     """
     required = get_required_labels(target)
-    needed = {WorkloadKind.DEPLOYMENT, *target.bindings.values_list("workload_kind", flat=True)}
+    needed = {WorkloadKind.DEPLOYMENT, *(kind for kind, _ in target.get_bound_workloads())}
     found: list[LiveWorkload] = []
     for kind in WorkloadKind:
         try:

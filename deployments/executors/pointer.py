@@ -103,6 +103,11 @@ class PointerExecutor(Executor):
             for artifact in rejected or (others if len(others) == len(versions) else [])
         ]
 
+    def find_written(self, versions: Sequence[ArtifactVersion], target: Target) -> set[str]:
+        """Return the artifacts with a pointer, and those that the release only refers to."""
+        referenced = pointer_steps.find_referenced(versions)
+        return referenced | {pointer.artifact for pointer in self.get_pointers(target)}
+
     def steps(self, change_request: ChangeRequest, target: Target) -> list[PlannedStep]:
         return pointer_steps.plan_steps(self.get_pointers(target), change_request)
 

@@ -1,6 +1,6 @@
 """The steps of a deployment that moves pointers. Each can be repeated after a worker has died."""
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import asdict
 from typing import TYPE_CHECKING, Any, Final
 from zlib import crc32
@@ -42,6 +42,10 @@ def plan_steps(pointers: Sequence[Pointer], change_request: ChangeRequest) -> li
     ]
 
 
+def find_referenced(versions: Iterable[ArtifactVersion]) -> set[str]:
+    return {item.artifact.name for item in versions if item.artifact.kind in _REFERENCE_KINDS}
+
+
 def deploy(executor: "PointerExecutor", work: Work) -> str:
     """Run the remaining steps, and return a summary."""
     versions = _load_versions(work.change_request)
@@ -55,7 +59,7 @@ def deploy(executor: "PointerExecutor", work: Work) -> str:
         _move(executor, work, step, versions[get_pointer(step).artifact])
     work.start_verification()
     moved = {get_pointer(step).artifact for step in work.steps if step.verb == StepType.APPLY}
-    references = {name for name, item in versions.items() if item.artifact.kind in _REFERENCE_KINDS}
+    references = find_referenced(versions.values())
     others = {"uncompared": sorted(references), "skipped": sorted({*versions} - moved - references)}
     for step in work.open(StepType.VERIFY):
         _read_back(executor, work, step, versions[get_pointer(step).artifact], others)

@@ -16,11 +16,12 @@ from datetime import datetime, timedelta
 from typing import Any
 
 from catalog.models import ArtifactVersion
+from deployments.delivery.plan import Delivery, plan_delivery
 from deployments.executors.destinations import Destination, get_namespace_destinations
 from deployments.executors.fields import TargetField
 from deployments.executors.work import Work
 from deployments.models import StepType, Target
-from deployments.rendering import Rendering
+from deployments.rendering import Manifest, Rendering
 from deployments.target_errors import PermanentError as PermanentError
 from deployments.target_errors import TransientError as TransientError
 from releases.models import ChangeRequest
@@ -79,6 +80,9 @@ class Tested:
 
     sentence: str
     workloads: Sequence[FoundWorkload] = ()
+    manifests: Sequence[Manifest] = field(default=(), repr=False)
+    values: Mapping[str, Any] = field(default_factory=dict, repr=False)
+    """The deployed Helm values. They and the manifests are only searched for model references."""
 
 
 @dataclass(frozen=True)
@@ -214,6 +218,21 @@ class Executor(ABC):
         Called inside a transaction, so it must not make external calls.
         """
         return []
+
+    def find_written(self, versions: Sequence[ArtifactVersion], target: Target) -> set[str]:
+        """Return the names of the artifacts that it writes, or hands to another system.
+
+        The others are a risk before approval, and "Not applied" afterwards. Makes no external calls.
+        """
+        return {version.artifact.name for version in versions}
+
+    def read_delivery(self, versions: Sequence[ArtifactVersion], target: Target) -> Delivery:
+        """Return what becomes of each item, for an executor that does not render. Runs in a worker.
+
+        Raises:
+            PermanentError, TransientError: the target cannot be read.
+        """
+        return plan_delivery(versions, target, self.find_written(versions, target))
 
     def allowed(self, target: Target) -> timedelta:
         """Return the deployment timeout."""

@@ -13,6 +13,7 @@ from deployments.audit_events import DeploymentEvent
 from deployments.checks.base import CHECK_KEY
 from deployments.checks.registry import get_check_title
 from deployments.clients.cluster import ClusterAccessDenied
+from deployments.delivery.plan import Delivery
 from deployments.errors import InvalidTarget
 from deployments.executors.kubernetes import post_deploy_checks
 from deployments.executors.kubernetes.clusters import get_cluster_client
@@ -24,6 +25,7 @@ from deployments.executors.kubernetes.target_fields import (
     validate_namespace,
 )
 from deployments.executors.live_comparison import Comparison, compare_live_state
+from deployments.executors.live_models import compare_live_models
 from deployments.executors.live_workloads import translate_read_errors
 from deployments.executors.port import Document, PermanentError, PlannedStep, TransientError
 from deployments.executors.registry import get_executor
@@ -163,8 +165,8 @@ def verify_live_state(
 ) -> str:
     """Suspend until the namespace runs the release's digests, is healthy and passes the checks.
 
-    The containers that run the release are bound when the deployment succeeds. Artifacts other than
-    images count as deployed but not compared, unless another verify step lists them in ``artifacts``.
+    The containers that run the release are bound when the deployment succeeds. Models and prompts are
+    compared where a workload names them. Other items are not verified, unless another step does so.
 
     Args:
         optional: the digests of images that no workload has to run, such as that of a Helm hook.
@@ -192,16 +194,18 @@ def verify_live_state(
 def _compare(
     work: Work, step: DeploymentStep, optional: Collection[str], *, may_remove_workloads: bool
 ) -> None:
-    versions = list(work.change_request.release.artifact_versions.select_related("artifact"))
+    versions, delivery = work.versions, Delivery.from_steps(work.steps)
     with translate_read_errors():
         try:
+            cluster = get_cluster_client(work.target)
             result = compare_live_state(
-                get_cluster_client(work.target),
+                cluster,
                 work.target,
                 versions,
                 optional=optional,
                 heartbeat=work.keep,
             )
+            compare_live_models(cluster, work.target, versions, delivery, result)
         except ClusterAccessDenied as error:  # the change is applied, so its outcome is unknown
             raise TransientError(error.message) from error
     if not may_remove_workloads:
@@ -215,19 +219,20 @@ def _compare(
         if work.is_past_deadline:
             raise PermanentError(f"The release was not running before the timeout. {message}")
         work.suspend(step, f"Waiting for the release to run. {message}")
-    names = {version.artifact.name for version in versions}
+    names = {version.artifact.name for version in versions} - delivery.skipped.keys()
+    compared = result.compared | result.models
     work.done(
         step,
         _format_result(result),
-        event=DeploymentEvent.VERIFIED if result.compared else None,
+        event=DeploymentEvent.VERIFIED if compared else None,
         keep_in_mind={
-            "artifacts": sorted(result.compared),
-            "uncompared": sorted(names - result.compared),
+            "artifacts": sorted(compared),
+            "uncompared": sorted(names - compared),
             "bind": [[*match.key, match.version.artifact.name] for match in result.matches],
             "unbind": [list(key) for key in result.removed],
         },
         workload=f"Namespace {work.target.namespace}",
-        images=", ".join(sorted(result.compared))[:1000],
+        images=", ".join(sorted(compared))[:1000],
         pods=len(result.pods),
     )
 
@@ -240,6 +245,9 @@ def summarize_differences(differences: Sequence[str]) -> str:
 
 
 def _format_result(result: Comparison) -> str:
-    if not result.compared:
-        return "The release has no image whose digest could be compared."
-    return f"The approved digests were confirmed for {', '.join(sorted(result.compared))}."
+    sentences = [
+        f"The approved {what} were confirmed for {', '.join(sorted(names))}."
+        for what, names in (("digests", result.compared), ("references", result.models))
+        if names
+    ]
+    return " ".join(sentences) or "The release has no image whose digest could be compared."

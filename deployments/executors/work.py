@@ -217,7 +217,7 @@ class Work:
         if self.change_request.report_only:
             return
         quarantines = get_active_quarantines(
-            find_release_quarantines(self.change_request.release, self._versions)
+            find_release_quarantines(self.change_request.release, self.versions)
         )
         if quarantines:
             raise DeploymentBlocked(
@@ -232,7 +232,8 @@ class Work:
         self._checked_at = time.monotonic()
 
     @cached_property
-    def _versions(self) -> list[ArtifactVersion]:
+    def versions(self) -> list[ArtifactVersion]:
+        """The release's items."""
         return list(self.change_request.release.artifact_versions.select_related("artifact"))
 
     def keep(self) -> None:

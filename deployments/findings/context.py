@@ -11,6 +11,7 @@ from deployments.findings.sidecars import is_in_repositories, is_known_sidecar
 from deployments.live_state.deployed_versions import DeployedVersion
 from deployments.models import WorkloadBinding
 from deployments.observation.cache import NamespaceObservation
+from deployments.observation.model_references import ObservedModel
 from deployments.observation.objects import ObservedImage, ObservedWorkload, WorkloadSpecImage
 
 ContainerKey = tuple[str, str, str]
@@ -83,6 +84,7 @@ class DetectionContext:
     sidecars: tuple[str, ...] = ()
     deployment_jobs: frozenset[tuple[str, str, str]] = frozenset()
     test_images: frozenset[str] = frozenset()
+    models: Sequence[ObservedModel] = ()
     configuration: ConfigurationComparison = field(default_factory=ConfigurationComparison)
 
     @property

@@ -25,6 +25,7 @@ from deployments.findings.transitions import close_finding, open_finding, reopen
 from deployments.live_state.deployed_versions import get_deployed_state
 from deployments.models import Deployment, Target
 from deployments.observation.cache import NamespaceObservation
+from deployments.observation.model_references import ObservedModel
 from models_registry.models import Finding
 from releases.models import ChangeRequest, ReleaseItem
 
@@ -38,13 +39,14 @@ def sync_findings(
     target: Target,
     observation: NamespaceObservation,
     pending: ProblemGracePeriodTracker,
+    models: Sequence[ObservedModel] = (),
 ) -> None:
     """Update the environment's findings to match an observation.
 
     Differences are expected during a deployment, so only images that none explains are reported then.
     """
     now = timezone.now()
-    context = build_detection_context(environment, target, observation)
+    context = replace(build_detection_context(environment, target, observation), models=models)
     if Deployment.objects.unfinished().filter(environment=environment).exists():
         for kind, problem in pending.get_due(_detect_undeployed_images(context), now):
             _open(context, kind, problem)

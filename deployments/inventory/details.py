@@ -34,6 +34,7 @@ SELECT (
             JOIN releases_releaseitem i ON i.release_id = cr.release_id
             JOIN catalog_artifactversion other ON other.id = i.artifact_version_id
             WHERE cr.number = d.change_request_id AND other.artifact_id + 0 = v.artifact_id
+                AND v.artifact_id <> ALL(cr.not_applied)
         ) AS digest
         FROM deployments_deployment d
         WHERE d.environment_id = own.environment_id AND d.state = 'succeeded' AND d.id <= own.id

@@ -17,6 +17,7 @@ from common.db.raw_sql import fetch_rows
 from deployments.live_state.deployed_versions import (
     LEFT_UNKNOWN_STATE_SQL,
     UnknownDeploymentState,
+    build_skipped_sql,
 )
 from deployments.models import UNFINISHED, DeploymentState
 from deployments.models.inventory import Observation
@@ -37,12 +38,7 @@ CROSS JOIN LATERAL (
     JOIN catalog_artifact a ON a.id = v.artifact_id
     WHERE bad.environment_id = env.environment_id AND bad.replaced_by IS NULL
         AND (bad.state NOT IN ('failed', 'errored') OR {LEFT_UNKNOWN_STATE_SQL})
-        -- Not an artifact that the target had no binding for.
-        AND (a.kind = 'image' OR coalesce((
-            SELECT bool_or(s.record -> 'artifacts' ? a.name OR s.record -> 'uncompared' ? a.name)
-            FROM deployments_deploymentstep s
-            WHERE s.deployment_id = bad.id AND s.verb = 'verify'
-        ), true))
+        AND NOT {build_skipped_sql("bad")}
     OFFSET 0
 ) AS item (name, id, version, digest, deployment)
 ORDER BY environment_id, name, deployment DESC

@@ -9,17 +9,16 @@ from deployments.audit_events import DeploymentEvent
 from deployments.executors.kubernetes.target_fields import SIDECARS_FIELD
 from deployments.executors.live_workloads import can_bind
 from deployments.executors.registry import get_executor
-from deployments.models import Deployment, StepState, Target, WorkloadBinding
-from deployments.models.deployment import load_steps
+from deployments.models import Deployment, DeploymentStep, StepState, Target, WorkloadBinding
 
 
-def store_observed_bindings(deployment: Deployment) -> None:
+def store_observed_bindings(deployment: Deployment, steps: Sequence[DeploymentStep]) -> None:
     """Apply what the verify step has recorded. The target cannot change while it is deployed to.
 
     Only an import changes the target's revision. Other deployments bind what a watched target's own tool
     has applied, which must not invalidate the approvals of queued requests.
     """
-    done = (step.record for step in load_steps(deployment.pk) if step.state == StepState.DONE)
+    done = (step.record for step in steps if step.state == StepState.DONE)
     observed = next((facts for facts in done if "bind" in facts), None)
     if observed is None:
         return

@@ -5,18 +5,18 @@ Actions call these inside their own transaction, on a deployment from
 """
 
 from datetime import timedelta
-from typing import Any
 
 from django.db.models import Q, QuerySet
 from django.utils import timezone
 
 from audit.recording.record import record
-from catalog.models import get_system_user
+from catalog.models import ArtifactVersion, get_system_user
 from catalog.workers.enqueue import RECHECK_PROJECT_TASK, enqueue_task
-from common.db.compiled_query import compiled_query, compiled_values
+from common.db.compiled_query import compiled_query
 from common.db.raw_sql import fetch_rows
 from common.long_polls.channels import get_request_channel, publish_on_commit
 from deployments.audit_events import DeploymentEvent
+from deployments.delivery.plan import Delivery, get_configured_names
 from deployments.executors.work import sanitize_message
 from deployments.findings.kinds.gate_regression import KIND as GATE_REGRESSION
 from deployments.findings.kinds.retired_model import KIND as RETIRED_MODEL
@@ -25,7 +25,10 @@ from deployments.findings.transitions import close_finding
 from deployments.lifecycle.observed_bindings import store_observed_bindings
 from deployments.lifecycle.queue import enqueue_auto_rollback, enqueue_next_deployment
 from deployments.lifecycle.setup_protection import protect_after_setup
-from deployments.live_state.deployed_versions import find_not_applied, get_effective_deployments
+from deployments.live_state.deployed_versions import (
+    get_deployed_state,
+    get_effective_deployments,
+)
 from deployments.models import (
     OPEN_STEPS,
     Deployment,
@@ -35,6 +38,7 @@ from deployments.models import (
     StepType,
     WorkloadBinding,
 )
+from deployments.models.deployment import load_steps
 from models_registry.models import Finding
 from models_registry.sync.aliases import queue_alias_updates
 from releases.changes.auto_promotion import queue_auto_promotion
@@ -42,6 +46,7 @@ from releases.changes.reevaluation import (
     mark_dependents_for_evaluation,
     mark_environment_for_evaluation,
 )
+from releases.models import ChangeRequest
 from releases.policy.baselines.effective import get_evaluated_policy
 from releases.states import ChangeRequestState
 from releases.workflow import transitions
@@ -67,18 +72,20 @@ def mark_succeeded(deployment: Deployment, *, summary: str) -> None:
     if change_request.state == ChangeRequestState.DEPLOYING:
         transitions.mark_verifying(change_request, by=system_user)
     _close(deployment, DeploymentState.SUCCEEDED)
-    store_observed_bindings(deployment)
-    _mark_replaced(deployment)
+    steps = load_steps(deployment.pk)
+    delivery = Delivery.from_steps(steps)
+    store_observed_bindings(deployment, steps)
+    _mark_replaced(deployment, delivery)
+    if any(step.record.get("skipped") for step in steps):
+        summary += _record_not_applied(change_request)
     _settle_findings(deployment)
     record(DeploymentEvent.SUCCEEDED, subject=deployment, by=system_user)
-    transitions.mark_deployed(
-        change_request,
-        by=system_user,
-        what=sanitize_message(summary),
-        find_not_applied=find_not_applied,
-    )
+    transitions.mark_deployed(change_request, by=system_user, what=sanitize_message(summary))
     queue_alias_updates(
-        deployment.environment, change_request.release_id, change_request=change_request.number
+        deployment.environment,
+        change_request.release_id,
+        change_request=change_request.number,
+        excluded=delivery.contradicted,
     )
     protect_after_setup(change_request.project_id)
     if not change_request.imported:
@@ -88,10 +95,23 @@ def mark_succeeded(deployment: Deployment, *, summary: str) -> None:
     enqueue_next_deployment(deployment.environment_id)
 
 
-def _mark_replaced(deployment: Deployment) -> None:
+def _record_not_applied(change_request: ChangeRequest) -> str:
+    """Store the items that the deployment left out, and return the end of its summary."""
+    runs = get_deployed_state(change_request.environment_id).not_applied
+    versions = ArtifactVersion.objects.filter(pk__in=[run.version_id for run in runs])
+    change_request.not_applied = sorted(versions.values_list("artifact", flat=True))
+    change_request.save(update_fields=["not_applied"])
+    names = ", ".join(f"{run.display_name} {run.version}" for run in runs)
+    return f". Not applied: {names}" if names else ""
+
+
+def _mark_replaced(deployment: Deployment, delivery: Delivery) -> None:
     """Mark earlier deployments that are fully replaced. Locked rows are marked next time."""
     environment_id = deployment.environment_id
-    bound = {name for (name,) in _load_bound_artifacts(environment_id)}
+    bindings = _load_bindings(environment_id)
+    bound = {binding.artifact_name for binding in bindings}
+    if bindings:
+        bound |= {*get_configured_names(bindings[0].target), *delivery.locations}
     offset = MAX_DEPLOYMENTS_TO_KEEP_UNBOUND_ARTIFACT - 1
     [(since,)] = fetch_rows(_EARLIER_SUCCESS_SQL, [environment_id, offset]) or [(0,)]
     in_effect = get_effective_deployments(environment_id, bound=bound, since=since)
@@ -116,10 +136,9 @@ def _load_earlier_findings(environment_id: int) -> QuerySet[Finding]:
     return Finding.objects.unsettled().filter(environment=environment_id, kind__in=kinds)
 
 
-@compiled_values
-def _load_bound_artifacts(environment_id: int) -> QuerySet[WorkloadBinding, Any]:
-    bindings = WorkloadBinding.objects.filter(target__environment=environment_id)
-    return bindings.values_list("artifact__name").order_by()
+@compiled_query("artifact", "target")
+def _load_bindings(environment_id: int) -> QuerySet[WorkloadBinding]:
+    return WorkloadBinding.objects.filter(target__environment=environment_id).order_by()
 
 
 @compiled_query()

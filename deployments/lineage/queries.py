@@ -66,7 +66,9 @@ def get_version_lineage(version: ArtifactVersion, *, limits: GraphLimits) -> Gra
         LineageData(
             versions=version_info,
             releases=release_infos,
-            deployments=_build_deployment_infos(deployments, releases, serving, limits, remarks),
+            deployments=_build_deployment_infos(
+                deployments, releases, serving, limits, remarks, version.artifact_id
+            ),
             dataset_urls=_get_dataset_urls([*version_info, *release_infos]),
             remarks=remarks,
         )
@@ -113,9 +115,9 @@ def get_environment_lineage(environment: Environment, *, limits: GraphLimits) ->
     """Return the lineage of everything deployed to an environment. Runs ten queries."""
     state = get_deployed_state(environment.pk)
     remarks: list[str] = []
-    deployed = state.runs[: limits.versions]
-    if len(deployed) < len(state.runs):
-        remarks.append(f"Showing {len(deployed)} of {len(state.runs)} deployed artifacts.")
+    deployed = state.applied[: limits.versions]
+    if len(deployed) < len(state.applied):
+        remarks.append(f"Showing {len(deployed)} of {len(state.applied)} deployed artifacts.")
     ids = {version.version_id for version in deployed}
     serving = {version.number for version in deployed}
     versions = list(ArtifactVersion.objects.filter(pk__in=ids).select_related("artifact__project"))
@@ -124,7 +126,7 @@ def get_environment_lineage(environment: Environment, *, limits: GraphLimits) ->
     version_info = _build_version_infos(sorted(versions, key=_model_first), ids, limits, remarks)
     release_infos = _build_release_infos(releases, limits, remarks)
     deployments = Deployment.objects.filter(environment=environment, change_request__in=serving)
-    if not state.runs:
+    if not state.applied:
         remarks.append(f"Nothing has been deployed to {environment.name} yet.")
     return build_graph(
         LineageData(
@@ -192,6 +194,7 @@ def _build_deployment_infos(
     serving: set[int],
     limits: GraphLimits,
     remarks: list[str],
+    artifact_id: int | None = None,
 ) -> list[DeploymentInfo]:
     """Return one deployment per release and environment: the latest successful one, or else the latest."""
     succeeded = Case(
@@ -211,12 +214,16 @@ def _build_deployment_infos(
     rows.sort(key=lambda row: (row.environment.position, -row.pk))
     if len(rows) > limits.deployments:
         remarks.append(f"Showing {limits.deployments} of {len(rows)} deployments.")
-    return [_build_deployment_info(row, serving) for row in rows[: limits.deployments]]
+    return [_build_deployment_info(row, serving, artifact_id) for row in rows[: limits.deployments]]
 
 
-def _build_deployment_info(row: Deployment, serving: set[int]) -> DeploymentInfo:
+def _build_deployment_info(
+    row: Deployment, serving: set[int], artifact_id: int | None
+) -> DeploymentInfo:
     state = str(row.state)
-    if row.state == DeploymentState.SUCCEEDED:
+    if artifact_id in row.change_request.not_applied:
+        state = "not_applied"
+    elif row.state == DeploymentState.SUCCEEDED:
         state = "serving" if row.change_request_id in serving else "replaced"
     return DeploymentInfo(
         pk=row.pk,

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Final, NamedTuple
 
-from catalog.models import ArtifactKind, Environment
+from catalog.models import Artifact, ArtifactKind, Environment
 from catalog.models.quarantine import build_quarantines_sql
 from common.db.raw_sql import fetch_rows
 from deployments.live_state.verification import MODEL_VERIFICATION_SQL, DigestVerificationStatus
@@ -27,6 +27,21 @@ LEFT_UNKNOWN_STATE_SQL: Final = """(bad.state IN ('failed', 'errored') AND EXIST
 ))"""
 """An SQL condition: the deployment aliased as ``bad`` left the environment in an unknown state."""
 
+
+def build_skipped_sql(deployment: str) -> str:
+    """Return the condition that a deployment does not apply the artifact aliased as ``a``.
+
+    Before version 0.6.0, a Kubernetes target listed only what it did apply.
+    """
+    return f"""(
+        SELECT bool_or(s.record -> 'skipped' ? a.name) IS TRUE OR (
+            a.kind <> 'image' AND bool_or(s.verb = 'verify' AND s.record ? 'artifacts') IS TRUE
+            AND bool_or(s.record -> 'artifacts' ? a.name OR s.record -> 'uncompared' ? a.name) IS NOT TRUE
+        )
+        FROM deployments_deploymentstep s WHERE s.deployment_id = {deployment}.id
+    )"""  # noqa: S608 -- callers pass an alias
+
+
 _EFFECTIVE_ITEMS_SQL: Final = f"""
 SELECT d.id, d.environment_id, d.finished_at, d.change_request_id, r.version, r.id, r.content_digest,
     EXISTS (
@@ -38,22 +53,12 @@ SELECT d.id, d.environment_id, d.finished_at, d.change_request_id, r.version, r.
         WHERE s.deployment_id = d.id AND s.verb = 'verify' AND s.state = 'done'
           AND s.record -> 'artifacts' ? a.name
     ),
-    a.kind <> 'image' AND EXISTS (
-        SELECT FROM deployments_deploymentstep s
-        WHERE s.deployment_id = d.id AND s.verb = 'verify' AND s.record ? 'artifacts'
-    ) AND NOT EXISTS (
-        SELECT FROM deployments_deploymentstep s
-        WHERE s.deployment_id = d.id AND s.verb = 'verify'
-          AND (s.record -> 'artifacts' ? a.name OR s.record -> 'uncompared' ? a.name)
-    ) OR EXISTS (
-        SELECT FROM deployments_deploymentstep s
-        WHERE s.deployment_id = d.id AND s.verb = 'verify' AND s.record -> 'skipped' ? a.name
-    ),
+    {build_skipped_sql("d")},
     a.name, a.kind, v.version, v.id, v.digest, d.state = 'succeeded',
     ARRAY({build_quarantines_sql("v.digest, r.content_digest", "r.project_id")}),
     EXISTS (
         SELECT FROM deployments_deploymentstep s
-        WHERE s.deployment_id = d.id AND s.verb = 'verify' AND s.record -> 'uncompared' ? a.name
+        WHERE s.deployment_id = d.id AND s.record -> 'uncompared' ? a.name
     ),
     {MODEL_VERIFICATION_SQL}, v.uri, ARRAY(SELECT jsonb_object_keys(v.platform_digests)), a.registry_name,
     cr.report_only
@@ -110,7 +115,7 @@ class _Item(NamedTuple):
     was_compared: bool
     """Whether this artifact's workload was compared. Older steps do not record their artifacts."""
     was_skipped: bool
-    """Whether the artifact was skipped because the target had no binding for it."""
+    """Whether the target did not apply the artifact."""
     artifact: str | None
     kind: str
     version: str
@@ -121,7 +126,7 @@ class _Item(NamedTuple):
     barred: list[str]
     """The version's digest and the release's digest, if they are quarantined."""
     was_uncompared: bool
-    """Whether another tool applied the artifact, and the watched namespace had nothing to compare it with."""
+    """Whether the artifact arrived, even if no workload could be compared with it."""
     if_compared: str
     """The ``DigestVerificationStatus`` that a comparison of its workload amounts to."""
     uri: str
@@ -131,17 +136,14 @@ class _Item(NamedTuple):
 
     @property
     def was_applied(self) -> bool:
-        is_applied_image = self.kind == ArtifactKind.IMAGE and not self.was_skipped
-        return is_applied_image or self.was_compared or self.was_uncompared
+        """Without workloads to compare, a reported success covers the whole release."""
+        is_listed = self.kind == ArtifactKind.IMAGE or self.was_compared or self.was_uncompared
+        return not self.was_skipped and (is_listed or not self.was_verified)
 
     @property
     def is_certain(self) -> bool:
-        """Whether the artifact is known to have been deployed.
-
-        Manual and webhook targets have no workloads to compare, so a reported success covers the
-        whole release.
-        """
-        return self.succeeded and (self.was_applied or not self.was_verified)
+        """Whether the artifact is known to have been deployed."""
+        return self.succeeded and self.was_applied
 
     @property
     def is_unknown(self) -> bool:
@@ -216,6 +218,9 @@ class DeployedState:
     verified: bool = False
     """Whether the running pods' digests were compared at deployment time."""
     runs: tuple[DeployedVersion, ...] = ()
+    """One for each artifact: its last applied version, or else the one in ``not_applied``."""
+    not_applied: tuple[DeployedVersion, ...] = ()
+    """The items of the latest release that the target did not apply, and that were not deployed before."""
     doubts: tuple[UnknownDeploymentState, ...] = ()
     """Newest first. Covers only artifacts that have not been deployed successfully since."""
     barred: frozenset[str] = frozenset()
@@ -223,7 +228,7 @@ class DeployedState:
 
     @property
     def by_artifact(self) -> dict[str, DeployedVersion]:
-        return {version.artifact: version for version in self.runs}
+        return {version.artifact: version for version in self.applied}
 
     @property
     def report_only(self) -> bool:
@@ -238,16 +243,14 @@ class DeployedState:
         ]
 
     @property
-    def not_applied(self) -> list[DeployedVersion]:
-        """The artifacts of the latest release that the target had no binding for."""
-        return [
-            run for run in self.runs if run.verification == DigestVerificationStatus.NOT_APPLIED
-        ]
+    def items(self) -> list[DeployedVersion]:
+        """The applied versions, then those that were not."""
+        return [*self.applied, *self.not_applied]
 
     @property
     def all_compared(self) -> bool:
         """Whether every approved artifact was deployed and compared by digest."""
-        return {run.verification for run in self.runs} == {DigestVerificationStatus.COMPARED}
+        return {run.verification for run in self.items} == {DigestVerificationStatus.COMPARED}
 
 
 EMPTY_DEPLOYED_STATE: Final = DeployedState()
@@ -271,10 +274,8 @@ def get_deployed_state(environment_id: int, *, before: int | None = None) -> Dep
 
 
 def find_not_applied(request: ChangeRequest) -> set[str]:
-    """Return the artifacts of a deployed request that its target had no binding for."""
-    deployment_id = request.deployments.values_list("pk", flat=True).first() or 0
-    state = get_deployed_state(request.environment_id, before=deployment_id + 1)
-    return {run.artifact for run in state.not_applied}
+    """Return the names of the artifacts of a deployed request that its target did not apply."""
+    return set(Artifact.objects.filter(pk__in=request.not_applied).values_list("name", flat=True))
 
 
 def get_latest_releases(environments: Iterable[int]) -> dict[int, tuple[str, int]]:
@@ -298,7 +299,10 @@ def get_effective_deployments(
     artifacts = {
         item.artifact
         for item in items
-        if not bound or item.artifact in bound or item.deployment >= since
+        if not bound
+        or item.artifact in bound
+        or item.registry_name in bound
+        or item.deployment >= since
     }
     # A retained deployment would expose old versions of its other artifacts, so retain their latest
     # too.
@@ -311,9 +315,7 @@ def get_effective_deployments(
 def _determining_items(items: Sequence[_Item]) -> Iterator[_Item]:
     """Yield, per artifact, the last item that applied it and the last that changed its certainty."""
     oldest_first = items[::-1]
-    yield from {
-        item.artifact: item for item in oldest_first if item.succeeded and item.was_applied
-    }.values()
+    yield from {item.artifact: item for item in oldest_first if item.is_certain}.values()
     yield from {
         item.artifact: item for item in oldest_first if item.is_certain or item.is_unknown
     }.values()
@@ -339,9 +341,12 @@ def _build_state(items: Sequence[_Item]) -> DeployedState:
     if not succeeded:
         return DeployedState(doubts=unknown_states)
     newest = succeeded[0]
-    runs = tuple(
-        sorted(_latest_versions(succeeded, unknown_states), key=lambda version: version.artifact)
-    )
+    applied = [item for item in succeeded if not item.was_skipped]
+    latest = {run.artifact: run for run in _latest_versions(applied, newest, unknown_states)}
+    deployed = {run.version_id for run in latest.values()}
+    skipped = [item for item in succeeded if item.was_skipped and item.version_id not in deployed]
+    not_applied = {run.artifact: run for run in _latest_versions(skipped, newest, unknown_states)}
+    runs = tuple(run for _, run in sorted((not_applied | latest).items()))
     digests = {newest.content_digest, *(version.digest for version in runs)}
     return DeployedState(
         release=newest.release,
@@ -351,6 +356,7 @@ def _build_state(items: Sequence[_Item]) -> DeployedState:
         since=newest.finished_at,
         verified=newest.was_verified and not unknown_states,
         runs=runs,
+        not_applied=tuple(not_applied.values()),
         doubts=unknown_states,
         barred=frozenset(digests & _quarantined_digests(succeeded)),
     )
@@ -379,12 +385,12 @@ def _find_unknown_states(items: Sequence[_Item]) -> tuple[UnknownDeploymentState
 
 
 def _latest_versions(
-    items: Sequence[_Item], unknown_states: Sequence[UnknownDeploymentState]
+    items: Sequence[_Item], newest: _Item, unknown_states: Sequence[UnknownDeploymentState]
 ) -> Iterator[DeployedVersion]:
     seen: set[str] = set()
     unknown_artifacts = {artifact for unknown in unknown_states for artifact in unknown.artifacts}
     for item in items:
-        was_skipped = item.deployment != items[0].deployment and not item.was_applied
+        was_skipped = item.deployment != newest.deployment and not item.was_applied
         if item.artifact is None or item.artifact in seen or was_skipped:
             continue
         seen.add(item.artifact)

@@ -11,7 +11,7 @@ class DigestVerificationStatus(TextChoices):
     COMPARED = "compared", "Compared by digest"
     PINNED = "address_pinned", "Pinned to a commit"
     UNVERIFIED_DIGEST = "digest_unverified", "Digest not verified"
-    NOT_COMPARED = "not_compared", "Not compared"
+    NOT_COMPARED = "not_compared", "Not verified"
     NOT_APPLIED = "not_applied", "Not applied"
     DRIFTED = "drifted", "Not running as approved"
 
@@ -37,7 +37,7 @@ _REASONS: Final = {
         "This version was deployed, but was later observed replaced or not running. See the findings."
     ),
     DigestVerificationStatus.NOT_APPLIED: (
-        "The target had no binding for this artifact, so it was not deployed."
+        "The deployment target did not apply this version, so it was not deployed."
     ),
 }
 
@@ -45,9 +45,9 @@ _REASONS: Final = {
 # only if the files were read at deployment time or the address cannot change. hf://owner/model:revision
 # accepts a branch, tag or commit (kserve_storage.py in kserve/kserve), and only a commit is immutable.
 MODEL_VERIFICATION_SQL: Final = f"""CASE
-    WHEN a.kind = 'prompt' AND EXISTS (
+    WHEN a.kind = 'prompt' AND NOT EXISTS (
         SELECT FROM models_registry_modelversion m
-        WHERE m.artifact_version_id = v.id AND m.mismatch <> ''
+        WHERE m.artifact_version_id = v.id AND m.mismatch = ''
     ) THEN '{DigestVerificationStatus.UNVERIFIED_DIGEST.value}'
     WHEN a.kind <> 'model' OR v.uri ~ ('^oci.+@' || v.digest || '$')
         THEN '{DigestVerificationStatus.COMPARED.value}'

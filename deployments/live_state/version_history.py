@@ -17,6 +17,14 @@ from releases.contents.deployed_versions import DeployedTimeSpan, DeployedVersio
 MAX_UNKNOWN_OUTCOMES: Final = 5
 """The limit per artifact on deployments with an unknown outcome since the last success, newest first."""
 
+_WAS_APPLIED_SQL: Final = """(v.artifact_id <> ALL(cr.not_applied)
+    OR (SELECT kind FROM catalog_artifact WHERE id = v.artifact_id) NOT IN ('model', 'prompt'))"""
+"""A model or prompt counts only once it is applied, because a binding can make the next request apply it.
+
+A file that the target never applies is still compared with the last approved one. Otherwise each release
+would count as its first, with every author of its history.
+"""
+
 # The subqueries keep PostgreSQL from joining every deployment of the environment before it sorts them.
 _NEWEST_WITH_ARTIFACT_SQL: Final = """
     SELECT d.id, d.finished_at, d.state, d.change_request_id AS number, item.*
@@ -32,16 +40,17 @@ _NEWEST_WITH_ARTIFACT_SQL: Final = """
         JOIN releases_release r ON r.id = cr.release_id
         JOIN releases_releaseitem i ON i.release_id = r.id
         JOIN catalog_artifactversion v ON v.id = i.artifact_version_id
-        WHERE cr.number = d.change_request_id AND v.artifact_id = wanted_artifact.id
+        WHERE cr.number = d.change_request_id AND v.artifact_id = wanted_artifact.id AND {applied}
         OFFSET 0
     ) item
     ORDER BY d.id DESC LIMIT {limit}
 """
 _LAST_SUCCESS_SQL: Final = _NEWEST_WITH_ARTIFACT_SQL.format(
-    condition="bad.state = 'succeeded'", limit=1
+    condition="bad.state = 'succeeded'", applied=_WAS_APPLIED_SQL, limit=1
 )
 _UNKNOWN_SINCE_SQL: Final = _NEWEST_WITH_ARTIFACT_SQL.format(
     condition=f"{LEFT_UNKNOWN_STATE_SQL} AND bad.id > coalesce((SELECT id FROM arrived), 0)",  # noqa: S608 -- constants
+    applied=_WAS_APPLIED_SQL,
     limit=MAX_UNKNOWN_OUTCOMES,
 )
 
@@ -76,7 +85,7 @@ put AS (
     JOIN releases_releaseitem i ON i.release_id = cr.release_id
     JOIN catalog_artifactversion v ON v.id = i.artifact_version_id
     WHERE bad.environment_id = ANY(%(environments)s::bigint[]) AND bad.id >= (SELECT id FROM first)
-        AND v.artifact_id IN (SELECT artifact_id FROM wanted)
+        AND v.artifact_id IN (SELECT artifact_id FROM wanted) AND {_WAS_APPLIED_SQL}
         AND (bad.state = 'succeeded' OR {LEFT_UNKNOWN_STATE_SQL})
 ),
 followed AS (
@@ -137,7 +146,7 @@ def rollouts_in(environments: Collection[int], version: ArtifactVersion) -> dict
         environment__in=list(environments),
         change_request__release__items__artifact_version__artifact=version.artifact_id,
         change_request__release__items__artifact_version__digest=version.digest,
-    )
+    ).exclude(change_request__not_applied__contains=[version.artifact_id])
     return dict(deployments.order_by().values_list("environment").annotate(Min("started_at")))
 
 

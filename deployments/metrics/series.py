@@ -50,14 +50,14 @@ class MetricSeries:
 
 def get_deployed_periods(environment: Environment, artifact: str) -> list[DeployedPeriod]:
     """Return the periods in which the artifact's versions were deployed, oldest first. Runs one query."""
+    artifacts = Artifact.objects.filter(project=environment.project_id).named(artifact)
     rows = (
         Deployment.objects.filter(
             environment=environment,
             state=DeploymentState.SUCCEEDED,
-            change_request__release__items__artifact_version__artifact__in=Artifact.objects.filter(
-                project=environment.project_id
-            ).named(artifact),
+            change_request__release__items__artifact_version__artifact__in=artifacts,
         )
+        .exclude(change_request__not_applied__overlap=artifacts.values("pk"))
         .order_by("-finished_at")
         .values_list(
             "finished_at",

@@ -16,6 +16,7 @@ from deployments.models.inventory import (
     InventoryEntry,
     RunningReport,
 )
+from deployments.models.model_binding import ModelBinding, ReferenceForm
 from deployments.models.observation import Snapshot, Watcher
 from deployments.models.target import Cluster, ReviewedOverlap, Target, WorkloadBinding
 from deployments.models.target_test import ConnectionTestResult, TargetTest
@@ -36,6 +37,8 @@ __all__ = [
     "EnvironmentVulnerability",
     "FindingDiff",
     "InventoryEntry",
+    "ModelBinding",
+    "ReferenceForm",
     "ReviewedOverlap",
     "RunningReport",
     "Snapshot",

@@ -9,6 +9,7 @@ from django.db import models
 from catalog.models import Artifact, Environment
 from common.db.compiled_query import compiled_query
 from common.http.url_fields import URLField
+from deployments.models.model_binding import ModelBinding
 
 DNS_LABEL = RegexValidator(
     r"^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\Z",
@@ -89,6 +90,10 @@ class Target(models.Model):
     """When the last recorded reading of a polled target began."""
     repository_history = models.JSONField(null=True, blank=True)
     """A GitOps target's repository and files. See ``gitops.identity`` and ``gitops.file_usage``."""
+    model_bindings = models.JSONField(
+        default=list, db_default=models.Value([], models.JSONField()), blank=True
+    )
+    """Not ``WorkloadBinding`` rows, because version 0.5.0 would write their artifacts as images."""
 
     class Meta:
         constraints = [
@@ -100,6 +105,16 @@ class Target(models.Model):
 
     def __str__(self) -> str:
         return f"{self.environment} by {self.executor}"
+
+    def get_model_bindings(self) -> list[ModelBinding]:
+        return [ModelBinding(**fields) for fields in self.model_bindings]
+
+    def get_all_bindings(self) -> "list[WorkloadBinding | ModelBinding]":
+        return [*self.bindings.all(), *self.get_model_bindings()]
+
+    def get_bound_workloads(self) -> set[tuple[str, str]]:
+        """Return the kind and name of each workload that has a binding."""
+        return {(binding.workload_kind, binding.workload) for binding in self.get_all_bindings()}
 
     @property
     def audit_stream(self) -> str:
@@ -188,6 +203,10 @@ class WorkloadBinding(models.Model):
 
     def __str__(self) -> str:
         return f"{self.artifact} → {self.place}"
+
+    @property
+    def artifact_name(self) -> str:
+        return self.artifact.name
 
     @property
     def place(self) -> str:

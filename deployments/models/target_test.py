@@ -45,6 +45,11 @@ class TargetTest(models.Model):
     checks = models.JSONField(default=list, db_default=models.Value([], models.JSONField()))
     """``[{"name", "outcome", "sentence"}]``: the result of probing each post-deploy check once."""
 
+    model_references = models.JSONField(
+        default=list, db_default=models.Value([], models.JSONField())
+    )
+    """The models and prompts that could be bound; see ``deployments.targets.model_offers``."""
+
     inventory = models.JSONField(null=True, blank=True)
     """What an import would register; see ``deployments.live_state.importing.inventory``."""
 

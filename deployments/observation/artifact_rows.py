@@ -4,6 +4,7 @@ from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 
 from catalog.models import ArtifactKind
+from deployments.delivery.references import SCHEMES
 from deployments.live_state.deployed_versions import DeployedState, DeployedVersion
 from deployments.observation.display import LiveState, compare_with_approved
 from deployments.observation.objects import ObservedImage
@@ -44,7 +45,9 @@ def build_artifact_rows(
             yield ArtifactRow(version, match.image, "drifted" if is_drifted else status)
         if not matches:
             # A check at deployment says nothing about a workload that is not observed now.
-            has_workload = version.kind in {ArtifactKind.IMAGE, ArtifactKind.MODEL}
+            has_workload = version.kind == ArtifactKind.IMAGE or (
+                version.kind in SCHEMES and version.verified
+            )
             status = "not_seen" if live_state and has_workload else version.verification.value
             yield ArtifactRow(version, None, "drifted" if is_drifted else status)
     for match in observed:

@@ -8,7 +8,7 @@ from typing import Final
 from django.db.models import OuterRef, Subquery
 from django.utils import timezone
 
-from catalog.models import Environment
+from catalog.models import ArtifactKind, Environment
 from deployments.clients.autoscaling import AUTOSCALER_KIND
 from deployments.clients.cluster import WorkloadKind
 from deployments.clients.watching import CONFIG_MAP_KIND
@@ -133,8 +133,10 @@ class ImageComparison:
             return "not_approved"
         if self.running.report_only:
             return "report_only"
-        # A container runtime reports real digests; a model has no container.
-        is_proven = self.image.container or self.running.verification.is_verified
+        # A container runtime reports real digests; a model server does not.
+        is_proven = (
+            self.image.container and self.running.kind == ArtifactKind.IMAGE
+        ) or self.running.verification.is_verified
         return "as_approved" if is_proven else "digest_unverified"
 
 

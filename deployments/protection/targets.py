@@ -15,7 +15,7 @@ from catalog.protection.rules import (
 )
 from deployments.executors.kubernetes.workloads import WORKLOADS
 from deployments.executors.registry import get_executor
-from deployments.models import Target, WorkloadBinding
+from deployments.models import ModelBinding, Target, WorkloadBinding
 from deployments.protection.files import blocks_deployments
 from releases.protection.rules import find_rules
 
@@ -41,13 +41,15 @@ def describe_target(target: Target | None) -> dict[str, Any]:
     }
 
 
-def describe_binding(binding: WorkloadBinding) -> dict[str, Any]:
+def describe_binding(binding: WorkloadBinding | ModelBinding) -> dict[str, Any]:
     """Return the binding's settings for a diff."""
     kind = WORKLOADS.get(binding.workload_kind)
     names = ["workload_kind", "workload", "replicas", "adopt", *(kind.columns if kind else ())]
+    if isinstance(binding, ModelBinding):
+        names = list(binding.SETTINGS)
     values = {name: getattr(binding, name) for name in names}
     settings = {name: value for name, value in values.items() if value not in ("", [], {})}
-    return {"binding": {"artifact": binding.artifact.name, **settings}}
+    return {"binding": {"artifact": binding.artifact_name, **settings}}
 
 
 def review_target_change(
@@ -82,7 +84,7 @@ def review_target_change(
     escaped = [
         rule
         for neighbor in (_sharing_namespace(target) if extends_reach else [])
-        if _workloads(neighbor) & _workloads(target)
+        if neighbor.get_bound_workloads() & target.get_bound_workloads()
         for rule in authorize_rule_scope_change(
             find_rules(neighbor.environment), find_rules(environment), by=by
         )
@@ -108,7 +110,3 @@ def _sharing_namespace(target: Target) -> list[Target]:
         environment__project=target.environment.project_id,
     )
     return list(others.exclude(pk=target.pk).select_related("environment__project").order_by("pk"))
-
-
-def _workloads(target: Target) -> set[tuple[str, str]]:
-    return set(target.bindings.values_list("workload_kind", "workload"))

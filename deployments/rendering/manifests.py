@@ -40,6 +40,8 @@ class Rendering:
         test_images: the images that only the chart's ``helm test`` hooks use.
         new_test_images: those that the installed chart's tests do not use.
         has_generated_fields: whether ``after`` has constant text in place of random values.
+        bound_values: by artifact name, the reference that a Helm value is set to, and a function that
+            renders ``after`` with another one.
         warnings: what the approver needs to know about the limits of this rendering.
     """
 
@@ -55,6 +57,9 @@ class Rendering:
     new_test_images: Sequence[str] = ()
     has_generated_fields: bool = False
     warnings: Sequence[str] = ()
+    bound_values: Mapping[str, tuple[str, Callable[[str], Sequence[Manifest]]]] = field(
+        default_factory=dict
+    )
 
 
 def parse_manifests(text: str | bytes) -> list[Manifest]:

@@ -4,8 +4,7 @@ One short transaction claims the dry run and another stores the result. None is 
 external call. If the worker dies, the dry run becomes due again.
 """
 
-from collections.abc import Callable
-from dataclasses import replace
+from dataclasses import dataclass, replace
 
 import structlog
 from django.core.cache import cache
@@ -13,6 +12,7 @@ from django.core.cache import cache
 from catalog.workers.external_calls import postpone_task
 from deployments.actions.claim_dry_run import claim_dry_run
 from deployments.actions.record_dry_run import RenderedChanges, record_dry_run
+from deployments.delivery.plan import Delivery
 from deployments.executors.port import PermanentError, TransientError
 from deployments.models import Target
 from deployments.protection.repositories import require_reviewed_repository
@@ -30,9 +30,17 @@ UNAVAILABLE_CACHE_SECONDS = 30
 log = structlog.get_logger(__name__)
 
 
+@dataclass
+class _Findings:
+    """What a dry run has learned. It is kept also if the target then rejects the change."""
+
+    changes: RenderedChanges | None = None
+    delivery: Delivery | None = None
+
+
 def dry_run(number: int) -> None:
     """Run the change request's dry run if it is due."""
-    rendered: list[RenderedChanges] = []
+    found = _Findings()
     with lock_rendering(number) as is_locked:
         if not is_locked:
             postpone_task(DRY_RUN_TASK, number)
@@ -40,9 +48,14 @@ def dry_run(number: int) -> None:
         change_request = claim_dry_run(number)
         if change_request is None:
             return
-        result, message = _query_target(change_request, rendered.append)
-    changes = next(iter(rendered), None)
-    record_dry_run(change_request, result=result, sentence=message, changes=changes)
+        result, message = _query_target(change_request, found)
+    record_dry_run(
+        change_request,
+        result=result,
+        sentence=message,
+        changes=found.changes,
+        delivery=found.delivery,
+    )
 
 
 def record_example_diff(change_request: ChangeRequest, rendering: Rendering) -> None:
@@ -62,9 +75,7 @@ def _load_target(change_request: ChangeRequest) -> Target:
     )
 
 
-def _query_target(
-    change_request: ChangeRequest, keep_changes: Callable[[RenderedChanges], None]
-) -> tuple[DryRunResult, str]:
+def _query_target(change_request: ChangeRequest, found: _Findings) -> tuple[DryRunResult, str]:
     cache_key = f"silent-target:{change_request.environment_id}"
     cached_error = cache.get(cache_key)
     if cached_error:
@@ -73,7 +84,7 @@ def _query_target(
         result, message = check_images_before_approval(change_request)
         if result != DryRunResult.ACCEPTED:
             return result, message
-        summary = _check_change(change_request, keep_changes)
+        summary = _check_change(change_request, found)
         return result, f"{message} {summary}".strip()
     except (PermanentError, RenderError) as rejected:
         return DryRunResult.REFUSED, rejected.sentence
@@ -85,17 +96,18 @@ def _query_target(
         return DryRunResult.NO_ANSWER, f"An internal error occurred ({type(error).__name__})."
 
 
-def _check_change(
-    change_request: ChangeRequest, keep_changes: Callable[[RenderedChanges], None]
-) -> str:
+def _check_change(change_request: ChangeRequest, found: _Findings) -> str:
     target = _load_target(change_request)
     require_reviewed_repository(target)
     executor = get_request_executor(change_request, target)
     if executor.renders:
         changes = render_changes(change_request, target)
-        keep_changes(changes)  # also if the target rejects them or does not respond
+        found.changes, found.delivery = changes, changes.delivery
         if changes.problems:
             raise PermanentError(" ".join(changes.problems))
         if not executor.has_dry_run:
             return "The manifests were rendered."
+    elif executor.has_dry_run:
+        versions = list(change_request.release.artifact_versions.select_related("artifact"))
+        found.delivery = executor.read_delivery(versions, target)
     return executor.dry_run(change_request, target) if executor.has_dry_run else ""

@@ -14,7 +14,12 @@ from common.db.compiled_query import compiled_query
 from deployments.actions.record_dry_run import RenderedChanges, record_changed_rendering
 from deployments.admission.rendered import describe_test_images, find_admission_problems
 from deployments.clients.workload_kinds import get_update_strategy_warnings
-from deployments.executors.approved_rendering import digest_objects, get_stable_objects
+from deployments.delivery.rendered_models import RenderedModels
+from deployments.executors.approved_rendering import (
+    check_models,
+    digest_objects,
+    get_stable_objects,
+)
 from deployments.executors.port import PermanentError, TransientError
 from deployments.executors.registry import get_executor
 from deployments.models import Deployment, Target
@@ -83,6 +88,8 @@ def render_changes(change_request: ChangeRequest, target: Target) -> RenderedCha
     problems, warnings = check_images(change_request, target, rendering.after)
     third_party = list_third_party_images(target, rendering.after)
     problems = problems or find_admission_problems(change_request, rendering.after, third_party)
+    models = _check_models(change_request, target, rendering)
+    problems += models.problems
     if changes.summary["has_no_effect"] and not rendering.new_test_images:
         problems.append(
             f"The chart ignores {list_some(changes.summary['facts']['ignored_values'])}, so this "
@@ -96,9 +103,12 @@ def render_changes(change_request: ChangeRequest, target: Target) -> RenderedCha
         "third_party_images": third_party,
         # The diff does not cover them, so a later render must not replace those that were approved.
         "test_images": changes.summary.get("test_images", list(rendering.test_images)),
-        "side_effects": [*_find_side_effects(change_request, rendering, comparison), *tests],
+        "side_effects": [
+            *_find_side_effects(change_request, rendering, comparison, models),
+            *tests,
+        ],
     }
-    return replace(changes, summary=summary, problems=problems)
+    return replace(changes, summary=summary, problems=problems, delivery=models.delivery)
 
 
 def describe_changes(
@@ -107,15 +117,26 @@ def describe_changes(
     """Return the masked diff of a rendering, without checking its stability or its images."""
     comparison = _compare(rendering, target)
     changes = _describe(change_request, target, rendering, comparison, rendering.after)
-    side_effects = _find_side_effects(change_request, rendering, comparison)
+    models = _check_models(change_request, target, rendering)
+    side_effects = _find_side_effects(change_request, rendering, comparison, models)
     return replace(changes, summary=changes.summary | {"side_effects": side_effects})
 
 
+def _check_models(
+    change_request: ChangeRequest, target: Target, rendering: Rendering
+) -> RenderedModels:
+    versions = list(change_request.release.artifact_versions.select_related("artifact"))
+    return check_models(versions, target, rendering)
+
+
 def _find_side_effects(
-    change_request: ChangeRequest, rendering: Rendering, comparison: _Comparison
+    change_request: ChangeRequest,
+    rendering: Rendering,
+    comparison: _Comparison,
+    models: RenderedModels,
 ) -> list[str]:
     before, after, digest = comparison.before, comparison.after, comparison.digests["after"]
-    return find_side_effects(change_request, rendering, before, after, digest)
+    return find_side_effects(change_request, rendering, before, after, digest, models)
 
 
 def _describe(

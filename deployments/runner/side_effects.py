@@ -9,6 +9,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
 from catalog.models import ArtifactKind, ArtifactVersion
+from deployments.delivery.rendered_models import RenderedModels
 from deployments.executors.live_comparison import refers_to
 from deployments.executors.live_workloads import get_full_repository, get_pinned_digest
 from deployments.live_state.deployed_versions import get_deployed_state
@@ -36,6 +37,7 @@ def find_side_effects(
     before: Objects,
     after: Objects,
     digest: str,
+    models: RenderedModels,
 ) -> list[str]:
     """Return a message for each kind of side effect.
 
@@ -68,14 +70,27 @@ def find_side_effects(
         or any(step.to.artifact.kind == ArtifactKind.CHART for step in changed)
         or changes_values(change_request)
     ):
+        names = [step.to.artifact.name for step in (steps if restored else changed)]
+        replacements = models.list_replacements(names)
         fields = [
             _describe(field)
             for field in sorted(old.keys() | new.keys())
             if not images.explains(field, old.get(field, _ABSENT), new.get(field, _ABSENT))
+            and not _replaces_reference(old.get(field), new.get(field), replacements)
         ]
         if fields:
             messages.append(f"It changes more than its images: {list_some(fields)}.")
     return messages
+
+
+def _replaces_reference(old: Any, new: Any, replacements: Sequence[tuple[str, str]]) -> bool:
+    """Return whether a field changes only in its references to the released models."""
+    if not isinstance(old, str) or (old, new) in replacements:
+        return isinstance(old, str)
+    for before, after in replacements:
+        if ":/" in before:  # a plain number can mean anything inside other text
+            old = after.join(re.split(rf"{re.escape(before)}(?!\w)", old))
+    return bool(old == new)
 
 
 class _Images:

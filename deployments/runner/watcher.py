@@ -32,6 +32,7 @@ from deployments.executors.watching import is_watched
 from deployments.findings.pending import ProblemGracePeriodTracker
 from deployments.models import Deployment, Target, Watcher
 from deployments.observation.cache import ObservationResult
+from deployments.observation.model_references import load_watched_locations
 from deployments.observation.namespace_watch import NamespaceWatch, WatchIntervals
 
 POLL_INTERVAL_SECONDS: Final = 1.0
@@ -196,6 +197,7 @@ class WatcherProcess:
 
     def _start_watch(self, target: Target) -> NamespaceWatch:
         kinds = set(target.bindings.values_list("workload_kind", flat=True))
+        kinds |= {row.kind for rows in load_watched_locations(target).values() for row in rows}
         watch = NamespaceWatch(
             connect=_client_factory(target),
             namespace=target.namespace,

@@ -218,7 +218,7 @@ def _assess_verification(
         return HealthStatus.UNVERIFIED, _UNAPPROVED_STYLE
     if live.why_not or not state.verified:
         return HealthStatus.UNVERIFIED, get_status_style("not_seen")
-    if not all(run.verification.is_verified for run in state.runs):
+    if not all(run.verification.is_verified for run in state.items):
         return HealthStatus.UNVERIFIED, get_status_style("partly_verified")
     return HealthStatus.IN_SYNC, get_status_style("as_approved")
 
@@ -243,11 +243,11 @@ def _explain_verification(
     executor = get_executor(target)
     if not state.verified and not executor.compares_digests:
         message = f"Deployed {executor.adverb}. Digests were not verified."
-        yield Condition("not_compared", StatusStyle("neutral", "eye-off", "Not compared"), message)
+        yield Condition("not_compared", StatusStyle("neutral", "eye-off", "Not verified"), message)
         return
     if live.why_not:
         yield Condition("not_observed", get_status_style("not_seen"), live.why_not)
-    for run in state.runs:
+    for run in state.items:
         if not run.verification.is_verified:
             message = f"{run.display_name}: {run.verification.reason}"
             yield Condition("not_verified", get_status_style("partly_verified"), message)

@@ -12,7 +12,8 @@ def describe_deployment(change_request: ChangeRequest) -> str:
     if deployment_id is None:
         return ""
     names = defaultdict(list)
-    for run in get_deployed_state(change_request.environment_id, before=deployment_id + 1).runs:
+    state = get_deployed_state(change_request.environment_id, before=deployment_id + 1)
+    for run in state.items:
         if run.number == change_request.number:
             names[run.verification.label].append(run.display_name)
     return " ".join(f"{label}: {', '.join(artifacts)}." for label, artifacts in names.items())

@@ -9,7 +9,7 @@ from catalog.models import Environment
 from common.db.compiled_query import compiled_query
 from deployments.executors.port import Document
 from deployments.executors.registry import get_executor, get_executor_by_kind
-from deployments.models import Target, WorkloadBinding
+from deployments.models import ModelBinding, Target, WorkloadBinding
 from deployments.models.target import find_target
 
 NO_TARGET_EXECUTOR_KIND: Final = "none"
@@ -35,6 +35,7 @@ def get_statement_target(environment: Environment) -> Document:
         "timeout_seconds": target.timeout_seconds,
         **{name: True for name, is_set in abilities.items() if is_set},
         **executor.signed(target),
+        **({"model_bindings": target.model_bindings} if target.model_bindings else {}),
     }
 
 
@@ -61,4 +62,7 @@ def pins_images(environment_id: int) -> bool:
 def describe_signed_target(signed: Mapping[str, Any]) -> str:
     if signed["executor"] == NO_TARGET_EXECUTOR_KIND:
         return "no deployment target"
-    return get_executor_by_kind(signed["executor"]).signed_in_words(signed)
+    variables = (ModelBinding(**fields) for fields in signed.get("model_bindings", ()))
+    return get_executor_by_kind(signed["executor"]).signed_in_words(signed) + "".join(
+        f"; {binding.artifact_name} is set in {binding.place}" for binding in variables
+    )

@@ -16,8 +16,10 @@ from catalog.workers.external_calls import postpone_task
 from common.cache_lock import try_lock
 from deployments.checks.base import PostDeployCheckConfig, ProbeOutcome, ProbeResult
 from deployments.checks.registry import get_check_kinds, get_check_title
+from deployments.delivery.settings import read_settings
 from deployments.executors.kubernetes.clusters import get_cluster_client
 from deployments.executors.kubernetes.target_fields import CHECKS_FIELD
+from deployments.executors.live_models import read_live_settings
 from deployments.executors.live_workloads import list_live_workloads, translate_read_errors
 from deployments.executors.ownership import warn_about_owners
 from deployments.executors.port import FoundWorkload, PermanentError, TransientError
@@ -27,6 +29,7 @@ from deployments.executors.work import sanitize_message
 from deployments.models import ConnectionTestResult, Target, TargetTest
 from deployments.targets.importing.configuration import read_configurations
 from deployments.targets.importing.inventory import read_inventory
+from deployments.targets.model_offers import find_model_offers
 
 _CHECKS_TIME_LIMIT: Final = 20.0
 """No further checks are started after this many seconds."""
@@ -52,6 +55,7 @@ def queue_connection_test(target: Target, *, prepare: bool = False) -> None:
         "sentence": "",
         "workloads": [],
         "checks": [],
+        "model_references": [],
         "inventory": None,
     }
     TargetTest.objects.update_or_create(target=target, defaults=pending_fields)
@@ -107,12 +111,14 @@ def _run_pending_test(target_id: int) -> None:
         outcomes.append(_attempt(target, lambda: _test_watch(target)))
     if not outcomes:
         return
+    settings = {key: text for part in outcomes for key, text in part.pop("settings", {}).items()}
+    references = find_model_offers(target, settings, outcomes[0].pop("values", {}))
     failed = [outcome for outcome in outcomes if outcome["result"] != ConnectionTestResult.READY]
     shown = (failed or outcomes)[0]
     # Only the last part lists workloads: the executor's own test does not know the selector.
     fields = {"workloads": [], "inventory": {"error": outcomes[-1]["sentence"]}, **outcomes[-1]}
     sentence = shown["sentence"] + fields.pop("warnings", "")
-    fields |= {"result": shown["result"], "sentence": sentence}
+    fields |= {"result": shown["result"], "sentence": sentence, "model_references": references}
     fields["checks"] = _probe_checks(target)
     seconds = (timezone.now() - test.asked_at).total_seconds()
     fields["inventory"] = {**fields["inventory"], "seconds": seconds}  # see is_recently_read
@@ -135,7 +141,12 @@ def _attempt(target: Target, run: Callable[[], dict[str, Any]]) -> dict[str, Any
 
 def _test_executor(target: Target, *, prepare: bool) -> dict[str, Any]:
     result = get_executor(target).test(target, prepare=prepare)
-    return {"sentence": result.sentence, "workloads": [vars(found) for found in result.workloads]}
+    return {
+        "sentence": result.sentence,
+        "workloads": [vars(found) for found in result.workloads],
+        "settings": read_settings(result.manifests),
+        "values": result.values,
+    }
 
 
 def _test_watch(target: Target) -> dict[str, Any]:
@@ -145,6 +156,7 @@ def _test_watch(target: Target) -> dict[str, Any]:
         cluster.require_namespace(target.namespace)
         cluster.require_read_access(target.namespace)
         workloads = list_live_workloads(cluster, target)
+        settings = read_live_settings(cluster, target, workloads)
     inventory: Mapping[str, Any]
     try:
         with translate_read_errors():
@@ -165,4 +177,5 @@ def _test_watch(target: Target) -> dict[str, Any]:
             for container, image in live.images.items()
         ],
         "inventory": inventory,
+        "settings": settings,
     }

@@ -18,6 +18,7 @@ from deployments.models import TargetTest
 from deployments.targets.importing.permissions import require_import_permission
 from deployments.targets.importing.plan import plan_import
 from deployments.targets.importing.readings import get_inventory, get_watched_target
+from deployments.targets.model_offers import list_model_offers
 
 
 class ImportForm(ReasonForm):
@@ -52,7 +53,12 @@ class BaseImportPage(BaseEnvironmentPage):
             return {**context, "is_pending": True}
         except ImportRefused as refused:
             return {**context, "refusal": refused.message}
-        return {**context, "plan": plan, "plan_digest": canonical_digest(plan)}
+        return {
+            **context,
+            "plan": plan,
+            "plan_digest": canonical_digest(plan),
+            "model_offers": list_model_offers(target),
+        }
 
     def get_success_url(self) -> str:
         return reverse("deployments:import", args=[self.project.slug, self.environment.name])

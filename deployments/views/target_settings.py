@@ -13,6 +13,7 @@ from deployments.executors.watching import is_watched
 from deployments.models import Target
 from deployments.targets.connection_test import is_testable
 from deployments.targets.importing.permissions import IMPORT_PERMISSIONS
+from deployments.targets.model_offers import list_model_offers
 from deployments.targets.unbound_containers import get_unbound_containers
 
 
@@ -74,7 +75,11 @@ class TargetSettingsPage(BaseTargetPage):
             "target_fields": [
                 (field.label, value) for field in shown if (value := field.display(target))
             ],
-            "bindings": list(bindings),
+            "bindings": [*bindings, *target.get_model_bindings()],
+            "has_bindings": is_watched(target)
+            or target.model_bindings
+            or get_executor(target).renders,
+            "model_offers": list_model_offers(target),
             "bindable": get_unbound_containers(self.environment, target),
             "is_testable": is_testable(target),
             "may_import": self.may_import,

@@ -13,9 +13,11 @@ from deployments.actions.add_binding import BindingSpec, add_binding
 from deployments.actions.remove_binding import remove_binding
 from deployments.actions.request_connection_test import request_connection_test
 from deployments.actions.set_target import TargetSpec, set_target
+from deployments.executors.model_values import MODEL_VALUES_FIELD
 from deployments.executors.registry import get_executor, target_fields
 from deployments.forms import DeploymentTargetForm, WorkloadBindingForm
 from deployments.models import Target
+from deployments.targets.model_offers import list_model_offers
 from deployments.views.target_settings import TargetSettingsPage, get_target_settings_url
 
 
@@ -53,6 +55,11 @@ class DeploymentTargetFormPage(FormPage, BaseEnvironmentPage):
             "executor": target.executor,
             "timeout_seconds": None if is_default else target.timeout_seconds,
         }
+        if key := self.request.GET.get("bind"):
+            for offer in list_model_offers(target):
+                if offer.key == key:
+                    name = MODEL_VALUES_FIELD.name
+                    current[name] = current[name] | offer.model_values
         return current | common
 
     def get_context(self) -> dict[str, Any]:
@@ -98,7 +105,7 @@ class AddWorkloadBindingPage(FormPage, BaseEnvironmentPage):
         return WorkloadBindingForm(data, artifacts=self._artifacts(), initial=initial)
 
     def _artifacts(self) -> "QuerySet[Artifact]":
-        kinds = (ArtifactKind.IMAGE, ArtifactKind.MODEL)
+        kinds = (ArtifactKind.IMAGE, ArtifactKind.MODEL, ArtifactKind.PROMPT)
         return self.project.artifacts.filter(kind__in=kinds).order_by("name")
 
     def get_context(self) -> dict[str, Any]:
@@ -107,8 +114,8 @@ class AddWorkloadBindingPage(FormPage, BaseEnvironmentPage):
             **super().get_context(),
             "title": f"Bind an artifact in {self.environment.name}",
             "lead": (
-                "Bind an image to a container, or a model to an InferenceService. Every image in "
-                "a release needs a binding."
+                "Bind an image to a container, or a model to a container's variable or an InferenceService. "
+                "Every image in a release needs a binding."
             ),
             "submit_label": "Save binding",
             "cancel_url": get_target_settings_url(self.environment),
@@ -121,6 +128,7 @@ class AddWorkloadBindingPage(FormPage, BaseEnvironmentPage):
             "serving_mode",
             "security_context",
             "resources",
+            "reference",
         )
         given = {
             name: value

@@ -1148,6 +1148,16 @@ def add_request_arguments(parser: argparse.ArgumentParser) -> None:
     add_wait_options(parser)
 
 
+def add_rollback_arguments(parser: argparse.ArgumentParser) -> None:
+    """Add the arguments of ``rollback``."""
+    parser.add_argument("environment", type=require_non_empty)
+    help_text = "reason for the rollback, shown to approvers"
+    parser.add_argument("--reason", type=require_non_empty, required=True, help=help_text)
+    parser.add_argument("--wait", action="store_true", help="wait for the verdict")
+    parser.set_defaults(hold="")
+    add_wait_options(parser)
+
+
 def add_ship_arguments(parser: argparse.ArgumentParser) -> None:
     """Add the arguments of ``ship``."""
     ordered: dict[str, Any] = {
@@ -2405,11 +2415,13 @@ def complete_release_items(
     """Add the reused versions and, for only a chart or no chart on a Helm target, the deployed ones.
 
     This runs before the release is created, so that an incomplete release does not use up its version.
+    The server completes and names the release of a model alone.
     """
     path = f"{client.project_path}environments/{args.environment}/"
     kinds = {item["kind"] for item in built}
     is_partial = ("chart" not in kinds or kinds == {"chart"}) and is_helm_target(client, path)
-    if not (is_partial or args.reuse):
+    is_model_alone = is_single_model(built) and not args.release_version
+    if (is_model_alone or not is_partial) and not args.reuse:
         return built
     available = list_reusable_versions(client, path, args.release_version)
     wanted = dict.fromkeys(available if is_partial else (), "")
@@ -3143,6 +3155,29 @@ def handle_request(client: ApiClient, args: argparse.Namespace) -> int:
     return track_change_request(client, submit_change_request(client, release, args), args)
 
 
+def handle_rollback(client: ApiClient, args: argparse.Namespace) -> int:
+    """Request a rollback of everything that the environment's last change replaced."""
+    if args.version and args.version != os.environ.get("GATEHOUSE_VERSION"):
+        raise CommandError(
+            EXIT_USAGE,
+            "To roll back to a given version, use gatehouse request --change-kind rollback.",
+        )
+    path = f"{client.project_path}environments/{args.environment}/rollback/"
+    try:
+        created = client.post(path, {"reason": args.reason})
+    except CommandError as error:
+        if "change_request" not in error.problem:
+            raise
+        created = client.get(f"change-requests/{error.problem['change_request']}/")
+        if created["kind"] != "rollback":
+            raise
+    items = client.get(f"releases/{created['release']['id']}/")["items"]
+    versions = ", ".join(f"{item['artifact']} {item['version']}" for item in items)
+    client.console.info(f"Rollback to {versions}.")
+    print_warnings(client, created)
+    return track_change_request(client, int(created["number"]), args)
+
+
 def track_change_request(client: ApiClient, number: int, args: argparse.Namespace) -> int:
     """Export the change request, then wait for it or report its status."""
     export_change_request(client, number, args)
@@ -3614,11 +3649,11 @@ class Supervisor:
 REPORT_RETRY_SECONDS = 600
 """How long to keep trying to deliver the result while Gatehouse is unavailable."""
 EXIT_CANNOT_EXECUTE, EXIT_SIGNAL_BASE = 126, 128  # as in a shell
-_ARTIFACT_VARIABLE = re.compile(r"GATEHOUSE_(DIGEST|IMAGE)(_.*)?")
+_ARTIFACT_VARIABLE = re.compile(r"GATEHOUSE_(DIGEST|IMAGE|MODEL_URI|PROMPT_URI)(_.*)?")
 
 
 def build_artifact_variables(items: Sequence[Mapping[str, str]]) -> dict[str, str]:
-    """Return the approved digests and image references. Ambiguous variable names stay unset."""
+    """Return the approved digests and references. Ambiguous variable names stay unset."""
     variables = {"GATEHOUSE_ARTIFACTS": json.dumps(items)}
     names = [re.sub(r"[^A-Z0-9]", "_", item["artifact"].upper()) for item in items]
     for index, item in enumerate(items):
@@ -3628,6 +3663,10 @@ def build_artifact_variables(items: Sequence[Mapping[str, str]]) -> dict[str, st
             if item["kind"] == "image" and item["uri"]:
                 repository = item["uri"].partition("@")[0]
                 variables[f"GATEHOUSE_IMAGE{suffix}"] = f"{repository}@{item['digest']}"
+        if item.get("reference"):
+            is_only = sum(other["kind"] == item["kind"] for other in items) == 1
+            for suffix in [*suffixes, ""] if is_only else suffixes:
+                variables[f"GATEHOUSE_{item['kind'].upper()}_URI{suffix}"] = item["reference"]
     return variables
 
 
@@ -3955,6 +3994,7 @@ COMMANDS: dict[str, tuple[Callable[[ApiClient, argparse.Namespace], int], Any]] 
     "release": (handle_release, add_release_arguments),
     "request": (handle_request, add_request_arguments),
     "ship": (handle_ship, add_ship_arguments),
+    "rollback": (handle_rollback, add_rollback_arguments),
     "wait": (handle_wait, add_wait_arguments),
     "deploy": (handle_deploy, add_deploy_arguments),
     "finish": (handle_finish, add_finish_arguments),

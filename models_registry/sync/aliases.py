@@ -1,13 +1,13 @@
 """Map environments to MLflow aliases and queue alias updates."""
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 
 from django.db import connection
 from django.db.models import Q, QuerySet
 from django.utils import timezone
 
 from audit.recording.record import record
-from catalog.models import Environment, Tier, User, get_system_user
+from catalog.models import ArtifactVersion, Environment, Tier, User, get_system_user
 from catalog.models.project import EnvironmentQuerySet
 from common.db.compiled_query import compiled_query
 from models_registry.audit_events import ModelEvent
@@ -163,13 +163,33 @@ def get_serving_environments(version: ModelVersion) -> list[Environment]:
     return [order.environment for order in newest if order.version_id == version.pk]
 
 
-def queue_alias_updates(environment: Environment, release_id: int, *, change_request: int) -> None:
+def find_moved_alias(version: ArtifactVersion, environment: Environment) -> str:
+    """Return the alias that a deployment of the version moves, or an empty string."""
+    models = RegisteredModel.objects.filter(versions__artifact_version=version)
+    model = models.select_related("registry").first()
+    return (
+        get_environment_alias(environment) if model and model.registry.product.has_aliases else ""
+    )
+
+
+def queue_alias_updates(
+    environment: Environment,
+    release_id: int,
+    *,
+    change_request: int,
+    excluded: Collection[str] = (),
+) -> None:
     """Queue an alias update for each model version in a verified release. Idempotent.
 
     Runs in the transaction that finishes the deployment. A worker updates MLflow afterward. An alias
     target has moved the alias already, so its updates are only recorded.
+
+    Args:
+        excluded: the names of the artifacts whose alias stays.
     """
     for version in _load_model_versions(release_id):
+        if excluded and version.model.artifact.name in excluded:
+            continue
         alias = get_environment_alias(environment)
         if get_alias_target_id(environment) is not None:
             _record_moved_alias(version, environment, alias, change_request)

@@ -8,6 +8,7 @@ from typing import Any, Final
 from django.urls import reverse
 
 from catalog.models import ArtifactVersion
+from deployments.delivery.plan import Delivery
 from deployments.live_state.deployed_versions import DeployedVersion
 from portal.change_requests.detail import ChangeRequestDetail
 from portal.change_requests.drift import Drift
@@ -38,7 +39,7 @@ def build_diff_rows(detail: ChangeRequestDetail, *, with_metrics: bool = True) -
     """Return rows for the release's items, then for deployed artifacts that are not in it."""
     running = {run.artifact: run for run in detail.deployed_state.applied}
     workloads = _get_workloads(detail)
-    has_bindings = bool(workloads)
+    not_applied = _find_not_applied(detail)
     versions = [item.artifact_version for item in detail.items]
     names = {version.artifact.name for version in versions}
     downgrades = {
@@ -52,14 +53,23 @@ def build_diff_rows(detail: ChangeRequestDetail, *, with_metrics: bool = True) -
         row = _build_row(
             version, old, workloads[name], is_downgrade=name in downgrades, drift=drift
         )
-        if has_bindings and not workloads[name]:
-            row = replace(row, note="Not applied: the target has no binding for this artifact.")
+        if name in not_applied and row.change != "unchanged":
+            row = replace(row, note="Not applied: the target does not deploy this version.")
         rows.append(row)
         rows.extend(_build_metric_rows(detail, version, old) if with_metrics else ())
     rows.extend(
         _build_unchanged_row(deployed) for name, deployed in running.items() if name not in names
     )
     return rows
+
+
+def _find_not_applied(detail: ChangeRequestDetail) -> set[str]:
+    """Return what the deployment left out or, before that, what the dry run expects it to."""
+    request = detail.change_request
+    artifacts = [item.artifact_version.artifact for item in detail.items]
+    if request.deployed_at:
+        return {artifact.name for artifact in artifacts if artifact.pk in request.not_applied}
+    return set(Delivery.parse(request.delivery or {}).skipped)
 
 
 def select_summary_rows(rows: list[DiffRow]) -> list[DiffRow]:
@@ -115,7 +125,7 @@ def _build_unchanged_row(deployed: DeployedVersion) -> DiffRow:
 
 
 def _get_workloads(detail: ChangeRequestDetail) -> Mapping[str, list[str]]:
-    """Return each artifact's workloads and containers from the approval statement."""
+    """Return each artifact's workloads and containers from the approval statement, and its reference."""
     workloads: dict[str, list[str]] = defaultdict(list)
     statement = detail.change_request.statement
     for binding in statement.document["target"].get("bindings", ()) if statement else ():
@@ -123,6 +133,8 @@ def _get_workloads(detail: ChangeRequestDetail) -> Mapping[str, list[str]]:
         if "container" in binding:  # An InferenceService has no container.
             workload = f"{workload}, container {binding['container']}"
         workloads[binding["artifact"]].append(workload)
+    for name, text in Delivery.parse(detail.change_request.delivery or {}).references.items():
+        workloads[name].append(text)
     return workloads
 
 

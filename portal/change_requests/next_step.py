@@ -1,7 +1,7 @@
 """Describe the next step of a change request, with a button for users who can take it."""
 
 from collections.abc import Callable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Final
 from urllib.parse import urlencode
 
@@ -288,9 +288,18 @@ def _describe_deployed(detail: ChangeRequestDetail) -> NextStep:
             action_label=f"View CR-{detail.replaced_by}",
         )
     title = f"{request.release.version} is deployed to {environment_name}"
-    return _suggest_promotion(detail, title) or NextStep(
+    step = _suggest_promotion(detail, title) or NextStep(
         tone="good", title=title, text="" if detail.data.review else "No further action is needed."
     )
+    versions = (item.artifact_version for item in detail.items)
+    if skipped := [str(row) for row in versions if row.artifact_id in request.not_applied]:
+        return replace(
+            step,
+            tone="warn",
+            title=f"Not applied in {environment_name}: {', '.join(skipped)}",
+            text="The deployment has ended. To deploy these items, change the target and request them again.",
+        )
+    return step
 
 
 def _suggest_promotion(detail: ChangeRequestDetail, title: str) -> NextStep | None:

@@ -133,7 +133,7 @@ def _export_policy(policy: Policy) -> dict[str, Any]:
 def export_project(state: ProjectState) -> dict[str, Any]:
     """Return the project's entry in a configuration file."""
     bound = {
-        row.artifact.name for target in state.targets.values() for row in target.bindings.all()
+        row.artifact_name for target in state.targets.values() for row in target.get_all_bindings()
     } | {rule.artifact.name for rules in state.monitoring_rules.values() for rule in rules}
     settings = {
         "slug": state.project.slug,
@@ -177,7 +177,7 @@ def _export_environment(state: ProjectState, environment: Environment) -> dict[s
     if target := state.targets.get(environment.pk):
         settings = redact(describe_target(target))
         values["target"] = {key: _sort_keys(value) for key, value in settings.items()}
-        bindings = [describe_binding(row.artifact.name, row) for row in target.bindings.all()]
+        bindings = [describe_binding(row.artifact_name, row) for row in target.get_all_bindings()]
         if bindings or get_executor(target).binds_workloads:
             values["target"]["bindings"] = bindings
     if rules := state.monitoring_rules.get(environment.pk):

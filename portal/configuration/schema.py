@@ -187,7 +187,7 @@ def _build_environment_section() -> Section:
     fields = {**EnvironmentChangesSerializer().fields, **NewEnvironmentSerializer().fields}
     del fields["position"]  # the order of the list
     fields["enforcement"] = StrictChoiceField(Mode.choices, required=False)
-    binding = Section(dict(NewBindingSerializer().fields), ("workload", "container"))
+    binding = Section(dict(NewBindingSerializer().fields), ("workload", "container", "env_var"))
     # The API's cluster field looks the name up, but the file may be about to create the cluster.
     target = {
         **WantedTargetSerializer().fields,

@@ -20,7 +20,7 @@ from catalog.models import (
 from catalog.secrets.models import StoredSecret
 from deployments.actions.add_binding import BindingSpec
 from deployments.executors.kubernetes.workloads import WORKLOADS
-from deployments.models import Target, WorkloadBinding
+from deployments.models import ModelBinding, Target, WorkloadBinding
 from deployments.trains.models import TrainTemplate
 from integrations.monitoring.models import MonitoringRule
 from models_registry.models import Registry
@@ -181,10 +181,14 @@ def describe_membership(membership: Membership) -> dict[str, Any]:
     )
 
 
-def describe_binding(artifact: str, binding: WorkloadBinding | BindingSpec) -> dict[str, Any]:
+def describe_binding(
+    artifact: str, binding: WorkloadBinding | ModelBinding | BindingSpec
+) -> dict[str, Any]:
     """Return the settings that apply to the workload kind and differ from their defaults."""
     kind = WORKLOADS.get(binding.workload_kind)
     names = ["workload", "workload_kind", *(kind.columns if kind else ()), "replicas", "adopt"]
+    if getattr(binding, "env_var", ""):
+        names = list(ModelBinding.SETTINGS)
     defaults = BindingSpec(workload="", canary_percents=[])
     values = {
         name: value

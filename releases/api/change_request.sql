@@ -10,6 +10,7 @@ SELECT json_build_object(
     'state', cr.state,
     'report_only', cr.report_only,
     'would_block', cr.would_block,
+    'not_applied', ARRAY(SELECT name FROM catalog_artifact WHERE id = ANY(cr.not_applied) ORDER BY name),
     'code_review', CASE WHEN cr.code_review IS NOT NULL THEN json_build_object(
         'status', cr.code_review -> 'status',
         'reviewers', ARRAY(

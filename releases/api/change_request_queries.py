@@ -12,6 +12,7 @@ from catalog.models import User
 from catalog.models.visibility import build_project_is_visible_sql, get_visibility_parameters
 from common.db.raw_sql import fetch_rows
 from releases.clearance.queue_order import BLOCKING_REQUEST_SQL
+from releases.contents.not_applied import NOT_APPLIED_SQL
 from releases.models import ChangeRequest
 from releases.states import RETRY_HINT
 
@@ -59,7 +60,8 @@ SELECT CASE WHEN cr.report_only AND cr.state = 'queued'
                 AND d.state = 'running' AND d.tries > 0
         )) FROM deployments_deployment d
         WHERE d.change_request_id = cr.number ORDER BY d.id DESC LIMIT 1
-    ) WHEN cr.state = 'deployed' THEN cr.notices ->> 0 END,
+    ) WHEN cr.state = 'deployed'
+        THEN nullif(concat_ws(' ', cr.notices ->> 0, 'Not applied: ' || {NOT_APPLIED_SQL} || '.'), '') END,
     CASE WHEN cr.state IN ('queued', 'deploying') THEN cr.check_again_at END,
     CASE WHEN cr.state = 'queued' THEN {BLOCKING_REQUEST_SQL} END,
     cr.environment_id, CASE WHEN cr.report_only THEN cr.would_block END,
@@ -78,7 +80,7 @@ class RequestStatusRow(NamedTuple):
     held_by: Any
     rejection: list[str] | None
     deployment_reason: str | None
-    """The deployment's progress or failure, or the part of a deployed request that was rolled back."""
+    """The deployment's progress or failure, or the parts that were rolled back or not applied."""
     check_again_at: datetime | None = None
     blocked_by: int | None = None
     environment_id: int = 0

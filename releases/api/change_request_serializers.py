@@ -465,6 +465,10 @@ class ChangeRequestSerializer(serializers.Serializer[Any]):
         allow_null=True, help_text="Null if the policy has no code review gate."
     )
     would_block = WouldBlockSerializer(many=True)
+    not_applied = serializers.ListField(
+        child=serializers.CharField(),
+        help_text="Once it is deployed, the artifacts that the target did not apply.",
+    )
     goes_back = serializers.BooleanField(help_text="Whether the change is a downgrade.")
     dry_run = DryRunSerializer(
         allow_null=True,

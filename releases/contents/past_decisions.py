@@ -24,12 +24,14 @@ def find_approved_artifacts(environment_id: int, steps: Sequence[VersionChange])
         approvals__decision=ApprovalDecision.APPROVED,
         approvals__voided_at=None,
         **{f"{item}__digest__in": [step.to.digest for step in steps]},
-    ).values_list(f"{item}__artifact", f"{item}__digest", f"{item}__uri", "running")
+    ).values_list(f"{item}__artifact", f"{item}__digest", f"{item}__uri", "running", "not_applied")
     requested = {(step.to.artifact_id, step.to.digest, step.to.uri) for step in steps}
     return {
         artifact_id
-        for artifact_id, digest, uri, running in rows
-        if (artifact_id, digest, uri) in requested and not _was_running(digest, running)
+        for artifact_id, digest, uri, running, not_applied in rows
+        if (artifact_id, digest, uri) in requested
+        and artifact_id not in not_applied
+        and not _was_running(digest, running)
     }
 
 

@@ -13,6 +13,7 @@ from releases.models import ChangeRequest, GateResult
 from releases.states import ChangeRequestState, GateVerdict
 
 REPLACED: Final = "replaced"
+NOT_APPLIED: Final = "not_applied"
 UNKNOWN: Final = "unknown"
 
 
@@ -21,7 +22,7 @@ class VersionStatus:
     """A version's status in one environment.
 
     Attributes:
-        state: A ``ChangeRequestState``, ``REPLACED`` or ``UNKNOWN``.
+        state: A ``ChangeRequestState``, ``REPLACED``, ``NOT_APPLIED`` or ``UNKNOWN``.
         request: The request that decides the status.
     """
 
@@ -48,7 +49,7 @@ def load_version_statuses(
                 GateResult.objects.filter(change_request=OuterRef("pk"), outcome=GateVerdict.FAIL)
             )
         )
-        .only("environment", "state", "notices", "blocking", "report_only")
+        .only("environment", "state", "notices", "blocking", "report_only", "not_applied")
         .order_by("-state_since", "-number")
     )
     requests: dict[tuple[int, int], list[ChangeRequest]] = defaultdict(list)
@@ -58,7 +59,10 @@ def load_version_statuses(
     statuses: dict[int, dict[int, VersionStatus]] = defaultdict(dict)
     for (version_id, environment_id), own in requests.items():
         present = [row for row in deployed if row.environment_id == environment_id]
-        statuses[version_id][environment_id] = _derive_status(version_id, own, present)
+        status = _derive_status(version_id, own, present)
+        if artifact_id in status.request.not_applied:
+            status = VersionStatus(NOT_APPLIED, status.request)
+        statuses[version_id][environment_id] = status
     return dict(statuses)
 
 

@@ -78,7 +78,14 @@ def write_status_tags(registry_id: int) -> None:
 
 def _compute_fingerprints(artifacts: Sequence[int]) -> dict[int, str]:
     path = "release__items__artifact_version__artifact"
-    fields = ("number", "state", "state_since", "environment__name", "environment__retired_at")
+    fields = (
+        "number",
+        "state",
+        "state_since",
+        "not_applied",
+        "environment__name",
+        "environment__retired_at",
+    )
     text = StringAgg(Concat(*fields, output_field=TextField()), ",", order_by="number")
     requests = ChangeRequest.objects.filter(**{f"{path}__in": artifacts}).order_by()
     return dict(requests.values_list(path).annotate(fingerprint=MD5(text)))

@@ -46,12 +46,14 @@ def is_deployed_expression(version: str, artifact: str) -> Exists:
         artifact: the lookup path to its artifact.
     """
     deployed = ChangeRequest.objects.filter(state=ChangeRequestState.DEPLOYED)
-    later = deployed.filter(
+    later = deployed.applying(OuterRef(OuterRef(artifact))).filter(
         environment=OuterRef("environment"),
         deployed_at__gt=OuterRef("deployed_at"),
         release__items__artifact_version__artifact=OuterRef(OuterRef(artifact)),
     )
-    with_version = deployed.filter(release__items__artifact_version=OuterRef(version))
+    with_version = deployed.applying(OuterRef(artifact)).filter(
+        release__items__artifact_version=OuterRef(version)
+    )
     return Exists(with_version.filter(~Exists(later)))
 
 

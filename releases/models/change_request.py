@@ -76,6 +76,10 @@ class ChangeRequestQuerySet(models.QuerySet["ChangeRequest"]):
         """Return the requests deployed to the same environment after this one failed."""
         return self.filter(environment=failed.environment_id, deployed_at__gt=failed.state_since)
 
+    def applying(self, artifact: Any) -> "ChangeRequestQuerySet":
+        """Leave out the requests whose target did not apply an artifact, given as an ID or an expression."""
+        return self.exclude(not_applied__contains=[artifact])
+
     def fully_deployed(self) -> "ChangeRequestQuerySet":
         """Return the deployed requests of which no part was rolled back."""
         return self.filter(state=ChangeRequestState.DEPLOYED, notices=[])
@@ -190,7 +194,17 @@ class ChangeRequest(Confirmable):
     """The result of the target's dry run; see releases.dry_run."""
     dry_run_due_at = models.DateTimeField(null=True, blank=True)
     """When to run or retry the dry run."""
+    delivery = models.JSONField(null=True, blank=True, editable=False)
+    """What the last dry run expects the target to apply; see ``deployments.delivery.plan``."""
     deployed_at = models.DateTimeField(null=True, blank=True)
+    not_applied = ArrayField(
+        models.BigIntegerField(),
+        default=list,
+        db_default=models.Value([], ArrayField(models.BigIntegerField())),
+        blank=True,
+        editable=False,
+    )
+    """Once it is deployed, the IDs of the artifacts that its target did not apply."""
     run_waiting_at = models.DateTimeField(null=True, blank=True)
     """When a run last waited for it at the CI gate of a pipeline target; see ``queue_order``."""
     run_cleared_at = models.DateTimeField(null=True, blank=True)

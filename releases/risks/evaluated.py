@@ -7,6 +7,7 @@ from itertools import islice
 from typing import Final
 
 from django.template.defaultfilters import pluralize
+from django.urls import reverse
 
 from catalog.models import ArtifactKind, ArtifactVersion, User
 from models_registry.inventory.tiers import MODEL_KINDS
@@ -20,6 +21,7 @@ from releases.evaluation.manifest_gates import reads_manifest_diff
 from releases.evaluation.regrouping import find_regrouped_releases
 from releases.gates.comparison import format_decimal
 from releases.history.refused_commits import find_refused_commits
+from releases.hooks import TARGET_NOT_APPLIED
 from releases.models import ChangeRequest, Evidence
 from releases.models.validation import ValidationOutcome
 from releases.risks.earlier_requests import find_in_earlier_requests
@@ -43,6 +45,7 @@ def find_evaluated_risks(
     regrouped = find_regrouped_releases(change_request, steps, None, evaluation.restored)
     earlier = list(find_in_earlier_requests(change_request, steps))
     risks = [
+        *_find_not_applied(change_request, evaluation),
         *earlier,
         *_find_refused_commits(change_request, evaluation, earlier),
         *_find_failed_reports(evaluation),
@@ -57,6 +60,27 @@ def find_evaluated_risks(
         *(Risk("unproven_location", text) for text in evaluation.location_problems),
     ]
     return [replace(risk, is_evaluated=True) for risk in risks]
+
+
+def _find_not_applied(
+    change_request: ChangeRequest, evaluation: ChangeRequestEvaluation
+) -> Iterator[Risk]:
+    if change_request.imported:
+        return
+    environment, delivery = change_request.environment, change_request.delivery
+    versions = [step.to for step in evaluation.steps]
+    messages = TARGET_NOT_APPLIED.load()(versions, environment, delivery)
+    for step in evaluation.steps:
+        artifact = step.to.artifact
+        is_loaded = artifact.kind in {ArtifactKind.MODEL, ArtifactKind.PROMPT}
+        is_contradicted = artifact.name in (delivery or {}).get("contradicted", ())
+        if artifact.pk in messages and (step.changes_content or is_contradicted):
+            names = [environment.project.slug, environment.name]
+            url = reverse("deployments:target-settings", args=names)
+            severity = Severity.SERIOUS if is_loaded else Severity.WARNING
+            yield Risk("not_applied", messages[artifact.pk], url, "View target", severity)
+    for message in (delivery or {}).get("warnings", ()):
+        yield Risk("model_reference", message, severity=Severity.SERIOUS)
 
 
 def _find_refused_commits(

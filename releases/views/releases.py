@@ -36,7 +36,9 @@ PAGE_SIZE = 25
 MAX_VERSIONS = 100
 MAX_REQUESTS = 20
 
-_DEPLOYED_TO = JSONObject(name="environment__name", report_only="report_only")
+_DEPLOYED_TO = JSONObject(
+    not_applied="not_applied", name="environment__name", report_only="report_only"
+)
 
 
 class ReleasesPage(ProjectPage):

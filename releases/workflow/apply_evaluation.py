@@ -37,7 +37,7 @@ WORDING_VERSION = 4
 _EVALUATION_FIELDS = [
     "blocking", "blocking_wording", "rules", "waiting_for", "running", "notices", "dry_run", "dry_run_due_at",
     "held_by", "held_until", "check_again_at", "unknown_authors", "would_block",
-    "code_review", "summary", "tests",
+    "code_review", "summary", "tests", "delivery",
 ]  # fmt: skip
 """The fields that may change while the state, the statement and the policy stay the same."""
 
@@ -289,7 +289,7 @@ def _store_dry_run(change_request: ChangeRequest, evaluation: ChangeRequestEvalu
     dry_run = evaluation.dry_run.serialize() if evaluation.dry_run else {}
     if dry_run == change_request.dry_run:
         return
-    change_request.dry_run = dry_run
+    change_request.dry_run, change_request.delivery = dry_run, None
     change_request.dry_run_due_at = evaluation.at if dry_run else None
     if dry_run:
         enqueue_dry_run(change_request.number)

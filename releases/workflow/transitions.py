@@ -4,7 +4,7 @@ These are not actions: an action or the deployment worker calls them in its own 
 the row locked.
 """
 
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from itertools import takewhile
 from typing import Any, Final
 
@@ -21,8 +21,6 @@ from releases.models import ChangeKind, ChangeRequest
 from releases.risks.storage import refresh_related_risks
 from releases.states import FINAL_STATES, ChangeRequestTransition
 from releases.workflow.shipped import trace_shipped_artifacts
-
-NotAppliedFinder = Callable[[ChangeRequest], Collection[str]]
 
 _CLEARED_FIELDS: Final = (
     "blocking",
@@ -104,21 +102,14 @@ def mark_verifying(change_request: ChangeRequest, *, by: User) -> None:
     )
 
 
-def mark_deployed(
-    change_request: ChangeRequest,
-    *,
-    by: User,
-    what: str,
-    find_not_applied: NotAppliedFinder = lambda _: (),
-) -> None:
+def mark_deployed(change_request: ChangeRequest, *, by: User, what: str) -> None:
     """Verifying → deployed. A rollback marks the requests it replaced as rolled back.
 
     Args:
         what: a description of what was verified, such as "2 workloads run the approved digests".
-        find_not_applied: returns the artifacts of a deployed request that its target did not deploy.
     """
     if change_request.kind == ChangeKind.ROLLBACK:
-        _mark_rolled_back(change_request, find_not_applied, by=by)
+        _mark_rolled_back(change_request, by=by)
     change_request.deployed_at = timezone.now()
     apply_transition(
         change_request,
@@ -172,9 +163,7 @@ def mark_errored(change_request: ChangeRequest, *, by: User, why: str) -> None:
     open_emergency_review(change_request, by=by)
 
 
-def _mark_rolled_back(
-    change_request: ChangeRequest, find_not_applied: NotAppliedFinder, *, by: User
-) -> None:
+def _mark_rolled_back(change_request: ChangeRequest, *, by: User) -> None:
     """Mark the replaced requests. Redeploying the same content rolls nothing back.
 
     A request stays deployed, with a notice, while an artifact that it shipped still runs.
@@ -184,8 +173,8 @@ def _mark_rolled_back(
         pin_environment(change_request, by=by)
     replaced = ChangeRequest.objects.filter(pk__in=numbers, state="deployed").order_by("number")
     for request in replaced.select_for_update(of=("self",)):
-        running = set(trace_shipped_artifacts(request, finishing=change_request).running.values())
-        if running and (names := sorted(running.difference(find_not_applied(request)))):
+        running = trace_shipped_artifacts(request, finishing=change_request).running
+        if names := sorted(name for pk, name in running.items() if pk not in request.not_applied):
             notice = f"{change_request.label} rolled back only a part of this change."
             request.notices = [f"{notice} It did not roll back {', '.join(names)}."]
             request.save(update_fields=["notices"])

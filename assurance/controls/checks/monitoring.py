@@ -28,7 +28,7 @@ FROM (
         JOIN releases_changerequest cr ON cr.release_id = i.release_id AND cr.deployed_at < {PERIOD_END_SQL}
         JOIN catalog_environment en ON en.id = cr.environment_id
         LEFT JOIN catalog_project p ON p.id = cr.project_id
-    WHERE a.kind = 'model' AND en.tier = 'production'
+    WHERE a.kind = 'model' AND en.tier = 'production' AND a.id <> ALL(cr.not_applied)
         AND (en.retired_at IS NULL OR en.retired_at > {PERIOD_END_SQL})
         AND {IN_PROJECTS_SQL.format("p.slug")} AND {IN_ENVIRONMENT_SQL}
     ORDER BY en.id, a.id, cr.deployed_at DESC

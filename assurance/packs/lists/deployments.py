@@ -7,6 +7,7 @@ from assurance.packs.lists.releases import CHANGES_IN_SCOPE_CTE
 from assurance.packs.population import AuditPopulation, PopulationReconciliation, PopulationSource
 from assurance.rules import approved_before_deployment
 from deployments.executors.registry import get_executors
+from releases.contents.not_applied import NOT_APPLIED_SQL
 from releases.states import OPEN_STATES
 
 _STARTED: Final = f"""
@@ -42,7 +43,8 @@ _DEPLOYMENTS: Final = f"""
 WITH {CHANGES_IN_SCOPE_CTE}, {_STARTED}
 SELECT d.id AS deployment, 'CR-' || c.number AS change_request, c.project, {_ENVIRONMENT_NAME} AS environment,
     t.executor, d.state, d.started_at, d.finished_at, d.reason,
-    coalesce(s.approved, false) AS approved_before, s.uid AS event, s.idx AS leaf_index
+    coalesce(s.approved, false) AS approved_before, s.uid AS event, s.idx AS leaf_index,
+    (SELECT {NOT_APPLIED_SQL} FROM releases_changerequest cr WHERE cr.number = c.number) AS not_applied
 FROM chosen c
     JOIN deployments_deployment d ON d.change_request_id = c.number
     JOIN catalog_environment en ON en.id = d.environment_id
@@ -97,6 +99,7 @@ _COLUMNS: Final = {
     "executor": f"Current executor of the environment: {', '.join(get_executors())}",
     "finished_at": "Time the deployment finished (UTC)",
     "may_still_be_deployed": "Y if the change can still be deployed, N if it is closed",
+    "not_applied": "Items of the release that the deployment target did not apply",
     "not_before": "Earliest permitted deployment time (UTC)",
     "reason": "Reason for a failed or errored deployment",
     "started_at": "Time the deployment started (UTC)",

@@ -34,6 +34,9 @@ _AUTHORS: Final = (
     f"SELECT id FROM catalog_user WHERE kind = 'person' AND id IN ({build_authors_sql('v.id')})"
 )
 _CHANGE: Final = "'CR-' || cr.number AS change_request"
+_STATE: Final = (
+    "CASE WHEN v.artifact_id = ANY(cr.not_applied) THEN 'not applied' ELSE {} END AS state"
+)
 _METRIC: Final = """m ->> 'key' AS metric, coalesce(m -> 'said', m -> 'value') AS value,
     m -> 'dataset' AS dataset, m -> 'dataset_digest' AS dataset_digest, m -> 'step' AS step,
     m -> 'run' AS run, m -> 'earlier' AS other_results"""
@@ -106,7 +109,7 @@ FROM releases_condition k
 WHERE k.inventory_model_id IN ({RECORD_IDS_SQL}) OR k.change_request_id = ANY(%(numbers)s::bigint[])
 ORDER BY k.id DESC""",
     "change_requests": f"""
-SELECT {_CHANGE}, v.version, en.name AS environment, cr.kind, cr.state,
+SELECT {_CHANGE}, v.version, en.name AS environment, cr.kind, {_STATE.format("cr.state")},
     {_select_users("cr.requested_by_id")} AS requested_by, cr.requested_at
 FROM {_CHANGES} ORDER BY cr.number DESC""",
     "gate_results": f"""
@@ -119,7 +122,7 @@ SELECT {_CHANGE}, {_select_users("a.person_id")} AS approver, a.roles, a.given_a
     a.decision || CASE WHEN a.voided_at IS NULL THEN '' ELSE ' (invalidated)' END AS decision
 FROM {_CHANGES} JOIN releases_approval a ON a.change_request_id = cr.number ORDER BY a.id DESC""",
     "deployments": f"""
-SELECT {_CHANGE}, v.version, en.name AS environment, d.state, d.started_at, d.finished_at
+SELECT {_CHANGE}, v.version, en.name AS environment, {_STATE.format("d.state")}, d.started_at, d.finished_at
 FROM {_CHANGES} JOIN deployments_deployment d ON d.change_request_id = cr.number ORDER BY d.id DESC""",
     "monitoring_rules": f"""
 SELECT r.name, en.name AS environment, r.metric, r.minimum, r.maximum, r.max_silence_hours, r.reaction,

@@ -26,8 +26,8 @@ SELECT v.version FROM catalog_artifactversion v
     LEFT JOIN releases_changerequest cr ON cr.release_id = i.release_id
     LEFT JOIN catalog_environment en ON en.id = cr.environment_id
 WHERE v.artifact_id = {ARTIFACT_ID_SQL} GROUP BY v.id
-ORDER BY max(cr.deployed_at) FILTER (WHERE en.tier = 'production') DESC NULLS LAST,
-    max(cr.number) DESC NULLS LAST, v.id DESC
+ORDER BY max(cr.deployed_at) FILTER (WHERE en.tier = 'production' AND v.artifact_id <> ALL(cr.not_applied))
+    DESC NULLS LAST, max(cr.number) DESC NULLS LAST, v.id DESC
 LIMIT {MAX_VERSIONS}
 """  # noqa: S608 -- constants
 

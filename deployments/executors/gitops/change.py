@@ -67,10 +67,14 @@ class Change:
         return open_layout(self.clone.read_tree(commit), self._sources)
 
     @cached_property
-    def images(self) -> list[ArtifactVersion]:
+    def _versions(self) -> list[ArtifactVersion]:
         versions = list(self.request.release.artifact_versions.select_related("artifact"))
         get_images(versions)  # rejects what cannot be written to a repository
-        return [version for version in versions if version.artifact.kind == ArtifactKind.IMAGE]
+        return versions
+
+    @property
+    def images(self) -> list[ArtifactVersion]:
+        return [item for item in self._versions if item.artifact.kind == ArtifactKind.IMAGE]
 
     @property
     def url(self) -> str:
@@ -79,7 +83,7 @@ class Change:
 
     def edit(self, base: str) -> dict[str, bytes]:
         """Return the files that the request changes on top of a commit."""
-        return self.open(base).edit(self._get_pinned_images(base), self._get_values(base))
+        return self.open(base).edit(self._get_pinned_versions(base), self._get_values(base))
 
     def undo(self, base: str, tip: str) -> dict[str, bytes]:
         """Return the files that take the edit of ``base`` out of ``tip`` again."""
@@ -102,7 +106,7 @@ class Change:
         layout = self.open(base)
         check_format(layout)
         values = self._get_values(base)
-        rendering = layout.compare(self._get_pinned_images(base), values)
+        rendering = layout.compare(self._get_pinned_versions(base), values)
         inputs = {"repository": self.config.url, "commit": base, "path": self.config.path}
         return replace(
             rendering,
@@ -133,10 +137,10 @@ class Change:
             and (recorded is None or current.get(key) != recorded.get(key))
         )
 
-    def _get_pinned_images(self, base: str) -> list[ArtifactVersion]:
-        """Return the release's images and, if a rollback undoes values, the other deployed ones."""
-        if not self._undone_edits:
-            return self.images
+    def _get_pinned_versions(self, base: str) -> list[ArtifactVersion]:
+        """Return the release's items, and the deployed images that new values could otherwise undo."""
+        if not (self._undone_edits or (self._has_own_values and not self.images)):
+            return self._versions
         others = Artifact.objects.filter(
             project=self.request.project_id, kind=ArtifactKind.IMAGE
         ).exclude(name__in=[image.artifact.name for image in self.images])
@@ -145,7 +149,10 @@ class Change:
             with suppress(PermanentError):  # another target deployed it, without a usable URI
                 if deployed.is_certain and get_images([deployed.version]):
                     kept.append(deployed.version)
-        return [*self.images, *(image for image in kept if is_used(image, self.open(base).objects))]
+        return [
+            *self._versions,
+            *(image for image in kept if is_used(image, self.open(base).objects)),
+        ]
 
     def check_shared_files(self, tip: str, *, is_revert: bool = False) -> None:
         """Raise ``PermanentError`` if a protected environment reads the edited files without a review."""

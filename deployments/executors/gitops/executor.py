@@ -5,7 +5,9 @@ from datetime import timedelta
 from typing import Any, Final
 from urllib.parse import urlsplit
 
-from catalog.models import ArtifactVersion
+from catalog.models import ArtifactKind, ArtifactVersion
+from deployments.delivery.references import select_models
+from deployments.errors import InvalidTarget
 from deployments.executors import watching
 from deployments.executors.approved_rendering import RENDER_FIELDS
 from deployments.executors.destinations import Destination, get_namespace_destinations
@@ -14,6 +16,7 @@ from deployments.executors.gitops.change import open_change
 from deployments.executors.gitops.config import FIELDS, Config
 from deployments.executors.gitops.formats import check_format, open_layout
 from deployments.executors.gitops.git import open_clone
+from deployments.executors.gitops.helm_values import HelmLayout
 from deployments.executors.gitops.identity import find_branch_neighbors, get_branch_destinations
 from deployments.executors.gitops.images import get_images
 from deployments.executors.gitops.namespaces import check_new_namespaces
@@ -21,6 +24,8 @@ from deployments.executors.gitops.shared_files import BranchScan, record_usage
 from deployments.executors.gitops.sources import Sources, describe_reconciler
 from deployments.executors.gitops.sync import check_reconciler, describe_problem, read_sync_state
 from deployments.executors.gitops.validation import KIND, check_config
+from deployments.executors.indirect_fields import INDIRECT_FIELDS
+from deployments.executors.model_values import MODEL_VALUES_FIELD
 from deployments.executors.port import (
     Document,
     Done,
@@ -32,6 +37,7 @@ from deployments.executors.port import (
 from deployments.executors.work import Work
 from deployments.models import StepState, StepType, Target
 from deployments.rendering import RenderError, Rendering
+from deployments.rendering.chart_values import merge_values
 from releases.models import ChangeRequest
 
 MERGE_TIMEOUT: Final = timedelta(hours=24)
@@ -46,7 +52,7 @@ class GitOpsExecutor(Executor):
     help = "commits to a repository that Argo CD or Flux applies"
     adverb = "through Git"
     position = 14
-    fields = (*FIELDS, *watching.WATCH_FIELDS, *RENDER_FIELDS)
+    fields = (*FIELDS, MODEL_VALUES_FIELD, *watching.WATCH_FIELDS, *RENDER_FIELDS, *INDIRECT_FIELDS)
     longest_seconds = 24 * 3600
     usual_seconds = 1800  # a reconciler polls the repository only every few minutes
     has_dry_run = True
@@ -57,6 +63,11 @@ class GitOpsExecutor(Executor):
         """Require an allowed repository, and a path that no other environment deploys from."""
         check_config(Config.of(target))
         watching.check_watch(target)
+        if MODEL_VALUES_FIELD.of(target) and not self.takes_values(target):
+            raise InvalidTarget.for_field(
+                MODEL_VALUES_FIELD.name,
+                "Only the Helm values format has values. Bind the model to a container's variable.",
+            )
 
     def destinations(self, target: Target) -> list[Destination]:
         """Return the files on the branch and the watched namespace."""
@@ -67,7 +78,9 @@ class GitOpsExecutor(Executor):
 
     def signed(self, target: Target) -> Document:
         """Return every field that is set."""
-        values = {field.name: field.of(target) for field in (*FIELDS, *RENDER_FIELDS)}
+        values = {
+            field.name: field.of(target) for field in (*FIELDS, MODEL_VALUES_FIELD, *RENDER_FIELDS)
+        }
         values["branch"] = Config.of(target).branch
         chosen = {name: value for name, value in values.items() if value}
         return chosen | watching.watch_statement(target)
@@ -78,10 +91,21 @@ class GitOpsExecutor(Executor):
     def obstacles(self, versions: Sequence[ArtifactVersion], target: Target) -> list[str]:
         """Report artifacts that cannot be written to a repository."""
         try:
-            get_images(versions)
+            if get_images(versions) or select_models(versions):
+                return []
         except PermanentError as error:
             return [error.sentence]
-        return []
+        return ["The release has no image or model to write to the repository. Add one."]
+
+    def find_written(self, versions: Sequence[ArtifactVersion], target: Target) -> set[str]:
+        """Return the images, and the models that are bound to a value or a variable."""
+        variables = [] if self.takes_values(target) else target.get_model_bindings()
+        return {binding.artifact_name for binding in variables} | {
+            version.artifact.name
+            for version in versions
+            if version.artifact.kind == ArtifactKind.IMAGE
+            or MODEL_VALUES_FIELD.find(target, version.artifact)
+        }
 
     def allowed(self, target: Target) -> timedelta:
         return MERGE_TIMEOUT if Config.of(target).forge else super().allowed(target)
@@ -104,13 +128,22 @@ class GitOpsExecutor(Executor):
                 layout = open_layout(clone.read_tree(commit), Sources(config))
                 manifests = layout.objects
                 check_format(layout)
+                values = (
+                    merge_values(layout.read_defaults(), layout.read_values())
+                    if isinstance(layout, HelmLayout)
+                    else {}
+                )
             except RenderError as error:
                 raise PermanentError(error.sentence) from error
         _check_forge(config)
         if config.reconciler and (problem := describe_problem(config, read_sync_state(config))):
             raise PermanentError(problem)
         count = f"{len(manifests)} object{'' if len(manifests) == 1 else 's'}"
-        return Tested(f"Commit {commit[:12]} of branch {config.branch} renders {count}.")
+        return Tested(
+            f"Commit {commit[:12]} of branch {config.branch} renders {count}.",
+            manifests=manifests,
+            values=values,
+        )
 
     def render(self, change_request: ChangeRequest, target: Target) -> Rendering:
         """Render the branch's latest commit without and with the request's edits."""

@@ -8,6 +8,7 @@ from typing import Any, Final
 
 from catalog.models import ArtifactVersion
 from catalog.protection.paths import is_within
+from deployments.delivery.references import build_variables
 from deployments.executors.gitops.git import Tree
 from deployments.executors.gitops.helm_object import HelmObject, find_declarations
 from deployments.executors.gitops.helm_values import ValuesFile
@@ -21,6 +22,11 @@ from deployments.executors.gitops.layout import (
 )
 from deployments.executors.gitops.object_fields import get_field, get_list, get_mapping, get_text
 from deployments.executors.gitops.sources import Sources
+from deployments.executors.gitops.variables import (
+    patch_kustomization,
+    require_container,
+    set_variables,
+)
 from deployments.executors.live_comparison import refers_to
 from deployments.executors.live_workloads import get_full_repository
 from deployments.executors.pinning import get_running_digests
@@ -72,24 +78,27 @@ def _select_images(layout: Layout, versions: Sequence[ArtifactVersion]) -> list[
 
 
 class Kustomize(Layout):
-    """Sets ``images`` in the kustomization."""
+    """Sets ``images`` in the kustomization, and patches the bound variables."""
 
     def render(self, files: Files) -> list[Manifest]:
         return self.build_kustomization(files, self.config.path)
 
-    def edit(self, images: Sequence[ArtifactVersion], values: Values | None) -> dict[str, bytes]:
+    def edit(self, versions: Sequence[ArtifactVersion], values: Values | None) -> dict[str, bytes]:
         directory = self.config.path
         path = self.find_kustomization(directory) or join_path(directory, KUSTOMIZATION_FILES[0])
         kustomization = self.load_mapping(path)
         entries = kustomization.get("images") or []
         if not isinstance(entries, list) or not all(isinstance(item, dict) for item in entries):
             raise PermanentError(f"images in {path} must be a list of mappings.")
-        changed = _select_images(self, images)
-        return self.rewrite({path: [pin_kustomization(kustomization, changed)]}) if changed else {}
+        if changed := _select_images(self, versions):
+            kustomization = pin_kustomization(kustomization, changed)
+        if variables := build_variables(versions, self.config.target):
+            kustomization = patch_kustomization(kustomization, variables, self.objects)
+        return self.rewrite({path: [kustomization]})
 
 
 class PlainManifests(Layout):
-    """Sets the images in a file, or in the YAML and JSON files of a directory."""
+    """Sets the images and bound variables in a file, or in the YAML and JSON files of a directory."""
 
     def render(self, files: Files) -> list[Manifest]:
         manifests = []
@@ -98,10 +107,16 @@ class PlainManifests(Layout):
                 manifests += parse_manifests(files[path])
         return manifests
 
-    def edit(self, images: Sequence[ArtifactVersion], values: Values | None) -> dict[str, bytes]:
-        changed = _select_images(self, images)
+    def edit(self, versions: Sequence[ArtifactVersion], values: Values | None) -> dict[str, bytes]:
+        changed = _select_images(self, versions)
+        variables = build_variables(versions, self.config.target)
+        for variable in variables:
+            require_container(self.objects, variable.binding)
         return self.rewrite(
-            {path: pin_references(self.load(path), changed) for path in self._find_files()}
+            {
+                path: set_variables(pin_references(self.load(path), changed), variables)
+                for path in self._find_files()
+            }
         )
 
     def _find_files(self) -> list[str]:

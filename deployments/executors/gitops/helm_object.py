@@ -268,7 +268,7 @@ class HelmObject(HelmLayout):
             item for item in self._render_values(values) if not self.declaration.describes(item)
         ]
 
-    def compare(self, images: Sequence[ArtifactVersion], values: Values | None) -> Rendering:
+    def compare(self, versions: Sequence[ArtifactVersion], values: Values | None) -> Rendering:
         warnings = []
         if omitted := self._read_installation(self._built)[1].omitted:
             warnings.append(
@@ -285,8 +285,10 @@ class HelmObject(HelmLayout):
                 f"The diff uses the chart {self._chart[0]}. {self.declaration} has no exact chart "
                 "version, so it can install a newer one without approval."
             )
-        rendering = super().compare(images, values)
-        return replace(rendering, inputs={"chart": self._chart[0]}, warnings=warnings)
+        rendering = super().compare(versions, values)
+        return replace(
+            rendering, inputs={"chart": self._chart[0]}, warnings=[*rendering.warnings, *warnings]
+        )
 
 
 def _post_render(objects: list[Manifest], options: dict[str, Any]) -> list[Manifest]:

@@ -8,11 +8,12 @@ from abc import abstractmethod
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
-from catalog.models import ArtifactVersion
+from catalog.models import ArtifactKind, ArtifactVersion
 from deployments.executors.gitops.git import Tree
 from deployments.executors.gitops.layout import Files, Layout, join_path
 from deployments.executors.gitops.sources import Sources
 from deployments.executors.image_slots import find_slots, get_value
+from deployments.executors.model_values import ModelValues
 from deployments.executors.pinning import Chart, Pins, find_pins
 from deployments.executors.port import PermanentError
 from deployments.rendering import Manifest, Rendering, render_chart
@@ -40,20 +41,25 @@ class HelmLayout(Layout):
     def read_defaults(self) -> Values:
         """Return the values that apply if these do not set them."""
 
-    def edit(self, images: Sequence[ArtifactVersion], values: Values | None) -> dict[str, bytes]:
+    def edit(self, versions: Sequence[ArtifactVersion], values: Values | None) -> dict[str, bytes]:
         values = self.read_values() if values is None else values
-        return self.write_values(self._get_pin(images, values)(values))
+        return self.write_values(self._get_pin(versions, values)(values))
 
-    def compare(self, images: Sequence[ArtifactVersion], values: Values | None) -> Rendering:
+    def compare(self, versions: Sequence[ArtifactVersion], values: Values | None) -> Rendering:
         current = self.read_values()
-        values = current if values is None else values
-        pin = self._get_pin(images, values)
-        return Rendering(
+        wanted = current if values is None else values
+        pin = self._get_pin(versions, wanted)
+        rendering = Rendering(
             before=self.objects,
-            after=self._render_values(pin(values)),
+            after=self._render_values(pin(wanted)),
             with_values=lambda other: self._render_values(pin(other)),
             previous_values=current,
             pin=pin,
+        )
+        return ModelValues.load(versions, self.config.target).describe(
+            rendering,
+            values,
+            lambda other: self._render_values(other.apply(pin(wanted), self.read_defaults())),
         )
 
     def _render_values(self, values: Values) -> list[Manifest]:
@@ -63,14 +69,20 @@ class HelmLayout(Layout):
         """Return the objects in which a digest may change only image references."""
         return self._render_values(values)
 
-    def _get_pin(self, images: Sequence[ArtifactVersion], values: Values) -> Pin:
-        key = json.dumps([[image.pk for image in images], values])
+    def _get_pin(self, versions: Sequence[ArtifactVersion], values: Values) -> Pin:
+        key = json.dumps([[version.pk for version in versions], values])
         if key not in self._pins:
+            images = [item for item in versions if item.artifact.kind == ArtifactKind.IMAGE]
             chart = Chart(self.read_defaults(), self._render_for_pinning)
             kept = self._find_omitted_images(images, values, chart.defaults)
             target = self.config.target
-            pins = find_pins(kept.apply(values), images, target, chart=chart, before=self.objects)
-            self._pins[key] = lambda other: pins.apply(kept.apply(other))
+            models = ModelValues.load(versions, target)
+
+            def complete(other: Mapping[str, Any]) -> Values:
+                return models.apply(kept.apply(other), chart.defaults)
+
+            pins = find_pins(complete(values), images, target, chart=chart, before=self.objects)
+            self._pins[key] = lambda other: pins.apply(complete(other))
         return self._pins[key]
 
     def _find_omitted_images(

@@ -29,9 +29,9 @@ def get_images(versions: Sequence[ArtifactVersion]) -> list[Image]:
     """
     images: list[Image] = []
     for version in sorted(versions, key=lambda version: version.artifact.name):
-        if version.artifact.kind in {ArtifactKind.CHART, ArtifactKind.MODEL}:
+        if version.artifact.kind == ArtifactKind.CHART:
             raise PermanentError(
-                f"The GitOps executor deploys images, but {version} is a {version.artifact.kind}. "
+                f"The GitOps executor deploys images and models, but {version} is a chart. "
                 "Create a release without it, and keep it in the repository."
             )
         if version.artifact.kind != ArtifactKind.IMAGE:
@@ -45,8 +45,6 @@ def get_images(versions: Sequence[ArtifactVersion]) -> list[Image]:
         tag = version.uri.partition("@")[0].rpartition("/")[2].partition(":")[2] or version.version
         tag = re.sub(r"^\W|[^\w.-]", "_", tag, flags=re.ASCII)
         images.append(Image(version.artifact.name, repository, tag, version.digest))
-    if not images:
-        raise PermanentError("The release has no image to write to the repository. Add one.")
     return images
 
 

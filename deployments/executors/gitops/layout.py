@@ -47,7 +47,7 @@ class Layout(ABC):
         """Return the objects that the reconciler would apply if the repository had these files."""
 
     @abstractmethod
-    def edit(self, images: Sequence[ArtifactVersion], values: Values | None) -> dict[str, bytes]:
+    def edit(self, versions: Sequence[ArtifactVersion], values: Values | None) -> dict[str, bytes]:
         """Return the changed files. ``values`` replaces the Helm values."""
 
     @cached_property
@@ -55,9 +55,9 @@ class Layout(ABC):
         """The objects of the commit as it is."""
         return self.render(self.tree.files)
 
-    def compare(self, images: Sequence[ArtifactVersion], values: Values | None) -> Rendering:
+    def compare(self, versions: Sequence[ArtifactVersion], values: Values | None) -> Rendering:
         """Return the objects without and with the edit."""
-        after = self.render({**self.tree.files, **self.edit(images, values)})
+        after = self.render({**self.tree.files, **self.edit(versions, values)})
         return Rendering(before=self.objects, after=after)
 
     def rewrite(self, desired: Mapping[str, list[Any]]) -> dict[str, bytes]:

@@ -7,7 +7,7 @@ from typing import Final
 
 from catalog.artifacts.charts import fetch_chart, resolve_chart
 from catalog.models import Artifact, ArtifactKind, ArtifactVersion
-from deployments.clients.cluster import ClusterAccessDenied
+from deployments.clients.cluster import ClusterAccessDenied, ClusterError
 from deployments.executors.approved_rendering import get_stable_objects
 from deployments.executors.helm.change import Change, list_images, list_test_images
 from deployments.executors.helm.dry_run import dry_run_change
@@ -25,7 +25,9 @@ from deployments.executors.helm.release import (
 )
 from deployments.executors.port import PermanentError
 from deployments.executors.watching import ImportSource, SourceArtifact
+from deployments.models import Target
 from deployments.rendering import Manifest, RenderError, Rendering
+from deployments.rendering.chart_values import Values, merge_values
 from deployments.rendering.comparison import find_differences
 
 _MAX_LISTED_FIELDS: Final = 20
@@ -65,6 +67,15 @@ def read_installed_release(release: HelmRelease) -> ImportSource:
         images=list_images(change.rendering.after),
         test_images=list_test_images(change.previewed),
     )
+
+
+def read_installed_values(target: Target) -> Values:
+    """Return the deployed values with the chart's defaults. Empty if the release cannot be read."""
+    try:
+        current = HelmRelease(target).read_history().current
+        return merge_values(current.default_values, current.values) if current else {}
+    except (ClusterError, PermanentError, RenderError):  # the import reports the cause
+        return {}
 
 
 def _read_deployed(release: HelmRelease) -> tuple[History, Revision]:

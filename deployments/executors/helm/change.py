@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable
 from dataclasses import dataclass
+from functools import partial
 
 from catalog.artifacts.charts import fetch_chart
 from catalog.models import ArtifactKind
@@ -15,13 +16,14 @@ from deployments.executors.helm.release import (
     translate_registry_errors,
 )
 from deployments.executors.helm.version import require_supported_helm
+from deployments.executors.model_values import ModelValues
 from deployments.executors.pinning import Chart, find_pins
 from deployments.executors.port import PermanentError
 from deployments.rendering import Manifest, Rendering, effective_values
 from deployments.rendering.chart_values import Values, read_default_values
 from deployments.rendering.comparison import printable
 from deployments.rendering.diff import find_images
-from releases.models import ChangeRequest
+from releases.models import ChangeKind, ChangeRequest
 
 
 @dataclass(frozen=True, repr=False)
@@ -52,16 +54,18 @@ def prepare_change(release: HelmRelease, change_request: ChangeRequest, history:
         archive = fetch_chart(chart)
     installed = history.current.objects if history.current else []
     preview = Preview(release, archive, installed, revision=history.next_revision)
-    requested = effective_values(change_request)
+    requested, defaults = effective_values(change_request), read_default_values(archive)
+    models = ModelValues.load(versions, release.target)
+    set_models = partial(models.apply, defaults=defaults)
     pins = find_pins(
-        requested,
+        set_models(requested),
         filter_by_kind(versions, ArtifactKind.IMAGE),
         release.target,
-        chart=Chart(read_default_values(archive), lambda other: preview.render(other).objects),
+        chart=Chart(defaults, lambda other: preview.render(other).objects),
         before=installed,
         mapping=IMAGE_VALUES_FIELD.of(release.target),
     )
-    values = pins.apply(requested)
+    values = pins.apply(set_models(requested))
     previewed = preview.render(values)
     test_images = list_test_images(previewed)
     installed_tests = list_images(history.current.content.tests) if history.current else []
@@ -69,10 +73,17 @@ def prepare_change(release: HelmRelease, change_request: ChangeRequest, history:
         before=preview.hide_installed(previewed),
         after=previewed.objects,
         inputs={"chart": f"{chart.artifact.name} {chart.version}", "chart_digest": chart.digest},
-        with_values=lambda other: preview.render(pins.apply(other)).objects,
+        with_values=lambda other: preview.render(pins.apply(set_models(other))).objects,
+        pin=set_models,
         test_images=test_images,
         new_test_images=[image for image in test_images if image not in installed_tests],
         has_generated_fields=bool(previewed.generated),
+    )
+    has_own_values = change_request.helm_values_id and change_request.kind != ChangeKind.ROLLBACK
+    rendering = models.describe(
+        rendering,
+        requested if has_own_values else None,
+        lambda other: preview.render(other.apply(values, defaults)).objects,
     )
     return Change(archive, values, history, rendering, preview, previewed)
 

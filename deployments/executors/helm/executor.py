@@ -22,8 +22,10 @@ from deployments.executors.helm.release import (
     find_content_errors,
 )
 from deployments.executors.helm.version import require_supported_helm
+from deployments.executors.indirect_fields import INDIRECT_FIELDS
 from deployments.executors.kubernetes.cluster_errors import translate_cluster_errors
 from deployments.executors.kubernetes.plan_step import start_plan
+from deployments.executors.model_values import MODEL_VALUES_FIELD
 from deployments.executors.port import Document, Done, Executor, PermanentError, PlannedStep, Tested
 from deployments.executors.watching import (
     REQUIRED_WATCH_FIELDS,
@@ -38,7 +40,7 @@ from deployments.models import StepType, Target
 from deployments.rendering import RenderError, Rendering
 from releases.models import ChangeRequest
 
-_APPROVED_FIELDS: Final = (RELEASE_FIELD, IMAGE_VALUES_FIELD, *RENDER_FIELDS)
+_APPROVED_FIELDS: Final = (RELEASE_FIELD, IMAGE_VALUES_FIELD, MODEL_VALUES_FIELD, *RENDER_FIELDS)
 
 
 class HelmExecutor(Executor):
@@ -49,7 +51,13 @@ class HelmExecutor(Executor):
     help = "upgrades a Helm release to an approved manifest diff"
     adverb = "with Helm"
     position = 12
-    fields = (*REQUIRED_WATCH_FIELDS, RELEASE_FIELD, CHART_SOURCE_FIELD, *_APPROVED_FIELDS[1:])
+    fields = (
+        *REQUIRED_WATCH_FIELDS,
+        RELEASE_FIELD,
+        CHART_SOURCE_FIELD,
+        *_APPROVED_FIELDS[1:],
+        *INDIRECT_FIELDS,
+    )
     longest_seconds = 2 * 3600
     usual_seconds = 900
     compares_digests = True
@@ -81,6 +89,15 @@ class HelmExecutor(Executor):
         """Report a release that does not have exactly one chart."""
         return find_content_errors(versions)
 
+    def find_written(self, versions: Sequence[ArtifactVersion], target: Target) -> set[str]:
+        """Return the chart, the images and the models that are bound to a value."""
+        return {
+            version.artifact.name
+            for version in versions
+            if version.artifact.kind in {ArtifactKind.CHART, ArtifactKind.IMAGE}
+            or MODEL_VALUES_FIELD.find(target, version.artifact)
+        }
+
     def endpoint(self, target: Target) -> str:
         """Return a name of its own, because a hook keeps the call open for minutes."""
         return f"helm:{target.environment_id}"
@@ -90,7 +107,8 @@ class HelmExecutor(Executor):
         with _translate_errors():
             version = require_supported_helm()
         return Tested(
-            f"Namespace {target.namespace} can be watched. The worker has Helm {version}."
+            f"Namespace {target.namespace} can be watched. The worker has Helm {version}.",
+            values=adoption.read_installed_values(target),
         )
 
     def read_import_source(self, target: Target) -> ImportSource:

@@ -76,6 +76,10 @@ class Revision:
         return self.record.get("config") or {}
 
     @property
+    def default_values(self) -> dict[str, Any]:
+        return (self.record.get("chart") or {}).get("values") or {}
+
+    @property
     def objects(self) -> list[KubernetesObject]:
         """The manifest and the hooks, except for tests."""
         return self.content.objects

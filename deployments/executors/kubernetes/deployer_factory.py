@@ -1,13 +1,16 @@
 """Map a release to workloads through the target's bindings."""
 
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 
 from django.db.models import QuerySet
 
 from catalog.models import ArtifactKind, ArtifactVersion
 from common.db.compiled_query import compiled_query
+from deployments.delivery.plan import BY_ALIAS_OPTION, is_listed
+from deployments.delivery.references import build_variables
+from deployments.executors.kubernetes.model_variables import add_variables
 from deployments.executors.kubernetes.workload_deployer import WorkloadDeployer
 from deployments.executors.kubernetes.workloads import WORKLOADS
 from deployments.executors.port import PermanentError
@@ -26,17 +29,17 @@ def build_workload_deployers(release: Release, target: Target) -> list[WorkloadD
             nothing is bound.
     """
     items = release.items.select_related("artifact_version__artifact")
-    return [
-        factory() for factory in _get_factories([item.artifact_version for item in items], target)
-    ]
+    versions = [item.artifact_version for item in items]
+    return add_variables([build() for build in _get_factories(versions, target)], versions, target)
 
 
 def find_workload_binding_errors(
     versions: Sequence[ArtifactVersion], target: Target
 ) -> Iterator[str]:
-    """Yield an error for each workload that cannot run its version. Two queries and no external calls."""
+    """Yield an error for each workload that cannot run its version. Makes no external calls."""
     try:
         factories = _get_factories(versions, target)
+        build_variables(versions, target)
     except PermanentError as error:
         yield error.sentence
         return
@@ -59,7 +62,7 @@ def _get_factories(
     bindings = _load_bindings(target.pk, list(by_artifact))
     for binding in bindings:
         binding.target = target
-    _require_bindings(versions, bindings)
+    _require_bindings(versions, bindings, target)
     model_versions = {
         model.artifact_version_id: model
         for model in _load_model_versions([version.pk for version in versions])
@@ -74,7 +77,9 @@ def _get_factories(
     ]
 
 
-def _require_bindings(versions: Iterable[ArtifactVersion], bindings: list[WorkloadBinding]) -> None:
+def _require_bindings(
+    versions: Sequence[ArtifactVersion], bindings: list[WorkloadBinding], target: Target
+) -> None:
     bound = {binding.artifact_id for binding in bindings}
     unbound = sorted(
         version.artifact.name
@@ -86,7 +91,11 @@ def _require_bindings(versions: Iterable[ArtifactVersion], bindings: list[Worklo
             f"The deployment target has no binding for {', '.join(unbound)}. Add a binding for "
             "every image in the release."
         )
-    if not bindings:
+    variables = {binding.artifact_name for binding in target.get_model_bindings()}
+    if not bindings and not any(
+        version.artifact.name in variables or is_listed(version.artifact, target, BY_ALIAS_OPTION)
+        for version in versions
+    ):
         raise PermanentError(
             "No artifact in this release is bound to a workload, so there is nothing to deploy "
             "or verify. Add a binding to the deployment target."

@@ -4,17 +4,20 @@ import shlex
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from catalog.models import ArtifactVersion
+from catalog.models import ArtifactKind, ArtifactVersion
 from deployments.checks.base import CHECK_KEY
 from deployments.checks.registry import get_check_title
 from deployments.clients.cluster import ClusterRejected
+from deployments.delivery.plan import Delivery
 from deployments.executors.destinations import Destination, get_namespace_destinations
+from deployments.executors.indirect_fields import INDIRECT_FIELDS
 from deployments.executors.kubernetes import (
     apply_step,
     approval_statement,
     canary,
     connection_test,
     migration_step,
+    model_variables,
     plan_step,
     post_deploy_checks,
     rollback_step,
@@ -27,6 +30,7 @@ from deployments.executors.kubernetes.deployer_factory import (
     build_workload_deployers,
     find_workload_binding_errors,
 )
+from deployments.executors.kubernetes.images import ContainerWorkloadDeployer
 from deployments.executors.kubernetes.inference_service_deployer import InferenceServiceDeployer
 from deployments.executors.kubernetes.migration_field import MIGRATION_FIELD
 from deployments.executors.kubernetes.target_fields import CHECKS_FIELD
@@ -55,7 +59,7 @@ class KubernetesExecutor(Executor):
     help = "deploys to a cluster and compares digests"
     adverb = "on a cluster"
     position = 10
-    fields = (*REQUIRED_WATCH_FIELDS, MIGRATION_FIELD)
+    fields = (*REQUIRED_WATCH_FIELDS, MIGRATION_FIELD, *INDIRECT_FIELDS)
     longest_seconds = 2 * 3600
     binds_workloads = True
     compares_digests = True
@@ -88,6 +92,21 @@ class KubernetesExecutor(Executor):
     def obstacles(self, versions: Sequence[ArtifactVersion], target: Target) -> list[str]:
         """Report unbound images, and models that KServe cannot load."""
         return list(dict.fromkeys(find_workload_binding_errors(versions, target)))
+
+    def find_written(self, versions: Sequence[ArtifactVersion], target: Target) -> set[str]:
+        """Return the bound artifacts. An image without a binding is an obstacle."""
+        names = {row.artifact.name for row in versions if row.artifact.kind == ArtifactKind.IMAGE}
+        names |= {binding.artifact_name for binding in target.get_model_bindings()}
+        if any(row.artifact.kind == ArtifactKind.MODEL for row in versions):
+            names.update(target.bindings.values_list("artifact__name", flat=True))
+        return names
+
+    def read_delivery(self, versions: Sequence[ArtifactVersion], target: Target) -> Delivery:
+        """Also read which versions the workloads name."""
+        with translate_cluster_errors():
+            return model_variables.read_delivery(
+                versions, target, self.find_written(versions, target)
+            )
 
     def endpoint(self, target: Target) -> str:
         return f"cluster:{target.cluster_id}"
@@ -146,6 +165,8 @@ class KubernetesExecutor(Executor):
                 require_in_scope(
                     cluster, work.target, (placement.workload for placement in placements)
                 )
+                if delivery := self.read_delivery(work.versions, work.target).serialize():
+                    work.remember(work.step(StepType.PLAN), **delivery)
             plan_step.plan(work, cluster, placements)
             migration_step.migrate(work, cluster, placements)
             apply_step.apply(work, cluster, placements)
@@ -187,6 +208,8 @@ def _build_steps(
 ) -> Iterator[PlannedStep]:
     for placement in placements:
         content = "model" if isinstance(placement, InferenceServiceDeployer) else "images"
+        if isinstance(placement, ContainerWorkloadDeployer) and placement.variables:
+            content = "versions"
         yield PlannedStep(
             StepType.APPLY, f"Apply the approved {content} to {placement.name}", placement.name
         )

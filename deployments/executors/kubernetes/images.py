@@ -1,7 +1,7 @@
-"""Apply, verify and roll back the container images of a workload."""
+"""Apply, verify and roll back the images and bound variables of a workload."""
 
 import re
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any, Self
@@ -19,7 +19,10 @@ from deployments.clients.cluster import (
     Workload,
     WorkloadState,
 )
+from deployments.clients.container_settings import Variables
 from deployments.clients.serving import ServingCluster
+from deployments.delivery.references import BoundVariable
+from deployments.delivery.settings import Location
 from deployments.executors.kubernetes.rollout_step import (
     delete_stuck_pods,
     require_rollback_complete,
@@ -32,7 +35,7 @@ from deployments.executors.kubernetes.timeouts import (
 from deployments.executors.kubernetes.workload_deployer import Annotations, PreviousState
 from deployments.executors.port import PermanentError, TransientError
 from deployments.executors.work import Work
-from deployments.models import DeploymentStep
+from deployments.models import DeploymentStep, ModelBinding
 
 MANAGED_ANNOTATIONS = (ANNOTATION_CHANGE_REQUEST, ANNOTATION_RELEASE, ANNOTATION_DIGEST)
 
@@ -42,7 +45,7 @@ _POD_SECURITY_WARNING = re.compile(r'would violate PodSecurity "([^"]+)": (.*)',
 
 @dataclass(frozen=True)
 class ContainerWorkloadDeployer:
-    """The desired images of one workload's containers."""
+    """The desired images and bound variables of one workload's containers."""
 
     workload: Workload
     images: dict[str, str]
@@ -56,6 +59,10 @@ class ContainerWorkloadDeployer:
     adopt: bool
     """Whether to take ownership of the images from another field manager."""
     artifacts: list[str]
+    variables: Sequence[BoundVariable] = ()
+    """The references to the release's models and prompts."""
+    kept_variables: Sequence[BoundVariable] = ()
+    """Those to the other deployed ones. Only used when the workload does not exist."""
 
     @property
     def name(self) -> str:
@@ -63,8 +70,9 @@ class ContainerWorkloadDeployer:
 
     @property
     def description(self) -> str:
-        """The images as display text."""
-        return ", ".join(sorted(self.images.values()))
+        """The images and references as display text."""
+        variables = (f"{binding.env_var}={value}" for binding, value in self.variables)
+        return ", ".join([*sorted(self.images.values()), *variables])
 
     def with_forced_ownership(self) -> Self:
         """Return a copy that overrides other field managers."""
@@ -79,7 +87,14 @@ class ContainerWorkloadDeployer:
                 f"{self.workload} only holds the pod template of Rollout {state.rollout}. Bind the "
                 "artifact to that Rollout instead."
             )
+        if not (self.images or _has_previous_state(state)):
+            raise PermanentError(
+                f"{self.workload} is not deployed yet. Deploy its image first, or add the image to "
+                "the release."
+            )
+        previous = {row.binding.place: _get_value(state, row.binding) for row in self.variables}
         return {
+            **({"variables": previous} if previous else {}),
             "exists": _has_previous_state(state),
             "images": dict(state.images),
             "security": dict(state.security),
@@ -105,6 +120,7 @@ class ContainerWorkloadDeployer:
         state = cluster.apply(
             self.workload,
             self.images,
+            variables=_group([*self.variables, *(() if before["exists"] else self.kept_variables)]),
             security=self.security,
             annotations=annotations,
             template=None if before["exists"] else self._template(),
@@ -147,6 +163,7 @@ class ContainerWorkloadDeployer:
 
     def compare(self, work: Work, cluster: ServingCluster, step: DeploymentStep) -> int:
         """Compare the digest that each running pod reports with the approved digest."""
+        self._compare_variables(cluster)
         containers = self._get_bound_containers(cluster)
         if not containers:
             return self._compare_template(cluster)
@@ -166,6 +183,13 @@ class ContainerWorkloadDeployer:
                 f"{_format_pod_names(unreported or outdated)}."
             )
         return len({container.pod for container in containers})
+
+    def _compare_variables(self, cluster: ServingCluster) -> None:
+        """Compare the pod template. A pod's variables cannot change, so its current pods have them too."""
+        state = cluster.current(self.workload) if self.variables else None
+        for binding, value in self.variables:
+            if state and _get_value(state, binding) != value:
+                raise PermanentError(f"{binding.place} is not set to {value}, which was approved.")
 
     def _compare_template(self, cluster: ServingCluster) -> int:
         """Compare the pod template, if it is normal for the workload to have no pods."""
@@ -187,14 +211,16 @@ class ContainerWorkloadDeployer:
 
     def _get_bound_containers(self, cluster: ServingCluster) -> list[RunningContainer]:
         running = cluster.running_digests(self.workload)
+        bound = {*self.digests, *(row.binding.container for row in self.variables)}
         return [
             container
             for container in running.containers
-            if container.container in self.digests and not container.terminating
+            if container.container in bound and not container.terminating
         ]
 
     def _is_approved(self, container: RunningContainer) -> bool | None:
-        return container.runs_digest(self.digests[container.container])
+        digest = self.digests.get(container.container)
+        return digest is None or container.runs_digest(digest)
 
     def _reject_unapproved(self, containers: list[RunningContainer]) -> None:
         for container in containers:
@@ -221,6 +247,9 @@ class ContainerWorkloadDeployer:
             cluster.apply,
             self.workload,
             self.images if not before["exists"] else images,
+            variables=_group(
+                (binding, before["variables"][binding.place]) for binding, _ in self.variables
+            ),
             security=before.get("security"),
             annotations={
                 name: value
@@ -232,11 +261,28 @@ class ContainerWorkloadDeployer:
             force=self.adopt,
             restore=True,
         )
-        description = ", ".join(sorted(images.values())) if before["exists"] else "zero replicas"
+        # The previous value of a variable may be anything, so it stays out of the audit log.
+        variables = [f"the previous {row.binding.env_var}" for row in self.variables]
+        description = (
+            ", ".join([*sorted(images.values()), *variables])
+            if before["exists"]
+            else "zero replicas"
+        )
         waited = work.change_once(step, "restored_at", apply)
         status = cluster.rollout(self.workload)
         delete_stuck_pods(work, cluster, step, self.workload, status)
         return description, require_rollback_complete(work, step, status, waited)
+
+
+def _get_value(state: WorkloadState, binding: ModelBinding) -> str | None:
+    return state.settings.get(Location.of(binding).path)
+
+
+def _group(values: Iterable[tuple[ModelBinding, str | None]]) -> Variables:
+    variables: dict[str, dict[str, str | None]] = {}
+    for binding, value in values:
+        variables.setdefault(binding.container, {})[binding.env_var] = value
+    return variables
 
 
 def _has_previous_state(state: WorkloadState) -> bool:

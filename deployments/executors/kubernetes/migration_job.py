@@ -7,6 +7,7 @@ from deployments.clients import manifests
 from deployments.clients.api_resources import get_pod_template
 from deployments.clients.api_server import KubernetesObject
 from deployments.clients.cluster import FIELD_MANAGER, LABEL_MANAGED_BY
+from deployments.clients.container_settings import set_variable
 from deployments.clients.object_client import ObjectClient
 from deployments.executors.kubernetes.images import ContainerWorkloadDeployer
 from deployments.executors.kubernetes.workload_deployer import Annotations
@@ -56,6 +57,9 @@ def build_job(
     volumes = {volume["name"] for volume in pod.get("volumes") or []}
     for container in [*pod["initContainers"], *pod["containers"]]:
         container["image"] = placement.images.get(container["name"], container.get("image"))
+        for binding, value in placement.variables:
+            if binding.container == container["name"]:
+                set_variable(container, binding.env_var, value)
         if security := placement.security.get(container["name"]):
             container["securityContext"] = (container.get("securityContext") or {}) | security
         mounts = container.get("volumeMounts") or []

@@ -4,6 +4,7 @@ from collections.abc import Sequence
 
 from deployments.audit_events import DeploymentEvent
 from deployments.clients.serving import ServingCluster
+from deployments.executors.kubernetes.images import ContainerWorkloadDeployer
 from deployments.executors.kubernetes.inference_service_deployer import InferenceServiceDeployer
 from deployments.executors.kubernetes.workload_deployer import WorkloadDeployer
 from deployments.executors.work import Work
@@ -42,11 +43,16 @@ def _format_result(pods: int, placement: WorkloadDeployer) -> str:
         placement, InferenceServiceDeployer
     ):  # a model server reports no digest of the files it loaded
         return f"{subject} configured to load the approved model URI: {placement.description}."
+    if isinstance(placement, ContainerWorkloadDeployer) and placement.variables:
+        return f"{subject} running with the approved versions: {placement.description}."
     return f"{subject} running the approved digest: {placement.description}."
 
 
 def summarize_verification(placements: Sequence[WorkloadDeployer]) -> str:
     """Summarize what was verified."""
-    return "; ".join(
-        f"{placement.name} references {placement.description}" for placement in placements
+    return (
+        "; ".join(
+            f"{placement.name} references {placement.description}" for placement in placements
+        )
+        or "no workload was changed"
     )

@@ -20,6 +20,7 @@ from common.http.guard import (
     post,
 )
 from common.http.webhook_signing import SecretUnreadable, decode_signing_secret, sign_webhook
+from deployments.delivery.references import build_job_references
 from deployments.executors.callback import build_callback_token, hash_token
 from deployments.executors.port import PermanentError, TransientError
 from deployments.executors.secrets import get_signing_secret_ref
@@ -85,6 +86,7 @@ def _check_response(response: OutboundResponse) -> None:
 def _build_payload(work: Work, token: str) -> dict[str, Any]:
     deployment, change_request = work.deployment, work.change_request
     release = change_request.release
+    references = build_job_references(work.versions, deployment.environment_id)
     return {
         "type": "deployment.requested",
         "deployment": deployment.pk,
@@ -99,6 +101,11 @@ def _build_payload(work: Work, token: str) -> dict[str, Any]:
                 "version": item.artifact_version.version,
                 "digest": item.artifact_version.digest,
                 "uri": item.artifact_version.uri,
+                **(
+                    {"reference": text}
+                    if (text := references.get(item.artifact_version_id))
+                    else {}
+                ),
             }
             for item in release.items.select_related("artifact_version__artifact")
         ],

@@ -38,7 +38,7 @@ class _Monitored:
     artifact: str
     live: Configuration | None
     ignored: set[str] = field(default_factory=set)
-    """The images of bound containers, which are compared with the approved versions instead."""
+    """The bound images and model references, which are compared with the approved versions instead."""
 
 
 def compare_configuration(target: Target, context: DetectionContext) -> ConfigurationComparison:
@@ -85,6 +85,12 @@ def _find_monitored(context: DetectionContext) -> dict[str, _Monitored]:
                     format_location(CONFIG_MAP_KIND, name),
                     _Monitored(artifact, observation.config_maps[name]),
                 )
+    for location in (model.location for model in context.models if model.location.variable):
+        if owner := monitored.get(format_location(location.kind, location.name)):
+            owner.ignored |= {
+                location.path,
+                location.path.replace("containers", "initContainers", 1),
+            }
     return monitored
 
 

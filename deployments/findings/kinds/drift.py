@@ -7,6 +7,7 @@ from typing import Final
 from deployments.findings.base import DetectedProblem, FindingKind
 from deployments.findings.context import BindingState, DetectionContext
 from deployments.live_state.deployed_versions import DeployedVersion
+from deployments.observation.model_references import ObservedModel
 from deployments.observation.objects import WorkloadSpecImage
 
 
@@ -23,6 +24,7 @@ class DriftFinding(FindingKind):
 
     def detect(self, context: DetectionContext) -> Iterator[DetectedProblem]:
         """Compare each workload's spec with its approved version."""
+        yield from (_describe_model(model) for model in context.models if not model.is_approved)
         for bound in context.bound:
             specified, approved = bound.specified, bound.approved
             if specified is None or approved is None or not specified.by:
@@ -40,6 +42,25 @@ class DriftFinding(FindingKind):
                 {"by": specified.by, "image": specified.image, "approved": approved.digest},
                 artifact=approved.artifact,
             )
+
+
+def _describe_model(model: ObservedModel) -> DetectedProblem:
+    approved = model.deployed.version
+    actual = (
+        f"names {model.text}" if model.text else f"no longer names {approved.artifact.display_name}"
+    )
+    return DetectedProblem(
+        str(model.location),
+        f"{model.location} {actual}{f', as set by {model.by}' if model.by else ''}. "
+        f"The approved version is {approved} (CR-{model.deployed.number}).",
+        {
+            "by": model.by,
+            "value": model.text,
+            "version": model.version,
+            "approved": approved.digest,
+        },
+        artifact=approved.artifact.name,
+    )
 
 
 def _tag_resolves_to(

@@ -19,6 +19,7 @@ from deployments.models import StepType, Target
 from deployments.observation.objects import format_location
 from deployments.targets.importing.configuration import read_configurations
 from deployments.targets.importing.inventory import Inventory, read_inventory
+from deployments.targets.importing.model_versions import select_bound_models
 from deployments.targets.importing.plan import find_scope_obstacle, get_key
 from releases.models import ChangeRequest
 
@@ -63,6 +64,7 @@ class ImportExecutor(Executor):
         compared = {entry["artifact"] for entry in containers if get_key(entry) in running}
         artifacts = (imported["source"] or {}).get("artifacts", ())
         compared |= {entry["name"] for entry in artifacts if entry["kind"] != ArtifactKind.IMAGE}
+        compared |= {entry["artifact"] for entry in imported.get("models", ())}
         names = {entry["artifact"] for entry in containers} | {entry["name"] for entry in artifacts}
         summary = "The live state was imported without changes to the cluster"
         for step in work.open(StepType.VERIFY):
@@ -152,6 +154,12 @@ def _find_differences(
         f"The configuration of {location} has changed."
         for location, digest in imported.get("configuration", {}).items()
         if inventory["configuration"].get(location, digest) != digest
+    )
+    models = select_bound_models(target, inventory["models"])[0]
+    yield from (
+        f"{entry['artifact']} {entry['version']} is no longer bound, or no workload names it."
+        for entry in imported.get("models", ())
+        if entry not in models
     )
     if _identify_source(imported["source"]) != _identify_source(inventory["source"]):
         yield f"Its source is now: {(inventory['source'] or {}).get('summary', 'unknown.')}"

@@ -29,6 +29,7 @@ from deployments.models import Target
 from deployments.observation.objects import get_pod_owner
 from deployments.targets.importing.configuration import digest_configurations
 from deployments.targets.importing.idle_images import resolve_idle_image
+from deployments.targets.importing.model_versions import LiveModel, read_live_models
 from releases.contents.values import store_values
 
 
@@ -62,6 +63,7 @@ class Inventory(TypedDict):
     unsettled: list[str]
     source: dict[str, Any] | None
     configuration: dict[str, str]
+    models: list[LiveModel]
 
 
 class _Pod(NamedTuple):
@@ -104,6 +106,7 @@ def read_inventory(
         unsettled=[],
         source=_read_source(target),
         configuration=digest_configurations(target, configurations),
+        models=read_live_models(cluster, target, workloads),
     )
     for live in workloads:
         heartbeat()

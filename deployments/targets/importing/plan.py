@@ -15,6 +15,7 @@ from deployments.executors.watching import summarize_differences
 from deployments.live_state.imports import find_imported_references, get_scope, is_imported
 from deployments.models import Target
 from deployments.targets.importing.inventory import Inventory, LiveContainer
+from deployments.targets.importing.model_versions import select_bound_models
 from releases.actions.create_release import MAX_RELEASE_ITEMS
 
 
@@ -46,7 +47,8 @@ def plan_import(target: Target, inventory: Inventory) -> Document:
     if source:
         digests = {names[get_key(container)]: container["digest"] for container in known}
         skipped += _add_source_images(target, source, digests, kinds)
-    count = len(set(names.values())) + len(source["artifacts"] if source else ())
+    models, unknown_models = select_bound_models(target, inventory.get("models", []))
+    count = len(models) + len(set(names.values())) + len(source["artifacts"] if source else ())
     if count > MAX_RELEASE_ITEMS:
         raise ImportRefused(
             f"The live state has {count} artifacts, but a release can contain {MAX_RELEASE_ITEMS}. "
@@ -64,7 +66,8 @@ def plan_import(target: Target, inventory: Inventory) -> Document:
         "executor": target.executor,
         "containers": [{**container, "artifact": names[get_key(container)]} for container in known],
         "sidecars": sidecars,
-        "skipped": [*inventory["skipped"], *skipped],
+        "skipped": [*inventory["skipped"], *skipped, *unknown_models],
+        **({"models": models} if models else {}),
         "source": source,
         "configuration": inventory.get("configuration", {}),
     }

@@ -13,6 +13,7 @@ from catalog.api.strict import StrictCharField, StrictIntegerField, StrictSerial
 from catalog.models import ArtifactKind
 from catalog.models import TokenScope as Scope
 from deployments.actions.start_report_only import start_report_only
+from deployments.delivery.references import build_job_references
 from deployments.models import Deployment
 from integrations.ci_gates.actions.claim_for_job import claim_for_job
 from releases.api.change_request_serializers import WouldBlockSerializer
@@ -46,6 +47,9 @@ class ApprovedArtifactSerializer(serializers.Serializer[Any]):
     version = serializers.CharField()
     digest = serializers.CharField()
     uri = serializers.CharField()
+    reference = serializers.CharField(
+        required=False, help_text="For a model or prompt, what to load, such as models:/churn/7."
+    )
 
 
 class ClaimedDeploymentSerializer(serializers.Serializer[Any]):
@@ -127,10 +131,15 @@ class ReportOnlyStartView(BaseApiView):
 
 def _describe_claim(deployment: Deployment) -> dict[str, Any]:
     release = deployment.change_request.release
+    items = list(release.artifact_versions.select_related("artifact").order_by("artifact__name"))
+    references = build_job_references(items, deployment.environment_id)
+    for item in items:
+        if item.pk in references:
+            vars(item)["reference"] = references[item.pk]
     return {
         "deployment": deployment.pk,
         "request": deployment.change_request,
         "release": release.version,
-        "items": release.artifact_versions.select_related("artifact").order_by("artifact__name"),
+        "items": items,
         "heartbeat_seconds": settings.PIPELINE_HEARTBEAT_TIMEOUT_SECONDS / HEARTBEATS_PER_TIMEOUT,
     }

@@ -27,11 +27,11 @@ if TYPE_CHECKING:
 REPORT_RETRY_SECONDS = 600
 """How long to keep trying to deliver the result while Gatehouse is unavailable."""
 EXIT_CANNOT_EXECUTE, EXIT_SIGNAL_BASE = 126, 128  # as in a shell
-_ARTIFACT_VARIABLE = re.compile(r"GATEHOUSE_(DIGEST|IMAGE)(_.*)?")
+_ARTIFACT_VARIABLE = re.compile(r"GATEHOUSE_(DIGEST|IMAGE|MODEL_URI|PROMPT_URI)(_.*)?")
 
 
 def build_artifact_variables(items: Sequence[Mapping[str, str]]) -> dict[str, str]:
-    """Return the approved digests and image references. Ambiguous variable names stay unset."""
+    """Return the approved digests and references. Ambiguous variable names stay unset."""
     variables = {"GATEHOUSE_ARTIFACTS": json.dumps(items)}
     names = [re.sub(r"[^A-Z0-9]", "_", item["artifact"].upper()) for item in items]
     for index, item in enumerate(items):
@@ -41,6 +41,10 @@ def build_artifact_variables(items: Sequence[Mapping[str, str]]) -> dict[str, st
             if item["kind"] == "image" and item["uri"]:
                 repository = item["uri"].partition("@")[0]
                 variables[f"GATEHOUSE_IMAGE{suffix}"] = f"{repository}@{item['digest']}"
+        if item.get("reference"):
+            is_only = sum(other["kind"] == item["kind"] for other in items) == 1
+            for suffix in [*suffixes, ""] if is_only else suffixes:
+                variables[f"GATEHOUSE_{item['kind'].upper()}_URI{suffix}"] = item["reference"]
     return variables
 
 

@@ -143,7 +143,7 @@ def _find_lowered_tiers(
 ) -> Iterator[Risk]:
     """Report a tier that was lowered after the model was last deployed to this environment."""
     artifacts = [version.artifact_id for version in versions]
-    deployed_since = ChangeRequest.objects.filter(
+    deployed_since = ChangeRequest.objects.applying(OuterRef("artifact")).filter(
         environment=detail.change_request.environment_id,
         release__items__artifact_version__artifact=OuterRef("artifact"),
         deployed_at__gt=OuterRef("lowered_at"),

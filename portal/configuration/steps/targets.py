@@ -11,7 +11,7 @@ from deployments.actions.remove_binding import remove_binding
 from deployments.actions.set_target import TargetSpec, set_target
 from deployments.executors.kubernetes.workloads import WORKLOADS
 from deployments.executors.registry import get_executor_by_kind
-from deployments.models import Cluster, Target, WorkloadBinding
+from deployments.models import Cluster, ModelBinding, Target, WorkloadBinding
 from deployments.protection.targets import describe_target
 from portal.configuration.credentials import REDACTED, is_redacted, restore
 from portal.configuration.run import Change, Run
@@ -90,30 +90,36 @@ class _Bindings:
 
     def apply(self, target_entry: Entry, target: Target | None) -> None:
         """Add, replace and remove bindings."""
-        rows = target.bindings.all() if target else ()
-        stored = {(row.workload, row.container): row for row in rows}
+        rows = target.get_all_bindings() if target else ()
+        stored = {(row.workload, row.container, getattr(row, "env_var", "")): row for row in rows}
         listed = {
-            (entry["workload"], entry.values.get("container", "")): entry
+            (
+                entry["workload"],
+                entry.values.get("container", ""),
+                entry.values.get("env_var", ""),
+            ): entry
             for entry in target_entry.get_children("bindings")
         }
         path = (*target_entry.path, "bindings")
         for key, row in stored.items():
             name = self._name(*key)
             if key not in listed and self.run.should_remove(path, f"The binding {name}"):
-                before = describe_binding(row.artifact.name, row)
+                before = describe_binding(row.artifact_name, row)
                 action = partial(remove_binding, self.environment, row.pk, by=self.run.user)
                 self._perform(Change("remove", "binding", name, path, before), action)
         for key, entry in listed.items():
             self._apply_binding(entry, self._name(*key), stored.get(key))
 
-    def _apply_binding(self, entry: Entry, name: str, row: WorkloadBinding | None) -> None:
+    def _apply_binding(
+        self, entry: Entry, name: str, row: WorkloadBinding | ModelBinding | None
+    ) -> None:
         spec = BindingSpec(
             **{key: value for key, value in entry.values.items() if key != "artifact"}
         )
-        columns = WORKLOADS[spec.workload_kind].columns
+        columns = ModelBinding.SETTINGS if spec.env_var else WORKLOADS[spec.workload_kind].columns
         for key in without_empty(entry.values).keys() - {*_COMMON_BINDING_KEYS, *columns}:
             self.run.source.reject((*entry.path, key), f"{spec.workload_kind} does not use {key}.")
-        before = describe_binding(row.artifact.name, row) if row else {}
+        before = describe_binding(row.artifact_name, row) if row else {}
         artifact_name = self.state.resolve_artifact_name(entry["artifact"])
         after = describe_binding(artifact_name, spec)
         if before == after:
@@ -137,14 +143,14 @@ class _Bindings:
         else:
             self.run.perform(change, action)
 
-    def _name(self, workload: str, container: str) -> str:
-        parts = (self.state.project.slug, self.environment.name, workload, container)
+    def _name(self, *location: str) -> str:
+        parts = (self.state.project.slug, self.environment.name, *location)
         return "/".join(filter(None, parts))
 
 
 def _bind(
     environment: Environment,
-    old: WorkloadBinding | None,
+    old: WorkloadBinding | ModelBinding | None,
     artifact: Artifact,
     spec: BindingSpec,
     by: User,

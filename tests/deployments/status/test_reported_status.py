@@ -73,7 +73,7 @@ def test_comparison_of_one_artifact_does_not_vouch_for_a_manual_deployment(payme
     submit_manual_result(
         run(manual).pk, result="succeeded", comment="done", by=factories.person("priya")
     )
-    assert describe_deployment(manual) == "Not compared: worker."
+    assert describe_deployment(manual) == "Not verified: worker."
     payments.on_cluster(api.url)
     deploy(payments, payments.version())
     assert "digests verified at deployment" not in html(STAGING)

@@ -1,0 +1,12 @@
+"""Query the items of deployed change requests that their target did not apply."""
+
+from typing import Final
+
+NOT_APPLIED_SQL: Final = """CASE WHEN cardinality(cr.not_applied) > 0 THEN (
+    SELECT string_agg(coalesce(nullif(a.registry_name, ''), a.name) || ' ' || v.version, ', ' ORDER BY a.name)
+    FROM releases_releaseitem i
+    JOIN catalog_artifactversion v ON v.id = i.artifact_version_id
+    JOIN catalog_artifact a ON a.id = v.artifact_id
+    WHERE i.release_id = cr.release_id AND a.id = ANY(cr.not_applied)
+) END"""
+"""The items of the request aliased as ``cr``, as display text. Null if it applied all of them."""

@@ -1,0 +1,19 @@
+from dataclasses import replace
+
+import pytest
+
+from tests.deployments.executors.gitops.conftest import forge  # noqa: F401 -- a fixture
+from tests.models_registry.conftest import standin  # noqa: F401 -- a fixture
+from tests.support.cached_fixtures import cached_fixture
+
+
+@cached_fixture
+def saved_service(kept_ground):
+    from tests.deployments.delivery.scenario import ModelService  # noqa: PLC0415 -- needs Django
+
+    return ModelService.create(kept_ground)
+
+
+@pytest.fixture
+def service(saved_service, standin):  # noqa: F811 -- a fixture
+    return replace(saved_service, registry=saved_service.registry.resume(standin))
