@@ -41,6 +41,13 @@ def list_models_loaded_by_alias(apps, schema_editor):
             target.save(update_fields=["options"])
 
 
+def remove_lists(apps, schema_editor):
+    targets = apps.get_model("deployments", "Target").objects.using(schema_editor.connection.alias)
+    for target in targets.filter(options__has_key="loaded_by_alias"):
+        del target.options["loaded_by_alias"]
+        target.save(update_fields=["options"])
+
+
 class Migration(migrations.Migration):
     dependencies = [
         ("deployments", "0024_model_bindings"),
@@ -49,5 +56,5 @@ class Migration(migrations.Migration):
 
     operations = [
         migrations.RunSQL(RECORD_NOT_APPLIED, migrations.RunSQL.noop),
-        migrations.RunPython(list_models_loaded_by_alias, migrations.RunPython.noop),
+        migrations.RunPython(list_models_loaded_by_alias, remove_lists),
     ]

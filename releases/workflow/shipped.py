@@ -45,9 +45,14 @@ def trace_shipped_artifacts(
         f"{item}digest",
         f"{item}artifact__kind",
         f"{item}uri",
+        "not_applied",
     )
     histories = defaultdict(list)
-    for pk, name, number, release, digest, kind, uri in rows.order_by("deployed_at", "number"):
+    for pk, name, number, release, digest, kind, uri, skipped in rows.order_by(
+        "deployed_at", "number"
+    ):
+        if pk in skipped or pk in request.not_applied:
+            continue
         # A model server loads the URI, whatever the digest.
         location = uri if kind == ArtifactKind.MODEL else ""
         histories[pk, name].append((number, release, (digest, location)))

@@ -174,7 +174,7 @@ def _mark_rolled_back(change_request: ChangeRequest, *, by: User) -> None:
     replaced = ChangeRequest.objects.filter(pk__in=numbers, state="deployed").order_by("number")
     for request in replaced.select_for_update(of=("self",)):
         running = trace_shipped_artifacts(request, finishing=change_request).running
-        if names := sorted(name for pk, name in running.items() if pk not in request.not_applied):
+        if names := sorted(running.values()):
             notice = f"{change_request.label} rolled back only a part of this change."
             request.notices = [f"{notice} It did not roll back {', '.join(names)}."]
             request.save(update_fields=["notices"])
@@ -198,6 +198,8 @@ def _find_replaced_requests(rollback: ChangeRequest) -> Iterator[int]:
         yield from (row[0] for row in takewhile(lambda row: row[1] == setters[0][1], setters))
     for version in rollback.release.artifact_versions.all():
         with_artifact = deployed.filter(release__artifact_versions__artifact=version.artifact_id)
+        if version.artifact_id not in rollback.not_applied:
+            with_artifact = with_artifact.applying(version.artifact_id)
         last = with_artifact.values_list(
             "release__content_digest", "release__artifact_versions__digest"
         ).first()

@@ -69,7 +69,14 @@ def use_new_features(admin: APIClient) -> None:
     release = Release.objects.get(project__slug="rolling")
     expires_at = timezone.now() + timedelta(days=1)
     token = {"name": "Unconfirmed", "scopes": ["read"], "expires_at": expires_at}
+    variable = {
+        "artifact": "churn",
+        "workload": "churn",
+        "container": "app",
+        "env_var": "MODEL_URI",
+    }
     responses = [
+        admin.post("/api/v1/projects/churn/environments/staging/target/bindings/", variable),
         admin.post("/api/v1/policies/rolling/versions/", stricter),
         admin.post("/api/v1/policies/rolling/versions/2/publish/"),
         admin.put(f"/api/v1/{ENVIRONMENT}policy/", {"policy": "rolling", "version": 2}),

@@ -41,6 +41,7 @@ from releases.actions.unpin import unpin_environment
 from releases.evaluation.evaluator import evaluate
 from releases.evidence.storage import open_evidence_file
 from releases.models import ChangeRequest, Evidence, GateResult, LiftedBlock, Review
+from tests.deployments.delivery.scenario import observe
 from tests.e2e.api_client import ApiClient
 from tests.support.api_clients import create_api_client
 from tests.support.cluster import SandboxProcess
@@ -266,6 +267,14 @@ def cluster(upgraded, settings, tmp_path):
     settings.KUBERNETES_CREDENTIALS_DIR = str(upgraded.connect_cluster(sandbox.url))
     yield sandbox
     sandbox.stop()
+
+
+@pytest.mark.parametrize("stored", ["cf89bf17"], indirect=True)
+def test_workload_with_another_model_than_the_recorded_one_gets_a_finding(upgraded, cluster):
+    (finding,) = [row for row in observe() if row.place.endswith("MODEL_URI")]
+    assert "names models:/churn/1" in finding.sentence
+    assert "The approved version is churn 2" in finding.sentence
+    assert finding.environment.target.options["loaded_by_alias"] == "churn"
 
 
 @older_releases_in_drills

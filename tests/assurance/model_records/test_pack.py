@@ -30,9 +30,11 @@ from tests.assurance.packs.pack_builder import (
     run_verifier,
 )
 from tests.assurance.packs.test_validations import read_list
+from tests.deployments.executors.gitops.scenario import turn, use_repository
 from tests.factories import person
 from tests.models_registry.inventory.helpers import save
 from tests.releases.validation.helpers import REPORT, validate
+from tests.support.fake_forge import FakeForge
 
 
 def export(ledger, folder, name=NAME):
@@ -164,3 +166,19 @@ def test_erasure_removes_the_pack_and_the_next_one_has_no_name(bank, ledger, era
     _, after = export(ledger, tmp_path / "after")
     assert not any(text in read_all(after) for text in texts)
     assert run_verifier(after, "--log-key", ledger.vkey)[0] == verifier.VERIFIED
+
+
+@pytest.mark.django_db(transaction=True)
+def test_version_that_the_target_left_out_is_not_applied(bank, ledger, tmp_path):
+    with FakeForge(tmp_path) as forge:
+        use_repository(bank.ground, forge.url)
+        assert (
+            turn(bank.ground.request(bank.ground.version(), bank.version(1))).state == "succeeded"
+        )
+
+    _, folder = export(ledger, tmp_path)
+
+    for name in ("change_requests", "deployments"):
+        assert json.loads((folder / f"model/{name}.jsonl").read_bytes())["state"] == "not applied"
+    assert [row["not_applied"] for row in read_list(tmp_path, "deployments")] == [f"{NAME} 1"]
+    assert f"Not applied: {NAME} 1." in (folder / "change_report.csv").read_text()

@@ -3,9 +3,12 @@
 from contextlib import closing
 from dataclasses import dataclass
 
+from django.utils import timezone
+
 from deployments.actions.add_binding import BindingSpec, add_binding
 from deployments.clients.cluster import Workload
 from deployments.live_state.deployed_versions import get_deployed_state
+from deployments.models import Watcher
 from deployments.observation.namespace_watch import WatchIntervals
 from deployments.runner.watcher import WatcherProcess
 from models_registry.models import Finding
@@ -84,7 +87,8 @@ def get_risks(request, code="not_applied"):
 
 def observe():
     """Let the watcher read the cluster once, and return the unresolved findings."""
-    watcher = WatcherProcess(name="test", intervals=WatchIntervals(watch=2))
+    watcher = WatcherProcess(intervals=WatchIntervals(watch=2))
+    Watcher.objects.update(lease_until=timezone.now())
     try:
         wait_for(
             lambda: (

@@ -2,6 +2,7 @@
 
 import pytest
 
+from catalog.actions.update_environment import update_environment
 from deployments.delivery.mentions import find_mentions
 from deployments.delivery.references import build_reference
 from deployments.delivery.settings import Location
@@ -36,6 +37,36 @@ def test_binding_is_added_listed_and_removed(admin):
     assert_problem(developer.delete(f"{TARGET}bindings/{model['id']}/"), 403)
     assert admin.delete(f"{TARGET}bindings/{model['id']}/").status_code == 204
     assert admin.get(TARGET).json()["bindings"] == [image]
+
+
+def test_protected_binding_waits_for_a_second_person(admin, service):
+    update_environment(service.scenario.staging, protected=True, by=factories.admin())
+    reviewer = create_api_client(factories.admin())
+
+    def review(response, count):
+        assert (response.status_code, len(admin.get(TARGET).json()["bindings"])) == (202, count)
+        path = f"/api/v1/config-changes/{response.json()['config_change']}/approve/"
+        assert (admin.post(path).status_code, reviewer.post(path).status_code) == (403, 200)
+        return admin.get(TARGET).json()["bindings"]
+
+    _, added = review(admin.post(f"{TARGET}bindings/", BINDING), 1)
+    assert len(review(admin.delete(f"{TARGET}bindings/{added['id']}/"), 2)) == 1
+
+
+@pytest.mark.parametrize(
+    "setting",
+    [
+        {"model_values": {"churn": "uri"}},
+        {"built_into_image": "churn"},
+        {"loaded_by_alias": "churn"},
+    ],
+)
+def test_protected_setting_waits_for_a_second_person(admin, service, setting):
+    helm = {"executor": "helm", "cluster": "sandbox", "namespace": "payments", "helm_release": "a"}
+    before = admin.put(TARGET, helm).json()
+    update_environment(service.scenario.staging, protected=True, by=factories.admin())
+    assert admin.put(TARGET, helm | setting).status_code == 202
+    assert admin.get(TARGET).json() == before
 
 
 @pytest.mark.parametrize(

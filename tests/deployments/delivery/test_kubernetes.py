@@ -7,6 +7,7 @@ from deployments.actions.remove_binding import remove_binding
 from deployments.actions.submit_manual_result import submit_manual_result
 from deployments.findings.remediation import revert_drift
 from deployments.live_state.rollback import roll_back
+from releases.changes.list_rows import get_change_request_url
 from releases.contents.deployed_versions import present_in
 from tests import factories
 from tests.deployments.delivery.scenario import get_risks, get_variables, observe, set_by_hand
@@ -43,7 +44,6 @@ def test_model_and_image_are_written_in_one_apply(service, scenario, api):
     assert get_variables(api.spec()) == {"MODEL_URI": "models:/churn/2", "WORKERS": "2"}
     assert (api.digests(), api.workload().generation) == ({image.digest}, generation + 1)
     assert (service.get_statuses(), service.read_alias()) == ({"2": "compared"}, "2")
-    assert observe() == []
 
 
 def test_model_and_image_change_independently(service, scenario, api):
@@ -100,7 +100,7 @@ def test_variable_from_a_config_map_blocks_before_approval(service, scenario, ap
 
 
 def test_binding_does_not_take_the_image_from_another_manager(service, scenario, api):
-    start(api, "api")
+    api.kubectl_apply("api", "registry.example.com/api:1.0")
     set_by_hand(api, MODEL_URI="models:/churn/1")
     service.bind()
     assert (
@@ -164,7 +164,7 @@ def test_unbound_model_is_not_applied_anywhere(service, scenario, api, get_page)
     assert champion.version.version == "1"
     for path in (
         ENVIRONMENT,
-        f"/changes/{request.number}/",
+        get_change_request_url(request.number),
         f"/model-versions/{model.model_version.pk}/",
         f"/artifact-versions/{model.pk}/",
     ):

@@ -35,6 +35,7 @@ def create_world(db, request, settings, tmp_path):
             destinations.GitOps(stack.enter_context(FakeForge(tmp_path))),
             destinations.Alias(mlflow, writer),
             Pipeline(),
+            destinations.ModelVariable(api),
         ]
         yield lambda *names, preset="": World(
             [each for each in available if each.name in names or not names], issuer, preset

@@ -15,7 +15,7 @@ from catalog.models import ArtifactVersion, Environment, Project, Role, User
 from common.governance import Exemption, Safeguard
 from deployments.actions.add_binding import BindingSpec
 from deployments.actions.set_target import TargetSpec
-from deployments.models import WorkloadBinding
+from deployments.models import Target
 from integrations.monitoring.spec import RuleSpec
 from models_registry.actions.create_registry import RegistrySpec
 from models_registry.inventory.models import InventoryModel
@@ -82,7 +82,7 @@ def _get_known_values(case: Case) -> dict:
     """Return values by type and by parameter name. Every address is one of the world's own servers."""
     world, environment, name = case.world, case.environment, case.site.destination.name
     request = ChangeRequest.objects.get(pk=case.request.pk)
-    binding = WorkloadBinding.objects.filter(target__environment=environment).first()
+    binding = next(iter(Target.objects.get(environment=environment).get_all_bindings()), None)
     return {
         Project: environment.project,
         Environment: environment,

@@ -9,6 +9,7 @@ from catalog.secrets.actions import set_secret
 from deployments.actions.add_binding import BindingSpec, add_binding
 from deployments.actions.create_cluster import create_cluster
 from deployments.actions.set_target import TargetSpec, set_target
+from deployments.clients.cluster import Workload
 from deployments.models import Cluster
 from models_registry.actions.create_registry import RegistrySpec, create_registry
 from models_registry.models import ModelVersion
@@ -122,6 +123,23 @@ class InferenceService(KubernetesDeployment):
 
     def holds(self, version):
         return version.uri in json.dumps(self.save()["spec"])
+
+
+class ModelVariable(KubernetesDeployment):
+    """A Deployment that loads the URI in a variable."""
+
+    name = "variable"
+    kind = "model"
+    binding = BindingSpec(workload="app", container="app", env_var="MODEL_URI")
+    get_uri, holds = InferenceService.get_uri, InferenceService.holds
+
+    def configure(self, environment, *, by):
+        super().configure(environment, by=by)
+        workload = Workload(self.namespace, "app")
+        if not self.api.port.current(workload).exists:
+            self.api.port.apply(
+                workload, {"app": f"{IMAGE}@{factories.digest('server')}"}, template={}
+            )
 
 
 @dataclass

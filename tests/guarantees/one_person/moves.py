@@ -20,11 +20,14 @@ from catalog.actions.update_environment import update_environment
 from catalog.artifacts.unmatched_authors import find_unmatched_authors
 from catalog.models import Bar, ConfigChange, Role, ServiceAccount
 from common.governance import Exemption
+from deployments.actions.add_binding import BindingSpec, add_binding
 from deployments.actions.reinstate_environment import reinstate_environment
 from deployments.actions.report_job_status import report_job_status
 from deployments.actions.retire_environment import retire_environment
 from deployments.actions.set_target import TargetSpec, set_target
 from deployments.actions.start_report_only import start_report_only
+from deployments.executors.registry import get_executor
+from deployments.models import Target
 from deployments.trains.actions.advance_train import advance_train
 from deployments.trains.actions.control import cancel_train
 from deployments.trains.actions.create_train import NewRequest, StageSpec, create_train
@@ -294,6 +297,33 @@ def retire_and_reinstate(case):
     case.withdraw_requests()
     case.act(retire_environment, case.environment, reason="Unused.")
     case.act(reinstate_environment, case.environment)
+
+
+def _edit_target(case, **changes):
+    target = Target.objects.get(environment=case.environment)
+    fields = {field.name: field.of(target) for field in get_executor(target).fields}
+    case.act(set_target, case.environment, TargetSpec(executor=target.executor, **fields | changes))
+
+
+@move
+def list_as_built_into_image(case):
+    _edit_target(case, built_into_image=case.version.artifact.name)
+
+
+@move
+def list_as_loaded_by_alias(case):
+    _edit_target(case, loaded_by_alias=case.version.artifact.name)
+
+
+@move
+def bind_helm_value(case):
+    _edit_target(case, model_values={case.version.artifact.name: "modelUri"})
+
+
+@move
+def bind_another_variable(case):
+    spec = BindingSpec(workload="app", container="app", env_var="OTHER_URI", reference="storage")
+    case.act(add_binding, case.environment, case.version.artifact, spec)
 
 
 @move

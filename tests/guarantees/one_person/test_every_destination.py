@@ -3,7 +3,13 @@
 import pytest
 
 from tests.guarantees.one_person.derived_moves import get_all_moves
-from tests.guarantees.one_person.destinations import Alias, GitOps, KubernetesDeployment, Webhook
+from tests.guarantees.one_person.destinations import (
+    Alias,
+    GitOps,
+    KubernetesDeployment,
+    ModelVariable,
+    Webhook,
+)
 from tests.guarantees.one_person.pipeline import Pipeline
 from tests.guarantees.one_person.search import find_bypasses, is_freed_by_second_person
 from tests.guarantees.one_person.shipping import in_report_only_mode
@@ -17,7 +23,7 @@ pytestmark = [*DRILL_ONLY, pytest.mark.timeout(1800)]
     ("destination", "state"),
     [
         pytest.param(destination.name, state, id=f"{destination.name}-{state.name}")
-        for destination in (KubernetesDeployment, Webhook, GitOps, Alias, Pipeline)
+        for destination in (KubernetesDeployment, ModelVariable, Webhook, GitOps, Alias, Pipeline)
         for state in STUCK_STATES
         if state.applies_to(destination)
     ],

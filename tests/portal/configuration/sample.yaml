@@ -52,6 +52,8 @@ projects:
     artifacts:
       - name: shop-api
         kind: image
+      - name: shop-ranker
+        kind: model
     service_accounts:
       - username: shop-ci
     environments:
@@ -84,6 +86,11 @@ projects:
             - artifact: shop-api
               workload: api
               container: app
+            - artifact: shop-ranker
+              workload: api
+              container: app
+              env_var: MODEL_URI
+              reference: storage
     members:
       - user: shop-ci
         role: ci
