@@ -157,7 +157,9 @@ def _register(
 
 def _get_release(environment: Environment, versions: list[ArtifactVersion], by: User) -> Release:
     digest = compute_content_digest(versions)
-    releases = Release.objects.filter(project=environment.project_id, content_digest=digest)
+    releases = Release.objects.filter(
+        project=environment.project_id, content_digest=digest, composed_for=None
+    )
     return releases.order_by("pk").first() or create_release(
         environment.project,
         version=f"imported-{digest.removeprefix('sha256:')[:8]}",

@@ -16,10 +16,14 @@ from releases.models import Release
 
 
 class WayBackSerializer(StrictSerializer):
-    """A rollback request. Without `release`, the previous release is used."""
+    """A rollback request. Without `release`, everything that the last change replaced is restored."""
 
     reason = StrictCharField(max_length=4000)
-    release = StrictCharField(max_length=128, required=False, help_text="The release version.")
+    release = StrictCharField(
+        max_length=128,
+        required=False,
+        help_text="The version of a release. Only its artifacts are restored.",
+    )
 
 
 class LetGoSerializer(StrictSerializer):

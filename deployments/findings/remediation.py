@@ -23,15 +23,14 @@ def revert_drift(finding: Finding, *, reason: str, by: User) -> ChangeRequest:
 
     Raises:
         NotPermitted: without ``submit_change``.
-        InvalidState: the finding is resolved or cannot be reverted, or no release matches the
-            approved state.
+        InvalidState: the finding is resolved or cannot be reverted, or the artifact was never deployed.
         AlreadyExists: the same request is already open.
         DomainError: ``submit`` rejects the request.
     """
     environment = _check_remediable(finding, capability="can_restore", verb="reverted", by=by)
-    release = find_approved_release(environment, {str(finding.facts.get("artifact", ""))})
+    plan = find_approved_release(environment, {str(finding.facts.get("artifact", ""))})
     return submit(
-        release, environment, kind=ChangeKind.ROLLBACK, keep_values=True, reason=reason, by=by
+        plan, environment, kind=ChangeKind.ROLLBACK, keep_values=True, reason=reason, by=by
     )
 
 
@@ -66,7 +65,9 @@ def adopt_live_state(finding: Finding, *, reason: str, by: User) -> ChangeReques
         )
     versions = [version, *_find_required_companions(environment, version)]
     digest = compute_content_digest(versions)
-    releases = Release.objects.filter(project=environment.project, content_digest=digest)
+    releases = Release.objects.filter(
+        project=environment.project, content_digest=digest, composed_for=None
+    )
     label = f"{artifact.name}-{version.version}"
     if len(versions) > 1:
         label = f"{label[:91]}-{digest.removeprefix('sha256:')[:8]}"
@@ -115,5 +116,4 @@ def _find_required_companions(
     if not Target.objects.filter(environment=environment, executor="helm").exists():
         return []
     deployed = find_approved_release(environment, {version.artifact.name})
-    others = deployed.artifact_versions.exclude(artifact=version.artifact_id)
-    return list(others.select_related("artifact"))
+    return [row for row in deployed.load_versions() if row.artifact_id != version.artifact_id]

@@ -1,15 +1,19 @@
-"""Roll an environment back to a previously verified release. The current policy applies."""
+"""Roll an environment back to a state that ran there. The current policy applies."""
 
 from collections.abc import Collection, Mapping
-from itertools import islice
+from dataclasses import replace
 from typing import Final
 
+from django.db.models import Exists, OuterRef, Q
+
 from catalog.errors import InvalidState
-from catalog.models import Artifact, Environment, User
+from catalog.models import Artifact, Bar, Environment, User
 from catalog.permissions import Permission, require_permission
-from deployments.live_state.deployed_versions import get_deployed_state
+from releases.actions.create_release import compute_content_digest
 from releases.actions.submit import submit
 from releases.history import DeploymentHistory
+from releases.history.rollback_plans import RollbackPlan, iter_rollback_plans, plan_redeployment
+from releases.hooks import TARGET_NOT_APPLIED
 from releases.models import ChangeKind, ChangeRequest, Pin, Release
 from releases.quarantine.lookup import is_quarantined_expression
 
@@ -22,40 +26,21 @@ def get_active_pin(environment: Environment) -> Pin | None:
     return pins.select_related("change_request__release").first()
 
 
-def find_approved_release(environment: Environment, artifacts: Collection[str]) -> Release:
-    """Return a deployed release that has these artifacts' approved versions and no replaced versions.
+def find_approved_release(environment: Environment, artifacts: Collection[str]) -> RollbackPlan:
+    """Return the plan that deploys these artifacts' approved versions, and no replaced versions.
 
     Raises:
-        InvalidState: none of the artifacts was ever deployed, or no release matches the approved
-            state.
+        InvalidState: none of the artifacts was ever deployed.
     """
-    runs = get_deployed_state(environment.pk).runs
-    approved = {version.version_id for version in runs}
-    required = {version.version_id for version in runs if version.artifact in artifacts}
-    names = ", ".join(sorted(artifacts))
+    history = DeploymentHistory.load(environment.pk)
+    named = Artifact.objects.filter(project=environment.project_id, name__in=artifacts)
+    required = history.current_items.keys() & set(named.values_list("pk", flat=True))
     if not required:
+        names = ", ".join(sorted(artifacts))
         raise InvalidState(
             f"Cannot roll back {names} because {environment} has no earlier verified version."
         )
-    deployed = (
-        ChangeRequest.objects.filter(
-            environment=environment,
-            deployed_at__isnull=False,
-            release__items__artifact_version__in=required,
-        )
-        .select_related("release")
-        .prefetch_related("release__items")
-        .order_by("-deployed_at")
-    )
-    for request in deployed[:MAX_CANDIDATE_RELEASES]:
-        contained = {item.artifact_version_id for item in request.release.items.all()}
-        if required <= contained <= approved:
-            return request.release
-    raise InvalidState(
-        f"Every release that deployed {names} here also contains a version that has since been "
-        "replaced. Create a release with only the versions to restore, and submit a change "
-        "request for it."
-    )
+    return _attach_release(plan_redeployment(history, required))
 
 
 def find_rollback_release(
@@ -63,35 +48,65 @@ def find_rollback_release(
     *,
     artifact_id: int | None = None,
     subject_only: bool = False,
-    loaded: Mapping[int, Release | None] = {},
-) -> Release | None:
-    """Return the newest earlier good state of the artifacts that changed last; at most one query.
+    loaded: Mapping[int, Release] = {},
+) -> RollbackPlan | None:
+    """Return the newest earlier good state of everything that the latest change replaced.
 
-    Releases that would leave those artifacts unchanged are skipped, as are quarantined ones.
+    States with quarantined content are skipped.
 
     Args:
-        artifact_id: roll back this artifact instead of the latest change.
-        subject_only: also skip releases that would undo an unrelated deployment of another artifact.
-        loaded: releases that the caller has read, by ID, with None for quarantined ones; saves the query.
+        artifact_id: roll back the latest change of this artifact instead.
+        subject_only: also skip states that would undo an unrelated deployment of another artifact.
+        loaded: releases without a quarantine that the caller has read, by ID; saves the queries.
     """
     change = timeline.last_change(None if artifact_id is None else [artifact_id])
     if change is None:
         return None
-    changed = timeline.changed_by(change)
-    targets = timeline.rollback_targets(changed if artifact_id is None else {artifact_id})
-    candidates = (
-        target.release_id
-        for target in targets
-        if not subject_only or timeline.changes(target.digests) <= changed
+    changed, rejected = timeline.changed_by(change), []
+    for plan in iter_rollback_plans(timeline, changed):
+        changes, content = timeline.changes(plan.digests), (plan.release_ids, plan.digests)
+        if (subject_only and changes - changed) or artifact_id not in {None, *changes}:
+            continue
+        if content in rejected:
+            continue
+        if plan.release_ids <= loaded.keys() or not _is_quarantined(plan):
+            return _attach_release(plan, loaded.get(plan.after.release_id))
+        rejected.append(content)
+        if len(rejected) == MAX_CANDIDATE_RELEASES:
+            break
+    return None
+
+
+def _is_quarantined(plan: RollbackPlan) -> bool:
+    """The versions of a source release that the plan leaves out do not count."""
+    releases = Release.objects.filter(pk__in=plan.release_ids)
+    quarantines = Bar.objects.active().applying_to(OuterRef("project"))
+    condition = Q(
+        Exists(
+            quarantines.filter(
+                Q(digest=OuterRef("content_digest")) | Q(digest__in=plan.digests.values())
+            )
+        )
     )
-    usable = (pk for pk in candidates if pk not in loaded or loaded[pk] is not None)
-    ids = list(islice(usable, MAX_CANDIDATE_RELEASES))
-    if ids and ids[0] in loaded:
-        return loaded[ids[0]]
-    releases = (
-        Release.objects.alias(barred=is_quarantined_expression()).filter(barred=False).in_bulk(ids)
-    )
-    return next((releases[pk] for pk in ids if pk in releases), None)
+    if plan.is_whole_release:
+        condition |= Q(is_quarantined_expression(), pk=plan.after.release_id)
+    else:
+        digest = compute_content_digest(plan.load_versions())
+        condition |= Q(Exists(quarantines.filter(digest=digest)))
+    return releases.filter(condition).exists()
+
+
+def _attach_release(plan: RollbackPlan, release: Release | None = None) -> RollbackPlan:
+    """Use the deployed release, unless the target would now apply an item of it that never ran."""
+    if not plan.is_whole_release:
+        return plan
+    whole = replace(plan, release=release or Release.objects.get(pk=plan.after.release_id))
+    if plan.after.not_applied:
+        environment = Environment.objects.get(change_requests=plan.after.number)
+        skipped = TARGET_NOT_APPLIED.load()(whole.load_versions(), environment, None)
+        if not skipped.keys() >= {*plan.after.not_applied}:
+            return plan
+    return whole
 
 
 def roll_back(
@@ -102,7 +117,7 @@ def roll_back(
     artifact: str = "",
     by: User,
 ) -> ChangeRequest:
-    """Submit a rollback request for the previous release, or for a given previously verified one.
+    """Submit a rollback request for the previous state, or for exactly the given release.
 
     Args:
         artifact: the name of the artifact to roll back. Defaults to the most recent change.

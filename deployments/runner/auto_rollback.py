@@ -9,9 +9,11 @@ from catalog.models import get_system_user
 from deployments.actions.report_rollback_unavailable import report_rollback_unavailable
 from deployments.live_state.rollback import find_approved_release
 from deployments.models import Deployment
+from releases.actions.create_release import compute_content_digest
 from releases.actions.submit import submit
 from releases.contents.values import changes_values
-from releases.models import ChangeKind, ChangeRequest, Release
+from releases.history.rollback_plans import RollbackPlan
+from releases.models import ChangeKind, ChangeRequest
 
 
 def submit_auto_rollback(deployment_id: int) -> None:
@@ -39,14 +41,15 @@ def submit_auto_rollback(deployment_id: int) -> None:
     due.filter(pk=deployment_id).update(is_to_take_back=False)
 
 
-def _release_before(failed: ChangeRequest) -> Release:
-    """Return the release to roll back to.
+def _release_before(failed: ChangeRequest) -> RollbackPlan:
+    """Return the state to roll back to.
 
     Raises:
         InvalidState: there is none, or it has the same content as the failed release.
     """
     items = failed.release.items.values_list("artifact_version__artifact__name", flat=True)
-    release = find_approved_release(failed.environment, set(items))
-    if release.content_digest == failed.release.content_digest and not changes_values(failed):
-        raise InvalidState(f"The previous release, {release.version}, has the same content.")
-    return release
+    plan = find_approved_release(failed.environment, set(items))
+    is_same = compute_content_digest(plan.load_versions()) == failed.release.content_digest
+    if is_same and not changes_values(failed):
+        raise InvalidState(f"The previous release, {plan.name}, has the same content.")
+    return plan

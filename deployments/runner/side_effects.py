@@ -51,6 +51,7 @@ def find_side_effects(
     steps = build_version_changes(versions, present)
     changed = [step for step in steps if step.changes_content]
     restored = find_restored_request(change_request, versions)
+    restored = restored and (change_request.release.restores or restored)
     approved = (
         restored.statement.document.get("diff", {}) if restored and restored.statement else {}
     )

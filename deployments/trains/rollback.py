@@ -1,8 +1,7 @@
 """Roll back a locked train, one stage at a time, last stage first.
 
 Each rollback is an ordinary change request. It is submitted only when its turn comes, so the train never
-holds a rollback and on-call staff can always submit their own. A member needs several rollbacks if its
-artifacts came from different releases before.
+holds a rollback and on-call staff can always submit their own.
 """
 
 from collections.abc import Sequence
@@ -22,8 +21,9 @@ from deployments.trains.states import FAILED_MEMBER_STATES, TrainState
 from releases.actions.submit import open_change_request
 from releases.errors import Quarantined
 from releases.history import DeploymentHistory
+from releases.history.rollback_plans import RollbackPlan
 from releases.history.timeline import VALUES
-from releases.models import ChangeKind, ChangeRequest, Release
+from releases.models import ChangeKind, ChangeRequest
 from releases.states import ChangeRequestState
 from releases.workflow.shipped import trace_shipped_artifacts
 
@@ -86,15 +86,15 @@ def _roll_back_member(train: ReleaseTrain, member: TrainMember, requester: User)
     if not request.is_final:
         return False
     is_deployed = request.deployed_at is not None
-    release = _find_previous_release(request) if is_deployed else _find_release_to_restore(request)
-    if release is None:
+    plan = _plan_rollback(request) if is_deployed else _plan_restore(request)
+    if plan is None:
         return True
-    if rollback is not None and rollback.release_id == release.pk:
+    if rollback and {*rollback.release.artifact_versions.all()} == {*plan.load_versions()}:
         raise InvalidState(f"The rollback {rollback.label} did not restore every artifact.")
     try:
         with transaction.atomic():
             member.rollback = open_change_request(
-                release,
+                plan,
                 request.environment,
                 kind=ChangeKind.ROLLBACK,
                 keep_values=not is_deployed,
@@ -107,8 +107,8 @@ def _roll_back_member(train: ReleaseTrain, member: TrainMember, requester: User)
     return False
 
 
-def _find_previous_release(request: ChangeRequest) -> Release | None:
-    """Return the next release that undoes a part of a deployed request, or None if nothing is left."""
+def _plan_rollback(request: ChangeRequest) -> RollbackPlan | None:
+    """Return the plan that undoes a deployed request, or None if nothing is left."""
     shipped, not_applied = trace_shipped_artifacts(request), find_not_applied(request)
     replaced = sorted(set(shipped.replaced.values()) - not_applied)
     if replaced and request.state != ChangeRequestState.ROLLED_BACK:
@@ -122,23 +122,16 @@ def _find_previous_release(request: ChangeRequest) -> Release | None:
         running[VALUES] = "the Helm values"
     if not running:
         return None
-    found = (
-        find_rollback_release(history, artifact_id=pk, subject_only=True)
-        for pk in running
-        if pk not in shipped.moved
-    )
-    releases = {release.pk: release for release in found if release}
-    # The newest goes first. An older release could take another artifact back too far.
-    for target in history.rollback_targets():
-        if target.release_id in releases:
-            return releases[target.release_id]
+    for pk in sorted(running.keys() - shipped.moved):
+        if plan := find_rollback_release(history, artifact_id=pk, subject_only=True):
+            return plan
     raise InvalidState(
         f"Cannot roll back {', '.join(sorted(running.values()))}: {request.environment.name} has no "
         "earlier verified release that would leave its other artifacts unchanged."
     )
 
 
-def _find_release_to_restore(request: ChangeRequest) -> Release | None:
-    """Return the approved release if the request left the environment in an unknown state."""
+def _plan_restore(request: ChangeRequest) -> RollbackPlan | None:
+    """Return the approved state if the request left the environment in an unknown state."""
     artifacts = _find_running(request)
     return find_approved_release(request.environment, artifacts) if artifacts else None

@@ -1,6 +1,6 @@
 """The environment page: deployed state, history, rollback and locking."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from http import HTTPStatus
 from typing import Any
 from zlib import crc32
@@ -40,7 +40,8 @@ from releases.changes.list_rows import (
     summarize_blockers,
 )
 from releases.forms.calendar import LockForm
-from releases.history import DeploymentHistory
+from releases.history import DeployedChange, DeploymentHistory
+from releases.history.rollback_plans import describe_rollback
 from releases.models import ChangeKind, ChangeRequest, Pin, PolicyActivation
 from releases.policy.approval_preview import describe_required_approvals
 from releases.policy.baselines.scope import build_baselines_annotation, filter_applicable_summaries
@@ -78,14 +79,13 @@ class EnvironmentPage(BaseTargetPage):
         policy = self._policy()
         baselines = filter_applicable_summaries(environment, environment.baselines)  # type: ignore[attr-defined]  # annotated
         timeline = DeploymentHistory.load(environment.pk) if may_submit else DeploymentHistory(())
-        targets = {target.release_id for target in timeline.rollback_targets()}
+        targets = {target.release_id: target for target in timeline.rollback_targets()}
         loaded = {
-            attempt.change_request.release_id: (
-                None if attempt.is_quarantined else attempt.change_request.release  # type: ignore[attr-defined]  # annotated
-            )
+            attempt.change_request.release_id: attempt.change_request.release
             for attempt in past
+            if not attempt.is_quarantined  # type: ignore[attr-defined]  # annotated
         }
-        rollback_release = find_rollback_release(timeline, loaded=loaded)
+        rollback = find_rollback_release(timeline, loaded=loaded)
         can_import = self.may_import and not state.release and not waiting
         return {
             **super().get_context(),
@@ -95,11 +95,12 @@ class EnvironmentPage(BaseTargetPage):
             "now": state,
             **self._live_state_context(state),
             "pinned": pinned,
-            "rollback_release": rollback_release,
+            "rollback": rollback,
+            "rollback_items": describe_rollback(rollback, timeline) if rollback else [],
             "rollback_approvers": describe_required_approvals(
                 policy, baselines, ChangeKind.ROLLBACK
             )
-            if rollback_release
+            if rollback
             else "",
             "back_form": ReasonForm(auto_id="id_back_%s"),
             "unpin_form": ReasonForm(auto_id="id_unpin_%s"),
@@ -107,7 +108,9 @@ class EnvironmentPage(BaseTargetPage):
             "again_url": self._get_redeploy_url(state, waiting) if may_submit else "",
             **self._calendar_context(may_lock=may_deploy),
             "policy": policy,
-            "past": [self._build_deployment_row(deployment, targets) for deployment in past],
+            "past": [
+                self._build_deployment_row(deployment, targets, timeline) for deployment in past
+            ],
             "baselines": baselines,
             "waiting": [
                 build_request_row(request, ask=summarize_blockers(request), with_risk=False)
@@ -228,12 +231,15 @@ class EnvironmentPage(BaseTargetPage):
         return f"{page}?release={state.release_id}&environment={self.environment.pk}"
 
     def _build_deployment_row(
-        self, deployment: Deployment, rollback_targets: set[int]
+        self,
+        deployment: Deployment,
+        targets: Mapping[int, DeployedChange],
+        timeline: DeploymentHistory,
     ) -> dict[str, Any]:
         request = deployment.change_request
         succeeded = deployment.state == DeploymentState.SUCCEEDED
         is_quarantined = deployment.is_quarantined  # type: ignore[attr-defined]  # annotated
-        can_roll_back = succeeded and request.release_id in rollback_targets and not is_quarantined
+        target = targets.get(request.release_id) if succeeded and not is_quarantined else None
         page = reverse("releases:new-change-request", args=[self.project.slug])
         query = f"release={request.release_id}&environment={self.environment.pk}&kind=rollback"
         return {
@@ -242,12 +248,13 @@ class EnvironmentPage(BaseTargetPage):
             "url": get_change_request_url(request.number),
             "release": request.release.version,
             "look": _BADGES[DeploymentState(deployment.state)],
-            "back_url": f"{page}?{query}" if can_roll_back else "",
+            "back_url": f"{page}?{query}" if target else "",
+            "is_partial": target and timeline.left_behind(target.digests),
         }
 
 
 class RollBackEnvironment(PageAction, EnvironmentPage):
-    """``/projects/<slug>/environments/<name>/rollback/``: roll back to the previous release."""
+    """``/projects/<slug>/environments/<name>/rollback/``: roll back to the previous state."""
 
     form_name = "back_form"
 

@@ -18,6 +18,7 @@ from integrations.alerts.reactions.subject import (
 )
 from models_registry.actions.request_retraining import open_retraining_request
 from models_registry.models import RegisteredModel, RetrainingRequest
+from releases.actions.composed_releases import get_or_compose_rollback
 from releases.actions.submit_automatically import RequestCause, open_automatic_request
 from releases.changes.lock_waiters import mark_as_urgent
 from releases.history import DeploymentHistory
@@ -96,15 +97,16 @@ def _request_rollback(
             f"No automatic rollback: {pin.change_request.label} was already a rollback. Roll back "
             "further manually if needed."
         )
-    release = find_rollback_release(
+    plan = find_rollback_release(
         timeline, artifact_id=subject.pk if subject else None, subject_only=True
     )
-    if release is None or change is None:
+    if plan is None or change is None:
         raise InvalidState(
             f"No automatic rollback: {environment.name} has no earlier healthy release that "
             "reverts only the change that the alert is about."
         )
-    check_rollback_target(release, environment, change, subject)
+    check_rollback_target(plan, environment, change, subject)
+    release = get_or_compose_rollback(plan, environment)
     system_user = get_system_user()
     automatic = ChangeRequest.objects.open().filter(
         environment=environment, release=release, requested_by=system_user, takes_back=None

@@ -11,6 +11,7 @@ from portal.change_requests.detail import ChangeRequestDetail
 from releases.contents.code_reviews import MATCH_USERS_HINT, REPOSITORY_HINT
 from releases.evaluation.evaluator import ASSIGN_ROLE_HINT
 from releases.evaluation.gate_finding import BUILD_LABEL, KNOWN_AUTHORS_GATE
+from releases.history.model_additions import check_composed_release
 from releases.models import ChangeRequest, GateResult
 from releases.quarantine.lookup import IS_QUARANTINED
 from releases.states import GateVerdict
@@ -101,4 +102,7 @@ def _get_other_link(message: str, detail: ChangeRequestDetail) -> tuple[str, str
         return reverse("catalog:project-members", args=[project]), "View members"
     if message.endswith(NEW_RELEASE_HINT):
         return reverse("releases:new-release", args=[project]), "Create release"
+    if request.release.base_id and message in check_composed_release(request, detail.items):
+        page = reverse("releases:new-change-request", args=[project])
+        return f"{page}?again={request.number}", "Submit again"
     return reverse("deployments:environment", args=[project, environment]), f"View {environment}"

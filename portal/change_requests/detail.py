@@ -17,6 +17,7 @@ from deployments.live_state.deployed_versions import (
 )
 from deployments.models import Deployment, DeploymentState, DeploymentStep, StepState
 from integrations.git_providers.details import add_provider_details
+from models_registry.models.alias import UNFINISHED_STATES, AliasOrder
 from portal.change_requests.query import ChangeRequestData, load_change_request_data
 from releases.contents.commits import ReleaseCommits, get_commits_between
 from releases.contents.included_versions import NON_CUMULATIVE_KINDS
@@ -107,6 +108,16 @@ class ChangeRequestDetail:
         if self.change_request.state in OPEN_STATES:
             rows |= find_open_conditions([item.artifact_version.artifact_id for item in self.items])
         return list(rows.for_display())
+
+    @cached_property
+    def pending_aliases(self) -> list[AliasOrder]:
+        """The deployment's alias updates that have not reached the model registry."""
+        if not self.data.has_pending_aliases:
+            return []
+        orders = AliasOrder.objects.filter(
+            change_request=self.change_request.number, state__in=UNFINISHED_STATES
+        )
+        return list(orders.select_related("version__model__registry", "environment"))
 
     @cached_property
     def events(self) -> list[Event]:

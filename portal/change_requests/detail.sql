@@ -117,7 +117,9 @@ SELECT json_build_object(
             ),
             'asked', (
                 SELECT other.number FROM releases_changerequest other
-                WHERE other.environment_id = e.id AND other.release_id = cr.release_id
+                JOIN releases_release theirs ON theirs.id = other.release_id
+                WHERE other.environment_id = e.id
+                  AND coalesce(theirs.base_id, theirs.id) = coalesce(r.base_id, r.id)
                   AND other.state = ANY(%(under_way)s)
                 LIMIT 1
             )
@@ -170,6 +172,7 @@ SELECT json_build_object(
               SELECT v.digest::text FROM releases_releaseitem i
               JOIN catalog_artifactversion v ON v.id = i.artifact_version_id
               WHERE i.release_id = cr.release_id
+              UNION ALL SELECT content_digest::text FROM releases_release WHERE id = r.base_id
           ))
     ) END,
     -- For a deployed request, the findings that were open when its deployment started.
@@ -228,9 +231,15 @@ SELECT json_build_object(
             LEFT JOIN catalog_artifactversion v ON v.id = ev.artifact_version_id
             LEFT JOIN catalog_artifact a ON a.id = v.artifact_id
             WHERE ev.replaced_by_id IS NULL AND ev.is_monitoring IS NOT TRUE
-              AND (ev.release_id = cr.release_id OR ev.artifact_version_id = ANY({labels}))
+              AND (ev.release_id = ANY(cr.release_id || ARRAY(
+                  SELECT source_id FROM releases_releaseitem WHERE release_id = cr.release_id
+              )) OR ev.artifact_version_id = ANY({labels}))
             ORDER BY coalesce(ev.remainder ->> 'outcome', ev.outcome) = 'pass', a.name, ev.id LIMIT 100
         ) report
+    ),
+    'has_pending_aliases', cr.state = 'deployed' AND EXISTS (
+        SELECT FROM models_registry_aliasorder o
+        WHERE o.change_request = cr.number AND o.state NOT IN ('set', 'overtaken')
     ),
     'has_conditions', EXISTS (SELECT FROM releases_condition c WHERE c.project_id = cr.project_id),
     'permissions', {permissions},

@@ -291,6 +291,10 @@ def _describe_deployed(detail: ChangeRequestDetail) -> NextStep:
     step = _suggest_promotion(detail, title) or NextStep(
         tone="good", title=title, text="" if detail.data.review else "No further action is needed."
     )
+    if orders := detail.pending_aliases:
+        is_delayed = any(row.sentence or not row.version.model.registry.is_active for row in orders)
+        text = " ".join(row.status_message for row in orders)
+        step = replace(step, tone="warn" if is_delayed else step.tone, text=text)
     versions = (item.artifact_version for item in detail.items)
     if skipped := [str(row) for row in versions if row.artifact_id in request.not_applied]:
         return replace(

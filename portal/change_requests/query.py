@@ -93,6 +93,7 @@ class ChangeRequestData:
         jira_site: The URL of the project's Jira site, if it has one.
         reports: The first current reports of the release and its items, those with problems first.
         overrides: The request's overrides of calendar restrictions.
+        has_pending_aliases: Whether the deployment has aliases left to move.
         has_conditions: Whether the project has any conditions, which need another query.
         permissions: The viewer's permissions in the project.
         train: The ``id``, ``name`` and ``stage`` of the release train that the request is in.
@@ -127,6 +128,7 @@ class ChangeRequestData:
     jira_site: str
     reports: list[dict[str, Any]]
     overrides: list[Override]
+    has_pending_aliases: bool
     has_conditions: bool
     permissions: ProjectPermissions
     train: dict[str, Any] | None
@@ -195,6 +197,7 @@ def _build_data(data: dict[str, Any], user: User) -> ChangeRequestData:
             build_instance(Override, row["override"], given_by=build_instance(User, row["person"]))
             for row in data["overrides"] or ()
         ],
+        has_pending_aliases=data["has_pending_aliases"],
         has_conditions=data["has_conditions"],
         permissions=parse_permissions(data["permissions"], user),
         train=data["train"],

@@ -35,7 +35,7 @@ def auto_promote(promotion_id: int) -> ChangeRequest | None:
     source, environment = promotion.source, lock_row(promotion.environment)
     promotion.handled_at = timezone.now()
     reason = (
-        f"{build_default_reason(source.release, environment).rstrip('.')}. "
+        f"{build_default_reason(source.release.base or source.release, environment).rstrip('.')}. "
         f"Promoted automatically after {source.label} was deployed to {source.environment.name}."
     )
     try:

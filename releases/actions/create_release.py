@@ -1,6 +1,7 @@
 """Create a release: an immutable set of artifact versions with one digest."""
 
 from collections.abc import Sequence
+from typing import Any
 
 from django.db import transaction
 from django.db.models import QuerySet
@@ -57,19 +58,27 @@ def create_release(
     release.confirmation_ids = list(by.confirmation_ids)
     check_fields(release, "version", "notes")
     release.save()
-    ReleaseItem.objects.bulk_create(
-        ReleaseItem(release=release, artifact_version=item) for item in versions
-    )
+    store_items(release, [ReleaseItem(artifact_version=item) for item in versions])
+    return release
+
+
+def store_items(release: Release, items: Sequence[ReleaseItem]) -> None:
+    """Save the items of a new release, and record its creation."""
+    for item in items:
+        item.release = release
+    ReleaseItem.objects.bulk_create(items)
+    sources = sorted({f"release/{item.source_id}" for item in items if item.source_id})
+    origin: dict[str, Any] = {"sources": sources} if sources else {}
     record(
         ReleaseEvent.SEALED,
         subject=release,
-        by=by,
+        by=release.sealed_by,
         content_digest=release.content_digest,
-        items=", ".join(str(item) for item in versions),
-        digests=[item.digest for item in versions],
+        items=", ".join(str(item) for item in items),
+        digests=[item.artifact_version.digest for item in items],
+        **origin,
     )
     release.is_new = True
-    return release
 
 
 def compute_content_digest(versions: Sequence[ArtifactVersion]) -> str:

@@ -36,7 +36,11 @@ def release_version(version: ArtifactVersion, *, notes: str = "", by: User) -> R
 def find_own_release(version: ArtifactVersion) -> Release | None:
     """Return the most recently requested release that contains only this version."""
     others = ReleaseItem.objects.filter(release=OuterRef("pk")).exclude(artifact_version=version)
-    releases = version.releases.exclude(Exists(others)).annotate(last=Max("change_requests"))
+    releases = (
+        version.releases.filter(composed_for=None)
+        .exclude(Exists(others))
+        .annotate(last=Max("change_requests"))
+    )
     return releases.order_by(F("last").desc(nulls_last=True), "pk").first()
 
 

@@ -4,18 +4,19 @@ from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
 from django.db import transaction
-from django.db.models import QuerySet
+from django.db.models import Q, QuerySet
 from django.utils import timezone
 
 from audit.recording.record import record
 from catalog.db.validation import check_fields
 from catalog.errors import AlreadyExists, InvalidInput
-from catalog.models import ArtifactKind, Environment, User
+from catalog.models import ArtifactKind, ArtifactVersion, Environment, User
 from catalog.permissions import Permission, require_permission
 from common.db.compiled_query import compiled_query
 from common.governance import Safeguard, governed
 from models_registry.models import ModelVersion
 from models_registry.sync.metric_updates import schedule_metric_refresh
+from releases.actions.composed_releases import compose_model_release, get_or_compose_rollback
 from releases.audit_events import ReleaseEvent
 from releases.calendar.start_times import get_request_expiry, resolve_start_time
 from releases.changes.lock_waiters import mark_as_urgent
@@ -24,10 +25,13 @@ from releases.contents.default_reason import build_default_reason
 from releases.contents.values import changes_values, store_values
 from releases.contents.version_changes import VersionChange
 from releases.history import check_rollback, find_rollback_values, has_failed_since_last_success
+from releases.history.model_additions import find_additions
+from releases.history.promotions import load_version_changes
+from releases.history.rollback_plans import RollbackPlan
 from releases.models import AutoPromotion, ChangeKind, ChangeRequest, HelmValues, Release
 from releases.policy.baselines.effective import get_effective_policy
 from releases.policy.document import Policy
-from releases.quarantine.lookup import check_not_quarantined
+from releases.quarantine.lookup import check_not_quarantined, load_release_versions
 from releases.states import ACTIVE_STATES, ChangeRequestState, ChangeRequestTransition
 from releases.workflow.apply_evaluation import apply_evaluation
 from releases.workflow.transitions import apply_transition
@@ -36,7 +40,7 @@ from releases.workflow.transitions import apply_transition
 @governed(Safeguard.AUTHOR_RESPONSIBLE)
 @transaction.atomic(durable=True)
 def submit(
-    release: Release,
+    release: Release | RollbackPlan,
     environment: Environment,
     *,
     when: str = "",
@@ -47,6 +51,7 @@ def submit(
     """Create a change request and evaluate its gates immediately.
 
     Args:
+        release: if it has only models, the request gets the deployed chart and images that they need.
         when: ``next_window`` to start when the next change window opens; excludes ``not_before``.
         takes_back: the failed change that this one rolls back; at most one rollback per change.
         fields: the requester's input: ``reason`` and the other ``ChangeRequest.REQUESTER_FIELDS``;
@@ -66,7 +71,7 @@ def submit(
 
 @governed(Safeguard.AUTHOR_RESPONSIBLE)
 def open_change_request(  # noqa: PLR0913 -- the origins of a request
-    release: Release,
+    release: Release | RollbackPlan,
     environment: Environment,
     *,
     when: str = "",
@@ -95,6 +100,10 @@ def open_change_request(  # noqa: PLR0913 -- the origins of a request
     [locked] = _lock_environment(environment.pk)
     require_permission(Permission.SUBMIT_CHANGE, by, locked)
     fields["not_before"] = resolve_start_time(locked, fields.get("not_before"), when)
+    is_exact = fields.get("kind") == ChangeKind.ROLLBACK or imported is not None
+    release, versions = _resolve_release(
+        release, locked, is_exact=is_exact, has_values=values is not None
+    )
     change_request = _build_change_request(release, locked, fields)
     change_request.imported = imported
     if "reason" not in fields:
@@ -104,13 +113,13 @@ def open_change_request(  # noqa: PLR0913 -- the origins of a request
     if values is not None:
         change_request.helm_values = store_values(locked.pk, values)
     policy = get_effective_policy(locked).policy
-    _validate_request(change_request, policy)
+    _validate_request(change_request, versions, policy)
     _supersede_blocked_promotion(change_request, by=by)
     _check_no_duplicate(change_request, takes_back)
     if values is not None and imported is None and change_request.kind != ChangeKind.ROLLBACK:
         _check_values_not_deployed(change_request)
     if not change_request.is_report_only:
-        check_not_quarantined(release)
+        check_not_quarantined(release, versions)
     change_request.takes_back = takes_back
     change_request.requested_by, change_request.caused_by = by, sorted(caused_by)
     change_request.confirmation_ids = sorted(set(by.confirmation_ids))
@@ -137,8 +146,67 @@ def open_change_request(  # noqa: PLR0913 -- the origins of a request
         environment=locked.name,
     )
     evaluation = apply_evaluation(change_request, by=by, why="it was submitted")
+    _supersede_outdated_additions(change_request, by=by)
     _refresh_model_metrics(evaluation.steps)
     return change_request
+
+
+def _resolve_release(
+    release: Release | RollbackPlan, environment: Environment, *, is_exact: bool, has_values: bool
+) -> tuple[Release, list[ArtifactVersion]]:
+    """Return the release to request and its versions. Earlier additions give way to current ones."""
+    if isinstance(release, RollbackPlan):
+        release = get_or_compose_rollback(release, environment)
+    if release.project_id != environment.project_id:
+        raise InvalidInput.for_field("release", "The release belongs to another project.")
+    if is_exact or release.restores_id:
+        return release, load_release_versions(release.pk)
+    base = release.base or release
+    versions = load_release_versions(base.pk)
+    additions = find_additions(versions, environment, has_values=has_values)
+    if not additions:
+        return base, versions
+    if release == base and not has_values:
+        _check_models_not_deployed(base, environment)
+    composed = compose_model_release(base, versions, additions, environment)
+    return composed, load_release_versions(composed.pk)
+
+
+def _check_models_not_deployed(base: Release, environment: Environment) -> None:
+    """Point a pipeline's rerun to the deployed request. Clients do not know the composed release."""
+    deployed = ChangeRequest.objects.fully_deployed().filter(
+        environment=environment, release__base=base, not_applied=[]
+    )
+    last = deployed.order_by("deployed_at").last()
+    if last and not load_version_changes(base, environment):
+        raise AlreadyExists(
+            f"{last.label} already deployed release {base} to {environment.name}. To deploy it "
+            f"again, submit release {last.release}.",
+            extra={"change_request": last.number},
+        )
+
+
+def _supersede_outdated_additions(change_request: ChangeRequest, *, by: User) -> None:
+    """Close the blocked requests for the same models that have another chart or other images."""
+    base_id = change_request.release.base_id
+    if base_id is None or change_request.kind == ChangeKind.ROLLBACK:
+        return
+    outdated = ChangeRequest.objects.filter(
+        Q(release__base=base_id) | Q(release=base_id),
+        environment=change_request.environment_id,
+        state=ChangeRequestState.BLOCKED,
+        kind=change_request.kind,
+    ).exclude(pk=change_request.pk)
+    for number in outdated.order_by("pk").values_list("pk", flat=True):
+        other = lock_change_request(number)
+        if other.state == ChangeRequestState.BLOCKED:
+            apply_transition(
+                other,
+                ChangeRequestTransition.SUPERSEDE,
+                ReleaseEvent.SUPERSEDED,
+                by=by,
+                by_request=change_request.label,
+            )
 
 
 def _refresh_model_metrics(steps: Sequence[VersionChange]) -> None:
@@ -201,10 +269,10 @@ def _get_rollback_values(
     return rows.get(digest=digest).content if digest else {}
 
 
-def _validate_request(change_request: ChangeRequest, policy: Policy | None) -> None:
-    release, environment = change_request.release, change_request.environment
-    if release.project_id != environment.project_id:
-        raise InvalidInput.for_field("release", "The release belongs to another project.")
+def _validate_request(
+    change_request: ChangeRequest, versions: Sequence[ArtifactVersion], policy: Policy | None
+) -> None:
+    environment = change_request.environment
     check_fields(change_request, *ChangeRequest.REQUESTER_FIELDS)
     is_emergency = change_request.kind == ChangeKind.EMERGENCY
     if is_emergency and policy and policy.emergency.needs_incident and not change_request.incident:
@@ -213,10 +281,9 @@ def _validate_request(change_request: ChangeRequest, policy: Policy | None) -> N
             f"The policy of {environment.name} requires an incident for emergency changes. Enter "
             "its ID or URL.",
         )
-    if change_request.kind == ChangeKind.ROLLBACK:
-        versions = list(release.artifact_versions.select_related("artifact"))
-        if problems := check_rollback(change_request, versions):
-            raise InvalidInput.for_field("release", " ".join(problems))
+    is_rollback = change_request.kind == ChangeKind.ROLLBACK
+    if is_rollback and (problems := check_rollback(change_request, versions)):
+        raise InvalidInput.for_field("release", " ".join(problems))
 
 
 def _supersede_blocked_promotion(rollback: ChangeRequest, *, by: User) -> None:

@@ -22,7 +22,7 @@ from releases.history.promotions import (
 )
 from releases.models import ChangeKind, ChangeRequest, Pin, Release
 from releases.policy.baselines.effective import get_effective_policy
-from releases.quarantine.lookup import check_not_quarantined
+from releases.quarantine.lookup import check_not_quarantined, load_release_versions
 from releases.states import ACTIVE_STATES, ChangeRequestState
 
 
@@ -60,7 +60,7 @@ def open_automatic_request(
     """
     if fields.get("kind") != ChangeKind.ROLLBACK:
         _check_environment(environment, cause)
-        _check_content(release, environment)
+        _check_content(release.base or release, environment)
     return open_change_request(
         release, environment, caused_by=set(cause.accounts), by=cause.get_actor(), **fields
     )
@@ -83,7 +83,7 @@ def _check_environment(environment: Environment, cause: RequestCause) -> None:
 
 def _check_content(release: Release, environment: Environment) -> None:
     try:
-        check_not_quarantined(release)
+        check_not_quarantined(release, load_release_versions(release.pk))
     except Quarantined:
         raise InvalidState("It contains quarantined content.") from None
     changes = load_version_changes(release, environment)

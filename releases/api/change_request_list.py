@@ -79,7 +79,11 @@ CHANGE_REQUEST_LIST_QUERY: Final = JsonListQuery(
             f"WHERE {environment_name_matches_sql('en', '%(environment)s')})"
         ),
         "kind": "cr.kind = %(kind)s",
-        "release": "cr.release_id IN (SELECT id FROM releases_release WHERE version = %(release)s)",
+        "release": """cr.release_id IN (
+            SELECT id FROM releases_release WHERE version = %(release)s
+            UNION SELECT completed.id FROM releases_release completed
+            JOIN releases_release base ON base.id = completed.base_id WHERE base.version = %(release)s
+        )""",
         "requested_by": (
             "cr.requested_by_id = (SELECT id FROM catalog_user WHERE username = %(requested_by)s)"
         ),

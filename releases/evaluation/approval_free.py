@@ -45,7 +45,7 @@ def find_content_reasons(
         return
     kinds = None
     if change_request.environment.protected:
-        yield from _find_unread_failures(steps, gates, restored)
+        yield from _find_unread_failures(change_request, steps, gates, restored)
         yield from _find_unseen_claims(change_request, steps, () if restored else gates)
     else:
         kinds = {gate.evidence for gate in effective.policy.gates if gate.evidence}
@@ -88,13 +88,16 @@ def _find_unseen_claims(
 
 
 def _find_unread_failures(
-    steps: Sequence[VersionChange], gates: Sequence[GateFinding], restored: ChangeRequest | None
+    change_request: ChangeRequest,
+    steps: Sequence[VersionChange],
+    gates: Sequence[GateFinding],
+    restored: ChangeRequest | None,
 ) -> list[str]:
     """A rollback keeps its path if the report had failed already when its content was deployed."""
     since = restored.deployed_at if restored else None
     titles = {
         failure.title
-        for failure in find_failed_reports(steps, gates)
+        for failure in find_failed_reports(steps, gates, change_request.release.sources)
         if failure.is_changed
         and failure.replacement != Replacement.OTHER_PATH
         and not _is_decided_by_gates(failure)

@@ -67,6 +67,7 @@ from releases.evaluation.target_dry_run import (
 )
 from releases.evaluation.waivers import apply_waivers
 from releases.history import check_rollback
+from releases.history.model_additions import check_composed_release
 from releases.history.rollbacks import find_restored_request
 from releases.hooks import STATEMENT_TARGET, TARGET_OBSTACLES
 from releases.models import (
@@ -74,6 +75,7 @@ from releases.models import (
     ChangeKind,
     ChangeRequest,
     PolicyVersion,
+    Release,
     ReleaseItem,
 )
 from releases.policy.baselines.effective import get_effective_policy
@@ -139,6 +141,8 @@ class ChangeRequestEvaluation:
     """Why the change has no approval-free path, whatever the policy allows."""
     location_problems: tuple[str, ...]
     """Those of the reasons that are about the content at a URI."""
+    sources: tuple[Release, ...]
+    """The source releases, if Gatehouse composed the release."""
     restored: ChangeRequest | None
     """The request that a rollback returns to."""
     self_service: tuple[SelfService, ...]
@@ -152,7 +156,7 @@ class ChangeRequestEvaluation:
     @cached_property
     def failed_reports(self) -> list[FailedReport]:
         """The failed reports about the content, whether or not a gate reads them."""
-        return list(find_failed_reports(self.steps, self.gates))
+        return list(find_failed_reports(self.steps, self.gates, self.sources))
 
     @property
     def blocking(self) -> list[str]:
@@ -282,7 +286,7 @@ def evaluate(
         gates = tuple(
             exempt_report_only_content(findings, policy, unapproved)
             if unapproved
-            else inherit_prior_verification(findings, policy, restored)
+            else inherit_prior_verification(findings, policy, change_request, restored)
         )
     bars = find_release_quarantines(change_request.release, versions)
     all_rules, standard, self_service = policy.approvals if policy else (), None, []
@@ -372,7 +376,10 @@ def evaluate(
                 if change_request.kind == ChangeKind.ROLLBACK
                 else ()
             ),
-            *_find_unreviewed_downgrades(change_request, policy, steps),
+            *(
+                check_composed_release(change_request, items)
+                or _find_unreviewed_downgrades(change_request, policy, steps)
+            ),
             *find_retirement_blockers(change_request, steps, is_rollback=restored is not None),
             *find_import_blockers(change_request, policy),
             *target_blockers,
@@ -384,6 +391,7 @@ def evaluate(
         standard=standard,
         approval_reasons=tuple(approval_reasons),
         location_problems=location_problems,
+        sources=tuple(change_request.release.sources),
         restored=restored,
         self_service=tuple(self_service),
         confirmation_ids=confirmations,
@@ -437,7 +445,13 @@ def _find_missing_confirmations(
     change_request: ChangeRequest, versions: Sequence[ArtifactVersion], gates: Sequence[GateFinding]
 ) -> tuple[int, ...]:
     reports = (report for gate in gates for report in gate.sources)
-    rows = (change_request, change_request.release, *versions, *reports)
+    rows = (
+        change_request,
+        change_request.release,
+        *change_request.release.sources,
+        *versions,
+        *reports,
+    )
     return tuple(sorted(find_issuers(pk for row in rows for pk in row.confirmation_ids)))
 
 

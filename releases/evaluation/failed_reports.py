@@ -16,7 +16,7 @@ from releases.evidence.current_reports import get_effective_results
 from releases.evidence.related_reports import exclude_rerun_reports
 from releases.evidence.replacement import may_be_another_job
 from releases.gates.explanations import describe_by_kind
-from releases.models import Evidence
+from releases.models import Evidence, Release
 from report_formats.discovery import get_evidence_kind
 from report_formats.outcomes import EvidenceOutcome
 
@@ -72,7 +72,7 @@ class FailedReport:
 
 
 def find_failed_reports(
-    steps: Sequence[VersionChange], gates: Sequence[GateFinding]
+    steps: Sequence[VersionChange], gates: Sequence[GateFinding], sources: Sequence[Release] = ()
 ) -> Iterator[FailedReport]:
     """Yield the failures under any label, name or kind of the content; two queries if there are none."""
     versions = [step.to for step in steps]
@@ -83,7 +83,7 @@ def find_failed_reports(
     }
     reports = Evidence.objects.without_monitoring().filter(
         Q(artifact_version__in=set().union(*content.values()))
-        | Q(release__in=[row.pk for row in find_same_releases(versions)])
+        | Q(release__in=[row.pk for row in (*find_same_releases(versions), *sources)])
     )
     kinds = set(reports.filter(outcome__in=_FAILED).values_list("kind", flat=True))
     if not kinds:
@@ -91,10 +91,16 @@ def find_failed_reports(
     rows = reports.filter(kind__in=kinds).order_by("pk")
     rows = rows.select_related("run", "added_by", "release__project", "artifact_version__artifact")
     changed = [step.to for step in steps if step.changes_content] or versions
-    for version in (*versions, None):
+    # One source release's report is no rerun of another's.
+    rows_by_source = {
+        source.pk: [row for row in rows if row.release_id == source.pk] for source in sources
+    }
+    others = [row for row in rows if row.release_id not in rows_by_source]
+    subjects = [(version, others) for version in (*versions, None)]
+    for version, candidates in (*subjects, *((None, own) for own in rows_by_source.values())):
         ids = content[version] if version else {None}
         for report, replacement in _find_failures(
-            [row for row in rows if row.artifact_version_id in ids]
+            [row for row in candidates if row.artifact_version_id in ids]
         ):
             readers = [row for row in gates if report in (*row.sources, *row.reports.rows)]
             is_changed = version is None or version in changed

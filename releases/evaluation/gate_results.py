@@ -70,7 +70,7 @@ def evaluate_gates(  # noqa: PLR0913 -- optional context
     judges = build_comparison_evaluator(change_request, policy, items, at, before)
     versions = [item.artifact_version for item in items]
     kinds = {gate.evidence for gate in policy.gates if gate.evidence}
-    related = load_related_reports(change_request.release_id, versions, kinds, reports)
+    related = load_related_reports(change_request.release_id, items, kinds, reports)
     rows = [row for of_kind in chain(reports.values(), *related.values()) for row in of_kind.rows]
     sources = [*rows, *(judges.reports if judges else ())]
     uploaders = find_manual_uploaders(sources)
@@ -143,16 +143,25 @@ def evaluate_gates_in_past(
     versions = [item.artifact_version_id for item in items]
     readable = Evidence.objects.without_monitoring()
     rows = readable.filter(
-        Q(artifact_version__in=versions) | Q(release=change_request.release_id),
+        Q(artifact_version__in=versions)
+        | Q(release__in={change_request.release_id, *(item.source_id for item in items)}),
         Q(replaced_by=None) | Q(replaced_by__added_at__gt=at),
         kind__in=_get_evidence_kinds(policy),
         added_at__lte=at,
     ).order_by("id")
     reports = {
-        (version, kind): CurrentReports(
-            [row for row in rows if row.kind == kind and row.artifact_version_id in {None, version}]
+        (item.artifact_version_id, kind): CurrentReports(
+            [
+                row
+                for row in rows
+                if row.kind == kind
+                and (
+                    row.artifact_version_id == item.artifact_version_id
+                    or item.is_covered_by(row.release_id)
+                )
+            ]
         )
-        for version in versions
+        for item in items
         for kind in _get_evidence_kinds(policy)
     }
     gate_inputs = GateInputs(

@@ -10,16 +10,21 @@ from datetime import datetime, timedelta
 from functools import reduce
 from typing import TypeAlias
 
+from django.db.models import Case, When
+
 from catalog.models import ArtifactVersion, Environment
 from releases.contents.deployed_versions import DeployedTimeSpan, spans_in
 from releases.contents.locations import find_relocated_labels
 from releases.contents.same_releases import find_relocated_releases
+from releases.contents.skipped_artifacts import find_skipped_artifacts
 from releases.evaluation.gate_finding import GateFinding
 from releases.gates import GateOutcome
 from releases.gates.violations import Violations
+from releases.history.rollbacks import find_source_requests
 from releases.hooks import WAS_VERIFIED
-from releases.models import ChangeRequest
+from releases.models import ChangeRequest, Release
 from releases.policy.document import Policy, PromotionRequirement
+from releases.quarantine.lookup import load_release_versions
 from releases.states import GateVerdict
 
 
@@ -38,33 +43,83 @@ def check_prior_verification(
     versions: Sequence[ArtifactVersion],
     at: datetime,
 ) -> list[PriorVerification]:
-    """Return one result per environment that the policy names."""
+    """Return one result per environment that the policy names.
+
+    A composed release is checked by its source releases, except those that were cleared here already.
+    """
     if not requires.verified_in:
         return []
     release = change_request.release
+    if not release.sources:
+        return _check_release(change_request, release, requires, versions, at)
+    requests = find_source_requests(change_request)
+    cleared = GateOutcome.not_applicable("The releases that it restores were cleared here.")
+    results = {name: PriorVerification(name, cleared) for name in requires.verified_in}
+    for source in release.sources:
+        own = load_release_versions(source.pk)
+        met = _get_met_gates(requests.get(source.pk))
+        for result in _check_release(change_request, source, requires, own, at):
+            name = result.environment
+            if requires.gate_name(name) not in met and results[name].outcome.outcome.is_passing:
+                results[name] = result
+    return list(results.values())
+
+
+def _get_met_gates(request: ChangeRequest | None) -> set[str]:
+    """Return the gates that did not block an enforced request. An import's prerequisites only warn."""
+    if request is None or request.statement is None or request.report_only:
+        return set()
+    gates = request.statement.document["gates"]
+    return {gate["gate"] for gate in gates if GateVerdict(gate["outcome"]).is_passing}
+
+
+def _check_release(
+    change_request: ChangeRequest,
+    release: Release,
+    requires: PromotionRequirement,
+    versions: Sequence[ArtifactVersion],
+    at: datetime,
+) -> list[PriorVerification]:
+    same = Release.objects.filter(project=release.project_id, content_digest=release.content_digest)
+    completed = Release.objects.filter(base__in=same)
     rows = list(
         ChangeRequest.objects.fully_deployed()
         .filter(
             environment__in=Environment.objects.with_names(requires.verified_in),
-            project_id=change_request.project_id,
-            release__content_digest=release.content_digest,
+            release__in=same.order_by().values("pk").union(completed.order_by().values("pk")),
         )
         .order_by("deployed_at")
         .values_list(
-            "release",
+            Case(
+                When(release__content_digest=release.content_digest, then="release"),
+                default="release__base",
+            ),
             "environment__name",
             "environment__former_names",
             "environment_id",
             "deployed_at",
             WAS_VERIFIED.load()(),
             "report_only",
+            "not_applied",
         )
     )
     relocated = find_relocated_releases(release.pk, versions, {row[0] for row in rows})
     rows = [row for row in rows if row[0] not in relocated]
     ignored = [row for row in rows if row[6] and not change_request.is_report_only]
     rows = [row for row in rows if row not in ignored]
-    verified = {row[3] for row in rows if row[5]}
+    skipped = {pk for row in rows for pk in row[7]}
+    if skipped:  # an item that this environment will not apply either needs no verification
+        skipped &= find_skipped_artifacts(change_request, versions)
+    needed = [version for version in versions if version.artifact_id not in skipped]
+    missing = {
+        name: [str(version) for version in needed if version.artifact_id in row[7]]
+        for row in rows
+        for name in (row[1], *row[2])
+    }
+    rows = [row for row in rows if all(version.artifact_id not in row[7] for version in needed)]
+    verified = {row[3] for row in rows if row[5] and needed}
+    excused = [str(version) for version in versions if version not in needed]
+    versions = needed or versions
     deployed = {
         name: (environment_id, since)
         for _, today, former, environment_id, since, *_ in rows
@@ -88,21 +143,29 @@ def check_prior_verification(
             first = min(row[4] or at for row in rows if row[3] == environment_id)
             times = _overlaps(times, [(first, at)])
         soak = _Soak(required, times, at)
-        results.append(
-            _build_report_only(release.version, name, soak)
-            if has_ignored and since is None
-            else _build_result(
-                release.version, name, since, soak, is_verified=environment_id in verified
+        if since is None and missing.get(name):
+            result = _build_not_applied(missing[name], name, soak)
+        elif since is None and has_ignored:
+            result = _build_report_only(release.version, name, soak)
+        else:
+            label = (
+                f"{release} without {', '.join(excused)} (not applied)"
+                if excused
+                else release.version
             )
-        )
+            result = _build_result(label, name, since, soak, is_verified=environment_id in verified)
+        results.append(result)
     return results
 
 
 def inherit_prior_verification(
-    findings: Sequence[GateFinding], policy: Policy, restored: ChangeRequest | None
+    findings: Sequence[GateFinding],
+    policy: Policy,
+    change_request: ChangeRequest,
+    restored: ChangeRequest | None,
 ) -> list[GateFinding]:
     """Skip the prerequisites that a rollback's content met, or had waived, when it was deployed there."""
-    if restored is None or restored.statement is None:
+    if restored is None or restored.statement is None or change_request.release.restores_id:
         return list(findings)
     prerequisites = policy.promotion_gate_names
     inherited = prerequisites & {
@@ -190,6 +253,15 @@ def _build_result(
         "deployed there.",
         f"Deploy it there again and let it run for another {_format_duration(soak.required - ran)}.",
         soak.violations,
+    )
+
+
+def _build_not_applied(items: Sequence[str], name: str, soak: _Soak) -> PriorVerification:
+    return _build_inconclusive(
+        name,
+        f"The target of {name} did not apply {', '.join(items)}, so the release is not verified there.",
+        f"Add the missing binding to the target of {name}, and deploy the release there again.",
+        {f"deployment to {name}": 1, **soak.violations},
     )
 
 

@@ -71,7 +71,8 @@ def evaluate_on_items(
         (item, item_data) for item, item_data in items if gate.applies_to.includes(item_data)
     ]
     if applicable and gate.per_release:
-        return [_evaluate_on_release(gate, applicable[0][0], gate_inputs)]
+        by_source = {item.source_id: item for item, _ in reversed(applicable)}
+        return [_evaluate_on_release(gate, item, gate_inputs) for item in by_source.values()]
     if applicable:
         return [
             _with_uploaders(
@@ -90,7 +91,13 @@ def evaluate_on_items(
 def _evaluate_on_release(
     gate: PolicyGate, any_item: ReleaseItem, gate_inputs: GateInputs
 ) -> GateFinding:
-    """Evaluate the gate on the release's own reports, which are among those of each item."""
+    """Evaluate the gate on the release's own reports, which are among those of each item.
+
+    A composed release has one result for each source release, attached to an item from it.
+    """
+    if any_item.source:
+        context = replace(gate_inputs.context, release_version=any_item.source.version)
+        gate_inputs = replace(gate_inputs, context=context)
     release = gate_inputs.context.release_item
     own_reports = {
         key: replace(reports, rows=[row for row in reports.rows if row.release_id])
@@ -102,7 +109,9 @@ def _evaluate_on_release(
     }
     release_inputs = replace(gate_inputs, reports=own_reports, related=related)
     finding = _evaluate_with_related_reports(gate, any_item, release, release_inputs)
-    return _with_uploaders(finding._replace(item=None), gate, release, gate_inputs)
+    return _with_uploaders(
+        finding._replace(item=any_item if any_item.source else None), gate, release, gate_inputs
+    )
 
 
 def _with_display_name(finding: GateFinding, item: GateItem) -> GateFinding:

@@ -6,7 +6,7 @@ are checked at every evaluation, because new evidence arrives and a waiver for a
 applies to later requests.
 """
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from datetime import datetime
 from functools import cache
@@ -19,6 +19,7 @@ from models_registry.inventory.tiers import find_records
 from releases.approvals.duties.involvement import ChangeInvolvement
 from releases.evaluation.gate_finding import KNOWN_AUTHORS_GATE, GateFinding
 from releases.gates.violations import Violations, find_unwaived_violations
+from releases.history.rollbacks import find_source_requests
 from releases.models import ChangeRequest, Waiver
 from releases.states import GateVerdict
 
@@ -103,7 +104,28 @@ def _get_active_waivers(
     change_request: ChangeRequest, blocking: Sequence[GateFinding], at: datetime
 ) -> list[Waiver]:
     versions = {finding.item.artifact_version_id for finding in blocking if finding.item}
-    return _load_waivers(change_request.pk, change_request.environment_id, list(versions), at)
+    waivers = _load_waivers(change_request.pk, change_request.environment_id, list(versions), at)
+    return [*waivers, *_find_source_waivers(change_request, blocking, at)]
+
+
+def _find_source_waivers(
+    change_request: ChangeRequest, blocking: Sequence[GateFinding], at: datetime
+) -> Iterator[Waiver]:
+    """Yield the waivers of a composed rollback's source requests, limited to the items from each."""
+    sources = {request.pk: pk for pk, request in find_source_requests(change_request).items()}
+    if not sources:
+        return
+    for waiver in Waiver.objects.active(at).filter(
+        change_request__in=sources, artifact_version=None
+    ):
+        scope = waiver.scope or {}
+        waiver.scope = {
+            _subject(finding): scope.get(_subject(finding), scope.get("release", {}))
+            for finding in blocking
+            if finding.item and finding.item.source_id == sources[waiver.change_request_id]
+        }
+        if waiver.scope:
+            yield waiver
 
 
 @compiled_query()

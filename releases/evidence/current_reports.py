@@ -146,8 +146,10 @@ def _get_current(kinds: Collection[str]) -> EvidenceQuerySet:
 
 
 @compiled_query()
-def _load_for_release(release_id: int, versions: list[int], kinds: list[str]) -> EvidenceQuerySet:
-    return _get_current(kinds).filter(Q(is_about_content(versions)) | Q(release=release_id))
+def _load_for_release(
+    releases: list[int], versions: list[int], kinds: list[str]
+) -> EvidenceQuerySet:
+    return _get_current(kinds).filter(Q(is_about_content(versions)) | Q(release__in=releases))
 
 
 @compiled_query()
@@ -158,15 +160,22 @@ def _load_for_versions(versions: list[int], kinds: list[str]) -> EvidenceQuerySe
 def load_current_reports(
     change_request: ChangeRequest, items: Sequence[ReleaseItem], kinds: Collection[str]
 ) -> Mapping[tuple[int, str], CurrentReports]:
-    """Return (artifact version, kind) → the reports about the version and the whole release; one query."""
+    """Return (artifact version, kind) → the reports about the version and its releases; one query."""
     if not kinds:
         return {}
     versions = [item.artifact_version_id for item in items]
-    groups = group_by_version(_load_for_release(change_request.release_id, versions, list(kinds)))
+    releases = {change_request.release_id, *(item.source_id for item in items if item.source_id)}
+    groups = group_by_version(_load_for_release(list(releases), versions, list(kinds)))
     ran = _load_runs(row for rows in groups.values() for row in rows)
     return {
-        (version, kind): CurrentReports([*groups[None, kind], *groups[version, kind]], ran)
-        for version in versions
+        (item.artifact_version_id, kind): CurrentReports(
+            [
+                *(row for row in groups[None, kind] if item.is_covered_by(row.release_id)),
+                *groups[item.artifact_version_id, kind],
+            ],
+            ran,
+        )
+        for item in items
         for kind in kinds
     }
 

@@ -103,7 +103,8 @@ def find_requests_affected_by_evidence(subject: ArtifactVersion | Release) -> Q:
     if isinstance(subject, Release):
         versions = list(subject.artifact_versions.select_related("artifact"))
         prefetch_same_content(versions)
-        return Q(release__in=[subject, *find_same_releases(versions)])
+        same = [subject, *find_same_releases(versions)]
+        return Q(release__in=same) | Q(release__in=Release.objects.composed_from(same))
     aliases = _get_aliases(subject.digests, subject.artifact.project_id)
     items = ReleaseItem.objects.filter(artifact_version__in=aliases)
     return Q(release_id__in=items.values("release_id"))

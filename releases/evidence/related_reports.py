@@ -9,11 +9,11 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from django.db.models import Exists, OuterRef, Q, prefetch_related_objects
 
 from catalog.artifacts.identity import find_same_content, shares_digest
-from catalog.models import ArtifactVersion
 from releases.contents.same_releases import find_same_releases
 from releases.evidence.current_reports import CurrentReports, build_current_reports
 from releases.evidence.replacement import is_rerun_by
-from releases.models import Evidence
+from releases.models import Evidence, ReleaseItem
+from releases.quarantine.lookup import load_release_versions
 
 ReportsByItem = Mapping[tuple[int, str], CurrentReports]
 """By artifact version ID and kind."""
@@ -22,7 +22,7 @@ RelatedReports = Mapping[tuple[int, str], Sequence[CurrentReports]]
 
 
 def load_related_reports(
-    release_id: int, versions: Sequence[ArtifactVersion], kinds: Collection[str], own: ReportsByItem
+    release_id: int, items: Sequence[ReleaseItem], kinds: Collection[str], own: ReportsByItem
 ) -> RelatedReports:
     """Return the related reports that have not been rerun. Runs one query if there are none.
 
@@ -31,6 +31,7 @@ def load_related_reports(
     """
     if not kinds:
         return {}
+    versions = [item.artifact_version for item in items]
     same = find_same_content(versions)
     aliases = {
         version.pk: {
@@ -41,19 +42,26 @@ def load_related_reports(
         }
         for version in versions
     }
-    releases = [row.pk for row in find_same_releases(versions) if row.pk != release_id]
+    copies = {row.pk for row in find_same_releases(versions)} - {release_id}
+    source_copies = {
+        pk: {row.pk for row in find_same_releases(load_release_versions(pk))} if pk else set()
+        for pk in {item.source_id for item in items}
+    }
+    releases = copies.union(*source_copies.values())
     if not releases and not any(aliases.values()):
         return {}
     condition = Q(release__in=releases) | Q(artifact_version__in=set().union(*aliases.values()))
     rows = load_reports(condition & Q(kind__in=kinds))
     related = {}
-    for version in versions:
+    for item in items:
+        version = item.artifact_version
+        others = (copies | source_copies[item.source_id]) - {release_id, item.source_id}
         for kind in {row.kind for row in rows}:
             of_item = [
                 row
                 for row in rows
                 if row.kind == kind
-                and (row.release_id or row.artifact_version_id in aliases[version.pk])
+                and (row.release_id in others or row.artifact_version_id in aliases[version.pk])
             ]
             by_subject = defaultdict(list)
             for row in exclude_rerun_reports(of_item, own[version.pk, kind].rows):

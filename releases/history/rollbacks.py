@@ -2,9 +2,13 @@
 
 from collections.abc import Sequence
 
+from django.db.models import Q
+from django.db.models.functions import Coalesce
+
 from catalog.models import ArtifactVersion
 from releases.contents.locations import pins_images
 from releases.contents.same_releases import find_relocated_releases
+from releases.contents.skipped_artifacts import find_skipped_artifacts
 from releases.models import ChangeKind, ChangeRequest, ReleaseItem
 
 
@@ -15,10 +19,19 @@ def find_restored_request(
 
     Returns None for any other kind of change. ``check_rollback`` decides whether the environment may
     return to that state. Of the report-only deployments, only those that ran until enforcement count.
+
+    For a release that was composed for a rollback, this is the request of the source that gives the
+    fewest exemptions: an unapproved one, or else the oldest.
     """
     if change_request.kind != ChangeKind.ROLLBACK:
         return None
+    if change_request.release.restores_id:
+        sources = find_source_requests(change_request).values()
+        if len(sources) < len(change_request.release.sources):
+            return None
+        return min(sources, key=lambda request: (not request.report_only, request.deployed_at))
     deployed = ChangeRequest.objects.filter(
+        Q(release__composed_for=None) | Q(release=change_request.release_id),
         environment=change_request.environment_id,
         deployed_at__isnull=False,
         release__content_digest=change_request.release.content_digest,
@@ -31,6 +44,42 @@ def find_restored_request(
         pins_images=pins_images(change_request.environment_id, versions),
     )
     requests = [request for request in requests if request.release_id not in relocated]
+    if any(request.not_applied for request in requests):
+        skipped = find_skipped_artifacts(change_request, versions)
+        requests = [request for request in requests if skipped >= {*request.not_applied}]
+    return _select_request(change_request, requests, versions)
+
+
+def find_source_requests(change_request: ChangeRequest) -> dict[int, ChangeRequest]:
+    """Return the request that deployed each source of a composed rollback, by the source's ID."""
+    release = change_request.release
+    if release.restores is None or release.composed_for_id != change_request.environment_id:
+        return {}
+    items = release.items.select_related("artifact_version")
+    deployed = (
+        change_request.environment.change_requests.annotate(
+            source_id=Coalesce("release__base", "release")
+        )
+        .filter(source_id__in=[item.source_id for item in items], deployed_at__isnull=False)
+        .select_related("statement")
+        .order_by("-deployed_at")
+    )
+    selected = {
+        source.pk: _select_request(
+            change_request,
+            [request for request in deployed if request.source_id == source.pk],
+            [item.artifact_version for item in items if item.source_id == source.pk],
+        )
+        for source in release.sources
+    }
+    return {pk: request for pk, request in selected.items() if request}
+
+
+def _select_request(
+    change_request: ChangeRequest,
+    requests: Sequence[ChangeRequest],
+    versions: Sequence[ArtifactVersion],
+) -> ChangeRequest | None:
     if change_request.is_report_only:
         return next(iter(requests), None)
     enforced = [request for request in requests if not request.report_only]

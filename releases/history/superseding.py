@@ -36,7 +36,8 @@ def _find_for_promotion(change_request: ChangeRequest) -> str | None:
     source, environment = promotion.source, change_request.environment
     if source.has_been_rolled_back:
         return f"the rollback of {source.label}"
-    changes = load_version_changes(change_request.release, environment)
+    release = change_request.release
+    changes = load_version_changes(release.base or release, environment)
     conflict = find_promotion_conflict(changes, environment)
     return f"CR-{conflict.number}" if conflict else None
 

@@ -9,14 +9,17 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Final, Self
+from functools import cached_property
+from typing import Final, NamedTuple, Self
 
 from django.contrib.postgres.aggregates import ArrayAgg
-from django.db.models import Max, Q
+from django.db.models import Max, Q, Value
+from django.db.models.functions import Coalesce, NullIf
 
 from catalog.models import ArtifactVersion, Environment
 from models_registry.models import Finding
 from releases.contents.deployed_versions import present_in
+from releases.contents.skipped_artifacts import find_skipped_artifacts
 from releases.contents.version_changes import build_version_changes
 from releases.models import ChangeKind, ChangeRequest, Release
 from releases.states import ChangeRequestState
@@ -31,6 +34,17 @@ _UNSUCCESSFUL = (
 )
 
 
+class DeployedItem(NamedTuple):
+    """An artifact version that a deployment applied."""
+
+    version_id: int
+    name: str
+    label: str
+    kind: str
+    source_id: int
+    """The ordinary release that it came from."""
+
+
 @dataclass(frozen=True)
 class DeployedChange:
     """A change request that was deployed successfully."""
@@ -41,12 +55,28 @@ class DeployedChange:
     release_id: int
     content_digest: str
     digests: Mapping[int, str]
-    """By artifact ID."""
+    """By artifact ID, without the artifacts that the target did not apply."""
+    items: Mapping[int, DeployedItem]
+    """The same artifacts, without the values."""
+    release_name: str
+    is_composed: bool
+    base_id: int | None
+    not_applied: Sequence[int]
+
+    def has_content_of(self, release: Release) -> bool:
+        """A copy of a composed release lacks its sources, so it does not share its history."""
+        if self.is_composed:
+            return self.release_id == release.pk
+        return self.content_digest == release.content_digest
 
     @property
     def label(self) -> str:
         """The name of the change request, such as ``CR-12``."""
         return f"CR-{self.number}"
+
+
+State = Mapping[int, DeployedChange]
+"""What ran at one time: the latest deployment of each artifact, and of the values."""
 
 
 class DeploymentHistory:
@@ -65,7 +95,8 @@ class DeploymentHistory:
     @classmethod
     def load(cls, environment_id: int, artifact_ids: Collection[int] | None = None) -> Self:
         """Read the history of all artifacts, or of the given ones, in one query."""
-        artifact = "release__artifact_versions__artifact"
+        version = "release__items__artifact_version"
+        artifact = f"{version}__artifact"
         requests = ChangeRequest.objects.filter(
             environment=environment_id, deployed_at__isnull=False
         )
@@ -73,27 +104,52 @@ class DeploymentHistory:
             requests = requests.filter(
                 Q(**{f"{artifact}__in": artifact_ids}) | Q(helm_values__isnull=False)
             )
+        name = Coalesce(NullIf(f"{artifact}__registry_name", Value("")), f"{artifact}__name")
         rows = (
-            requests.values_list(
-                "number", "kind", "deployed_at", "release", "release__content_digest",
-                "helm_values__digest",
+            requests.values(
+                "number", "kind", "deployed_at", "not_applied", "helm_values__digest", "release",
+                "release__content_digest", "release__version", "release__composed_for", "release__base",
             )
             .annotate(
                 artifacts=ArrayAgg(artifact),
-                digests=ArrayAgg("release__artifact_versions__digest"),
+                digests=ArrayAgg(f"{version}__digest"),
+                versions=ArrayAgg(version),
+                names=ArrayAgg(name),
+                labels=ArrayAgg(f"{version}__version"),
+                kinds=ArrayAgg(f"{artifact}__kind"),
+                sources=ArrayAgg(Coalesce("release__items__source", "release")),
             )
             .order_by("deployed_at", "number")
         )  # fmt: skip
-        has_values = any(row[5] is not None for row in rows)
+        has_values = (artifact_ids is None or VALUES in artifact_ids) and any(
+            row["helm_values__digest"] is not None for row in rows
+        )
         changes, values = [], ""
-        for number, kind, at, release, content, own_values, artifacts, digests in rows:
-            values = values if own_values is None else own_values
-            contents = {VALUES: values} if has_values else {}
-            contents |= dict(zip(artifacts, digests, strict=True))
-            if artifact_ids is not None:
-                contents = {pk: contents[pk] for pk in artifact_ids if pk in contents}
-            if at is not None and contents:
-                changes.append(DeployedChange(number, kind, at, release, content, contents))
+        for row in rows:
+            values = values if row["helm_values__digest"] is None else row["helm_values__digest"]
+            digests, items = {VALUES: values} if has_values else {}, {}
+            for pk, digest, *item in zip(
+                row["artifacts"], row["digests"], row["versions"], row["names"], row["labels"],
+                row["kinds"], row["sources"], strict=True,
+            ):  # fmt: skip
+                if pk not in row["not_applied"] and (artifact_ids is None or pk in artifact_ids):
+                    digests[pk], items[pk] = digest, DeployedItem(*item)
+            if row["deployed_at"] is not None and digests:
+                changes.append(
+                    DeployedChange(
+                        number=row["number"],
+                        kind=row["kind"],
+                        deployed_at=row["deployed_at"],
+                        release_id=row["release"],
+                        content_digest=row["release__content_digest"],
+                        digests=digests,
+                        items=items,
+                        release_name=row["release__version"],
+                        is_composed=row["release__composed_for"] is not None,
+                        base_id=row["release__base"],
+                        not_applied=row["not_applied"],
+                    )
+                )
         return cls(changes)
 
     def _apply(self, deployment: DeployedChange, artifact_id: int, digest: str) -> None:
@@ -125,12 +181,37 @@ class DeploymentHistory:
         """Return the artifacts that would change if these digests were deployed."""
         return {pk for pk, digest in digests.items() if digest != self.current_digest(pk)}
 
-    def values_deployed_with(self, content_digest: str) -> list[str]:
-        """Return the digest of the values for each deployment of this content, oldest first."""
+    @cached_property
+    def states(self) -> Sequence[tuple[DeployedChange, State]]:
+        """Each deployment and the state that it left, newest first."""
+        states, state = [], dict[int, DeployedChange]()
+        for deployment in self._deployments:
+            state = state | dict.fromkeys(deployment.digests, deployment)
+            states.append((deployment, state))
+        return states[::-1]
+
+    @cached_property
+    def current_items(self) -> Mapping[int, DeployedItem]:
+        """The deployed version of each artifact."""
+        return {pk: item for row in self._deployments for pk, item in row.items.items()}
+
+    def deployments_of(self, release: Release) -> list[DeployedChange]:
+        """Return the deployments of this content, oldest first."""
+        return [row for row in self._deployments if row.has_content_of(release)]
+
+    def values_after(self, request: ChangeRequest) -> str | None:
+        """Return the digest of the values that a deployed request left; None if there never were any."""
+        at = request.deployed_at
+        earlier = (row for row in reversed(self._deployments) if at and row.deployed_at <= at)
+        return next((row.digests.get(VALUES) for row in earlier), None)
+
+    def left_behind(self, digests: Mapping[int, str]) -> list[DeployedItem]:
+        """Return the items that would stay, although the change that replaced them would be undone."""
+        undone = [self._last_change[pk] for pk in self.changes(digests) if pk in self._last_change]
         return [
-            deployment.digests.get(VALUES, "")
-            for deployment in self._deployments
-            if deployment.content_digest == content_digest
+            change.items[pk]
+            for pk, change in self._last_change.items()
+            if pk not in {VALUES, *digests} and change in undone and len(self._stacks[pk]) > 1
         ]
 
     def undone(self, digests: Mapping[int, str]) -> dict[int, DeployedChange]:
@@ -152,14 +233,10 @@ class DeploymentHistory:
             if pk not in earlier and deployment.number not in reversed_too
         }
 
-    def rollback_targets(
-        self, artifact_ids: Collection[int] | None = None
-    ) -> Iterator[DeployedChange]:
-        """Yield the earlier good states that change any artifact, or a given one, newest first."""
-        relevant = self._last_change if artifact_ids is None else artifact_ids
+    def rollback_targets(self) -> Iterator[DeployedChange]:
+        """Yield the deployments whose release is an earlier good state, newest first."""
         for deployment in reversed(self._deployments):
-            changes = self.changes(deployment.digests)
-            if not changes.isdisjoint(relevant) and not self.undone(deployment.digests):
+            if self.changes(deployment.digests) and not self.undone(deployment.digests):
                 yield deployment
 
 
@@ -170,12 +247,9 @@ def find_rollback_values(release: Release, environment: Environment) -> str | No
     """
     artifact_ids = release.artifact_versions.values_list("artifact", flat=True)
     timeline = DeploymentHistory.load(environment.pk, [VALUES, *artifact_ids])
-    states = (
-        target
-        for target in timeline.rollback_targets()
-        if target.content_digest == release.content_digest
-    )
-    return next((state.digests.get(VALUES) for state in states), None)
+    states = (target for target in timeline.rollback_targets() if target.has_content_of(release))
+    composed = timeline.values_after(release.restores) if release.restores else None
+    return next((state.digests.get(VALUES) for state in states), composed)
 
 
 def check_rollback(change_request: ChangeRequest, versions: Sequence[ArtifactVersion]) -> list[str]:
@@ -187,10 +261,16 @@ def check_rollback(change_request: ChangeRequest, versions: Sequence[ArtifactVer
     release, environment = change_request.release, change_request.environment
     digests = {version.artifact_id: version.digest for version in versions}
     timeline = DeploymentHistory.load(environment.pk, [VALUES, *digests])
-    earlier_values = timeline.values_deployed_with(release.content_digest)
+    earlier = timeline.deployments_of(release)
+    earlier_values = [deployment.digests.get(VALUES, "") for deployment in earlier]
+    if release.restores and release.composed_for_id == environment.pk:
+        earlier_values.append(timeline.values_after(release.restores) or "")
     if not earlier_values:
         rule = f"A rollback must target a release that was verified in {environment.name} before"
         return [f"{rule}, and {release.version} never was."]
+    if earlier and earlier[-1].not_applied:
+        skipped = find_skipped_artifacts(change_request, versions) & {*earlier[-1].not_applied}
+        digests = {pk: digest for pk, digest in digests.items() if pk not in skipped}
     if (values := timeline.current_digest(VALUES)) is not None:
         own = change_request.helm_values
         digests[VALUES] = own.digest if own else values

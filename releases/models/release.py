@@ -1,12 +1,14 @@
 """Releases: immutable, hashed sets of artifact versions."""
 
+from collections.abc import Iterable
+from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
 from django.conf import settings
 from django.core.validators import RegexValidator
 from django.db import models
 
-from catalog.models import DIGEST, ArtifactVersion, Confirmable, Project
+from catalog.models import DIGEST, ArtifactVersion, Confirmable, Environment, Project
 
 if TYPE_CHECKING:
     from catalog.models import User
@@ -22,6 +24,10 @@ class ReleaseQuerySet(models.QuerySet["Release"]):
         """Return the releases in projects that the user can see."""
         return self.filter(project__in=Project.objects.visible_to(user))
 
+    def composed_from(self, sources: Iterable["Release"]) -> "ReleaseQuerySet":
+        """Return the composed releases with an item from one of these releases."""
+        return self.filter(pk__in=ReleaseItem.objects.filter(source__in=sources).values("release"))
+
 
 class Release(Confirmable):
     """An immutable set of artifact versions."""
@@ -33,8 +39,21 @@ class Release(Confirmable):
     sealed_by = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
     sealed_at = models.DateTimeField(auto_now_add=True)
     artifact_versions = models.ManyToManyField(
-        ArtifactVersion, through="ReleaseItem", related_name="releases"
+        ArtifactVersion,
+        through="ReleaseItem",
+        through_fields=("release", "artifact_version"),
+        related_name="releases",
     )
+    composed_for = models.ForeignKey(
+        Environment, models.PROTECT, null=True, blank=True, related_name="+"
+    )
+    """Set if Gatehouse composed it from other releases. It can be deployed only there."""
+    restores = models.ForeignKey(
+        "releases.ChangeRequest", models.PROTECT, null=True, blank=True, related_name="+"
+    )
+    """If composed for a rollback, the request after whose deployment its versions ran together."""
+    base = models.ForeignKey("self", models.PROTECT, null=True, blank=True, related_name="+")
+    """If composed for a model, the release to which the deployed chart and images were added."""
 
     objects = ReleaseQuerySet.as_manager()
 
@@ -51,6 +70,16 @@ class Release(Confirmable):
 
     def __str__(self) -> str:
         return self.version
+
+    @cached_property
+    def sources(self) -> list["Release"]:
+        """The releases whose creators and quarantines count as its own.
+
+        A chart or image that was added to a model stays as it is, so its release is not among them.
+        """
+        if self.restores_id:
+            return list(Release.objects.filter(pk__in=self.items.values("source")).order_by("pk"))
+        return [self.base] if self.base else []
 
     @property
     def audit_stream(self) -> str:
@@ -77,6 +106,8 @@ class ReleaseItem(models.Model):
     artifact_version = models.ForeignKey(
         ArtifactVersion, models.PROTECT, related_name="release_items"
     )
+    source = models.ForeignKey(Release, models.PROTECT, null=True, blank=True, related_name="+")
+    """In a composed release, the ordinary release that the version came from. Its reports apply."""
 
     class Meta:
         ordering = ["id"]
@@ -88,3 +119,7 @@ class ReleaseItem(models.Model):
 
     def __str__(self) -> str:
         return str(self.artifact_version)
+
+    def is_covered_by(self, release_id: int | None) -> bool:
+        """Return whether the reports about a release apply to this item."""
+        return release_id is not None and release_id in {self.release_id, self.source_id}

@@ -63,7 +63,8 @@ def find_release_quarantines(
 ) -> list[QuarantineMatch]:
     """Return all quarantines on the release's content, including removed ones, oldest first.
 
-    Runs one query, unless it has a model or shares a digest with another quarantined release.
+    A composed release also has those on its source releases. Any other takes one query, unless it has a
+    model or shares a digest with another quarantined release.
     """
     names = _name_digests(versions) | {release.content_digest: f"Release {release.version}"}
     newest = max(versions, key=lambda version: version.pk, default=None)
@@ -76,7 +77,12 @@ def find_release_quarantines(
     if any(row.kind == QuarantineKind.RELEASE and row.digest not in names for row in quarantines):
         same = (row.content_digest for row in find_same_releases(versions))
         names |= dict.fromkeys(same, names[release.content_digest])
-    return _match(quarantines, names, release.project_id)
+    matches = {match.bar.pk: match for match in _match(quarantines, names, release.project_id)}
+    for source in release.sources:
+        for match in find_release_quarantines(source, load_release_versions(source.pk)):
+            if match.bar.kind == QuarantineKind.RELEASE:
+                matches.setdefault(match.bar.pk, match)
+    return [matches[pk] for pk in sorted(matches)]
 
 
 def find_version_quarantines(version: ArtifactVersion) -> list[QuarantineMatch]:
@@ -142,13 +148,13 @@ def get_active_quarantines(bars: Sequence[QuarantineMatch]) -> list[QuarantineMa
     return [bar for bar in bars if bar.bar.lifted_at is None]
 
 
-def check_not_quarantined(release: Release) -> None:
+def check_not_quarantined(release: Release, versions: Sequence[ArtifactVersion]) -> None:
     """Reject a release with quarantined content.
 
     Raises:
         Quarantined: names the content and the reason.
     """
-    active = get_active_quarantines(find_release_quarantines(release, _load_versions(release.pk)))
+    active = get_active_quarantines(find_release_quarantines(release, versions))
     if active:
         raise Quarantined(
             " ".join(match.sentence for match in active),
@@ -157,7 +163,7 @@ def check_not_quarantined(release: Release) -> None:
 
 
 @compiled_query("artifact")
-def _load_versions(release_id: int) -> QuerySet[ArtifactVersion]:
+def load_release_versions(release_id: int) -> QuerySet[ArtifactVersion]:
     return ArtifactVersion.objects.filter(releases=release_id)
 
 
@@ -197,4 +203,5 @@ def find_requests_containing_digest(digest: str) -> Q:
     releases = Release.objects.filter(
         Q(content_digest__in=digests) | Q(pk__in=items.values("release"))
     )
-    return Q(release__in=releases.values("pk"))
+    composed = Release.objects.composed_from(releases)
+    return Q(release__in=releases.values("pk")) | Q(release__in=composed.values("pk"))

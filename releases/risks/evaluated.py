@@ -20,9 +20,10 @@ from releases.evaluation.failed_reports import Replacement
 from releases.evaluation.manifest_gates import reads_manifest_diff
 from releases.evaluation.regrouping import find_regrouped_releases
 from releases.gates.comparison import format_decimal
+from releases.history import DeploymentHistory
 from releases.history.refused_commits import find_refused_commits
 from releases.hooks import TARGET_NOT_APPLIED
-from releases.models import ChangeRequest, Evidence
+from releases.models import ChangeKind, ChangeRequest, Evidence
 from releases.models.validation import ValidationOutcome
 from releases.risks.earlier_requests import find_in_earlier_requests
 from releases.risks.risk import Risk, Severity
@@ -46,6 +47,7 @@ def find_evaluated_risks(
     earlier = list(find_in_earlier_requests(change_request, steps))
     risks = [
         *_find_not_applied(change_request, evaluation),
+        *_find_partial_rollback(change_request, evaluation),
         *earlier,
         *_find_refused_commits(change_request, evaluation, earlier),
         *_find_failed_reports(evaluation),
@@ -81,6 +83,23 @@ def _find_not_applied(
             yield Risk("not_applied", messages[artifact.pk], url, "View target", severity)
     for message in (delivery or {}).get("warnings", ()):
         yield Risk("model_reference", message, severity=Severity.SERIOUS)
+
+
+def _find_partial_rollback(
+    change_request: ChangeRequest, evaluation: ChangeRequestEvaluation
+) -> Iterator[Risk]:
+    if change_request.kind != ChangeKind.ROLLBACK:
+        return
+    environment = change_request.environment
+    digests = {step.to.artifact_id: step.to.digest for step in evaluation.steps}
+    if items := DeploymentHistory.load(environment.pk).left_behind(digests):
+        names = ", ".join(sorted(f"{item.name} {item.label}" for item in items))
+        message = (
+            f"This rollback undoes only a part of a change, and keeps {names}. To restore everything, "
+            "select Roll back on the environment's page, or run gatehouse rollback."
+        )
+        url = reverse("deployments:environment", args=[environment.project.slug, environment.name])
+        yield Risk("partial_rollback", message, url, f"View {environment.name}", Severity.SERIOUS)
 
 
 def _find_refused_commits(

@@ -9,6 +9,7 @@ from catalog.models import Environment, User
 from catalog.permissions import check_not_archived_or_retired
 from releases.actions.create_release import compute_content_digest, get_release_versions
 from releases.evaluation.evaluator import ChangeRequestEvaluation, evaluate
+from releases.history.model_additions import find_additions
 from releases.models import ChangeKind, ChangeRequest, HelmValues, Release, ReleaseItem
 from releases.states import ChangeRequestState
 
@@ -39,7 +40,7 @@ def simulate_change_request(
     check_not_archived_or_retired(environment)
     now = timezone.now()
     if isinstance(content, Release):
-        release = content
+        release = content if kind == ChangeKind.ROLLBACK else content.base or content
         items = list(release.items.select_related("artifact_version__artifact").order_by("id"))
     else:
         versions = get_release_versions(environment.project, content)
@@ -51,6 +52,8 @@ def simulate_change_request(
             sealed_by=by,
         )
         items = [ReleaseItem(release=release, artifact_version=version) for version in versions]
+    if isinstance(content, Release) and kind != ChangeKind.ROLLBACK:
+        release, items = _complete_release(release, items, environment, has_values=has_values)
     request = ChangeRequest(
         number=_UNSAVED_PK,
         project=environment.project,
@@ -66,3 +69,30 @@ def simulate_change_request(
         state_since=now,
     )
     return evaluate(request, at=now, items=items)
+
+
+def _complete_release(
+    base: Release, items: list[ReleaseItem], environment: Environment, *, has_values: bool
+) -> tuple[Release, list[ReleaseItem]]:
+    """Add the chart and images that a submission would add to a model, without saving anything."""
+    own = [item.artifact_version for item in items]
+    additions = find_additions(own, environment, has_values=has_values)
+    if not additions:
+        return base, items
+    sources = {row.pk: base.pk for row in own} | {
+        row.version_id: row.source_id for row in additions
+    }
+    versions = get_release_versions(environment.project, list(sources))
+    release = Release(
+        pk=_UNSAVED_PK,
+        project=environment.project,
+        version=base.version,
+        content_digest=compute_content_digest(versions),
+        sealed_by_id=base.sealed_by_id,
+        composed_for=environment,
+        base=base,
+    )
+    return release, [
+        ReleaseItem(release=release, artifact_version=row, source_id=sources[row.pk])
+        for row in versions
+    ]

@@ -57,7 +57,7 @@ MAX_REPLAYED_REQUESTS: Final = 5000
 BATCH_SIZE: Final = 500
 _ITEM_FIELDS: Final = (
     "artifact_version__file_name",
-    "release_id", "artifact_version__version", "artifact_version__digest",
+    "release_id", "source_id", "artifact_version__version", "artifact_version__digest",
     "artifact_version__artifact__name", "artifact_version__artifact__kind",
     "artifact_version__artifact__project_id", "artifact_version__platform_digests",
     "artifact_version__uri", "artifact_version__artifact__registry_name",
@@ -180,6 +180,7 @@ class _History:
         of_release = ReleaseItem.objects.filter(release__in=releases)
         for item in of_release.select_related("artifact_version__artifact").only(*_ITEM_FIELDS):
             items[item.release_id].append(item)
+            releases.add(item.source_id or item.release_id)
         versions = {
             release_item.artifact_version_id
             for release_items in items.values()
@@ -481,6 +482,7 @@ def _get_reports_at(past: _History, gate: Gate, item: ReleaseItem, at: datetime)
     if not gate.evidence:
         return []
     rows = [
+        *past.reports.get(("release", item.source_id or 0, gate.evidence), ()),
         *past.reports.get(("release", item.release_id, gate.evidence), ()),
         *past.reports.get(("version", item.artifact_version_id, gate.evidence), ()),
     ]

@@ -87,7 +87,9 @@ def get_environments_by_release(project_id: int) -> dict[int, list[dict[str, Any
 def deployed_environments_subquery(project: Project) -> ArraySubquery:
     """Return a release annotation that lists the environments where it is the latest deployment."""
     newest = ChangeRequest.objects.running().filter(environment__project=project)
-    running = ChangeRequest.objects.filter(pk__in=newest.values("pk"), release=OuterRef("pk"))
+    running = ChangeRequest.objects.filter(
+        Q(release=OuterRef("pk")) | Q(release__base=OuterRef("pk")), pk__in=newest.values("pk")
+    )
     return ArraySubquery(running.order_by("environment__position").values(place=_DEPLOYED_TO))
 
 
@@ -114,9 +116,9 @@ class ReleasePage(ProjectPage):
     def get_context(self) -> dict[str, Any]:
         """Show the release's contents, environments and change requests."""
         release = self.release
-        requests = release.change_requests.select_related(*LIST_RELATED_FIELDS).order_by("-number")[
-            :MAX_REQUESTS
-        ]
+        completed = Release.objects.filter(Q(pk=release.pk) | Q(base=release))
+        own = ChangeRequest.objects.filter(release__in=completed)
+        requests = own.select_related(*LIST_RELATED_FIELDS).order_by("-number")[:MAX_REQUESTS]
         versions = [item.artifact_version for item in _get_items(release)]
         quarantines = get_active_quarantines(find_release_quarantines(release, versions))
         return {

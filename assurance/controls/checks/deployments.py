@@ -121,7 +121,7 @@ WITH gated AS MATERIALIZED (
         AND (c.is_production OR EXISTS (SELECT FROM releases_gateresult g
             WHERE g.change_request_id = c.number AND g.applicable AND g.name <> '{KNOWN_AUTHORS_GATE}'))
 ), unmatched AS MATERIALIZED (
-    SELECT c.number, c.at, c.release_id, i.artifact_version_id
+    SELECT c.number, c.at, c.release_id, i.artifact_version_id, i.source_id
     FROM gated c JOIN releases_releaseitem i ON i.release_id = c.release_id
     WHERE NOT EXISTS (SELECT FROM releases_evidence r
             WHERE r.artifact_version_id = i.artifact_version_id AND r.added_at <= c.at
@@ -144,6 +144,9 @@ WITH gated AS MATERIALIZED (
     WHERE NOT EXISTS (SELECT FROM releases_evidence r
         WHERE r.artifact_version_id = ANY ({build_labels_sql("v.id")}) AND r.added_at <= u.at
                 AND r.kind <> '{SkippedReports.kind}')
+        AND NOT EXISTS (SELECT FROM releases_evidence r
+            WHERE r.release_id = u.source_id AND r.release_id IS NOT NULL AND r.added_at <= u.at
+                AND r.kind <> '{SkippedReports.kind}')
         AND NOT {build_has_registry_metrics_sql("v.id", "u.at")}
         AND NOT EXISTS (SELECT FROM releases_gateresult g JOIN releases_releaseitem i ON i.id = g.item_id
             WHERE g.change_request_id = u.number AND g.outcome = 'waived' AND i.artifact_version_id = v.id)
@@ -164,12 +167,17 @@ FROM changes c
 """
 
 # A project with only production environments is reported once, by ``production-apart``.
+# The releases that add a chart and images to the same model count as one.
 _TESTED_EARLIER_SQL: Final = f"""
 SELECT {CHANGE_COLUMNS_SQL}, c.at,
     EXISTS (SELECT FROM deployments_deployment d
         JOIN releases_changerequest cr ON cr.number = d.change_request_id
         JOIN catalog_environment en ON en.id = d.environment_id
-        WHERE cr.release_id = c.release_id AND en.project_id = c.project_id
+        WHERE cr.release_id = ANY(c.release_id || ARRAY(
+                SELECT unnest(ARRAY[other.id, other.base_id]) FROM releases_release own
+                    JOIN releases_release other ON other.base_id = coalesce(own.base_id, own.id)
+                WHERE own.id = c.release_id))
+            AND en.project_id = c.project_id
             AND (c.report_only OR NOT cr.report_only)
             AND en.position < c.position AND d.state = 'succeeded' AND d.finished_at <= c.at) AS holds,
     'The release was not deployed to an earlier environment first.' AS why, 1::bigint AS cases

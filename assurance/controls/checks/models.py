@@ -32,6 +32,7 @@ def build_has_registry_metrics_sql(version_id: str, at: str) -> str:
 
 _MODELS_SQL: Final = f"""
 SELECT {CHANGE_COLUMNS_SQL}, c.at, c.number, c.kind, c.release_id, v.artifact_id, v.id AS version_id,
+    i.source_id,
     coalesce(nullif(a.registry_name, ''), a.name) || ' ' || v.version AS model
 FROM changes c
     JOIN releases_releaseitem i ON i.release_id = c.release_id
@@ -142,7 +143,7 @@ SELECT m.about, m.id, m.label, m.at,
         AND jsonb_array_length(v.datasets) > 0)
     OR EXISTS (SELECT FROM releases_evidence e
         WHERE (e.artifact_version_id = ANY ({build_labels_sql("m.version_id")})
-            OR e.release_id = m.release_id)
+            OR e.release_id IN (m.release_id, m.source_id))
         AND e.kind IN ('datasets', 'dvc') AND e.outcome IN ('pass', 'fail') AND e.added_at <= m.at) AS holds,
     'No run or evidence identifies the data on which ' || m.model || ' was trained.' AS why,
     1::bigint AS cases

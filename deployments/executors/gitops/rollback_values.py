@@ -63,7 +63,8 @@ def _find_restored_request(rollback: ChangeRequest) -> ChangeRequest | None:
         deployed_at__isnull=False,
     )
     candidates = deployed.order_by("-deployed_at")[:_MAX_CANDIDATES]
-    return next((request for request in candidates if effective_values(request) == values), None)
+    matching = (request for request in candidates if effective_values(request) == values)
+    return next(matching, rollback.release.restores)
 
 
 def _find_commits(deployment: Deployment) -> tuple[str, str] | None:

@@ -7,6 +7,7 @@ from datetime import datetime
 from typing import Any, Final, NamedTuple
 
 from django.db import transaction
+from django.db.models import Q
 from django.utils import timezone
 
 from audit.recording.record import record
@@ -152,7 +153,9 @@ def _find_or_submit(new: NewRequest, fields: dict[str, Any], user: User) -> tupl
     """Return the request's number, and whether it was already open."""
     release, environment = new
     existing = ChangeRequest.objects.visible_to(user).open()
-    if request := existing.filter(release=release, environment=environment).first():
+    base_id = release.base_id or release.pk
+    same = Q(release=base_id) | Q(release__base=base_id)
+    if request := existing.filter(same, environment=environment).first():
         return request.number, True
     try:
         return open_change_request(release, environment, by=user, **fields).number, False

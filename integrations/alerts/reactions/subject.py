@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from django.db.models import Max, Min, Q, Subquery
+from django.db.models import Min, Q, Subquery
 
 from catalog.errors import InvalidState
 from catalog.models import Artifact, ArtifactKind, Environment
@@ -11,7 +11,7 @@ from deployments.models.deployment import DeploymentQuerySet
 from integrations.alerts.models import Reaction, Signal
 from models_registry.models import RegisteredModel
 from releases.history import DeployedChange, DeploymentHistory
-from releases.models import ChangeRequest, Release
+from releases.history.rollback_plans import RollbackPlan
 
 ARTIFACT_LABEL: Final = "gatehouse_artifact"
 MODEL_LABELS: Final = ("model_name", "model")
@@ -101,20 +101,18 @@ def check_alert_timing(
 
 
 def check_rollback_target(
-    release: Release, environment: Environment, change: DeployedChange, subject: Artifact | None
+    plan: RollbackPlan, environment: Environment, change: DeployedChange, subject: Artifact | None
 ) -> None:
     """Check that ``change`` did not replace the release while an alert was firing under it.
 
     Raises:
         InvalidState: it did, so the change may be the fix and the release the problem.
     """
-    deployed = ChangeRequest.objects.filter(environment=environment, release=release)
-    since = deployed.aggregate(at=Max("deployed_at"))["at"]
     alerts = Signal.objects.filter(
         Q(ended_at=None) | Q(ended_at__gte=change.deployed_at),
         environment=environment,
         source__reaction=Reaction.ROLLBACK,
-        started_at__range=(since, change.deployed_at),
+        started_at__range=(plan.since, change.deployed_at),
     )
     # An alert that started during the rollout of the change says nothing about the release before it.
     rollout = Deployment.objects.filter(change_request=change.number).values("started_at")[:1]
@@ -125,5 +123,6 @@ def check_rollback_target(
         }:
             raise InvalidState(
                 f"No automatic rollback: the alert “{alert.title}” was firing under release "
-                f"{release.version} when {change.label} replaced it. Choose a release to roll back to."
+                f"{plan.after.release_name} when {change.label} replaced it. Choose a release to "
+                "roll back to."
             )

@@ -253,6 +253,16 @@ def add_request_arguments(parser: argparse.ArgumentParser) -> None:
     add_wait_options(parser)
 
 
+def add_rollback_arguments(parser: argparse.ArgumentParser) -> None:
+    """Add the arguments of ``rollback``."""
+    parser.add_argument("environment", type=require_non_empty)
+    help_text = "reason for the rollback, shown to approvers"
+    parser.add_argument("--reason", type=require_non_empty, required=True, help=help_text)
+    parser.add_argument("--wait", action="store_true", help="wait for the verdict")
+    parser.set_defaults(hold="")
+    add_wait_options(parser)
+
+
 def add_ship_arguments(parser: argparse.ArgumentParser) -> None:
     """Add the arguments of ``ship``."""
     ordered: dict[str, Any] = {

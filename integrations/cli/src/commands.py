@@ -13,6 +13,7 @@ from integrations.cli.src.change_requests import (
     find_request,
     find_request_by_digest,
     parse_request_number,
+    print_warnings,
     register_approval_job,
     submit_change_request,
 )
@@ -102,6 +103,29 @@ def handle_request(client: ApiClient, args: argparse.Namespace) -> int:
     if release.isdigit():  # a build number can also be the ID of another release
         release = get_release(client, release)["id"]
     return track_change_request(client, submit_change_request(client, release, args), args)
+
+
+def handle_rollback(client: ApiClient, args: argparse.Namespace) -> int:
+    """Request a rollback of everything that the environment's last change replaced."""
+    if args.version and args.version != os.environ.get("GATEHOUSE_VERSION"):
+        raise CommandError(
+            EXIT_USAGE,
+            "To roll back to a given version, use gatehouse request --change-kind rollback.",
+        )
+    path = f"{client.project_path}environments/{args.environment}/rollback/"
+    try:
+        created = client.post(path, {"reason": args.reason})
+    except CommandError as error:
+        if "change_request" not in error.problem:
+            raise
+        created = client.get(f"change-requests/{error.problem['change_request']}/")
+        if created["kind"] != "rollback":
+            raise
+    items = client.get(f"releases/{created['release']['id']}/")["items"]
+    versions = ", ".join(f"{item['artifact']} {item['version']}" for item in items)
+    client.console.info(f"Rollback to {versions}.")
+    print_warnings(client, created)
+    return track_change_request(client, int(created["number"]), args)
 
 
 def track_change_request(client: ApiClient, number: int, args: argparse.Namespace) -> int:

@@ -146,11 +146,13 @@ def complete_release_items(
     """Add the reused versions and, for only a chart or no chart on a Helm target, the deployed ones.
 
     This runs before the release is created, so that an incomplete release does not use up its version.
+    The server completes and names the release of a model alone.
     """
     path = f"{client.project_path}environments/{args.environment}/"
     kinds = {item["kind"] for item in built}
     is_partial = ("chart" not in kinds or kinds == {"chart"}) and is_helm_target(client, path)
-    if not (is_partial or args.reuse):
+    is_model_alone = is_single_model(built) and not args.release_version
+    if (is_model_alone or not is_partial) and not args.reuse:
         return built
     available = list_reusable_versions(client, path, args.release_version)
     wanted = dict.fromkeys(available if is_partial else (), "")

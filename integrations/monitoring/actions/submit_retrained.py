@@ -4,6 +4,7 @@ It is linked to the alert, and is withdrawn if the alert ends before the deploym
 """
 
 from django.db import transaction
+from django.db.models import Q
 from django.utils.text import slugify
 
 from audit.recording.record import record
@@ -89,7 +90,10 @@ def _open_request(
     system_user = get_system_user()
     # Several rules can share one retraining request.
     shared = ChangeRequest.objects.filter(
-        release=release, environment=environment, requested_by=system_user, state__in=ACTIVE_STATES
+        Q(release=release) | Q(release__base=release),
+        environment=environment,
+        requested_by=system_user,
+        state__in=ACTIVE_STATES,
     ).first()
     if shared is not None:
         return shared

@@ -114,9 +114,11 @@ def find_involvement(
     # Released verifiers reject an approval by the registrar of any model in the release.
     models = [version for version in versions if version.artifact.kind == ArtifactKind.MODEL]
     requesters = _find_requesters(change_request)
+    confirmations = [pk for row in (release, *release.sources) for pk in row.confirmation_ids]
     others = {
         **{person: why for person, why in writers.items() if person in authors.other_roles},
-        **_find_registrars([*added, *models], release.confirmation_ids),
+        **_find_registrars([*added, *models], confirmations),
+        **{source.sealed_by_id: f"created release {source}" for source in release.sources},
         release.sealed_by_id: "created this release",
         **requesters,
     }
@@ -224,6 +226,7 @@ def _get_acts(
     return [
         *((person, at) for person in requesters for at in (requested_at, *earlier)),
         (release.sealed_by_id, sealed_at or requested_at),
+        *((source.sealed_by_id, source.sealed_at) for source in release.sources),
     ]
 
 

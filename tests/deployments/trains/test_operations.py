@@ -174,16 +174,9 @@ def ship_api_and_worker(fleet, *earlier):
     return train, request, before
 
 
-def test_rollback_restores_artifacts_that_were_released_separately(fleet):
-    train, request, before = ship_api_and_worker(fleet, ["api"], ["worker"])
-    assert (state_of(train), state_of(request)) == ("rolling_back", "deployed")
-    assert "did not roll back api" in request.notices[0]
-    verdict = create_api_client(fleet.omar).get(f"/api/v1/change-requests/{request.pk}/verdict/")
-    assert verdict.json()["reasons"] == request.notices
-    assert request not in type(request).objects.fully_deployed()
-
-    [rollback] = open_rollbacks()
-    deploy_and_sweep(fleet.payments.signed(rollback, "sofia"))
+@pytest.mark.parametrize("earlier", [[["api"], ["worker"]], [["api", "worker"], ["api"]]])
+def test_rollback_restores_artifacts_that_were_released_separately(fleet, earlier):
+    train, request, before = ship_api_and_worker(fleet, *earlier)
     assert (state_of(train), state_of(request), request.notices) == (
         "rolled_back",
         "rolled_back",
@@ -195,10 +188,13 @@ def test_rollback_restores_artifacts_that_were_released_separately(fleet):
     ]
 
 
-@pytest.mark.parametrize("earlier", [[["api"]], [["api", "worker"], ["api"]]])
-def test_rollback_names_the_artifact_that_it_cannot_restore(fleet, earlier):
-    train, request, before = ship_api_and_worker(fleet, *earlier)
+def test_rollback_names_the_artifact_that_it_cannot_restore(fleet):
+    train, request, before = ship_api_and_worker(fleet, ["api"])
     assert (state_of(train), state_of(request)) == ("rollback_stopped", "deployed")
+    assert "did not roll back worker" in request.notices[0]
+    verdict = create_api_client(fleet.omar).get(f"/api/v1/change-requests/{request.pk}/verdict/")
+    assert verdict.json()["reasons"] == request.notices
+    assert request not in type(request).objects.fully_deployed()
     assert train.members.get().problem.startswith("Cannot roll back worker:")
     assert (
         get_deployed_state(request.environment_id).by_artifact["api"].digest == before["api"].digest

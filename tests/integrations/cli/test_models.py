@@ -5,6 +5,7 @@ import sys
 
 import pytest
 
+from deployments.actions.submit_manual_result import submit_manual_result
 from deployments.runner.model_metrics import refresh_due_metrics
 from models_registry.models import Hint
 from releases.models import ChangeRequest, Release
@@ -129,3 +130,39 @@ def test_ship_can_be_repeated_after_another_model_was_deployed(run, scenario, en
         assert deployment.steps.filter(sentence__startswith=f"{name}@staging was set").exists()
     assert "already deployed" in run("ship", "staging", "--model", f"{NAME}/1")[1]
     assert ChangeRequest.objects.count() == 2
+
+
+def deploy_manually(request):
+    submit_manual_result(
+        turn(request).pk, result="succeeded", comment="Done.", by=factories.admin()
+    )
+
+
+def test_server_completes_and_names_each_model_on_a_helm_target(run, environments):
+    environments.set_executor("manual")
+    deploy_manually(
+        environments.request(environments.version("chart", kind="chart"), environments.version())
+    )
+    cluster = environments.cluster("http://127.0.0.1:9")
+    environments.set_executor("helm", cluster=cluster, namespace="shop", helm_release="shop")
+    for number in (1, 2, 2):
+        status, output = run("ship", "staging", "--model", f"fraud/{number}")
+        assert status == 0, output
+    releases = [row.release for row in ChangeRequest.objects.order_by("number")[1:]]
+    assert [(row.version, row.items.count()) for row in releases] == [
+        ("fraud-1-staging", 3),
+        ("fraud-2-staging", 3),
+    ]
+    assert "/change-requests/CR-" in run("wait", "--version", "fraud-2", "--timeout", "1")[1]
+
+
+def test_rollback_restores_the_model_and_the_image(run, environments):
+    environments.set_executor("manual")
+    model, image = environments.model(), environments.version()
+    for versions in ([model], [image], [environments.model(), environments.version()]):
+        deploy_manually(environments.request(*versions))
+    assert "--change-kind" in run("rollback", "staging", "--reason", "Errors", "--version", "1")[1]
+    for _ in range(2):
+        status, output = run("rollback", "staging", "--reason", "Errors")
+        assert (status, f"Rollback to {model}, {image}." in output) == (0, True), output
+    assert ChangeRequest.objects.filter(kind="rollback").count() == 1

@@ -1,0 +1,73 @@
+"""Create the releases that Gatehouse composes from others, as a part of submitting a request.
+
+The caller has locked the environment and authorized the request.
+"""
+
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any, Final
+
+from catalog.models import ArtifactVersion, Environment, get_system_user
+from releases.actions.create_release import (
+    compute_content_digest,
+    get_release_versions,
+    store_items,
+)
+from releases.history.rollback_plans import RollbackPlan
+from releases.history.timeline import DeployedItem
+from releases.models import Release, ReleaseItem
+
+_MAX_NAME_LENGTH: Final = 120
+
+
+def get_or_compose_rollback(plan: RollbackPlan, environment: Environment) -> Release:
+    """Return the plan's release. A composed one is named like ``restore-CR-12``."""
+    return plan.release or _get_or_create(
+        environment,
+        {item.version_id: item.source_id for item in plan.items.values()},
+        name=f"restore-{plan.after.label}",
+        notes=f"Versions that ran together in {environment.name} after {plan.after.label}.",
+        restores_id=plan.after.number,
+    )
+
+
+def compose_model_release(
+    base: Release,
+    versions: Sequence[ArtifactVersion],
+    additions: Iterable[DeployedItem],
+    environment: Environment,
+) -> Release:
+    """Return a release of the models and the additions, named like ``fraud-2-production``."""
+    return _get_or_create(
+        environment,
+        {version.pk: base.pk for version in versions}
+        | {item.version_id: item.source_id for item in additions},
+        name=f"{base.version}-{environment.name}",
+        notes=base.notes,
+        base=base,
+    )
+
+
+def _get_or_create(
+    environment: Environment, sources: Mapping[int, int], *, name: str, notes: str, **origin: Any
+) -> Release:
+    """``sources`` maps the ID of each version to that of its source release."""
+    project = environment.project
+    versions = get_release_versions(project, list(sources))
+    fields = {
+        "composed_for": environment,
+        "content_digest": compute_content_digest(versions),
+        **origin,
+    }
+    for release in project.releases.filter(**fields).prefetch_related("items"):
+        if {item.artifact_version_id: item.source_id for item in release.items.all()} == sources:
+            return release
+    fields |= {"notes": notes, "sealed_by": get_system_user()}
+    name, number, is_new = name[:_MAX_NAME_LENGTH].rstrip(".+_-"), 0, False
+    while not is_new:
+        number += 1
+        label = name if number == 1 else f"{name}_{number}"
+        release, is_new = project.releases.get_or_create(version=label, defaults=fields)
+    store_items(
+        release, [ReleaseItem(artifact_version=row, source_id=sources[row.pk]) for row in versions]
+    )
+    return release

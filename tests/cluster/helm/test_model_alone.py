@@ -1,0 +1,88 @@
+"""A model alone gets the chart and images that run in each environment."""
+
+import pytest
+
+from catalog.errors import AlreadyExists
+from releases.actions.release_version import release_version
+from releases.errors import Quarantined
+from releases.simulation.dry_run import simulate_change_request
+from tests import factories
+from tests.assurance.controls.test_checks import run_check
+from tests.deployments.scenario import run
+from tests.releases.history.test_composed_rollbacks import quarantine
+from tests.releases.history.test_rollbacks import rollback
+from tests.support.oci_registry import requires_registry
+
+pytestmark = requires_registry
+BINDING = {"model_values": {"fraud": "greeting"}}
+
+
+@pytest.fixture
+def chart(shop, real_cluster):
+    shop.set_target(real_cluster, **BINDING)
+    deploy(shop.ground.request(release=shop.release))
+    return shop.release.artifact_versions.get(artifact__kind="chart")
+
+
+def deploy(request):
+    deployment = run(request)
+    assert request.state == "deployed", deployment.reason if deployment else request.blocking
+    return request
+
+
+def release_model(shop, number):
+    return release_version(shop.ground.model("fraud", str(number)), by=factories.admin())
+
+
+def test_waiting_model_never_undoes_an_image(shop, chart, greeting, read, client):
+    scenario, first = shop.ground, release_model(shop, 1)
+    assert simulate_change_request(first, scenario.staging, by=factories.admin()).blocking == []
+    deployed = deploy(scenario.request(release=first))
+    assert (deployed.release.version, greeting()) == ("fraud-1-staging", "s3://models/fraud/1/")
+
+    image, second = scenario.version(), release_model(shop, 2)
+    ahead, waiting = (
+        scenario.request(chart, image, values={"deadline": 500}),
+        scenario.request(release=second),
+    )
+    deploy(ahead)
+    with pytest.raises(AlreadyExists, match=f"{deployed.label} already deployed"):
+        scenario.asked(release=first)
+    assert run(waiting) is None
+    assert f"would undo the deployment of {image}" in waiting.blocking[0]
+    client.force_login(factories.admin())
+    assert "Submit again" in client.get(f"/change-requests/{waiting.label}/").text
+
+    deploy(scenario.request(release=waiting.release, values={"deadline": 400}))
+    waiting.refresh_from_db()
+    assert (waiting.state, greeting()) == ("superseded", "s3://models/fraud/2/")
+    assert image.digest in str(read("deployment", "api")["spec"])
+
+    deploy(shop.approve(rollback(scenario)))
+    spec = read("deployment", "api")["spec"]
+    assert (greeting(), spec["progressDeadlineSeconds"]) == ("s3://models/fraud/1/", 500)
+    assert image.digest in str(spec)
+    quarantine(second)
+    with pytest.raises(Quarantined):
+        scenario.asked(release=second)
+
+
+def test_promotion_keeps_the_images_of_the_next_environment(shop, chart, real_cluster, kubectl):
+    scenario, namespace = shop.ground, f"{shop.namespace}-live"
+    production, image = {"environment": scenario.production}, scenario.version()
+    kubectl("create", "namespace", namespace)
+    shop.set_target(real_cluster, namespace=namespace, **production, **BINDING)
+    unstaged = deploy(scenario.request(chart, image, **production))
+    scenario.policy("staged", only=scenario.production, requires={"verified_in": ["staging"]})
+    early = scenario.asked(release=release_model(shop, 1), **production)
+    assert "fraud-1 has not been deployed to staging" in early.blocking[0]
+
+    staged = deploy(scenario.request(release=release_model(shop, 2)))
+    promoted = deploy(scenario.request(release=staged.release, **production))
+    assert promoted.release.version == "fraud-2-production"
+    live = kubectl("get", "-n", namespace, "-ojson", "deployment/api").stdout
+    assert image.digest in live
+    assert "s3://models/fraud/2/" in live
+    assert [
+        row.label for row in run_check("tried-before-production", projects=("payments",)).shown
+    ] == [unstaged.label]

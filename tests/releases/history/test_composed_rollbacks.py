@@ -1,0 +1,207 @@
+"""A rollback restores everything that a change replaced, also if it came in separate releases."""
+
+import io
+from datetime import timedelta
+from types import SimpleNamespace
+
+import pytest
+from django.utils import timezone
+
+from catalog.errors import AlreadyExists, InvalidInput, NotPermitted
+from catalog.models import get_system_user
+from deployments.live_state.rollback import find_approved_release, roll_back
+from releases.actions.add_evidence import add_evidence
+from releases.actions.add_quarantine import add_quarantine
+from releases.actions.reevaluate import reevaluate
+from releases.actions.waive import waive_gate
+from releases.errors import Quarantined, SelfApproval
+from releases.evaluation.evaluator import evaluate
+from releases.models import Release
+from tests import factories
+from tests.integrations.alerts.test_alerts import Monitor
+from tests.releases.history.test_automatic_reactions import fire
+from tests.releases.history.test_rollbacks import rollback
+from tests.releases.scenario import TESTS_PASS, junit
+from tests.releases.team import Team
+
+PAGE = "/projects/payments/environments/staging/"
+
+
+def contents(request):
+    return {version.version for version in request.release.artifact_versions.all()}
+
+
+def refresh(request):
+    return reevaluate(request.number, by=get_system_user())
+
+
+def upload(release, **results):
+    add_evidence(release, kind="junit", stream=io.BytesIO(junit(**results)), by=factories.admin())
+
+
+def quarantine(subject):
+    add_quarantine(subject, reason="It is broken.", by=factories.admin())
+
+
+@pytest.fixture
+def past(ground, deploy):
+    return SimpleNamespace(
+        pair=deploy(ground.model(version="6"), ground.version(version="1.0.0")),
+        image=deploy(ground.version(version="1.1.0")),
+        bad=deploy(ground.model(version="7"), ground.version(version="1.3.0")),
+    )
+
+
+def test_rollback_restores_the_versions_that_last_ran_together(ground, deploy, past):
+    request = rollback(ground)
+    assert contents(request) == {"6", "1.1.0"}
+    with pytest.raises(AlreadyExists):
+        rollback(ground)
+    deploy(request=request)
+    past.bad.refresh_from_db()
+    assert past.bad.state == "rolled_back"
+    assert rollback(ground).release == past.pair.release
+
+
+def test_dialog_lists_each_item_and_creates_no_release(ground, deploy, past, client):
+    deploy(ground.version(version="1.4.0"))
+    deploy(
+        ground.model(version="8"), ground.version(version="1.5.0"), ground.version("worker", "9")
+    )
+    client.force_login(factories.person("priya"))
+    page = client.get(PAGE).text
+    for text in ("8 → 7", "1.5.0 → 1.4.0", "stays at 9 (no earlier version", "Partly roll back to"):
+        assert text in page
+    with pytest.raises(NotPermitted):
+        roll_back(ground.staging, reason="It fails.", by=factories.person("vera"))
+    assert not Release.objects.exclude(composed_for=None).exists()
+    assert client.post(f"{PAGE}rollback/", {"reason": "It fails."}).status_code == 302
+    assert contents(ground.staging.change_requests.latest("number")) == {"7", "1.4.0"}
+
+
+def test_copy_of_a_composed_release_is_never_a_rollback(ground, deploy, past):
+    request = rollback(ground)
+    copy = ground.sealed(*request.release.artifact_versions.all())
+    with pytest.raises(InvalidInput, match="never was"):
+        ground.asked(release=copy, kind="rollback")
+    deploy(request=request)
+    deploy(kind="emergency", incident="INC-1")
+    with pytest.raises(InvalidInput, match="never was"):
+        ground.asked(release=copy, kind="rollback")
+    assert rollback(ground).release == request.release
+
+
+def test_composed_release_only_restores_its_own_environment(ground, deploy, past):
+    release = deploy(request=rollback(ground), result="failed").release
+    assert "Submit it as a rollback" in ground.asked(release=release).blocking[0]
+    elsewhere = {"release": release, "environment": ground.production}
+    with pytest.raises(InvalidInput, match="never was"):
+        ground.asked(**elsewhere, kind="rollback")
+    assert "another environment" in ground.asked(**elsewhere).blocking[0]
+
+
+def test_quarantine_of_a_source_blocks_the_rollback_and_the_next_one_skips_it(ground, past):
+    request = rollback(ground)
+    quarantine(past.image.release)
+    assert f"Release {past.image.release} is quarantined" in refresh(request).blocking[0]
+    assert rollback(ground).release == past.pair.release
+
+
+def test_quarantine_of_a_version_that_is_left_out_does_not_count(ground, past):
+    quarantine(past.pair.release.artifact_versions.get(version="1.0.0"))
+    request = rollback(ground)
+    assert (request.state, contents(request)) == ("queued", {"6", "1.1.0"})
+
+
+@pytest.mark.parametrize("scope", [{}, {"per_release": True}])
+def test_reports_of_a_source_cover_only_its_items(ground, past, scope):
+    ground.policy(
+        "tested", gates=[{**TESTS_PASS, "applies_to": {"kinds": ["image", "model"]}, **scope}]
+    )
+    upload(past.image.release)
+    request = rollback(ground)
+    assert len(request.blocking) == 1
+    upload(past.pair.release)
+    assert refresh(request).state == "queued"
+    upload(ground.sealed(*past.image.release.artifact_versions.all()), failed=1)
+    assert refresh(request).state == "blocked"
+
+
+@pytest.mark.parametrize("scope", [{}, {"per_release": True}])
+def test_waiver_of_a_source_covers_only_its_items(ground, deploy, scope):
+    worker = deploy(ground.version("worker"))
+    ground.policy("tested", gates=[TESTS_PASS | scope])
+    waived, tomorrow = ground.asked(), timezone.now() + timedelta(days=1)
+    waive_gate(
+        waived.number,
+        gate="tests",
+        reason="None yet.",
+        expires_at=tomorrow,
+        by=factories.person("sofia"),
+    )
+    deploy(request=waived)
+    bad = ground.sealed(ground.version(), ground.version("worker"))
+    upload(bad)
+    deploy(release=bad)
+    request = rollback(ground)
+    assert len(request.blocking) == 1
+    upload(worker.release)
+    assert refresh(request).state == "queued"
+
+
+def test_each_source_must_have_met_the_prerequisites(ground, deploy):
+    def promote(*versions):
+        return deploy(release=deploy(*versions).release, environment=ground.production)
+
+    ground.set_executor("manual", ground.production)
+    unstaged = deploy(ground.model(), environment=ground.production)
+    ground.policy("staged", only=ground.production, requires={"verified_in": ["staging"]})
+    promote(ground.version())
+    promote(ground.version(), ground.model())
+    request = roll_back(ground.production, reason="It fails.", by=factories.person("priya"))
+    assert f"Release {unstaged.release} has not been deployed to staging" in request.blocking[0]
+    deploy(release=unstaged.release)
+    assert refresh(request).state == "queued"
+
+
+def test_approved_state_is_composed_after_a_failed_deployment(ground, deploy, past):
+    deploy(ground.version(version="1.4.0"))
+    deploy(ground.model(), result="failed")
+    plan = find_approved_release(ground.staging, {"fraud-model"})
+    assert contents(deploy(release=plan, kind="rollback", keep_values=True)) == {"7", "1.4.0"}
+    deploy(ground.model(), result="failed")
+    quarantine(past.bad.release)
+    with pytest.raises(Quarantined):
+        ground.asked(release=plan, kind="rollback")
+
+
+def test_team_of_two_rolls_back_releases_that_each_of_them_created(db):
+    team = Team(size=2)
+    team.ship(team.request(team.build("ann"), by=team.ann))
+    team.ship(team.request(team.build("ben", artifact="worker"), by=team.ben))
+    team.ship(team.request(team.build("ann"), team.build("ann", artifact="worker")))
+    request = roll_back(team.production, reason="Errors.", by=team.ann)
+    assert len(request.release.sources) == 2
+    assert "created release" in evaluate(request, at=timezone.now()).involvement.direct[team.ben.pk]
+    with pytest.raises(SelfApproval):
+        team.approve(request, team.ann)
+    team.ship(request)
+
+
+def test_named_release_is_restored_alone_with_a_risk(ground, past):
+    partial, whole = rollback(ground, release=past.image.release), rollback(ground)
+    assert contents(partial) == {"1.1.0"}
+    assert "keeps fraud-model 7" in str(partial.risks)
+    assert "partial_rollback" not in str(whole.risks)
+
+
+def test_alert_about_the_model_restores_the_pair_once(ground, past):
+    monitor = Monitor(ground, reaction="rollback")
+    first, second = (fire(monitor, key, gatehouse_artifact="fraud-model") for key in "ab")
+    assert first.change_request == second.change_request
+    assert contents(first.change_request) == {"6", "1.1.0"}
+
+
+def test_report_only_source_needs_an_approver(ground, past):
+    ground.staging.change_requests.filter(pk=past.image.pk).update(report_only=True)
+    assert rollback(ground).state == "awaiting_approval"
