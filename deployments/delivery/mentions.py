@@ -3,7 +3,7 @@
 import re
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Final
 
 from django.db.models import Q
@@ -29,12 +29,14 @@ class Mention:
     Attributes:
         text: the reference alone, which is safe to show.
         version: the label of the version. Empty for an alias, a stage or ``latest``.
+        is_claimed: whether only the version's registrar says that the reference is to it.
     """
 
     artifact: str
     location: Location
     text: str
     version: str = ""
+    is_claimed: bool = field(default=False, compare=False)
 
     def __str__(self) -> str:
         return f"{self.location} names {'version ' if self.text == self.version else ''}{self.text}"
@@ -68,17 +70,23 @@ def find_mentions(
     ]
     labels = {name: version.version for name, version in expected.items()}
     matching = {mention for mention in found if mention.version == labels.get(mention.artifact)}
-    explained = {(mention.location, mention.text) for mention in matching}
+    # Registering a URI again under another name must not hide the version that it belongs to.
+    explained = {
+        (row.location, row.text, row.artifact if row.is_claimed else "") for row in matching
+    }
     mentions = defaultdict(list)
     for mention in dict.fromkeys(found):
-        if mention in matching or (mention.location, mention.text) not in explained:
+        if mention in matching or explained.isdisjoint(
+            (mention.location, mention.text, scope) for scope in ("", mention.artifact)
+        ):
             mentions[mention.artifact].append(mention)
     return mentions
 
 
 def _find_registry_uris(texts: Settings, artifacts: Sequence[Artifact]) -> Iterator[Mention]:
     """Match by name, because it can contain spaces and the version may not be imported yet."""
-    for artifact in artifacts:
+    texts = {at: text for at, text in texts.items() if "models:/" in text or "prompts:/" in text}
+    for artifact in artifacts if texts else ():
         names = "|".join(map(re.escape, artifact.registry_names or [artifact.name]))
         pattern = re.compile(
             rf"{SCHEMES[artifact.kind]}:/(?://)?(?:{names})([/@])([\w-]{{1,255}}(?:\.[\w-]+){{0,9}})"
@@ -108,7 +116,7 @@ def _find_stored_uris(
     for name, label, *uris in versions.values_list("artifact__name", "version", *_URI_FIELDS):
         for uri in filter(is_fixed_reference, filter(None, uris)):
             for location, text in uses.get(uri.rstrip("/"), ()):
-                yield Mention(name, location, text, label)
+                yield Mention(name, location, text, label, is_claimed=uris[-1] is None)
 
 
 def _find_numbers(

@@ -29,7 +29,7 @@ class Delivery:
         skipped: the items that are not applied, each with a message.
         uncompared: the items that arrive, but are not verified unless a step observes them.
         contradicted: the models of which a workload names another version. Their alias stays.
-        locations: the container settings that name a released or deployed model.
+        locations: for each released or deployed model in the manifests, the settings to watch.
         references: where the target writes a released model, and what, as display text.
         warnings: risks for approvers.
     """

@@ -1,9 +1,11 @@
 """Build the reference with which a workload loads exactly one version of a model or prompt."""
 
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 from contextlib import suppress
 from typing import Final, NamedTuple
+
+from django.db.models import Exists, OuterRef
 
 from catalog.models import Artifact, ArtifactKind, ArtifactVersion, Environment
 from deployments.models import ModelBinding, ReferenceForm, Target
@@ -11,7 +13,8 @@ from deployments.models.target import find_target
 from deployments.target_errors import PermanentError
 from models_registry.models import ModelVersion
 from models_registry.models.registry_kind import DEFAULT_KIND
-from releases.contents.deployed_versions import present_in
+from releases.contents.deployed_versions import DeployedVersion, present_in
+from releases.models import ReleaseItem
 
 SCHEMES: Final[dict[str, str]] = {ArtifactKind.MODEL: "models", ArtifactKind.PROMPT: "prompts"}
 """MLflow's URI scheme for each kind of artifact that is loaded by reference."""
@@ -33,12 +36,28 @@ def list_model_artifacts(environment: Environment) -> list[Artifact]:
     return list(Artifact.objects.filter(project=environment.project_id, kind__in=SCHEMES))
 
 
+def find_deployed_models(environment: Environment) -> list[DeployedVersion]:
+    """Return the deployed models and prompts. Looking for any other would read the whole history."""
+    items = ReleaseItem.objects.filter(
+        artifact_version__artifact=OuterRef("pk"),
+        release__change_requests__environment=environment,
+        release__change_requests__deployed_at__isnull=False,
+    )
+    artifacts = Artifact.objects.filter(
+        Exists(items), project=environment.project_id, kind__in=SCHEMES
+    )
+    present = present_in([environment.pk], list(artifacts.values_list("pk", flat=True)))
+    return [row for row in present if row.is_certain]
+
+
 def find_expected_models(
-    environment_id: int, artifacts: Sequence[Artifact], released: Iterable[ArtifactVersion] = ()
+    environment: Environment, released: Iterable[ArtifactVersion]
 ) -> dict[str, ArtifactVersion]:
-    """Return each artifact's released version, or else its deployed one, by name."""
-    present = present_in([environment_id], [artifact.pk for artifact in artifacts])
-    versions = [*(row.version for row in present if row.is_certain), *select_models(released)]
+    """Return each model's and prompt's released version, or else its deployed one, by name."""
+    versions = [
+        *(row.version for row in find_deployed_models(environment)),
+        *select_models(released),
+    ]
     return {version.artifact.name: version for version in versions}
 
 

@@ -49,7 +49,7 @@ class RenderedModels:
         artifacts = list_model_artifacts(target.environment)
         self._target, self._rendering = target, rendering
         self._released = {version.artifact.name for version in select_models(versions)}
-        self._expected = find_expected_models(target.environment_id, artifacts, versions)
+        self._expected = find_expected_models(target.environment, versions) if artifacts else {}
         self._old, self._new = (
             _read_lasting(side if artifacts else ()) for side in (rendering.before, rendering.after)
         )
@@ -68,8 +68,9 @@ class RenderedModels:
         self.delivery.warnings += [text for row in artifacts for text in self._warn(row)]
         for name in self._expected:
             matching = self._find_matching(name)
-            if watched := [row.location for row in matching if self._can_watch(row)]:
-                self.delivery.locations[name] = sorted(set(watched))
+            if self._after[name]:
+                watched = {row.location for row in matching if self._can_watch(row)}
+                self.delivery.locations[name] = sorted(watched)
             if matching and name in self._released:
                 self.delivery.references[name] = f"{matching[0].location} = {matching[0].text}"
 

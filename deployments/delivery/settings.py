@@ -55,7 +55,7 @@ Settings = Mapping[Location, str]
 
 def read_settings(objects: Iterable[Mapping[str, Any]]) -> dict[Location, str]:
     """Return the settings of manifests or live objects. Labels and annotations load nothing."""
-    settings = {}
+    settings: dict[Location, str] = {}
     for item in objects:
         kind, name = item["kind"], str(item["metadata"].get("name", ""))
         with suppress(AttributeError, KeyError, TypeError):  # invalid, so the cluster rejects it

@@ -13,7 +13,6 @@ from deployments.delivery.references import (
     SCHEMES,
     build_reference,
     find_expected_models,
-    list_model_artifacts,
 )
 from deployments.executors.image_slots import Key, get_value
 from deployments.executors.object_field import ObjectField
@@ -103,8 +102,7 @@ class ModelValues:
         """
         if not MODEL_VALUES_FIELD.of(target):
             return cls({})
-        artifacts = list_model_artifacts(target.environment)
-        expected = find_expected_models(target.environment_id, artifacts, versions)
+        expected = find_expected_models(target.environment, versions)
         return cls(
             {
                 name: (entry["key"], build_reference(version, entry["reference"]))

@@ -10,7 +10,7 @@ from django.db.models import Q, QuerySet
 from django.utils import timezone
 
 from audit.recording.record import record
-from catalog.models import ArtifactVersion, get_system_user
+from catalog.models import get_system_user
 from catalog.workers.enqueue import RECHECK_PROJECT_TASK, enqueue_task
 from common.db.compiled_query import compiled_query
 from common.db.raw_sql import fetch_rows
@@ -77,7 +77,7 @@ def mark_succeeded(deployment: Deployment, *, summary: str) -> None:
     store_observed_bindings(deployment, steps)
     _mark_replaced(deployment, delivery)
     if any(step.record.get("skipped") for step in steps):
-        summary += _record_not_applied(change_request)
+        summary += _record_not_applied(change_request, delivery)
     _settle_findings(deployment)
     record(DeploymentEvent.SUCCEEDED, subject=deployment, by=system_user)
     transitions.mark_deployed(change_request, by=system_user, what=sanitize_message(summary))
@@ -95,13 +95,18 @@ def mark_succeeded(deployment: Deployment, *, summary: str) -> None:
     enqueue_next_deployment(deployment.environment_id)
 
 
-def _record_not_applied(change_request: ChangeRequest) -> str:
-    """Store the items that the deployment left out, and return the end of its summary."""
+def _record_not_applied(change_request: ChangeRequest, delivery: Delivery) -> str:
+    """Store the items that the deployment left out, and return the end of its summary.
+
+    An unchanged item counts only if a workload names another version.
+    """
     runs = get_deployed_state(change_request.environment_id).not_applied
-    versions = ArtifactVersion.objects.filter(pk__in=[run.version_id for run in runs])
-    change_request.not_applied = sorted(versions.values_list("artifact", flat=True))
+    versions = change_request.release.artifact_versions.select_related("artifact").filter(
+        artifact__name__in=[*(run.artifact for run in runs), *delivery.contradicted]
+    )
+    change_request.not_applied = sorted(version.artifact_id for version in versions)
     change_request.save(update_fields=["not_applied"])
-    names = ", ".join(f"{run.display_name} {run.version}" for run in runs)
+    names = ", ".join(sorted(map(str, versions)))
     return f". Not applied: {names}" if names else ""
 
 

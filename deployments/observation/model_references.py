@@ -12,14 +12,17 @@ from deployments.clients.container_settings import read_container_settings
 from deployments.clients.watching import CONFIG_MAP_KIND
 from deployments.delivery.mentions import Mention, find_mentions, get_bound_locations
 from deployments.delivery.plan import Delivery
-from deployments.delivery.references import build_reference, list_model_artifacts
+from deployments.delivery.references import (
+    build_reference,
+    find_deployed_models,
+)
 from deployments.delivery.settings import Location
 from deployments.executors.live_models import find_foreign_workloads
 from deployments.models import Deployment, DeploymentState, DeploymentStep, ReferenceForm, Target
 from deployments.observation.cache import NamespaceObservation
 from deployments.observation.objects import ObservedImage
 from deployments.target_errors import PermanentError
-from releases.contents.deployed_versions import DeployedVersion, present_in
+from releases.contents.deployed_versions import DeployedVersion
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -63,9 +66,7 @@ def load_watched_locations(target: Target) -> dict[str, list[Location]]:
 
 def observe_models(target: Target, observation: NamespaceObservation) -> list[ObservedModel]:
     """Compare the workloads with the deployed models and prompts."""
-    artifacts = list_model_artifacts(target.environment)
-    present = present_in([target.environment_id], [artifact.pk for artifact in artifacts])
-    deployed = {row.version.artifact.name: row for row in present if row.is_certain}
+    deployed = {row.version.artifact.name: row for row in find_deployed_models(target.environment)}
     if not deployed:
         return []
     expected = {name: row.version for name, row in deployed.items()}
@@ -74,7 +75,8 @@ def observe_models(target: Target, observation: NamespaceObservation) -> list[Ob
     for name in bound.keys() & expected.keys():
         for location in settings.keys() & set(bound[name]):
             settings[location] = _reveal(location, settings[location], expected[name])
-    mentions = find_mentions(settings, [row.artifact for row in expected.values()], expected, bound)
+    artifacts = [row.artifact for row in expected.values()]
+    mentions = find_mentions(settings, artifacts, expected, bound)
     known = ArtifactVersion.objects.filter(
         artifact__in=artifacts,
         version__in={row.version for rows in mentions.values() for row in rows},

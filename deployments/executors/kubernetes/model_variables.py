@@ -10,8 +10,7 @@ from deployments.delivery.plan import Delivery, plan_delivery
 from deployments.delivery.references import (
     BoundVariable,
     build_variables,
-    find_expected_models,
-    list_model_artifacts,
+    find_deployed_models,
     select_models,
 )
 from deployments.delivery.settings import Location
@@ -60,9 +59,9 @@ def _build_kept_variables(
     versions: Sequence[ArtifactVersion], target: Target
 ) -> list[BoundVariable]:
     released = {version.artifact_id for version in versions}
-    others = [row for row in list_model_artifacts(target.environment) if row.pk not in released]
+    deployed = (row.version for row in find_deployed_models(target.environment))
     try:
-        return build_variables(find_expected_models(target.environment_id, others).values(), target)
+        return build_variables([row for row in deployed if row.artifact_id not in released], target)
     except PermanentError:  # it was deployed another way, which must not block an image
         return []
 
@@ -70,13 +69,19 @@ def _build_kept_variables(
 def read_delivery(
     versions: Sequence[ArtifactVersion], target: Target, written: Collection[str]
 ) -> Delivery:
-    """Classify the items by the bindings, and by what the workloads name."""
+    """Classify the items by the bindings, and by what the bound workloads name."""
     models = {version.artifact.name: version for version in select_models(versions)}
     variables = build_variables(versions, target)
     if not variables and models.keys() <= set(written):
         return plan_delivery(versions, target, written)
     cluster = get_cluster_client(target)
-    settings = read_live_settings(cluster, target, list_live_workloads(cluster, target))
+    bound = target.get_bound_workloads()
+    workloads = (
+        live
+        for live in list_live_workloads(cluster, target)
+        if not bound or (live.workload.kind, live.workload.name) in bound
+    )
+    settings = read_live_settings(cluster, target, workloads)
     for binding, _ in variables:
         settings.pop(Location.of(binding), None)
     mentions = find_mentions(settings, [row.artifact for row in models.values()], models)

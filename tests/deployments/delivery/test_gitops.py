@@ -133,6 +133,9 @@ def test_values_cannot_swap_a_deployed_model(service, forge):
     ]
     for values in ({}, *({"modelUri": text} for text in others)):
         assert "The manifests replace churn 2" in scenario.asked(values=values).blocking[0], values
+    disguised = scenario.model("copy", uri="models:/churn/1")
+    request = scenario.asked(scenario.version(), disguised, values={"modelUri": disguised.uri})
+    assert "The manifests replace churn 2" in request.blocking[0]
     service.deploy(scenario.version(), values={"modelUri": service.model(2).uri})
 
 

@@ -228,6 +228,12 @@ def test_workload_that_names_another_version_is_drift_without_a_binding(service,
     (finding,) = observe()
 
     assert (finding.kind, finding.facts["version"]) == ("changed_by_hand", "1")
+    for not_applied in ([service.model(3).artifact_id], []):
+        request = revert_drift(finding, reason="Restore", by=factories.person("priya"))
+        assert service.finish(scenario.complete_dry_run(request.number)).not_applied == not_applied
+        if not_applied:
+            service.bind()
+    assert get_variables(api.spec()) == {"MODEL_URI": "models:/churn/3"}
 
 
 def test_import_offers_a_model_and_includes_it_once_bound(service, api, get_page):
