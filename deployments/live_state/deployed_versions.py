@@ -42,6 +42,9 @@ def build_skipped_sql(deployment: str) -> str:
     )"""  # noqa: S608 -- callers pass an alias
 
 
+_CONTENT_DIGESTS_SQL: Final = (
+    "v.digest, r.content_digest, (SELECT content_digest FROM releases_release WHERE id = r.base_id)"
+)
 _EFFECTIVE_ITEMS_SQL: Final = f"""
 SELECT d.id, d.environment_id, d.finished_at, d.change_request_id, r.version, r.id, r.content_digest,
     EXISTS (
@@ -55,7 +58,7 @@ SELECT d.id, d.environment_id, d.finished_at, d.change_request_id, r.version, r.
     ),
     {build_skipped_sql("d")},
     a.name, a.kind, v.version, v.id, v.digest, d.state = 'succeeded',
-    ARRAY({build_quarantines_sql("v.digest, r.content_digest", "r.project_id")}),
+    ARRAY({build_quarantines_sql(_CONTENT_DIGESTS_SQL, "r.project_id")}),
     EXISTS (
         SELECT FROM deployments_deploymentstep s
         WHERE s.deployment_id = d.id AND s.record -> 'uncompared' ? a.name
@@ -124,7 +127,7 @@ class _Item(NamedTuple):
     succeeded: bool
     """Whether the deployment succeeded. Otherwise it left an unknown state."""
     barred: list[str]
-    """The version's digest and the release's digest, if they are quarantined."""
+    """The digests of the version, its release and that release's base, if they are quarantined."""
     was_uncompared: bool
     """Whether the artifact arrived, even if no workload could be compared with it."""
     if_compared: str
@@ -347,7 +350,8 @@ def _build_state(items: Sequence[_Item]) -> DeployedState:
     skipped = [item for item in succeeded if item.was_skipped and item.version_id not in deployed]
     not_applied = {run.artifact: run for run in _latest_versions(skipped, newest, unknown_states)}
     runs = tuple(run for _, run in sorted((not_applied | latest).items()))
-    digests = {newest.content_digest, *(version.digest for version in runs)}
+    release_digests = {*newest.barred} - {newest.digest}
+    digests = {*release_digests, *(version.digest for version in runs)}
     return DeployedState(
         release=newest.release,
         release_id=newest.release_id,

@@ -65,6 +65,7 @@ def find_quarantined_environments(
     if not digests:
         return []
     content = Q(content_digest__in=digests) | Q(artifact_versions__digest__in=digests)
+    content |= Q(base__content_digest__in=digests)
     deployments = Deployment.objects.filter(
         change_request__release__in=Release.objects.filter(content).values("pk")
     )

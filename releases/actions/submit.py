@@ -161,6 +161,8 @@ def _resolve_release(
         raise InvalidInput.for_field("release", "The release belongs to another project.")
     if is_exact or release.restores_id:
         return release, load_release_versions(release.pk)
+    if release.base_id:
+        check_not_quarantined(release, load_release_versions(release.pk))
     base = release.base or release
     versions = load_release_versions(base.pk)
     additions = find_additions(versions, environment, has_values=has_values)

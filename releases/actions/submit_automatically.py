@@ -60,7 +60,7 @@ def open_automatic_request(
     """
     if fields.get("kind") != ChangeKind.ROLLBACK:
         _check_environment(environment, cause)
-        _check_content(release.base or release, environment)
+        _check_content(release, environment)
     return open_change_request(
         release, environment, caused_by=set(cause.accounts), by=cause.get_actor(), **fields
     )
@@ -86,7 +86,7 @@ def _check_content(release: Release, environment: Environment) -> None:
         check_not_quarantined(release, load_release_versions(release.pk))
     except Quarantined:
         raise InvalidState("It contains quarantined content.") from None
-    changes = load_version_changes(release, environment)
+    changes = load_version_changes(release.base or release, environment)
     if not changes:
         raise InvalidState(f"It is already deployed to {environment.name}.")
     if conflict := find_promotion_conflict(changes, environment):

@@ -67,7 +67,7 @@ def find_source_requests(change_request: ChangeRequest) -> dict[int, ChangeReque
     selected = {
         source.pk: _select_request(
             change_request,
-            [request for request in deployed if request.source_id == source.pk],
+            [request for request in deployed if vars(request)["source_id"] == source.pk],
             [item.artifact_version for item in items if item.source_id == source.pk],
         )
         for source in release.sources

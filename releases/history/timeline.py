@@ -126,7 +126,8 @@ class DeploymentHistory:
         )
         changes, values = [], ""
         for row in rows:
-            values = values if row["helm_values__digest"] is None else row["helm_values__digest"]
+            own_values: str | None = row.get("helm_values__digest")
+            values = values if own_values is None else own_values
             digests, items = {VALUES: values} if has_values else {}, {}
             for pk, digest, *item in zip(
                 row["artifacts"], row["digests"], row["versions"], row["names"], row["labels"],
@@ -205,13 +206,21 @@ class DeploymentHistory:
         earlier = (row for row in reversed(self._deployments) if at and row.deployed_at <= at)
         return next((row.digests.get(VALUES) for row in earlier), None)
 
-    def left_behind(self, digests: Mapping[int, str]) -> list[DeployedItem]:
-        """Return the items that would stay, although the change that replaced them would be undone."""
+    def left_behind(
+        self, digests: Mapping[int, str], *, restorable: bool = True
+    ) -> list[DeployedItem]:
+        """Return the items that would stay, although the change that deployed them would be undone.
+
+        Args:
+            restorable: whether to return those with an earlier good version, or those without one.
+        """
         undone = [self._last_change[pk] for pk in self.changes(digests) if pk in self._last_change]
         return [
             change.items[pk]
             for pk, change in self._last_change.items()
-            if pk not in {VALUES, *digests} and change in undone and len(self._stacks[pk]) > 1
+            if pk not in {VALUES, *digests}
+            and change in undone
+            and (len(self._stacks[pk]) > 1) == restorable
         ]
 
     def undone(self, digests: Mapping[int, str]) -> dict[int, DeployedChange]:

@@ -92,7 +92,13 @@ def _find_partial_rollback(
         return
     environment = change_request.environment
     digests = {step.to.artifact_id: step.to.digest for step in evaluation.steps}
-    if items := DeploymentHistory.load(environment.pk).left_behind(digests):
+    history = DeploymentHistory.load(environment.pk)
+    for item in history.left_behind(digests, restorable=False):
+        message = (
+            f"{item.name} stays at {item.label}, because it has no earlier version to restore."
+        )
+        yield Risk("partial_rollback", message)
+    if items := history.left_behind(digests):
         names = ", ".join(sorted(f"{item.name} {item.label}" for item in items))
         message = (
             f"This rollback undoes only a part of a change, and keeps {names}. To restore everything, "

@@ -76,7 +76,9 @@ def test_dialog_lists_each_item_and_creates_no_release(ground, deploy, past, cli
         roll_back(ground.staging, reason="It fails.", by=factories.person("vera"))
     assert not Release.objects.exclude(composed_for=None).exists()
     assert client.post(f"{PAGE}rollback/", {"reason": "It fails."}).status_code == 302
-    assert contents(ground.staging.change_requests.latest("number")) == {"7", "1.4.0"}
+    request = ground.staging.change_requests.latest("number")
+    assert "worker stays at 9" in str(request.risks)
+    assert contents(request) == {"7", "1.4.0"}
 
 
 def test_copy_of_a_composed_release_is_never_a_rollback(ground, deploy, past):
