@@ -33,6 +33,8 @@ _HAS_MARKED_NAME_SQL: Final = """EXISTS (SELECT FROM marks WHERE table_name = 'c
 _AFFECTED_SQL: Final = f"""
 SELECT number FROM releases_changerequest WHERE release_id = ANY(ARRAY(
     SELECT key FROM marks WHERE table_name = 'change_release'
+    UNION SELECT release_id FROM releases_releaseitem
+    WHERE source_id = ANY(ARRAY(SELECT key FROM marks WHERE table_name = 'change_release'))
     UNION SELECT i.release_id FROM catalog_artifactversion v
         JOIN catalog_artifactversion label USING (artifact_id, digest)
         JOIN releases_releaseitem i ON i.artifact_version_id = label.id

@@ -16,6 +16,7 @@ from models_registry.models import Finding, FindingState
 from releases.actions.create_release import compute_content_digest, create_release
 from releases.actions.submit import submit
 from releases.models import ChangeKind, ChangeRequest, Release
+from releases.quarantine.lookup import load_release_versions
 
 
 def revert_drift(finding: Finding, *, reason: str, by: User) -> ChangeRequest:
@@ -116,4 +117,5 @@ def _find_required_companions(
     if not Target.objects.filter(environment=environment, executor="helm").exists():
         return []
     deployed = find_approved_release(environment, {version.artifact.name})
-    return [row for row in deployed.load_versions() if row.artifact_id != version.artifact_id]
+    versions = load_release_versions(deployed.after.release_id)
+    return [row for row in versions if row.artifact_id != version.artifact_id]

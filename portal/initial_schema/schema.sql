@@ -344,7 +344,7 @@ CREATE CONSTRAINT TRIGGER models_registry_finding_needs_an_event
         DEFERRABLE INITIALLY DEFERRED
         FOR EACH ROW EXECUTE FUNCTION audit_require_event('model', 'model_id');
 INSERT INTO "django_migrations" ("app", "name", "applied") VALUES ('models_registry', '0002_no_state_change_without_its_event', now()) RETURNING "django_migrations"."id";
-ALTER TABLE "models_registry_modelversion" ADD COLUMN "intake_due_at" timestamp with time zone DEFAULT '2026-12-31 13:57:18.453657+00:00'::timestamptz NOT NULL;
+ALTER TABLE "models_registry_modelversion" ADD COLUMN "intake_due_at" timestamp with time zone DEFAULT '2026-12-31 14:12:52.482188+00:00'::timestamptz NOT NULL;
 ALTER TABLE "models_registry_modelversion" ALTER COLUMN "intake_due_at" DROP DEFAULT;
 ALTER TABLE "models_registry_modelversion" ADD COLUMN "intake_tries" smallint DEFAULT 0 NOT NULL CHECK ("intake_tries" >= 0);
 ALTER TABLE "models_registry_modelversion" ALTER COLUMN "intake_tries" DROP DEFAULT;
@@ -1285,6 +1285,18 @@ ALTER TABLE "releases_changerequest" ADD COLUMN "code_review" jsonb NULL;
 ALTER TABLE "releases_changerequest" ADD COLUMN "summary" jsonb NULL;
 ALTER TABLE "releases_changerequest" ADD COLUMN "tests" varchar(12) DEFAULT '' NOT NULL;
 INSERT INTO "django_migrations" ("app", "name", "applied") VALUES ('releases', '0052_change_summary', now()) RETURNING "django_migrations"."id";
+ALTER TABLE "releases_changerequest" ADD COLUMN "delivery" jsonb NULL;
+ALTER TABLE "releases_changerequest" ADD COLUMN "not_applied" bigint[] DEFAULT '{}'::bigint[] NOT NULL;
+INSERT INTO "django_migrations" ("app", "name", "applied") VALUES ('releases', '0053_not_applied', now()) RETURNING "django_migrations"."id";
+ALTER TABLE "releases_release" ADD COLUMN "composed_for_id" bigint NULL CONSTRAINT "releases_release_composed_for_id_600b614c_fk_catalog_e" REFERENCES "catalog_environment"("id") DEFERRABLE INITIALLY DEFERRED; SET CONSTRAINTS "releases_release_composed_for_id_600b614c_fk_catalog_e" IMMEDIATE;
+ALTER TABLE "releases_release" ADD COLUMN "restores_id" bigint NULL CONSTRAINT "releases_release_restores_id_b1069962_fk_releases_" REFERENCES "releases_changerequest"("number") DEFERRABLE INITIALLY DEFERRED; SET CONSTRAINTS "releases_release_restores_id_b1069962_fk_releases_" IMMEDIATE;
+ALTER TABLE "releases_release" ADD COLUMN "base_id" bigint NULL CONSTRAINT "releases_release_base_id_0f667b4d_fk_releases_release_id" REFERENCES "releases_release"("id") DEFERRABLE INITIALLY DEFERRED; SET CONSTRAINTS "releases_release_base_id_0f667b4d_fk_releases_release_id" IMMEDIATE;
+ALTER TABLE "releases_releaseitem" ADD COLUMN "source_id" bigint NULL CONSTRAINT "releases_releaseitem_source_id_ac7bcb97_fk_releases_release_id" REFERENCES "releases_release"("id") DEFERRABLE INITIALLY DEFERRED; SET CONSTRAINTS "releases_releaseitem_source_id_ac7bcb97_fk_releases_release_id" IMMEDIATE;
+CREATE INDEX "releases_release_composed_for_id_600b614c" ON "releases_release" ("composed_for_id");
+CREATE INDEX "releases_release_restores_id_b1069962" ON "releases_release" ("restores_id");
+CREATE INDEX "releases_release_base_id_0f667b4d" ON "releases_release" ("base_id");
+CREATE INDEX "releases_releaseitem_source_id_ac7bcb97" ON "releases_releaseitem" ("source_id");
+INSERT INTO "django_migrations" ("app", "name", "applied") VALUES ('releases', '0054_composed_releases', now()) RETURNING "django_migrations"."id";
 ALTER TABLE "models_registry_modelversion" DROP CONSTRAINT "digest_basis_is_known";
 ALTER TABLE "models_registry_modelversion" DROP CONSTRAINT "a_complete_version_is_an_artifact_version";
 ALTER TABLE "models_registry_registry" ADD COLUMN "kind" varchar(40) DEFAULT 'mlflow' NOT NULL;
@@ -2081,6 +2093,33 @@ CREATE OR REPLACE TRIGGER catalog_user_marks_change_user AFTER DELETE ON catalog
 CREATE OR REPLACE TRIGGER catalog_user_marks_change_user_update AFTER UPDATE ON catalog_user
     FOR EACH ROW WHEN (ROW(OLD.kind, OLD.pseudonym) IS DISTINCT FROM ROW(NEW.kind, NEW.pseudonym)) EXECUTE FUNCTION catalog_user_marks_change_user();
 INSERT INTO "django_migrations" ("app", "name", "applied") VALUES ('assurance', '0006_change_facts_triggers', now()) RETURNING "django_migrations"."id";
+CREATE OR REPLACE FUNCTION releases_release_marks_change_release() RETURNS trigger LANGUAGE plpgsql AS $$
+BEGIN
+    INSERT INTO catalog_stalemark (table_name, key)
+    SELECT 'change_release', key FROM (
+        (SELECT OLD.id) UNION (SELECT NEW.id)
+    ) AS affected (key) WHERE key IS NOT NULL;
+    RETURN NULL;
+END
+$$;
+CREATE OR REPLACE TRIGGER releases_release_marks_change_release AFTER DELETE ON releases_release
+    FOR EACH ROW EXECUTE FUNCTION releases_release_marks_change_release();
+CREATE OR REPLACE TRIGGER releases_release_marks_change_release_update AFTER UPDATE ON releases_release
+    FOR EACH ROW WHEN (ROW(OLD.sealed_by_id, OLD.base_id) IS DISTINCT FROM ROW(NEW.sealed_by_id, NEW.base_id)) EXECUTE FUNCTION releases_release_marks_change_release();
+CREATE OR REPLACE FUNCTION releases_releaseitem_marks_change_release() RETURNS trigger LANGUAGE plpgsql AS $$
+BEGIN
+    INSERT INTO catalog_stalemark (table_name, key)
+    SELECT 'change_release', key FROM (
+        (SELECT OLD.release_id) UNION (SELECT NEW.release_id)
+    ) AS affected (key) WHERE key IS NOT NULL;
+    RETURN NULL;
+END
+$$;
+CREATE OR REPLACE TRIGGER releases_releaseitem_marks_change_release AFTER INSERT OR DELETE ON releases_releaseitem
+    FOR EACH ROW EXECUTE FUNCTION releases_releaseitem_marks_change_release();
+CREATE OR REPLACE TRIGGER releases_releaseitem_marks_change_release_update AFTER UPDATE ON releases_releaseitem
+    FOR EACH ROW WHEN (ROW(OLD.release_id, OLD.artifact_version_id, OLD.source_id) IS DISTINCT FROM ROW(NEW.release_id, NEW.artifact_version_id, NEW.source_id)) EXECUTE FUNCTION releases_releaseitem_marks_change_release();
+INSERT INTO "django_migrations" ("app", "name", "applied") VALUES ('assurance', '0007_composed_release_triggers', now()) RETURNING "django_migrations"."id";
 CREATE TABLE "ci_identity_usedtoken" ("id" bigint NOT NULL PRIMARY KEY GENERATED BY DEFAULT AS IDENTITY, "digest" varchar(64) NOT NULL UNIQUE, "key_digest" varchar(64) NOT NULL, "until" timestamp with time zone NOT NULL);
 CREATE TABLE "ci_identity_trust" ("id" bigint NOT NULL PRIMARY KEY GENERATED BY DEFAULT AS IDENTITY, "kind" varchar(20) NOT NULL, "issuer" varchar(500) NOT NULL, "identity" varchar(1000) NOT NULL, "claims" jsonb NOT NULL, "scopes" varchar(20)[] NOT NULL, "keys" jsonb NULL, "created_at" timestamp with time zone NOT NULL, "last_used_at" timestamp with time zone NULL, "ended_at" timestamp with time zone NULL, "account_id" bigint NOT NULL, "created_by_id" bigint NOT NULL, "ended_by_id" bigint NULL);
 CREATE INDEX "ci_identity_usedtoken_digest_875c80a9_like" ON "ci_identity_usedtoken" ("digest" varchar_pattern_ops);
@@ -2137,9 +2176,6 @@ ALTER TABLE "deployment_gates_gateconnection" ADD COLUMN "test_checks" jsonb NUL
 ALTER TABLE "deployment_gates_gateconnection" ADD COLUMN "test_requested_at" timestamp with time zone NULL;
 ALTER TABLE "deployment_gates_gateconnection" ADD COLUMN "tested_at" timestamp with time zone NULL;
 INSERT INTO "django_migrations" ("app", "name", "applied") VALUES ('deployment_gates', '0005_connection_test', now()) RETURNING "django_migrations"."id";
-ALTER TABLE "releases_changerequest" ADD COLUMN "delivery" jsonb NULL;
-ALTER TABLE "releases_changerequest" ADD COLUMN "not_applied" bigint[] DEFAULT '{}'::bigint[] NOT NULL;
-INSERT INTO "django_migrations" ("app", "name", "applied") VALUES ('releases', '0053_not_applied', now()) RETURNING "django_migrations"."id";
 CREATE TABLE "deployments_environmentsummary" ("environment_id" bigint NOT NULL PRIMARY KEY, "critical" text[] NOT NULL, "has_gaps" boolean NOT NULL, "has_problem" boolean NOT NULL, "valid_until" timestamp with time zone NULL, "index_format" smallint NOT NULL CHECK ("index_format" >= 0), "project_id" bigint NOT NULL);
 CREATE TABLE "deployments_environmentvulnerability" ("id" bigint NOT NULL PRIMARY KEY GENERATED BY DEFAULT AS IDENTITY, "tier" varchar(20) NOT NULL, "name" text NOT NULL, "rank" smallint NOT NULL CHECK ("rank" >= 0), "is_exploited" boolean NOT NULL, "is_fixable" boolean NOT NULL, "is_suppressed" boolean NOT NULL, "first_package" bigint NOT NULL, "last_package" bigint NOT NULL, "environment_id" bigint NOT NULL, "project_id" bigint NOT NULL);
 CREATE TABLE "deployments_inventoryentry" ("id" bigint NOT NULL PRIMARY KEY GENERATED BY DEFAULT AS IDENTITY, "tier" varchar(20) NOT NULL, "project_slug" text NOT NULL, "environment_name" text NOT NULL, "environment_position" integer NOT NULL CHECK ("environment_position" >= 0), "position" integer NOT NULL CHECK ("position" >= 0), "artifact" text NOT NULL, "version_id" bigint NULL, "version" text NOT NULL, "digest" text NOT NULL, "deployment_id" bigint NULL, "number" bigint NULL, "release_id" bigint NULL, "arrived_at" timestamp with time zone NULL, "state" text NOT NULL, "doubts" jsonb NOT NULL, "reports" jsonb NOT NULL, "observation" varchar(7) NOT NULL, "scanned_at" timestamp with time zone NULL, "sbom_at" timestamp with time zone NULL, "has_doubts" boolean NOT NULL, "is_unindexed" boolean NOT NULL, "lacks_sbom" boolean NOT NULL, "lacks_scan" boolean NOT NULL, "lacks_cves" boolean NOT NULL, "environment_id" bigint NOT NULL, "project_id" bigint NOT NULL);
@@ -2474,7 +2510,7 @@ ALTER TABLE "mfa_authenticator" ADD CONSTRAINT "mfa_authenticator_user_id_type_7
 ALTER TABLE "mfa_authenticator" ADD CONSTRAINT "mfa_authenticator_user_id_0c3a50c0_fk_catalog_user_id" FOREIGN KEY ("user_id") REFERENCES "catalog_user" ("id") DEFERRABLE INITIALLY DEFERRED;
 CREATE INDEX "mfa_authenticator_user_id_0c3a50c0" ON "mfa_authenticator" ("user_id");
 INSERT INTO "django_migrations" ("app", "name", "applied") VALUES ('mfa', '0001_initial', now()) RETURNING "django_migrations"."id";
-ALTER TABLE "mfa_authenticator" ADD COLUMN "created_at" timestamp with time zone DEFAULT '2026-12-31 13:59:00.395174+00:00'::timestamptz NOT NULL;
+ALTER TABLE "mfa_authenticator" ADD COLUMN "created_at" timestamp with time zone DEFAULT '2026-12-31 14:14:39.422222+00:00'::timestamptz NOT NULL;
 ALTER TABLE "mfa_authenticator" ALTER COLUMN "created_at" DROP DEFAULT;
 ALTER TABLE "mfa_authenticator" ADD COLUMN "last_used_at" timestamp with time zone NULL;
 INSERT INTO "django_migrations" ("app", "name", "applied") VALUES ('mfa', '0002_authenticator_timestamps', now()) RETURNING "django_migrations"."id";
@@ -2636,15 +2672,6 @@ INSERT INTO "django_migrations" ("app", "name", "applied") VALUES ('portal', '00
 CREATE INDEX search_inventory_model_name ON model_inventory_inventorymodel USING gin (lower(name) gin_trgm_ops) WITH (gin_pending_list_limit = 128);
 CREATE INDEX search_inventory_model_order ON model_inventory_inventorymodel (length(name), id);
 INSERT INTO "django_migrations" ("app", "name", "applied") VALUES ('portal', '0005_model_inventory_search_index', now()) RETURNING "django_migrations"."id";
-ALTER TABLE "releases_release" ADD COLUMN "composed_for_id" bigint NULL CONSTRAINT "releases_release_composed_for_id_600b614c_fk_catalog_e" REFERENCES "catalog_environment"("id") DEFERRABLE INITIALLY DEFERRED; SET CONSTRAINTS "releases_release_composed_for_id_600b614c_fk_catalog_e" IMMEDIATE;
-ALTER TABLE "releases_release" ADD COLUMN "restores_id" bigint NULL CONSTRAINT "releases_release_restores_id_b1069962_fk_releases_" REFERENCES "releases_changerequest"("number") DEFERRABLE INITIALLY DEFERRED; SET CONSTRAINTS "releases_release_restores_id_b1069962_fk_releases_" IMMEDIATE;
-ALTER TABLE "releases_release" ADD COLUMN "base_id" bigint NULL CONSTRAINT "releases_release_base_id_0f667b4d_fk_releases_release_id" REFERENCES "releases_release"("id") DEFERRABLE INITIALLY DEFERRED; SET CONSTRAINTS "releases_release_base_id_0f667b4d_fk_releases_release_id" IMMEDIATE;
-ALTER TABLE "releases_releaseitem" ADD COLUMN "source_id" bigint NULL CONSTRAINT "releases_releaseitem_source_id_ac7bcb97_fk_releases_release_id" REFERENCES "releases_release"("id") DEFERRABLE INITIALLY DEFERRED; SET CONSTRAINTS "releases_releaseitem_source_id_ac7bcb97_fk_releases_release_id" IMMEDIATE;
-CREATE INDEX "releases_release_composed_for_id_600b614c" ON "releases_release" ("composed_for_id");
-CREATE INDEX "releases_release_restores_id_b1069962" ON "releases_release" ("restores_id");
-CREATE INDEX "releases_release_base_id_0f667b4d" ON "releases_release" ("base_id");
-CREATE INDEX "releases_releaseitem_source_id_ac7bcb97" ON "releases_releaseitem" ("source_id");
-INSERT INTO "django_migrations" ("app", "name", "applied") VALUES ('releases', '0054_composed_releases', now()) RETURNING "django_migrations"."id";
 CREATE TABLE "secrets_secretbinding" ("id" bigint NOT NULL PRIMARY KEY GENERATED BY DEFAULT AS IDENTITY, "name" varchar(100) NOT NULL, "source" varchar(20) NOT NULL, "all_projects" boolean NOT NULL, "host" varchar(1000) NOT NULL, "created_at" timestamp with time zone NOT NULL, "revoked_at" timestamp with time zone NULL, "created_by_id" bigint NULL, "project_id" bigint NULL, CONSTRAINT "secret_binding_has_one_scope" CHECK ((NOT "all_projects" OR "project_id" IS NULL)));
 ALTER TABLE "secrets_secretbinding" ADD CONSTRAINT "secrets_secretbinding_created_by_id_346298c7_fk_catalog_user_id" FOREIGN KEY ("created_by_id") REFERENCES "catalog_user" ("id") DEFERRABLE INITIALLY DEFERRED;
 ALTER TABLE "secrets_secretbinding" ADD CONSTRAINT "secrets_secretbinding_project_id_3fbcf859_fk_catalog_project_id" FOREIGN KEY ("project_id") REFERENCES "catalog_project" ("id") DEFERRABLE INITIALLY DEFERRED;
