@@ -29,7 +29,7 @@ ready = $(found_python) requirements/install.py
 
 .PHONY: help base dev mlflow run run-mlflow stop test test-slow test-all test-mlflow coverage lint format schema bench \
 	test-cluster soak drills lock reset test-integration test-sandbox test-programs test-system test-browser \
-	test-connectors test-faults test-upgrades test-journeys test-smoke test-argocd test-image
+	test-connectors test-faults test-upgrades test-journeys test-smoke test-argocd test-serving test-image
 
 help:  ## List the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:[^#]*## /\t/' | expand -t 18
@@ -101,7 +101,7 @@ test-smoke:  ## Run the first journey, and one test each with real MLflow and Ku
 	+@$(call in_turn,test-journeys test-mlflow test-cluster,MARKER=smoke WORKERS=0 MLFLOW_VENVS=mlflow)
 
 LANES = test test-integration test-connectors test-sandbox test-programs test-system test-browser test-faults \
-	test-upgrades test-journeys test-mlflow test-cluster test-argocd test-image
+	test-upgrades test-journeys test-mlflow test-cluster test-argocd test-serving test-image
 # ALONGSIDE names more targets, such as lint.
 ALONGSIDE ?=
 test-all:  ## Run every lane, one after the other
@@ -132,6 +132,12 @@ test-cluster: dev  ## Run the contract tests against a real Kubernetes API serve
 # The tests share one Argo CD, so they run one at a time.
 test-argocd: dev  ## Run GitOps deployments against real Argo CD controllers
 	@$(PY) -m devkit.control_plane $(pytest) --force-enable-socket tests/argocd; status=$$?; \
+	  [ $$status -eq 69 ] || exit $$status; $(call missing,the Kubernetes binaries were not found)
+
+test-serving: dev  ## Deploy MLflow models to Kubernetes, Helm and Argo CD, and check which one serves
+	@$(found_python) requirements/install_separate.py mlflow
+	@MLFLOW_PYTHON="$(CURDIR)/.venv-mlflow/bin/python" \
+	  $(PY) -m devkit.control_plane $(pytest) tests/serving; status=$$?; \
 	  [ $$status -eq 69 ] || exit $$status; $(call missing,the Kubernetes binaries were not found)
 
 # With Docker, ports 5000 and 8000 must be free, and the images gatehouse:local and gatehouse-mlflow:local

@@ -37,6 +37,7 @@ jobs:
           - test-mlflow
           - test-cluster
           - test-argocd
+          - test-serving
           - test-image
         exclude:
           - { target: lint, python: "3.13" }

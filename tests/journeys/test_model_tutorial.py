@@ -1,21 +1,13 @@
 """The manual's model tutorial, with a real MLflow server and scikit-learn."""
 
-import os
 import re
-import socket
-import subprocess
-import time
-from contextlib import suppress
-from pathlib import Path
 
 import httpx
 import pytest
 
-from tests.journeys.team import sign_in_first
-from tests.support.manual_reader import DOCS
+from tests.journeys.model_tutorial import PYTHON, create_users, read_tutorial, run_mlflow
 from tests.support.wait import wait_for
 
-PYTHON = os.environ.get("MLFLOW_PYTHON", "")
 pytestmark = pytest.mark.skipif(
     not PYTHON, reason="Needs a real MLflow server:  make test-journeys"
 )
@@ -26,28 +18,8 @@ TRUE_EXCEPTIONS = {"models-monitored", "policies-activated-by-others"}
 
 @pytest.fixture
 def mlflow(tmp_path):
-    """Start a server with the default stores, as the tutorial does, and return its URL."""
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        port = listener.getsockname()[1]
-    url = f"http://127.0.0.1:{port}"
-    command = [PYTHON, "-m", "mlflow", "server", "--port", str(port), "--workers", "1"]
-    variables = {
-        "PATH": os.environ["PATH"],
-        "MLFLOW_DISABLE_TELEMETRY": "true",
-        "MLFLOW_SERVER_ENABLE_JOB_EXECUTION": "false",
-    }
-
-    def is_ready():
-        with suppress(httpx.TransportError):
-            return httpx.get(f"{url}/health", trust_env=False).is_success
-        return False
-
-    with subprocess.Popen(command, cwd=tmp_path, env=variables) as server:
-        try:
-            wait_for(is_ready, seconds=180, every=0.5)
-            yield url
-        finally:
-            server.terminate()
+    with run_mlflow(tmp_path) as url:
+        yield url
 
 
 def wait_for_status(mlflow, number, status):
@@ -64,20 +36,12 @@ def wait_for_status(mlflow, number, status):
 
 
 def test_weak_model_is_blocked_and_good_model_reaches_production(mlflow, reader):
-    reader.environment["PATH"] = f"{Path(PYTHON).parent}:{os.environ['PATH']}"
-    reader.environment["MLFLOW_DISABLE_TELEMETRY"] = "true"
-    text = (DOCS / "guides/model-tutorial.md").read_text().replace("http://127.0.0.1:5000", mlflow)
-    text = text.replace("2030-12-31", f"{time.gmtime().tm_year + 1}-12-31")
-    users, request, approval = re.split(r"## (?:Set up the project|Approve)\n", text)
-
-    reader.follow(users)
-    for name in ("dana", "viktor"):
-        sign_in_first(reader, name)
-    reader.follow(request)
+    create_users(reader, mlflow)
+    reader.follow(read_tutorial(mlflow, "Set up the project", "Approve"))
     shown = reader.page.get_by_role("row", name="accuracy_score").first.inner_text()
     wait_for_status(mlflow, 1, "blocked (staging)")
     wait_for_status(mlflow, 2, "awaiting approval (production); deployed (staging)")
-    reader.follow(approval)
+    reader.follow(read_tutorial(mlflow, "Approve", "Deploy to Kubernetes"))
 
     accuracy = re.search(r"Accuracy: (\S+)", reader.output)[1]
     assert accuracy in shown.split()

@@ -23,6 +23,7 @@ LANES = {
     "mlflow": "a real MLflow server and model tools",
     "cluster": "a real Kubernetes API server",
     "argocd": "GitOps deployments that real Argo CD applies",
+    "serving": "journeys from MLflow to Kubernetes, Helm and Argo CD",
     "image": "the production image, with the Compose file",
 }
 GUARANTEE_DIRECTORIES = {"guarantees", "isolation", "routes"}
@@ -34,6 +35,7 @@ _LANES_BY_DIRECTORY = {
     "faults": "faults",
     "image": "image",
     "journeys": "journeys",
+    "serving": "serving",
 }
 _CONNECTOR_DIRECTORIES = (
     "tests/audit/streaming/",

@@ -1,0 +1,1 @@
+"""Journeys that check which model serves. Run them with `make test-serving`."""
