@@ -13,8 +13,10 @@ from deployments.delivery.mentions import Mention
 from deployments.delivery.references import SCHEMES
 from deployments.delivery.settings import Location
 from deployments.models import DeploymentStep, StepType, Target
+from models_registry.models import AliasOrder
 from models_registry.sync.aliases import find_moved_alias
 from releases.contents.deployed_versions import present_in
+from releases.models import ChangeRequest
 
 BUILT_IN_OPTION: Final = "built_into_image"
 BY_ALIAS_OPTION: Final = "loaded_by_alias"
@@ -123,7 +125,7 @@ def _explain_missing_route(
         return f"the target does not deploy a {artifact.get_kind_display().lower()}."
     alias = find_moved_alias(version, target.environment)
     names_alias = any(row.text.endswith(f"@{alias}") for row in mentions)
-    if alias and (names_alias if mentions else is_listed(artifact, target, BY_ALIAS_OPTION)):
+    if alias and (names_alias if mentions else _relies_on_alias(artifact, target)):
         return ""
     if mentions:
         return f"{mentions[0]}, which this environment does not move. Bind it in the deployment target."
@@ -133,6 +135,17 @@ def _explain_missing_route(
         f"it has no binding, so only the alias {alias} moves. Bind it in the deployment target, or "
         "list it as built into the image or loaded by alias."
     )
+
+
+def _relies_on_alias(artifact: Artifact, target: Target) -> bool:
+    """A target that moved the alias before version 0.6.0 needs no listing until it is edited."""
+    moved = AliasOrder.objects.filter(environment=target.environment_id, model__artifact=artifact)
+    earlier = ChangeRequest.objects.applying(artifact.pk).filter(
+        pk__in=moved.values("change_request"),
+        delivery__isnull=True,
+        statement__document__target__revision=target.revision,
+    )
+    return is_listed(artifact, target, BY_ALIAS_OPTION) or earlier.exists()
 
 
 def _may_be_in_image(

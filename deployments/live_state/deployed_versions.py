@@ -11,11 +11,10 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Final, NamedTuple
 
-from catalog.models import Artifact, ArtifactKind, Environment
+from catalog.models import ArtifactKind, Environment
 from catalog.models.quarantine import build_quarantines_sql
 from common.db.raw_sql import fetch_rows
 from deployments.live_state.verification import MODEL_VERIFICATION_SQL, DigestVerificationStatus
-from releases.models import ChangeRequest
 
 LEFT_UNKNOWN_STATE_SQL: Final = """(bad.state IN ('failed', 'errored') AND EXISTS (
     SELECT FROM deployments_deploymentstep s
@@ -274,11 +273,6 @@ def get_deployed_states(
 def get_deployed_state(environment_id: int, *, before: int | None = None) -> DeployedState:
     """Return an environment's deployed state, optionally as of before a deployment. Runs one query."""
     return _load_states([environment_id], before).get(environment_id, EMPTY_DEPLOYED_STATE)
-
-
-def find_not_applied(request: ChangeRequest) -> set[str]:
-    """Return the names of the artifacts of a deployed request that its target did not apply."""
-    return set(Artifact.objects.filter(pk__in=request.not_applied).values_list("name", flat=True))
 
 
 def get_latest_releases(environments: Iterable[int]) -> dict[int, tuple[str, int]]:

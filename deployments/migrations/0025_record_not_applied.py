@@ -1,4 +1,4 @@
-"""Record which items earlier deployments did not apply, and which models rely on an alias."""
+"""Record which items earlier deployments did not apply."""
 
 from django.db import migrations
 
@@ -27,27 +27,6 @@ WHERE skipped.number = cr.number
 """
 
 
-def list_models_loaded_by_alias(apps, schema_editor):
-    """The list is not part of approval statements, so pending approvals stay valid."""
-    database = schema_editor.connection.alias
-    orders = apps.get_model("models_registry", "AliasOrder").objects.using(database)
-    targets = apps.get_model("deployments", "Target").objects.using(database)
-    for target in targets.filter(executor__in=["kubernetes", "helm", "gitops"]):
-        unbound = orders.filter(environment=target.environment_id).exclude(
-            model__artifact__in=target.bindings.values("artifact")
-        )
-        if names := sorted(set(unbound.values_list("model__artifact__name", flat=True))):
-            target.options.setdefault("loaded_by_alias", ", ".join(names))
-            target.save(update_fields=["options"])
-
-
-def remove_lists(apps, schema_editor):
-    targets = apps.get_model("deployments", "Target").objects.using(schema_editor.connection.alias)
-    for target in targets.filter(options__has_key="loaded_by_alias"):
-        del target.options["loaded_by_alias"]
-        target.save(update_fields=["options"])
-
-
 class Migration(migrations.Migration):
     dependencies = [
         ("deployments", "0024_model_bindings"),
@@ -56,5 +35,4 @@ class Migration(migrations.Migration):
 
     operations = [
         migrations.RunSQL(RECORD_NOT_APPLIED, migrations.RunSQL.noop),
-        migrations.RunPython(list_models_loaded_by_alias, remove_lists),
     ]

@@ -28,6 +28,8 @@ class ModelOffer:
     text: str
     artifact: str = ""
     is_whole_value: bool = True
+    name: str = ""
+    """The artifact's display name."""
     url: str = ""
 
     @property
@@ -112,4 +114,8 @@ def _link_unbound(target: Target, stored: list[dict[str, Any]]) -> Iterator[Mode
                 "reference": offer.reference,
             }
             url = reverse("deployments:add-binding", args=names, query=query)
-        yield replace(offer, url=url if offer.is_whole_value else "")
+        yield replace(
+            offer,
+            name=artifact.display_name if artifact else "",
+            url=url if offer.is_whole_value else "",
+        )

@@ -12,7 +12,7 @@ from django.db import transaction
 
 from catalog.errors import AlreadyExists, DomainError, InvalidState
 from catalog.models import User, get_system_user
-from deployments.live_state.deployed_versions import find_not_applied, get_deployed_state
+from deployments.live_state.deployed_versions import get_deployed_state
 from deployments.live_state.rollback import find_approved_release, find_rollback_release
 from deployments.trains import transitions
 from deployments.trains.audit_events import TrainEvent
@@ -68,7 +68,7 @@ def _find_running(request: ChangeRequest) -> set[str]:
     if request.deployed_at is None:
         doubts = get_deployed_state(request.environment_id).doubts
         return {name for row in doubts if row.number == request.number for name in row.artifacts}
-    return set(trace_shipped_artifacts(request).running.values()) - find_not_applied(request)
+    return set(trace_shipped_artifacts(request).running.values())
 
 
 def _roll_back_member(train: ReleaseTrain, member: TrainMember, requester: User) -> bool:
@@ -109,13 +109,13 @@ def _roll_back_member(train: ReleaseTrain, member: TrainMember, requester: User)
 
 def _plan_rollback(request: ChangeRequest) -> RollbackPlan | None:
     """Return the plan that undoes a deployed request, or None if nothing is left."""
-    shipped, not_applied = trace_shipped_artifacts(request), find_not_applied(request)
-    replaced = sorted(set(shipped.replaced.values()) - not_applied)
+    shipped = trace_shipped_artifacts(request)
+    replaced = sorted(shipped.replaced.values())
     if replaced and request.state != ChangeRequestState.ROLLED_BACK:
         raise InvalidState(
             f"A later deployment has replaced {', '.join(replaced)}, and a rollback would undo it too."
         )
-    running = {pk: name for pk, name in shipped.running.items() if name not in not_applied}
+    running = shipped.running
     history = DeploymentHistory.load(request.environment_id)
     values_change = history.last_change([VALUES])
     if request.helm_values_id and values_change and values_change.number == request.number:

@@ -70,12 +70,18 @@ class TargetSettingsPage(BaseTargetPage):
             return super().get_context()
         shown = (field for field in get_executor(target).fields if field.is_shown)
         bindings = target.bindings.select_related("artifact") if is_watched(target) else ()
+        variables = target.get_model_bindings()
+        names = [binding.artifact_name for binding in variables]
+        models = {row.name: row for row in self.project.artifacts.filter(name__in=names)}
         return {
             **super().get_context(),
             "target_fields": [
                 (field.label, value) for field in shown if (value := field.display(target))
             ],
-            "bindings": [*bindings, *target.get_model_bindings()],
+            "bindings": [
+                *((binding.artifact, binding) for binding in bindings),
+                *((models[binding.artifact_name], binding) for binding in variables),
+            ],
             "has_bindings": is_watched(target)
             or target.model_bindings
             or get_executor(target).renders,

@@ -1,6 +1,6 @@
 """The earlier deployment that a rollback returns to."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 from django.db.models import Q
 from django.db.models.functions import Coalesce
@@ -26,8 +26,11 @@ def find_restored_request(
     if change_request.kind != ChangeKind.ROLLBACK:
         return None
     if change_request.release.restores_id:
-        sources = find_source_requests(change_request).values()
+        by_source = find_source_requests(change_request)
+        sources = by_source.values()
         if len(sources) < len(change_request.release.sources):
+            return None
+        if _applies_skipped_item(change_request, versions, by_source):
             return None
         return min(sources, key=lambda request: (not request.report_only, request.deployed_at))
     deployed = ChangeRequest.objects.filter(
@@ -48,6 +51,19 @@ def find_restored_request(
         skipped = find_skipped_artifacts(change_request, versions)
         requests = [request for request in requests if skipped >= {*request.not_applied}]
     return _select_request(change_request, requests, versions)
+
+
+def _applies_skipped_item(
+    change_request: ChangeRequest,
+    versions: Sequence[ArtifactVersion],
+    sources: Mapping[int, ChangeRequest],
+) -> bool:
+    """Return whether the target would now apply a model of which only the alias moved then."""
+    if not any(request.not_applied for request in sources.values()):
+        return False
+    items = change_request.release.items.values_list("artifact_version__artifact", "source")
+    never_ran = {pk for pk, source in items if pk in sources[source].not_applied}
+    return bool(never_ran - find_skipped_artifacts(change_request, versions))
 
 
 def find_source_requests(change_request: ChangeRequest) -> dict[int, ChangeRequest]:

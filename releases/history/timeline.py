@@ -10,14 +10,14 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from functools import cached_property
-from typing import Final, NamedTuple, Self
+from typing import Any, Final, NamedTuple, Self
 
 from django.contrib.postgres.aggregates import ArrayAgg
 from django.db.models import Max, Q, Value
 from django.db.models.functions import Coalesce, NullIf
 
 from catalog.models import ArtifactVersion, Environment
-from models_registry.models import Finding
+from models_registry.models import AliasOrder, Finding
 from releases.contents.deployed_versions import present_in
 from releases.contents.skipped_artifacts import find_skipped_artifacts
 from releases.contents.version_changes import build_version_changes
@@ -124,8 +124,9 @@ class DeploymentHistory:
         has_values = (artifact_ids is None or VALUES in artifact_ids) and any(
             row["helm_values__digest"] is not None for row in rows
         )
-        changes, values = [], ""
+        changes, values, aliased = [], "", _find_moved_aliases(rows)
         for row in rows:
+            skipped = [pk for pk in row["not_applied"] if (row["number"], pk) not in aliased]
             own_values: str | None = row.get("helm_values__digest")
             values = values if own_values is None else own_values
             digests, items = {VALUES: values} if has_values else {}, {}
@@ -133,7 +134,7 @@ class DeploymentHistory:
                 row["artifacts"], row["digests"], row["versions"], row["names"], row["labels"],
                 row["kinds"], row["sources"], strict=True,
             ):  # fmt: skip
-                if pk not in row["not_applied"] and (artifact_ids is None or pk in artifact_ids):
+                if pk not in skipped and (artifact_ids is None or pk in artifact_ids):
                     digests[pk], items[pk] = digest, DeployedItem(*item)
             if row["deployed_at"] is not None and digests:
                 changes.append(
@@ -148,7 +149,7 @@ class DeploymentHistory:
                         release_name=row["release__version"],
                         is_composed=row["release__composed_for"] is not None,
                         base_id=row["release__base"],
-                        not_applied=row["not_applied"],
+                        not_applied=skipped,
                     )
                 )
         return cls(changes)
@@ -247,6 +248,23 @@ class DeploymentHistory:
         for deployment in reversed(self._deployments):
             if self.changes(deployment.digests) and not self.undone(deployment.digests):
                 yield deployment
+
+
+def _find_moved_aliases(rows: Iterable[Mapping[str, Any]]) -> set[tuple[int, int]]:
+    """Return the request and artifact of each alias that moved although its model was not applied.
+
+    A service may load that alias, so a rollback moves it back, until the target applies the model.
+    """
+    skipped: dict[int, list[int]] = defaultdict(list)
+    for row in rows:
+        for pk in row["artifacts"]:
+            if pk in row["not_applied"]:
+                skipped[pk].append(row["number"])
+            else:
+                skipped.pop(pk, None)
+    pairs = {(number, pk) for pk, numbers in skipped.items() for number in numbers}
+    orders = AliasOrder.objects.filter(model__artifact__in=list(skipped))
+    return pairs & set(orders.values_list("change_request", "model__artifact"))
 
 
 def find_rollback_values(release: Release, environment: Environment) -> str | None:

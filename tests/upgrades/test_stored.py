@@ -33,6 +33,7 @@ from audit.signer.keys import KeyFile
 from audit.signer.signing import Signer
 from audit.verify import gatehouse_verify as verifier
 from catalog.models import ApiToken, ConfigChange, Confirmable, Environment, User
+from deployments.targets.obstacles import forecast_not_applied
 from devkit.foreground import deploy_and_wait
 from portal.celery import app as celery
 from releases.actions.reevaluate import reevaluate
@@ -274,7 +275,14 @@ def test_workload_with_another_model_than_the_recorded_one_gets_a_finding(upgrad
     (finding,) = [row for row in observe() if row.place.endswith("MODEL_URI")]
     assert "names models:/churn/1" in finding.sentence
     assert "The approved version is churn 2" in finding.sentence
-    assert finding.environment.target.options["loaded_by_alias"] == "churn"
+
+
+@pytest.mark.parametrize("stored", ["cf89bf17"], indirect=True)
+def test_target_that_relied_on_the_alias_needs_no_listing(upgraded):
+    request = ChangeRequest.objects.open().get(project__slug="churn", environment__name="staging")
+    versions = list(request.release.artifact_versions.select_related("artifact"))
+    assert "churn 3" in map(str, versions)
+    assert forecast_not_applied(versions, request.environment, None) == {}
 
 
 @older_releases_in_drills

@@ -157,7 +157,7 @@ def _find_differences(
     )
     models = select_bound_models(target, inventory["models"])[0]
     yield from (
-        f"{entry['artifact']} {entry['version']} is no longer bound, or no workload names it."
+        f"{entry['label']} is no longer bound, or no workload names it."
         for entry in imported.get("models", ())
         if entry not in models
     )

@@ -51,7 +51,8 @@ def select_bound_models(
         labels = {row["version"] for row in named}
         version = ArtifactVersion.objects.filter(artifact=artifact, version__in=labels).first()
         if version and len(labels) == 1 and len(named) >= len(locations or ()):
-            selected.append({"artifact": artifact.name, "version": version.version})
+            label = f"{artifact.display_name} {version.version}"
+            selected.append({"artifact": artifact.name, "version": version.version, "label": label})
         else:
             skipped.append(
                 f"{artifact.display_name}: The containers do not name exactly one known version. "

@@ -8,6 +8,7 @@ from catalog.errors import InvalidState
 from catalog.models import Artifact, ArtifactKind, Environment
 from deployments.models import Deployment, DeploymentState, StepType, WorkloadBinding
 from deployments.models.deployment import DeploymentQuerySet
+from deployments.observation.model_references import load_watched_locations
 from integrations.alerts.models import Reaction, Signal
 from models_registry.models import RegisteredModel
 from releases.history import DeployedChange, DeploymentHistory
@@ -53,7 +54,17 @@ def find_alert_subject(
             f"No automatic reaction: the label {label}={name} does not identify one artifact deployed "
             f"in {environment.name}. Set the label {ARTIFACT_LABEL} to the artifact's name."
         )
-    return matches[0]
+    if label not in WORKLOAD_LABELS:
+        return matches[0]
+    # A workload also runs the models in its variables, so the alert is about whichever changed last.
+    locations = load_watched_locations(environment.target)
+    own = matches + [
+        artifact
+        for artifact in deployed
+        if any(location.name == name for location in locations.get(artifact.name, ()))
+    ]
+    last = timeline.last_change(artifact.pk for artifact in own)
+    return next(artifact for artifact in own if timeline.last_change([artifact.pk]) is last)
 
 
 def get_subject_deployments(

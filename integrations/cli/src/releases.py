@@ -203,7 +203,13 @@ def list_reusable_versions(
     if version and releases:
         items = client.get(f"releases/{releases[0]['id']}/")["items"]
     else:
-        items = client.get(environment_path)["should_run"]
+        environment = client.get(environment_path)
+        statuses = {row["artifact"]: row["status"] for row in environment.get("verification", ())}
+        items = [
+            row
+            for row in environment["should_run"]
+            if statuses.get(row["artifact"]) != "not_applied"
+        ]
     return {item["artifact"]: item["version"] for item in items}
 
 

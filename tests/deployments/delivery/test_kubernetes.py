@@ -1,14 +1,19 @@
 """Models and prompts in the variables of a Deployment."""
 
 import pytest
+from django.utils import timezone
 
 from audit.models import Event
 from deployments.actions.remove_binding import remove_binding
 from deployments.actions.submit_manual_result import submit_manual_result
 from deployments.findings.remediation import revert_drift
 from deployments.live_state.rollback import roll_back
+from integrations.alerts.models import Signal
+from integrations.alerts.reactions.subject import find_alert_subject
 from releases.changes.list_rows import get_change_request_url
 from releases.contents.deployed_versions import present_in
+from releases.evaluation.evaluator import evaluate
+from releases.history import DeploymentHistory
 from tests import factories
 from tests.deployments.delivery.scenario import get_risks, get_variables, observe, set_by_hand
 from tests.deployments.executors.gitops.scenario import pass_deadline, turn
@@ -211,6 +216,28 @@ def test_rollback_moves_the_alias_back(service, scenario, api, listed):
     service.finish(scenario.complete_dry_run(request.number))
 
     assert (api.digests(), service.read_alias()) == ({image.digest}, "1")
+
+
+def test_model_that_never_ran_gets_no_rollback_exemptions_once_bound(service, scenario):
+    service.deploy(scenario.version(), service.model(1))
+    service.deploy(scenario.version())
+    service.deploy(scenario.version(), service.model(2))
+    service.bind()
+
+    request = roll_back(scenario.staging, reason="Errors", by=factories.person("priya"))
+
+    assert evaluate(scenario.complete_dry_run(request.number), at=timezone.now()).restored is None
+
+
+def test_alert_about_a_workload_is_about_its_last_change(service, scenario):
+    service.bind()
+    for version in (service.model(2), scenario.version()):
+        environment = service.deploy(version).environment
+        alert, history = (
+            Signal(labels={"deployment": "api"}),
+            DeploymentHistory.load(environment.pk),
+        )
+        assert find_alert_subject(alert, environment, history) == version.artifact
 
 
 def test_built_in_model_needs_a_new_image(service, scenario, api):
