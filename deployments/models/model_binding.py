@@ -7,7 +7,7 @@ from django.db import models
 
 
 class ReferenceForm(models.TextChoices):
-    """How a workload is told which version to load."""
+    """The form in which a setting names a version."""
 
     REGISTRY = "registry", "Registry URI"
     STORAGE = "storage", "Storage URI"

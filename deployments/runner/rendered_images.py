@@ -55,6 +55,8 @@ def check_images(
         "Running containers are compared with the release after the deployment."
     )
     problems = list(_describe_problems(unknown, unused))
+    if unknown and not approved:
+        problems.append("A release without images needs them to be deployed or imported first.")
     if pinned := [image for image in unknown if _is_allowed(image.partition("@")[0], target)]:
         problems.append(
             "A third-party pattern with a tag does not match a reference with a digest, because the "

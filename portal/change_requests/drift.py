@@ -48,5 +48,7 @@ def _identify(findings: Sequence[Mapping[str, Any]]) -> tuple[str, str]:
     image, _, pinned = facts.get("image", "").partition("@")
     name = image.rpartition("/")[2] or facts.get("version") or facts.get("value")
     digest = next(iter(facts.get("digests", ())), pinned)
+    if ":/" in facts.get("value", ""):  # a reference says more than its version number
+        name = facts["value"]
     is_unnamed = not name or (image and ":" not in name)
     return "Unapproved version" if is_unnamed else str(name), digest

@@ -56,6 +56,6 @@ def check_composed_release(
     newer = sorted(f"{item.name} {item.label}" for item in needed if item.version_id not in added)
     message = (
         f"This request would undo the deployment of {', '.join(newer) or 'another release'} to "
-        f"{environment.name}. Submit {release.base} again to deploy it with what runs there now."
+        f"{environment.name}. Submit {release.base} again to deploy it with the deployed versions."
     )
     return [message]

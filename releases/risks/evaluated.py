@@ -19,6 +19,7 @@ from releases.evaluation.evaluator import ChangeRequestEvaluation
 from releases.evaluation.failed_reports import Replacement
 from releases.evaluation.manifest_gates import reads_manifest_diff
 from releases.evaluation.regrouping import find_regrouped_releases
+from releases.evaluation.target_dry_run import DryRunResult
 from releases.gates.comparison import format_decimal
 from releases.history import DeploymentHistory
 from releases.history.refused_commits import find_refused_commits
@@ -67,7 +68,8 @@ def find_evaluated_risks(
 def _find_not_applied(
     change_request: ChangeRequest, evaluation: ChangeRequestEvaluation
 ) -> Iterator[Risk]:
-    if change_request.imported:
+    is_unchecked = evaluation.dry_run and evaluation.dry_run.result == DryRunResult.WAITING
+    if change_request.imported or is_unchecked:
         return
     environment, delivery = change_request.environment, change_request.delivery
     versions = [step.to for step in evaluation.steps]

@@ -48,7 +48,9 @@ class ApprovedArtifactSerializer(serializers.Serializer[Any]):
     digest = serializers.CharField()
     uri = serializers.CharField()
     reference = serializers.CharField(
-        required=False, help_text="For a model or prompt, what to load, such as models:/churn/7."
+        source="load_reference",
+        required=False,
+        help_text="For a model or prompt, what to load, such as models:/churn/7.",
     )
 
 
@@ -135,7 +137,7 @@ def _describe_claim(deployment: Deployment) -> dict[str, Any]:
     references = build_job_references(items, deployment.environment_id)
     for item in items:
         if item.pk in references:
-            vars(item)["reference"] = references[item.pk]
+            vars(item)["load_reference"] = references[item.pk]
     return {
         "deployment": deployment.pk,
         "request": deployment.change_request,
