@@ -34,6 +34,7 @@ from releases.api.change_request_serializers import MayBeginSerializer
 from releases.api.locks import LockSerializer
 from releases.blockers.calendar import find_calendar_blockers
 from releases.calendar.environment_calendar import load_environment_calendar
+from releases.contents.not_applied import may_apply_more
 from releases.models import Lock
 
 
@@ -142,6 +143,9 @@ class EnvironmentNowSerializer(EnvironmentSerializer):
         help_text="Whether the calendar allows a planned change to start now."
     )
     lock = LockSerializer(allow_null=True, help_text="The active lock, if any.")
+    may_apply_more = serializers.BooleanField(
+        help_text="Whether the release has items that were not applied, and the target has changed since."
+    )
     doubts = serializers.ListField(
         child=serializers.CharField(),
         help_text="A message for each change request that left the environment in an unknown state.",
@@ -232,6 +236,10 @@ def _serialize_environment(environment: Environment) -> dict[str, Any]:
         "release": state.release or None,
         "change_request": state.number,
         "since": state.since,
+        "may_apply_more": any(
+            may_apply_more(environment.change_requests.get(pk=run.number))
+            for run in state.not_applied[:1]
+        ),
         "should_run": _serialize_versions(state.runs),
         "runs": _serialize_versions(
             version for version in runs if version.verification.is_verified

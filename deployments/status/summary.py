@@ -13,7 +13,7 @@ def describe_deployment(change_request: ChangeRequest) -> str:
         return ""
     names = defaultdict(list)
     state = get_deployed_state(change_request.environment_id, before=deployment_id + 1)
-    for run in state.items:
+    for run in sorted(state.items, key=lambda run: run.artifact):
         if run.number == change_request.number:
             names[run.verification.label].append(run.display_name)
     return " ".join(f"{label}: {', '.join(artifacts)}." for label, artifacts in names.items())

@@ -22,6 +22,7 @@ from releases.calendar.start_times import get_request_expiry, resolve_start_time
 from releases.changes.lock_waiters import mark_as_urgent
 from releases.changes.locking import lock_change_request
 from releases.contents.default_reason import build_default_reason
+from releases.contents.not_applied import may_apply_more
 from releases.contents.values import changes_values, store_values
 from releases.contents.version_changes import VersionChange
 from releases.history import check_rollback, find_rollback_values, has_failed_since_last_success
@@ -333,6 +334,7 @@ def _check_values_not_deployed(change_request: ChangeRequest) -> None:
         last is not None
         and last.release_id == release.pk
         and not changes_values(change_request)
+        and not may_apply_more(last)
         and not has_failed_since_last_success(environment)
     ):
         raise AlreadyExists(

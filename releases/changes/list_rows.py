@@ -28,7 +28,7 @@ _LIST_SQL: Final = """
 SELECT cr.number, cr.state, cr.kind, cr.requested_at, cr.blocking, cr.rules,
     r.version, p.name, p.risk_tier, e.name,
     coalesce(nullif(u.full_name, ''), nullif(btrim(u.first_name || ' ' || u.last_name), ''), u.username),
-    u.kind, cr.held_until, left(cr.reason, 200), cr.report_only, {extra}
+    u.kind, cr.held_until, left(cr.reason, 200), cr.report_only, cr.not_applied, {extra}
 FROM unnest({chosen}) WITH ORDINALITY AS chosen (number, place)
 JOIN releases_changerequest cr ON cr.number = chosen.number
 JOIN catalog_project p ON p.id = cr.project_id
@@ -57,6 +57,7 @@ class RequestSummary(NamedTuple):
     held_until: datetime | None
     reason: str
     report_only: bool = False
+    not_applied: Sequence[int] = ()
     overtaken_by: int | None = None
     """Loaded for the inbox only."""
     details: Any = None
@@ -81,6 +82,7 @@ class RequestSummary(NamedTuple):
             held_until=request.held_until,
             reason=request.reason,
             report_only=request.report_only,
+            not_applied=request.not_applied,
         )
 
 
@@ -128,6 +130,7 @@ class RequestRow:
     reason: str
     ask: str = ""
     report_only: bool = False
+    not_applied: Sequence[int] = ()
 
 
 def build_request_row(
@@ -159,6 +162,7 @@ def build_request_row(
         reason=summary.reason,
         ask=ask,
         report_only=summary.report_only,
+        not_applied=summary.not_applied,
     )
 
 

@@ -28,16 +28,19 @@ def mark_environment_for_evaluation(environment_id: int) -> None:
 
 
 def mark_dependents_for_evaluation(deployed: ChangeRequest) -> None:
-    """Mark the blocked requests for the same content, which may have been waiting for this deployment.
+    """Mark the unapproved requests for the same content, which may have been waiting for this deployment.
 
     A locked one belongs to another environment's work, and is left to its periodic evaluation.
     """
-    blocked = ChangeRequest.objects.filter(
+    base_id = deployed.release.base_id or deployed.release_id
+    waiting = ChangeRequest.objects.filter(
+        Q(release__content_digest=deployed.release.content_digest)
+        | Q(release=base_id)
+        | Q(release__base=base_id),
         project=deployed.project_id,
-        state=ChangeRequestState.BLOCKED,
-        release__content_digest=deployed.release.content_digest,
+        state__in=[ChangeRequestState.BLOCKED, ChangeRequestState.AWAITING_APPROVAL],
     ).select_for_update(of=("self",), no_key=True, skip_locked=True)
-    _mark(list(blocked.values_list("number")), [])
+    _mark(list(waiting.values_list("number")), [])
 
 
 def _lock_open(condition: Q) -> QuerySet[ChangeRequest, Any]:

@@ -2,6 +2,9 @@
 
 from typing import Final
 
+from releases.hooks import STATEMENT_TARGET
+from releases.models import ChangeRequest
+
 NOT_APPLIED_SQL: Final = """CASE WHEN cardinality(cr.not_applied) > 0 THEN (
     SELECT string_agg(coalesce(nullif(a.registry_name, ''), a.name) || ' ' || v.version, ', ' ORDER BY a.name)
     FROM releases_releaseitem i
@@ -10,3 +13,12 @@ NOT_APPLIED_SQL: Final = """CASE WHEN cardinality(cr.not_applied) > 0 THEN (
     WHERE i.release_id = cr.release_id AND a.id = ANY(cr.not_applied)
 ) END"""
 """The items of the request aliased as ``cr``, as display text. Null if it applied all of them."""
+
+
+def may_apply_more(request: ChangeRequest) -> bool:
+    """Return whether a deployed request left items out, and its target has changed since."""
+    if not request.not_applied or request.statement is None:
+        return False
+    return bool(
+        request.statement.document["target"] != STATEMENT_TARGET.load()(request.environment)
+    )

@@ -10,7 +10,16 @@ from datetime import datetime, timedelta
 from itertools import chain
 from typing import Final
 
-from django.db.models import Exists, Max, OuterRef, Q, QuerySet, prefetch_related_objects
+from django.db.models import (
+    Case,
+    Exists,
+    Max,
+    OuterRef,
+    Q,
+    QuerySet,
+    When,
+    prefetch_related_objects,
+)
 
 from catalog.access.involvement import Involvement
 from catalog.access.issuers import find_issuers
@@ -159,18 +168,25 @@ def _find_manual_evidence(
     uploaders = find_manual_uploaders(reports.values())
     if not uploaders:
         return
-    environment = change_request.environment
+    environment, digests = change_request.environment, {version.digest for version in versions}
     requests = ChangeRequest.objects.filter(
         environment=environment,
-        release__artifact_versions__digest__in={version.digest for version in versions},
+        release__artifact_versions__digest__in=digests,
         requested_at__lt=OuterRef("added_at"),
         deployed_at=None,
+    )
+    # An item's report is not late because another item, such as an unchanged chart, was requested before.
+    for_item = requests.filter(
+        release__artifact_versions__digest=OuterRef("artifact_version__digest")
     )
     rows = Evidence.objects.filter(pk__in=uploaders).values_list(
         "pk",
         "artifact_version__digest",
         Exists(Evidence.objects.filter(replaced_by=OuterRef("pk"))),
-        Exists(requests),
+        Case(
+            When(artifact_version__digest__in=digests, then=Exists(for_item)),
+            default=Exists(requests),
+        ),
     )
     counts_late = environment.protected and change_request.kind != ChangeKind.ROLLBACK
     users = User.objects.in_bulk({user for people in uploaders.values() for user in people})

@@ -79,6 +79,8 @@ def _derive_status(
     if deployed_by:
         return VersionStatus(UNKNOWN, deployed_by)
     last = requests[0]
+    if last.state == ChangeRequestState.WITHDRAWN:
+        last = next((request for request in requests if request.not_applied), last)
     if last.state == ChangeRequestState.SUPERSEDED and vars(last)["has_failed_gate"]:
         # A newer version ends the request, but this one still failed its gates.
         return VersionStatus(ChangeRequestState.BLOCKED, last)

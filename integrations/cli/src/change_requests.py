@@ -69,7 +69,7 @@ def find_deploying_request(
     if any(item.get("report_only") for item in live):
         return 0  # it runs, but was never approved
     if environment["release"] == version:
-        return int(environment["change_request"] or 0)
+        return 0 if environment.get("may_apply_more") else int(environment["change_request"] or 0)
     if not (isinstance(release, int) and is_single_model(live)):
         return 0
     is_complete = len(client.get(f"releases/{release}/")["items"]) == 1

@@ -10,6 +10,7 @@ from deployments.findings.remediation import revert_drift
 from deployments.live_state.rollback import roll_back
 from integrations.alerts.models import Signal
 from integrations.alerts.reactions.subject import find_alert_subject
+from integrations.cli.src.change_requests import find_deploying_request
 from releases.changes.list_rows import get_change_request_url
 from releases.contents.deployed_versions import present_in
 from releases.evaluation.evaluator import evaluate
@@ -238,6 +239,22 @@ def test_alert_about_a_workload_is_about_its_last_change(service, scenario):
             DeploymentHistory.load(environment.pk),
         )
         assert find_alert_subject(alert, environment, history) == version.artifact
+
+
+def test_rerun_requests_an_unapplied_model_again_once_it_is_bound(service, scenario, get_page):
+    request = service.deploy(scenario.version(), service.model(2))
+    for path in ("/projects/payments/", "/projects/payments/change-requests/", ENVIRONMENT):
+        assert "Items not applied" in get_page(path), path
+
+    def find_earlier_run():
+        environment = create_api_client(factories.admin()).get(f"/api/v1{ENVIRONMENT}").json()
+        return find_deploying_request(
+            None, environment, request.release_id, request.release.version
+        )
+
+    assert find_earlier_run() == request.number
+    service.bind()
+    assert find_earlier_run() == 0
 
 
 def test_built_in_model_needs_a_new_image(service, scenario, api):
