@@ -177,7 +177,7 @@ class _OptionalJSONField(forms.JSONField):
 
 
 _FIELDS_BY_KIND: Final = {
-    tuple(sorted(CONTAINER_KINDS)): ("container", "security_context"),
+    tuple(sorted(CONTAINER_KINDS)): ("container",),
     ("InferenceService",): (
         "model_format", "runtime", "service_account", "resources", "serving_mode",
         "canary_percents", "canary_hold_seconds",
@@ -231,7 +231,7 @@ class WorkloadBindingForm(forms.Form):
     adopt = forms.BooleanField(
         required=False,
         label="Take ownership from another field manager",
-        help_text="Select this if the workload was created with kubectl or Helm.",
+        help_text="Select this if the workload was created with kubectl or Helm. A variable does not need it.",
     )
     security_context = _OptionalJSONField(
         required=False,
@@ -301,6 +301,8 @@ class WorkloadBindingForm(forms.Form):
         models = [str(artifact.pk) for artifact in artifacts if artifact.kind in SCHEMES]
         for name in ("env_var", "reference"):
             show_field_when(self.fields[name], "artifact", models)
+        images = [str(artifact.pk) for artifact in artifacts if artifact.kind not in SCHEMES]
+        show_field_when(self.fields["security_context"], "artifact", images)
         field = self.fields["artifact"]
         if isinstance(field, forms.TypedChoiceField):
             field.choices = [

@@ -124,6 +124,10 @@ class RenderedModels:
                     f"{artifact.kind} in the deployment target, so that Gatehouse sets it."
                 )
         if swap := self._find_swap(name) or self._find_redirection(artifact):
+            if name in self._released:
+                return (
+                    f"The release has {version}, but in the manifests {swap}. Correct the values."
+                )
             return (
                 f"The manifests replace {version or artifact.display_name} without releasing the "
                 f"replacement: {swap}. Release that version, or bind the {artifact.kind} in the "

@@ -9,6 +9,8 @@ from django.db.models import Exists, OuterRef, Q
 from catalog.errors import InvalidState
 from catalog.models import Artifact, Bar, Environment, User
 from catalog.permissions import Permission, require_permission
+from deployments.delivery.references import SCHEMES
+from models_registry.models import ModelVersion
 from releases.actions.create_release import compute_content_digest
 from releases.actions.submit import submit
 from releases.history import DeploymentHistory
@@ -52,7 +54,7 @@ def find_rollback_release(
 ) -> RollbackPlan | None:
     """Return the newest earlier good state of everything that the latest change replaced.
 
-    States with quarantined content are skipped.
+    States with quarantined content, or a model that was deleted from its registry, are skipped.
 
     Args:
         artifact_id: roll back the latest change of this artifact instead.
@@ -69,12 +71,18 @@ def find_rollback_release(
             continue
         if content in rejected:
             continue
-        if plan.release_ids <= loaded.keys() or not _is_quarantined(plan):
+        is_allowed = plan.release_ids <= loaded.keys() or not _is_quarantined(plan)
+        if is_allowed and not _has_deleted_model(plan):
             return _attach_release(plan, loaded.get(plan.after.release_id))
         rejected.append(content)
         if len(rejected) == MAX_CANDIDATE_RELEASES:
             break
     return None
+
+
+def _has_deleted_model(plan: RollbackPlan) -> bool:
+    models = [item.version_id for item in plan.items.values() if item.kind in SCHEMES]
+    return ModelVersion.objects.filter(artifact_version__in=models, gone_at__isnull=False).exists()
 
 
 def _is_quarantined(plan: RollbackPlan) -> bool:

@@ -54,7 +54,9 @@ def build_diff_rows(detail: ChangeRequestDetail, *, with_metrics: bool = True) -
             version, old, workloads[name], is_downgrade=name in downgrades, drift=drift
         )
         if name in not_applied and row.change != "unchanged":
-            row = replace(row, note="Not applied: the target does not deploy this version.")
+            row = replace(
+                row, change="not_applied", note="The target does not deploy this version."
+            )
         rows.append(row)
         rows.extend(_build_metric_rows(detail, version, old) if with_metrics else ())
     rows.extend(

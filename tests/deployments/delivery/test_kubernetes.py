@@ -11,6 +11,7 @@ from deployments.live_state.rollback import roll_back
 from integrations.alerts.models import Signal
 from integrations.alerts.reactions.subject import find_alert_subject
 from integrations.cli.src.change_requests import find_deploying_request
+from models_registry.models import ModelVersion
 from releases.changes.list_rows import get_change_request_url
 from releases.contents.deployed_versions import present_in
 from releases.evaluation.evaluator import evaluate
@@ -127,6 +128,10 @@ def test_other_version_is_drift_until_it_is_restored(service, scenario, api, get
         "api/app/MODEL_URI names models:/churn/1, as set by kubectl-set."
     )
     assert "Not as approved" in get_page(f"/models/{service.registry.model('churn').pk}/")
+    assert "Not as approved" in get_page("/models/")
+    assert "Not running as approved" in get_page(
+        f"/model-versions/{service.model(2).model_version.pk}/"
+    )
     reader = create_api_client(factories.admin())
     assert finding.sentence in reader.get("/api/v1/audit/change-report/?tier=staging").text
     assert finding.sentence in reader.get("/api/v1/inventory/?package=numpy").text
@@ -255,6 +260,18 @@ def test_rerun_requests_an_unapplied_model_again_once_it_is_bound(service, scena
     assert find_earlier_run() == request.number
     service.bind()
     assert find_earlier_run() == 0
+
+
+def test_rollback_skips_a_version_that_was_deleted(service, scenario, api):
+    service.bind()
+    for number in (1, 2, 3):
+        service.deploy(service.model(number))
+    ModelVersion.objects.filter(number=2).update(gone_at=timezone.now())
+
+    request = roll_back(scenario.staging, reason="Errors", by=factories.person("priya"))
+    service.finish(scenario.complete_dry_run(request.number))
+
+    assert get_variables(api.spec()) == {"MODEL_URI": "models:/churn/1"}
 
 
 def test_built_in_model_needs_a_new_image(service, scenario, api):

@@ -251,11 +251,15 @@ def test_later_failed_attempt_does_not_hide_live_deployment(scene):
 
 def test_environment_lineage_covers_all_deployed_versions(scene):
     old, new = trained(scene), trained(scene, md5=TWO)
-    other, image = trained(scene, "fraud"), scene.version("api")
+    other, image = trained(scene, "fraud", md5=TWO), scene.version("api")
     mark_deployed(scene, old, other)
     mark_deployed(scene, new, image)
     graph = get_environment_lineage(scene.staging, limits=PAGE_GRAPH_LIMITS)
-    assert {node.name for node in graph.nodes_of_kind(NodeKind.VERSION)} == {str(new), str(image)}
+    assert {node.name for node in graph.nodes_of_kind(NodeKind.VERSION)} == {
+        str(new),
+        str(other),
+        str(image),
+    }
     assert {node.digest for node in graph.nodes_of_kind(NodeKind.DATASET)} == {f"md5:{TWO}"}
     assert all(node.is_live for node in graph.nodes)
     empty = get_environment_lineage(scene.production, limits=PAGE_GRAPH_LIMITS)
