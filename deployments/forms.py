@@ -231,7 +231,7 @@ class WorkloadBindingForm(forms.Form):
     adopt = forms.BooleanField(
         required=False,
         label="Take ownership from another field manager",
-        help_text="Select this if the workload was created with kubectl or Helm. A variable does not need it.",
+        help_text="Select this if the workload was created with kubectl or Helm. Not needed for a variable.",
     )
     security_context = _OptionalJSONField(
         required=False,

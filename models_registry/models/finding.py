@@ -75,6 +75,11 @@ class FindingQuerySet(models.QuerySet["Finding"]):
         """Return the findings about models in MLflow."""
         return self.filter(model__isnull=False)
 
+    def about_live_state(self, artifact_name: Any) -> "FindingQuerySet":
+        """Return the unresolved findings that a target does not run the artifact as approved."""
+        rows = self.unsettled().alias(artifact_name=Cast(KT("facts__artifact"), models.TextField()))
+        return rows.filter(kind__in=LIVE_STATE_KINDS, artifact_name=artifact_name)
+
     def about_model(self, model: Any, project: Any, artifact_name: Any) -> "FindingQuerySet":
         """Return a model's findings from its registry and its targets. Accepts values or expressions."""
         from_target = models.Q(kind__in=LIVE_STATE_KINDS, artifact_name=artifact_name)

@@ -15,6 +15,7 @@ from django.utils import timezone
 from catalog.models import ArtifactVersion, Environment, RiskTier, Tier
 from deployments.live_state.deployed_versions import DeployedVersion, get_deployed_states
 from models_registry.inventory.models import InventoryModel
+from models_registry.models import Finding
 from releases.models import Condition, ReleaseItem, Validation
 from releases.models.review_sql import ValidationState, build_validation_state_sql
 from releases.models.validation import ValidationOutcome, get_end_of_day
@@ -30,6 +31,7 @@ class ModelDeployment:
     environment: Environment
     version: DeployedVersion
     is_unknown: bool
+    is_drifted: bool = False
 
 
 @dataclass(frozen=True)
@@ -170,7 +172,11 @@ def with_environments(records: QuerySet[InventoryModel]) -> QuerySet[InventoryMo
     environments = Environment.objects.in_use().filter(project=OuterRef("project"))
     values = environments.order_by("position").values(json=JSONArray("pk", "name", "tier"))
     versions = ArtifactVersion.objects.filter(artifact=OuterRef("artifact")).order_by("-pk")
+    drift = Finding.objects.about_live_state(OuterRef("artifact__name")).filter(
+        project=OuterRef("project")
+    )
     return records.annotate(
+        drifted_environments=ArraySubquery(drift.order_by().values("environment")),
         newest_version_id=Subquery(versions.values("pk")[:1]),
         environment_values=ArraySubquery(values),
         artifact_name=F("artifact__name"),
@@ -188,11 +194,17 @@ def load_deployments(records: Sequence[InventoryModel]) -> dict[int, list[ModelD
         if row.artifact_id
         for pk, name, tier in vars(row)["environment_values"]
     }
+    drifted = {row.pk: vars(row)["drifted_environments"] for row in records}
     deployments = defaultdict(list)
     for environment, state in get_deployed_states(environments.values()):
         unknown = {name for doubt in state.doubts for name in doubt.artifacts}
         for version in state.applied:
             if record_id := ids.get((environment.project_id, version.artifact)):
-                deployment = ModelDeployment(environment, version, version.artifact in unknown)
+                deployment = ModelDeployment(
+                    environment,
+                    version,
+                    version.artifact in unknown,
+                    environment.pk in drifted[record_id],
+                )
                 deployments[record_id].append(deployment)
     return deployments

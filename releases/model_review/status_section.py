@@ -2,11 +2,13 @@
 
 from dataclasses import dataclass
 
+from django.db.models import Exists, OuterRef
+
 from catalog.access.project_permissions import get_project_permissions
 from catalog.models import Bar, Environment, User
 from catalog.permissions import Permission
 from models_registry.display.sections import ModelVersionSection
-from models_registry.models import ModelVersion
+from models_registry.models import Finding, ModelVersion
 from releases.model_review.status import VersionStatus, load_version_statuses
 from releases.states import ChangeRequestState
 
@@ -31,7 +33,11 @@ def status_section(version: ModelVersion, caller: User) -> ModelVersionSection:
     project, pk = version.model.registry.project, version.artifact_version_id
     rows = []
     if pk is not None:
-        environments = list(project.environments.in_use().order_by("position"))
+        drift = Finding.objects.about_live_state(version.model.artifact.name)
+        has_drift = Exists(drift.filter(environment=OuterRef("pk")))
+        environments = list(
+            project.environments.in_use().annotate(has_drift=has_drift).order_by("position")
+        )
         statuses = load_version_statuses(version.model.artifact_id, environments, only=pk).get(
             pk, {}
         )
