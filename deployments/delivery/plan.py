@@ -132,7 +132,7 @@ def _explain_missing_route(
     if not alias:
         return "it has no binding. Bind it in the deployment target, or list it as built into the image."
     return (
-        f"it has no binding, so only the alias {alias} moves. Bind it in the deployment target, or "
+        f"it has no binding, so at most the alias {alias} moves. Bind it in the deployment target, or "
         "list it as built into the image or loaded by alias."
     )
 

@@ -145,6 +145,7 @@ def roll_back(
     )
     if target_release is None:
         raise InvalidState(
-            f"Cannot roll back {environment} because it has no earlier verified release."
+            f"Cannot roll back {environment} because it has no earlier verified release. Releases "
+            "with quarantined content or a deleted model do not count."
         )
     return submit(target_release, environment, kind=ChangeKind.ROLLBACK, reason=reason, by=by)

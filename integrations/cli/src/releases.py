@@ -154,8 +154,8 @@ def complete_release_items(
     is_model_alone = is_single_model(built) and not args.release_version
     if (is_model_alone or not is_partial) and not args.reuse:
         return built
-    available = list_reusable_versions(client, path, args.release_version)
-    wanted = dict.fromkeys(available if is_partial else (), "")
+    available, needed = list_reusable_versions(client, path, args.release_version)
+    wanted = dict.fromkeys(needed if is_partial else (), "")
     items = {item["artifact"]: item for item in built}
     known: dict[str, Any] = {name: {} for name in (*available, *items)}
     for name, _, label in (entry.partition("=") for entry in args.reuse):
@@ -197,11 +197,14 @@ def is_helm_target(client: ApiClient, environment_path: str) -> bool:
 
 def list_reusable_versions(
     client: ApiClient, environment_path: str, version: str
-) -> dict[str, str]:
-    """Return the deployed versions by artifact, or those of the release if an earlier run created it."""
+) -> tuple[dict[str, str], list[str]]:
+    """Return the deployed versions by artifact, and the artifacts that Helm needs again.
+
+    A deployed model stays without being released. If an earlier run created the release, both are its items.
+    """
     releases = client.get(f"{client.project_path}releases/", version=version)["results"]
     if version and releases:
-        items = client.get(f"releases/{releases[0]['id']}/")["items"]
+        items = needed = client.get(f"releases/{releases[0]['id']}/")["items"]
     else:
         environment = client.get(environment_path)
         statuses = {row["artifact"]: row["status"] for row in environment.get("verification", ())}
@@ -210,7 +213,10 @@ def list_reusable_versions(
             for row in environment["should_run"]
             if statuses.get(row["artifact"]) != "not_applied"
         ]
-    return {item["artifact"]: item["version"] for item in items}
+        needed = [item for item in items if item["kind"] not in ("model", "prompt")]
+    return {item["artifact"]: item["version"] for item in items}, [
+        item["artifact"] for item in needed
+    ]
 
 
 def get_release(client: ApiClient, version: str) -> dict[str, Any]:

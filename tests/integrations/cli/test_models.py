@@ -156,6 +156,17 @@ def test_server_completes_and_names_each_model_on_a_helm_target(run, environment
     assert "/change-requests/CR-" in run("wait", "--version", "fraud-2", "--timeout", "1")[1]
 
 
+def test_ship_on_a_helm_target_does_not_release_other_deployed_models(run, environments):
+    environments.set_executor("manual")
+    chart, image = environments.version("chart", kind="chart"), environments.version()
+    deploy_manually(environments.request(chart, image, environments.model()))
+    cluster = environments.cluster("http://127.0.0.1:9")
+    environments.set_executor("helm", cluster=cluster, namespace="shop", helm_release="shop")
+    status, output = run("ship", "staging", "--version", "2.0", "--reuse", "payments-api")
+    assert status == 0, output
+    assert set(Release.objects.get(version="2.0").artifact_versions.all()) == {chart, image}
+
+
 def test_rollback_restores_the_model_and_the_image(run, environments):
     environments.set_executor("manual")
     model, image = environments.model(), environments.version()

@@ -328,3 +328,11 @@ def test_author_may_not_approve_rollback_to_content_quarantined_since(kept_groun
     remove_quarantine(quarantine(site, good.release), reason="Needed.", by=site.priya)
     with pytest.raises(SelfApproval):
         site.approve(site.submit(release=good.release, kind="rollback", by=site.priya), site.tom)
+
+
+def test_report_is_not_late_because_another_item_was_requested(kept_ground):
+    site = Production(kept_ground, gates=[{**TESTS_PASS, "applies_to": {"kinds": ["image"]}}])
+    chart, image = site.version(artifact="chart", kind="chart"), site.version()
+    site.submit(release=kept_ground.sealed(chart, site.version()))
+    site.upload(image, by=site.priya)
+    assert get_acts(site.submit(release=kept_ground.sealed(chart, image), by=site.priya)) == []
