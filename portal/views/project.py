@@ -42,7 +42,8 @@ _REQUESTS: Final = (
     .select_related("release", "requested_by", "review__owner")
     .only(
         "project", "environment", "state", "kind", "requested_at", "blocking", "rules", "held_until",
-        "reason", "report_only", "incident", "release__version", "review__due_at", "review__reviewed_at",
+        "reason", "report_only", "not_applied", "incident", "release__version",
+        "review__due_at", "review__reviewed_at",
         *(f"{user}__{name}" for user in ("requested_by", "review__owner") for name in _USER_FIELDS),
     )
 )  # fmt: skip
