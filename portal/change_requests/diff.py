@@ -55,7 +55,9 @@ def build_diff_rows(detail: ChangeRequestDetail, *, with_metrics: bool = True) -
         )
         if name in not_applied and row.change != "unchanged":
             row = replace(
-                row, change="not_applied", note="The target does not deploy this version."
+                row,
+                change="not_applied",
+                note="Not applied: the target does not deploy this version.",
             )
         rows.append(row)
         rows.extend(_build_metric_rows(detail, version, old) if with_metrics else ())

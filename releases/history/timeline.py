@@ -21,6 +21,7 @@ from models_registry.models import AliasOrder, Finding
 from releases.contents.deployed_versions import present_in
 from releases.contents.skipped_artifacts import find_skipped_artifacts
 from releases.contents.version_changes import build_version_changes
+from releases.hooks import TARGET_NOT_APPLIED
 from releases.models import ChangeKind, ChangeRequest, Release
 from releases.states import ChangeRequestState
 
@@ -124,7 +125,7 @@ class DeploymentHistory:
         has_values = (artifact_ids is None or VALUES in artifact_ids) and any(
             row["helm_values__digest"] is not None for row in rows
         )
-        changes, values, aliased = [], "", _find_moved_aliases(rows)
+        changes, values, aliased = [], "", _find_moved_aliases(environment_id, rows)
         for row in rows:
             skipped = [pk for pk in row["not_applied"] if (row["number"], pk) not in aliased]
             own_values: str | None = row.get("helm_values__digest")
@@ -250,10 +251,12 @@ class DeploymentHistory:
                 yield deployment
 
 
-def _find_moved_aliases(rows: Iterable[Mapping[str, Any]]) -> set[tuple[int, int]]:
+def _find_moved_aliases(
+    environment_id: int, rows: Iterable[Mapping[str, Any]]
+) -> set[tuple[int, int]]:
     """Return the request and artifact of each alias that moved although its model was not applied.
 
-    A service may load that alias, so a rollback moves it back, until the target applies the model.
+    A service may load that alias, so a rollback moves it back, unless the target would apply the model.
     """
     skipped: dict[int, list[int]] = defaultdict(list)
     for row in rows:
@@ -263,8 +266,20 @@ def _find_moved_aliases(rows: Iterable[Mapping[str, Any]]) -> set[tuple[int, int
             else:
                 skipped.pop(pk, None)
     pairs = {(number, pk) for pk, numbers in skipped.items() for number in numbers}
-    orders = AliasOrder.objects.filter(model__artifact__in=list(skipped))
-    return pairs & set(orders.values_list("change_request", "model__artifact"))
+    orders = AliasOrder.objects.filter(
+        environment=environment_id, model__artifact__in=list(skipped)
+    )
+    moved = orders.order_by("pk").values_list(
+        "change_request", "model__artifact", "version__artifact_version"
+    )
+    latest = {pk: version for number, pk, version in moved if (number, pk) in pairs}
+    if not latest:
+        return set()
+    versions = ArtifactVersion.objects.filter(pk__in=latest.values()).select_related("artifact")
+    unbound = TARGET_NOT_APPLIED.load()(
+        list(versions), Environment.objects.get(pk=environment_id), None
+    )
+    return pairs & {(number, pk) for number, pk, _ in moved if pk in unbound}
 
 
 def find_rollback_values(release: Release, environment: Environment) -> str | None:

@@ -228,11 +228,13 @@ def test_model_that_never_ran_gets_no_rollback_exemptions_once_bound(service, sc
     service.deploy(scenario.version(), service.model(1))
     service.deploy(scenario.version())
     service.deploy(scenario.version(), service.model(2))
+    request = roll_back(scenario.staging, reason="Errors", by=factories.person("priya"))
+    request = scenario.complete_dry_run(request.number)
+    assert evaluate(request, at=timezone.now()).restored is not None
+
     service.bind()
 
-    request = roll_back(scenario.staging, reason="Errors", by=factories.person("priya"))
-
-    assert evaluate(scenario.complete_dry_run(request.number), at=timezone.now()).restored is None
+    assert evaluate(request, at=timezone.now()).restored is None
 
 
 def test_alert_about_a_workload_is_about_its_last_change(service, scenario):

@@ -102,11 +102,11 @@ def test_rollback_never_applies_a_model_that_was_not_applied(
 ):
     good = service.deploy(service.model(1), scenario.version())
     service.deploy(service.model(2), scenario.version())
-    assert not DeploymentHistory.load(scenario.staging.pk).current_digest(
-        service.model(1).artifact_id
-    )
     if is_bound_later:
         service.bind()
+    history = DeploymentHistory.load(scenario.staging.pk)
+    # Without a binding, the history follows the model's alias.
+    assert (history.current_digest(service.model(1).artifact_id) is None) == is_bound_later
     request = finish(service, rollback(scenario))
     assert (request.release != good.release) == is_bound_later
     assert get_variables(api.spec()) == {}
