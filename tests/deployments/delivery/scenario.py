@@ -100,7 +100,7 @@ def observe():
     return list(Finding.objects.unsettled())
 
 
-def set_by_hand(api, **variables):
+def set_variables(api, **variables):
     """Set variables of the sandbox's Deployment as kubectl would. A mapping is a source."""
     env = [
         {"name": name, "valueFrom" if isinstance(value, dict) else "value": value}

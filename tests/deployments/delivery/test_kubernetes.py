@@ -17,7 +17,7 @@ from releases.contents.deployed_versions import present_in
 from releases.evaluation.evaluator import evaluate
 from releases.history import DeploymentHistory
 from tests import factories
-from tests.deployments.delivery.scenario import get_risks, get_variables, observe, set_by_hand
+from tests.deployments.delivery.scenario import get_risks, get_variables, observe, set_variables
 from tests.deployments.executors.gitops.scenario import pass_deadline, turn
 from tests.deployments.scenario import NAMESPACE, call, run
 from tests.deployments.targets.watched import read, start, submit_import, watch
@@ -42,7 +42,7 @@ def get_page(client, service):
 
 
 def test_model_and_image_are_written_in_one_apply(service, scenario, api):
-    set_by_hand(api, MODEL_URI="models:/churn/1", WORKERS="2")
+    set_variables(api, MODEL_URI="models:/churn/1", WORKERS="2")
     service.bind()
     generation, image = api.workload().generation, scenario.version()
 
@@ -82,14 +82,14 @@ def test_each_form_of_reference_is_written_and_watched(service, scenario, api):
         "TOKENIZER_URI": own.uri,
     }
     assert observe() == []
-    set_by_hand(api, MODEL_VERSION="1", TOKENIZER_URI="s3://other")
+    set_variables(api, MODEL_VERSION="1", TOKENIZER_URI="s3://other")
     assert {row.place for row in observe()} == {"api/app/MODEL_VERSION", "api/app/TOKENIZER_URI"}
 
 
 @pytest.mark.parametrize("before", [{}, {"MODEL_URI": "models:/churn/1"}])
 @pytest.mark.usefixtures("short_grace_period")
 def test_failed_rollout_restores_the_variable(service, scenario, api, before):
-    set_by_hand(api, WORKERS="2", **before)
+    set_variables(api, WORKERS="2", **before)
     service.bind()
     image = scenario.version()
     api.fault("crash_loop", digest=image.digest)
@@ -101,14 +101,14 @@ def test_failed_rollout_restores_the_variable(service, scenario, api, before):
 
 
 def test_variable_from_a_config_map_blocks_before_approval(service, scenario, api):
-    set_by_hand(api, MODEL_URI={"configMapKeyRef": {"name": "a", "key": "b", "optional": True}})
+    set_variables(api, MODEL_URI={"configMapKeyRef": {"name": "a", "key": "b", "optional": True}})
     service.bind()
     assert "uses valueFrom" in scenario.asked(service.model(2)).blocking[0]
 
 
 def test_binding_does_not_take_the_image_from_another_manager(service, scenario, api):
     api.kubectl_apply("api", "registry.example.com/api:1.0")
-    set_by_hand(api, MODEL_URI="models:/churn/1")
+    set_variables(api, MODEL_URI="models:/churn/1")
     service.bind()
     assert (
         "is owned by 'kubectl'" in scenario.asked(scenario.version(), service.model(2)).blocking[0]
@@ -121,7 +121,7 @@ def test_other_version_is_drift_until_it_is_restored(service, scenario, api, get
     service.deploy(scenario.version())
     assert observe() == []
 
-    set_by_hand(api, MODEL_URI="models:/churn/1")
+    set_variables(api, MODEL_URI="models:/churn/1")
 
     (finding,) = observe()
     assert finding.sentence.startswith(
@@ -144,7 +144,7 @@ def test_other_version_is_drift_until_it_is_restored(service, scenario, api, get
 def test_unknown_value_is_drift_and_is_not_repeated(service, scenario, api, get_page):
     service.bind()
     service.deploy(service.model(2))
-    set_by_hand(api, MODEL_URI="https://files.example.com/model?signature=hunter2")
+    set_variables(api, MODEL_URI="https://files.example.com/model?signature=hunter2")
 
     (finding,) = observe()
 
@@ -201,7 +201,7 @@ def test_unbound_model_is_not_applied_anywhere(service, scenario, api, get_page)
 )
 def test_model_that_arrives_another_way(service, scenario, api, variable, option, status, alias):
     scenario.on_cluster(api.url, **({option: "other, churn"} if option else {}))
-    set_by_hand(api, MODEL_URI=variable)
+    set_variables(api, MODEL_URI=variable)
     request = scenario.request(scenario.version(), service.model(2))
     assert bool(get_risks(request)) == (status == "not_applied")
 
@@ -286,7 +286,7 @@ def test_built_in_model_needs_a_new_image(service, scenario, api):
 def test_workload_that_names_another_version_is_drift_without_a_binding(service, scenario, api):
     scenario.on_cluster(api.url, loaded_by_alias="churn")
     service.deploy(service.model(3))
-    set_by_hand(api, MODEL_URI="models:/churn/1")
+    set_variables(api, MODEL_URI="models:/churn/1")
 
     (finding,) = observe()
 
@@ -301,7 +301,7 @@ def test_workload_that_names_another_version_is_drift_without_a_binding(service,
 
 def test_import_offers_a_model_and_includes_it_once_bound(service, api, get_page):
     start(api, "api")
-    set_by_hand(api, MODEL_URI="models:/churn/1", OTHER="models:/unknown/4")
+    set_variables(api, MODEL_URI="models:/churn/1", OTHER="models:/unknown/4")
     target = service.scenario.on_cluster(api.url)
     read(target)
     for page in map(get_page, (f"{ENVIRONMENT}settings/target/", f"{ENVIRONMENT}import/")):
@@ -325,7 +325,7 @@ def test_import_offers_a_model_and_includes_it_once_bound(service, api, get_page
 )
 def test_reported_success_is_compared_with_the_workload(service, api, value, state, statuses):
     start(api, "api")
-    set_by_hand(api, MODEL_URI=value)
+    set_variables(api, MODEL_URI=value)
     watch(service.scenario, api)
     request = service.scenario.request(service.model(2))
     submit_manual_result(run(request).pk, result="succeeded", by=factories.admin())

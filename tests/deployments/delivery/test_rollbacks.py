@@ -11,7 +11,7 @@ from models_registry.workers.registry_sync import apply_pending_alias_updates
 from releases.history import DeploymentHistory
 from releases.models import ChangeRequest
 from tests import factories
-from tests.deployments.delivery.scenario import get_variables, observe, set_by_hand
+from tests.deployments.delivery.scenario import get_variables, observe, set_variables
 from tests.deployments.delivery.test_gitops import BOUND, repository
 from tests.deployments.executors.gitops.scenario import use_repository
 from tests.deployments.executors.gitops.test_side_effects import VALUES, needs_helm
@@ -85,7 +85,7 @@ def test_failed_verification_restores_the_pair(service, scenario, image, api, he
 
 
 def test_reverting_model_drift_keeps_the_newer_image(service, image, api):
-    set_by_hand(api, MODEL_URI="models:/churn/3")
+    set_variables(api, MODEL_URI="models:/churn/3")
     finding = next(row for row in observe() if row.facts.get("artifact") == "churn")
     finish(service, revert_drift(finding, reason="Drift.", by=factories.person("priya")))
     assert_runs(api, 1, image)
