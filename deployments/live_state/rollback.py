@@ -61,10 +61,7 @@ def find_rollback_release(
         subject_only: also skip states that would undo an unrelated deployment of another artifact.
         loaded: releases without a quarantine that the caller has read, by ID; saves the queries.
     """
-    change = timeline.last_change(None if artifact_id is None else [artifact_id])
-    if change is None:
-        return None
-    changed, rejected = timeline.changed_by(change), []
+    changed, rejected = timeline.find_next_to_undo(artifact_id), []
     for plan in iter_rollback_plans(timeline, changed):
         changes, content = timeline.changes(plan.digests), (plan.release_ids, plan.digests)
         if (subject_only and changes - changed) or artifact_id not in {None, *changes}:

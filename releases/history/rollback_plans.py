@@ -79,8 +79,8 @@ def plan_redeployment(history: DeploymentHistory, artifact_ids: AbstractSet[int]
 
 def describe_rollback(plan: RollbackPlan, history: DeploymentHistory) -> list[tuple[str, str]]:
     """Return the name and the effect for each item of the plan and of the latest change."""
-    changes, items, last = history.changes(plan.digests), plan.items, history.last_change()
-    replaced = history.changed_by(last) if last else set()
+    changes, items = history.changes(plan.digests), plan.items
+    replaced = history.find_next_to_undo()
     rows = []
     for pk, current in history.current_items.items():
         if pk in changes:

@@ -86,7 +86,7 @@ class DeploymentHistory:
     def __init__(self, deployments: Iterable[DeployedChange]) -> None:
         """Replay the deployments, which are ordered oldest first."""
         self._deployments = list(deployments)
-        self._stacks: dict[int, dict[str, None]] = defaultdict(dict)
+        self._stacks: dict[int, dict[str, DeployedChange]] = defaultdict(dict)
         self._last_change: dict[int, DeployedChange] = {}
         self._ended_by: dict[tuple[int, str], DeployedChange] = {}
         for deployment in self._deployments:
@@ -162,7 +162,7 @@ class DeploymentHistory:
         if current is not None:
             self._ended_by[artifact_id, current] = deployment
         self._last_change[artifact_id] = deployment
-        stack.setdefault(digest)
+        stack.setdefault(digest, deployment)
         while next(reversed(stack)) != digest:
             self._ended_by[artifact_id, stack.popitem()[0]] = deployment
 
@@ -176,9 +176,24 @@ class DeploymentHistory:
         changes = [self._last_change[pk] for pk in ids if pk in self._last_change]
         return max(changes, key=lambda change: (change.deployed_at, change.number), default=None)
 
-    def changed_by(self, deployment: DeployedChange) -> set[int]:
-        """Return the artifacts whose current digest was introduced by the deployment."""
-        return {pk for pk, change in self._last_change.items() if change is deployment}
+    def find_next_to_undo(self, artifact_id: int | None = None) -> set[int]:
+        """Return the artifacts of the latest change, or of the latest change of one artifact.
+
+        After a rollback, that is the latest change that is still in effect and replaced something.
+        """
+        last = self.last_change(None if artifact_id is None else [artifact_id])
+        if last is None or last.kind != ChangeKind.ROLLBACK:
+            return {pk for pk, change in self._last_change.items() if change is last}
+        origins = {
+            pk: next(reversed(stack.values()))
+            for pk, stack in self._stacks.items()
+            if len(stack) > 1
+        }
+        candidates = (change for pk, change in origins.items() if artifact_id in {None, pk})
+        latest = max(
+            candidates, key=lambda change: (change.deployed_at, change.number), default=None
+        )
+        return {pk for pk, change in origins.items() if change is latest}
 
     def changes(self, digests: Mapping[int, str]) -> set[int]:
         """Return the artifacts that would change if these digests were deployed."""

@@ -1,0 +1,48 @@
+"""After any sequence of partial releases, a rollback returns to versions that ran together (G4, G9)."""
+
+import random
+
+import pytest
+
+from catalog.errors import InvalidState
+from tests.releases.history.conftest import deploy, ground
+from tests.releases.history.test_composed_rollbacks import quarantine
+from tests.releases.history.test_rollbacks import rollback
+
+__all__ = ["deploy", "ground"]
+
+ARTIFACTS = ("api", "worker", "fraud")
+THROUGH_PINS = {"kind": "emergency", "incident": "INC-1"}
+
+
+def read_versions(request):
+    return {row.artifact.name: row for row in request.release.artifact_versions.all()}
+
+
+@pytest.mark.parametrize("seed", range(4))
+def test_each_rollback_restores_the_state_before_the_last_change(ground, deploy, seed):
+    def release(names, **fields):
+        versions = [
+            ground.model(name) if name == "fraud" else ground.version(name) for name in names
+        ]
+        return read_versions(deploy(*versions, **THROUGH_PINS, **fields))
+
+    def roll_back():
+        running = states.pop()
+        if choices.random() < 0.3:
+            quarantine(next(row for name, row in running.items() if row != states[-1][name]))
+        assert running | read_versions(deploy(request=rollback(ground))) == states[-1]
+
+    choices, states = random.Random(seed), [release(ARTIFACTS)]
+    for action in choices.choices(["deploy", "fail", "roll back"], [4, 1, 2], k=10):
+        names = choices.sample(ARTIFACTS, choices.randint(1, 3))
+        if action == "fail":
+            release(names, result="failed")
+        elif action == "deploy" or len(states) == 1:
+            states.append(states[-1] | release(names))
+        else:
+            roll_back()
+    while len(states) > 1:
+        roll_back()
+    with pytest.raises(InvalidState, match="no earlier verified release"):
+        rollback(ground)
