@@ -10,6 +10,7 @@ from django.db.models import (
     Exists,
     Expression,
     ExpressionWrapper,
+    F,
     OuterRef,
     Q,
     QuerySet,
@@ -180,8 +181,15 @@ def is_quarantined_expression(release: str = "") -> Expression:
         _has_active_quarantine(OuterRef("artifact_version__digest"), OuterRef(project)),
         release=OuterRef(f"{release}pk"),
     )
+    quarantined_sources = ReleaseItem.objects.filter(
+        _has_active_quarantine(OuterRef("source__content_digest"), OuterRef(project)),
+        Q(release__base=None) | Q(release__base=F("source")),
+        release=OuterRef(f"{release}pk"),
+    )
+    is_composed = Q(**{f"{release}composed_for__isnull": False})
     return ExpressionWrapper(
-        Q(on_content) | Q(Exists(quarantined_items)), output_field=BooleanField()
+        on_content | Exists(quarantined_items) | (is_composed & Exists(quarantined_sources)),
+        output_field=BooleanField(),
     )
 
 

@@ -16,6 +16,7 @@ from itertools import chain
 from typing import Any, Final
 
 from django.db.models import F, Q
+from django.db.models.functions import Coalesce
 from django.utils import timezone
 
 from catalog.models import ArtifactKind, ArtifactVersion, Environment, UserKind
@@ -165,12 +166,13 @@ class _History:
         """Load the data in a constant number of queries."""
         requests = list(
             ChangeRequest.objects.filter(pk__in=numbers)
-            .select_related("release", "requested_by")
+            .select_related("release__base", "requested_by")
             .annotate(stated_baselines=F("statement__document__baselines"))
             .only(
                 "number", "kind", "state", "state_since", "requested_at", "policy_version_id", "rules",
                 "running", "dry_run", "environment_id", "deployed_at", "helm_values_id",
-                "release__version", "release__content_digest",
+                "release__version", "release__content_digest", "release__restores",
+                "release__base__content_digest",
                 "requested_by__username", "requested_by__full_name",
                 "requested_by__first_name", "requested_by__last_name",
             )
@@ -196,7 +198,7 @@ class _History:
             contributors = contributors.filter(may_approve=False)
         for number, person in contributors.values_list("change_request", "person"):
             makers[number].add(person)
-        digests = {request.release.content_digest for request in requests}
+        digests = {(row.release.base or row.release).content_digest for row in requests}
         loaded = [item.artifact_version for item in chain(*items.values())]
         return cls(
             requests,
@@ -236,14 +238,15 @@ def _load_verification_times(
     ]
     if not environment_names:
         return {}
-    ended = ChangeRequest.objects.filter(
+    content = Coalesce("release__base__content_digest", "release__content_digest")
+    ended = ChangeRequest.objects.annotate(content=content).filter(
         project=environment.project_id,
         environment__in=Environment.objects.with_names(environment_names),
-        release__content_digest__in=digests,
+        content__in=digests,
         deployed_at__isnull=False,
     )
     rows = ended.order_by("-deployed_at").values_list(
-        "release__content_digest", "environment__name", "environment__former_names", "deployed_at"
+        "content", "environment__name", "environment__former_names", "deployed_at"
     )
     return {
         (digest, name): at for digest, today, former, at in rows if at for name in (today, *former)
@@ -430,11 +433,18 @@ class _Replayer:
 
     def _check_prior_verification(
         self, request: ChangeRequest, past: _History, at: datetime, waived: AbstractSet[str]
-    ) -> Iterator[tuple[GateVerdict, str]]:
+    ) -> Iterator[tuple[GateVerdict | None, str]]:
+        release = request.release.base or request.release
         for requires in self.policy.promotion_requirements:
+            if release.restores_id and requires.verified_in:
+                yield (
+                    None,
+                    "The prerequisites of a composed rollback cannot be determined after the fact.",
+                )
+                return
             soak = timedelta(hours=requires.soak_hours or 0)
             for name in requires.verified_in:
-                since = past.verified.get((request.release.content_digest, name))
+                since = past.verified.get((release.content_digest, name))
                 is_early = since is None or since + soak > at
                 if is_early and requires.gate_name(name) not in waived:
                     suffix = " for long enough" if since is not None and since <= at else ""

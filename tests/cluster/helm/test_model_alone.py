@@ -9,7 +9,7 @@ from releases.simulation.dry_run import simulate_change_request
 from tests import factories
 from tests.assurance.controls.test_checks import run_check
 from tests.deployments.scenario import run
-from tests.releases.history.test_composed_rollbacks import quarantine
+from tests.releases.history.test_composed_rollbacks import quarantine, replay
 from tests.releases.history.test_rollbacks import rollback
 from tests.support.oci_registry import requires_registry
 
@@ -67,6 +67,18 @@ def test_waiting_model_never_undoes_an_image(shop, chart, greeting, read, client
         scenario.asked(release=second)
 
 
+@pytest.mark.parametrize("label", ["9.0.0", "0.0.1"])
+def test_image_that_the_client_added_never_undoes_another_silently(shop, chart, read, label):
+    scenario = shop.ground
+    image = scenario.version(version=label)
+    ahead = scenario.asked(chart, image, kind="emergency", incident="INC-1")
+    waiting = scenario.request(*shop.release.artifact_versions.all(), scenario.model("fraud", "1"))
+    deploy(ahead if ahead.state == "queued" else shop.approve(ahead))
+    assert run(waiting) is None
+    assert f"{image} was deployed to staging after this request" in waiting.blocking[0]
+    assert image.digest in str(read("deployment", "api")["spec"])
+
+
 def test_promotion_keeps_the_images_of_the_next_environment(shop, chart, real_cluster, kubectl):
     scenario, namespace = shop.ground, f"{shop.namespace}-live"
     production, image = {"environment": scenario.production}, scenario.version()
@@ -80,6 +92,7 @@ def test_promotion_keeps_the_images_of_the_next_environment(shop, chart, real_cl
     staged = deploy(scenario.request(release=release_model(shop, 2)))
     promoted = deploy(scenario.request(release=staged.release, **production))
     assert promoted.release.version == "fraud-2-production"
+    assert promoted.number not in {row.number for row in replay(scenario.production).blocked}
     live = kubectl("get", "-n", namespace, "-ojson", "deployment/api").stdout
     assert image.digest in live
     assert "s3://models/fraud/2/" in live

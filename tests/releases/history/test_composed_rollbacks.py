@@ -17,6 +17,9 @@ from releases.actions.waive import waive_gate
 from releases.errors import Quarantined, SelfApproval
 from releases.evaluation.evaluator import evaluate
 from releases.models import Release
+from releases.policy.baselines.effective import get_effective_policy
+from releases.quarantine.lookup import is_quarantined_expression
+from releases.simulation.policy_replay import replay_effective_policy
 from tests import factories
 from tests.integrations.alerts.test_alerts import Monitor
 from tests.releases.history.test_automatic_reactions import fire
@@ -41,6 +44,15 @@ def upload(release, **results):
 
 def quarantine(subject):
     add_quarantine(subject, reason="It is broken.", by=factories.admin())
+
+
+def replay(environment):
+    environment.refresh_from_db()
+    return replay_effective_policy(get_effective_policy(environment), environment)
+
+
+def list_quarantined():
+    return set(Release.objects.filter(is_quarantined_expression()))
 
 
 @pytest.fixture
@@ -106,6 +118,7 @@ def test_quarantine_of_a_source_blocks_the_rollback_and_the_next_one_skips_it(gr
     request = rollback(ground)
     quarantine(past.image.release)
     assert f"Release {past.image.release} is quarantined" in refresh(request).blocking[0]
+    assert list_quarantined() == {past.image.release, request.release}
     assert rollback(ground).release == past.pair.release
 
 
@@ -164,6 +177,7 @@ def test_each_source_must_have_met_the_prerequisites(ground, deploy):
     assert f"Release {unstaged.release} has not been deployed to staging" in request.blocking[0]
     deploy(release=unstaged.release)
     assert refresh(request).state == "queued"
+    assert [row.number for row in replay(ground.production).open] == [request.number]
 
 
 def test_approved_state_is_composed_after_a_failed_deployment(ground, deploy, past):

@@ -10,7 +10,7 @@ from releases.actions.submit import submit
 from releases.actions.submit_automatically import RequestCause, open_automatic_request
 from releases.errors import Quarantined
 from tests import factories
-from tests.releases.history.test_composed_rollbacks import contents, quarantine
+from tests.releases.history.test_composed_rollbacks import contents, list_quarantined, quarantine
 
 
 @pytest.fixture
@@ -40,6 +40,7 @@ def test_automatic_request_gets_the_additions_once(ground, release):
 def test_model_can_replace_that_of_a_quarantined_release(ground, running, release):
     quarantine(running)
     assert submit(release, ground.staging, by=factories.admin()).state == "checking"
+    assert list_quarantined() == {running}
 
 
 def test_quarantine_of_the_models_release_marks_the_environment(ground, running, release):
@@ -48,6 +49,7 @@ def test_quarantine_of_the_models_release_marks_the_environment(ground, running,
     quarantine(release)
     [found] = find_quarantined_environments(lambda: [ground.project])
     assert found.environment == ground.staging
+    assert list_quarantined() == {release, composed}
 
 
 def test_quarantined_composed_release_cannot_be_promoted(ground, release):
