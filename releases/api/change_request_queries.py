@@ -65,7 +65,12 @@ SELECT CASE WHEN cr.report_only AND cr.state = 'queued'
     CASE WHEN cr.state IN ('queued', 'deploying') THEN cr.check_again_at END,
     CASE WHEN cr.state = 'queued' THEN {BLOCKING_REQUEST_SQL} END,
     cr.environment_id, CASE WHEN cr.report_only THEN cr.would_block END,
-    CASE WHEN cr.dry_run ->> 'result' = 'no_answer' THEN cr.dry_run ->> 'sentence' END
+    CASE WHEN cr.dry_run ->> 'result' = 'no_answer' THEN cr.dry_run ->> 'sentence' END,
+    CASE WHEN cr.state = 'deployed' AND cr.kind = 'rollback' THEN (
+        SELECT string_agg(m.name || '@' || o.alias, ', ' ORDER BY o.id)
+        FROM models_registry_aliasorder o JOIN models_registry_registeredmodel m ON m.id = o.model_id
+        WHERE o.change_request = cr.number AND o.state NOT IN ('set', 'overtaken')
+    ) END
 FROM releases_changerequest cr
 WHERE cr.number = %(number)s AND {build_project_is_visible_sql("cr.project_id")}
 """  # noqa: S608 -- composed of constants
@@ -88,6 +93,8 @@ class RequestStatusRow(NamedTuple):
     """None unless the request is report-only."""
     outage: str | None = None
     """Why the last dry run or rendering did not finish."""
+    pending_aliases: str | None = None
+    """The aliases that a deployed rollback has not moved yet."""
 
 
 def fetch_change_request_json(number: int, *, caller: User) -> str:

@@ -217,6 +217,11 @@ def _iter_reasons(state: ChangeRequestState, status: RequestStatusRow) -> Iterat
             yield f"Rejected by {name}: {comment}"
         case _:
             yield from filter(None, (_STATE_MESSAGES.get(state), status.deployment_reason))
+    if status.pending_aliases:
+        yield (
+            f"Not restored yet: {status.pending_aliases}. Gatehouse moves aliases after the rollout, "
+            "and retries while the model registry is unavailable."
+        )
 
 
 def _describe_missing_approvals(rules: list[dict[str, Any]]) -> Iterator[str]:

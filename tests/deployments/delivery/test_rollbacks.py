@@ -18,6 +18,7 @@ from tests.deployments.executors.gitops.test_side_effects import VALUES, needs_h
 from tests.deployments.runner.test_auto_rollback import BAD, GOOD, enable_auto_rollback, health
 from tests.deployments.scenario import run
 from tests.releases.history.test_rollbacks import rollback
+from tests.support.api_clients import create_api_client
 
 __all__ = ["health", "repository"]
 
@@ -67,9 +68,15 @@ def test_pair_is_restored_and_the_alias_follows_once_mlflow_is_back(
     page = client.get(f"/change-requests/{request.label}/").text
     assert "will be retried" in page
     assert "No further action" not in page
+    reader, verdict = (
+        create_api_client(factories.admin()),
+        f"/api/v1/change-requests/{request.number}/verdict/",
+    )
+    assert "Not restored yet: churn@staging." in reader.get(verdict).text
     standin.faults.clear()
     AliasOrder.objects.update(try_at=timezone.now())
     assert service.read_alias() == "1"
+    assert reader.get(verdict).json()["reasons"] == []
     assert "No further action" in client.get(f"/change-requests/{request.label}/").text
 
 
