@@ -231,7 +231,7 @@ class WorkloadBindingForm(forms.Form):
     adopt = forms.BooleanField(
         required=False,
         label="Take ownership from another field manager",
-        help_text="Select this if the workload was created with kubectl or Helm. Not needed for a variable.",
+        help_text="Select this if the workload was created with kubectl or Helm.",
     )
     security_context = _OptionalJSONField(
         required=False,
@@ -301,6 +301,9 @@ class WorkloadBindingForm(forms.Form):
         models = [str(artifact.pk) for artifact in artifacts if artifact.kind in SCHEMES]
         for name in ("env_var", "reference"):
             show_field_when(self.fields[name], "artifact", models)
+        for name in ("replicas", "adopt"):
+            show_field_when(self.fields[name], "workload_kind", WORKLOADS)
+            self.fields[name].widget.attrs["data-unless"] = "env_var"
         images = [str(artifact.pk) for artifact in artifacts if artifact.kind not in SCHEMES]
         show_field_when(self.fields["security_context"], "artifact", images)
         field = self.fields["artifact"]

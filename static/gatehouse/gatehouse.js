@@ -199,8 +199,9 @@
       if (!choice || control.dataset.wired) continue;
       control.dataset.wired = "yes";
       const unless = control.form.elements[control.dataset.unless];
-      const show = () => { control.closest(".gh-field").hidden = !values.split(" ").includes(choice.value) || Boolean(unless?.checked); };
-      unless?.addEventListener("change", show);
+      const isRuledOut = () => Boolean(unless?.type === "checkbox" ? unless.checked : unless?.value);
+      const show = () => { control.closest(".gh-field").hidden = !values.split(" ").includes(choice.value) || isRuledOut(); };
+      unless?.addEventListener("input", show);
       choice.addEventListener("change", show);
       show();
     }
