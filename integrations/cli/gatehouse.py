@@ -992,7 +992,7 @@ def build_common_parser() -> argparse.ArgumentParser:
         flags,
         url="Gatehouse URL",
         project="project slug",
-        version="version of this build (default: the Git tag, or else the commit)",
+        version="version of this build (default: the tag that CI builds, or else the commit)",
         token_file="file that contains the API token; use - for standard input",
         ca_file="CA certificates (PEM) for verifying the server",
     )
