@@ -93,7 +93,8 @@ SELECT env.id, newest.version, (
 )
 FROM unnest(%(environments)s::bigint[]) AS env (id)
 LEFT JOIN LATERAL (
-    SELECT r.version || CASE WHEN cr.report_only THEN ' (report-only)' ELSE '' END AS version
+    SELECT r.version || CASE WHEN cr.report_only THEN ' (report-only)'
+        WHEN cardinality(cr.not_applied) > 0 THEN ' (items not applied)' ELSE '' END AS version
     FROM deployments_deployment d
     JOIN releases_changerequest cr ON cr.number = d.change_request_id
     JOIN releases_release r ON r.id = cr.release_id

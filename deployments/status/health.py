@@ -216,6 +216,8 @@ def _assess_verification(
         return HealthStatus.EMPTY, get_status_style("empty")
     if state.report_only:
         return HealthStatus.UNVERIFIED, _UNAPPROVED_STYLE
+    if state.not_applied:
+        return HealthStatus.UNVERIFIED, get_status_style("items_not_applied")
     if live.why_not or not state.verified:
         return HealthStatus.UNVERIFIED, get_status_style("not_seen")
     if not all(run.verification.is_verified for run in state.items):

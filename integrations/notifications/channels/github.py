@@ -156,6 +156,7 @@ def build_commit_status(request: ChangeRequest, environment: str) -> dict[str, s
     state = ChangeRequestState(request.state)
     description = f"{request.label}: {summarize_blockers(request) or state.label}"
     description += " (report-only)" if request.report_only else ""
+    description += " (items not applied)" if request.not_applied else ""
     return {
         "state": _GITHUB_STATES.get(state)
         or ("failure" if state in UNSUCCESSFUL_STATES else "pending"),

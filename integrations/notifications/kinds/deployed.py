@@ -1,7 +1,8 @@
 """Notification: a release is deployed."""
 
-from typing import Final
+from typing import Any, Final
 
+from catalog.models import Artifact
 from deployments.status.summary import describe_deployment
 from integrations.notifications.kind import ChangeRequestNotification
 from integrations.notifications.message import EventContext
@@ -19,11 +20,19 @@ class RequestDeployedNotification(ChangeRequestNotification):
     verb = "deployed"
 
     def get_headline(self, request: ChangeRequest) -> str:
-        return f"deployed {request.release.version} to {request.environment.name}"
+        headline = f"deployed {request.release.version} to {request.environment.name}"
+        return f"{headline} (items not applied)" if request.not_applied else headline
 
     def get_body(self, context: EventContext, request: ChangeRequest) -> str:
         """Describe how each artifact was verified."""
         return describe_deployment(request)
+
+    def build_payload(self, request: ChangeRequest) -> dict[str, Any]:
+        payload = super().build_payload(request)
+        if request.not_applied:
+            artifacts = Artifact.objects.filter(pk__in=request.not_applied)
+            payload["content"]["notApplied"] = sorted(artifact.name for artifact in artifacts)
+        return payload
 
 
 KIND: Final = RequestDeployedNotification()

@@ -24,7 +24,7 @@ class ChangeRequests(SearchSource):
     key = "t.number"
     joins = """LEFT JOIN releases_release release ON release.id = t.release_id
         LEFT JOIN catalog_environment environment ON environment.id = t.environment_id"""
-    columns = """t.reason, t.state, t.report_only, t.requested_at, release.version,
+    columns = """t.reason, t.state, t.report_only, t.not_applied, t.requested_at, release.version,
         environment.name AS environment,
         ARRAY[t.incident, t.ticket]
             || ARRAY(SELECT number FROM tickets_ticket WHERE change_request_id = t.number) AS tickets"""
@@ -50,6 +50,7 @@ class ChangeRequests(SearchSource):
         # A ticket's URL ends with its key.
         tickets = [text.rstrip("/").rpartition("/")[2] for text in row["tickets"] if text]
         mode = " (report-only)" if row["report_only"] else ""
+        mode += " (items not applied)" if row["not_applied"] else ""
         yield Result(
             title=f"{label}: {row['project']} {row['version']} to {row['environment']}{mode}",
             url=reverse("portal:change-request", args=[row["id"]]),

@@ -11,6 +11,8 @@ from deployments.live_state.rollback import roll_back
 from integrations.alerts.models import Signal
 from integrations.alerts.reactions.subject import find_alert_subject
 from integrations.cli.src.change_requests import find_deploying_request
+from integrations.notifications.channels.github import build_commit_status
+from integrations.notifications.kinds import deployed
 from models_registry.models import ModelVersion
 from releases.changes.list_rows import get_change_request_url
 from releases.contents.deployed_versions import present_in
@@ -186,6 +188,12 @@ def test_unbound_model_is_not_applied_anywhere(service, scenario, api, get_page)
     assert reader.get(f"/api/v1/change-requests/{request.number}/").json()["not_applied"] == [
         "churn"
     ]
+    assert "approved release:" in get_page(ENVIRONMENT)
+    for path in ("/dashboard/", "/projects/", f"/search/?q={request.number}"):
+        assert "items not applied" in get_page(path).lower(), path
+    assert "items not applied" in build_commit_status(request, "staging")["description"]
+    assert "items not applied" in deployed.KIND.get_headline(request)
+    assert deployed.KIND.build_payload(request)["content"]["notApplied"] == ["churn"]
 
 
 @pytest.mark.parametrize(
