@@ -77,7 +77,7 @@ def test_artifact_stays_deployed_when_later_releases_omit_it(world):
     state = get_state_at(world)
     now = {item.artifact: item.version for item in get_deployed_state(world.staging.pk).runs}
     assert deployed_versions(state) == now
-    assert set(now) == {"payments-api", "worker"}
+    assert set(now) == {"model", "payments-api", "worker"}
 
 
 def test_history_survives_environment_rename(world):
