@@ -1,13 +1,11 @@
 """Roll an environment back to a state that ran there. The current policy applies."""
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Hashable, Mapping
 from dataclasses import replace
 from typing import Final
 
-from django.db.models import Exists, OuterRef, Q
-
 from catalog.errors import InvalidState
-from catalog.models import Artifact, Bar, Environment, User
+from catalog.models import Artifact, ArtifactVersion, Bar, Environment, User
 from catalog.permissions import Permission, require_permission
 from deployments.delivery.references import SCHEMES
 from models_registry.models import ModelVersion
@@ -50,7 +48,7 @@ def find_rollback_release(
     *,
     artifact_id: int | None = None,
     subject_only: bool = False,
-    loaded: Mapping[int, Release] = {},
+    loaded: Mapping[int, Release | None] = {},
 ) -> RollbackPlan | None:
     """Return the newest earlier good state of everything that the latest change replaced.
 
@@ -59,46 +57,63 @@ def find_rollback_release(
     Args:
         artifact_id: roll back the latest change of this artifact instead.
         subject_only: also skip states that would undo an unrelated deployment of another artifact.
-        loaded: releases without a quarantine that the caller has read, by ID; saves the queries.
+        loaded: releases that the caller has read, by ID, with None for quarantined ones; saves queries.
     """
-    changed, rejected = timeline.find_next_to_undo(artifact_id), []
+    changed, candidates = timeline.find_next_to_undo(artifact_id), dict[Hashable, RollbackPlan]()
+    quarantined = {pk for pk, release in loaded.items() if release is None}
     for plan in iter_rollback_plans(timeline, changed):
-        changes, content = timeline.changes(plan.digests), (plan.release_ids, plan.digests)
+        changes = timeline.changes(plan.digests)
         if (subject_only and changes - changed) or artifact_id not in {None, *changes}:
             continue
-        if content in rejected:
-            continue
-        is_allowed = plan.release_ids <= loaded.keys() or not _is_quarantined(plan)
-        if is_allowed and not _has_deleted_model(plan):
-            return _attach_release(plan, loaded.get(plan.after.release_id))
-        rejected.append(content)
-        if len(rejected) == MAX_CANDIDATE_RELEASES:
+        if not (plan.is_whole_release and plan.after.release_id in quarantined):
+            candidates.setdefault(frozenset([*plan.release_ids, *plan.digests.items()]), plan)
+        if len(candidates) == MAX_CANDIDATE_RELEASES:
             break
-    return None
+    plans = _exclude_deleted_models(candidates.values())
+    if plans and not (plans[0].is_whole_release and plans[0].after.release_id in loaded):
+        plans = _exclude_quarantined(plans)
+    return _attach_release(plans[0], loaded.get(plans[0].after.release_id)) if plans else None
 
 
-def _has_deleted_model(plan: RollbackPlan) -> bool:
-    models = [item.version_id for item in plan.items.values() if item.kind in SCHEMES]
-    return ModelVersion.objects.filter(artifact_version__in=models, gone_at__isnull=False).exists()
+def _exclude_deleted_models(plans: Collection[RollbackPlan]) -> list[RollbackPlan]:
+    models = {
+        item.version_id for plan in plans for item in plan.items.values() if item.kind in SCHEMES
+    }
+    rows = ModelVersion.objects.filter(artifact_version__in=models, gone_at__isnull=False)
+    deleted = set(rows.values_list("artifact_version", flat=True))
+    return [plan for plan in plans if deleted.isdisjoint(plan.version_ids)]
 
 
-def _is_quarantined(plan: RollbackPlan) -> bool:
-    """The versions of a source release that the plan leaves out do not count."""
-    releases = Release.objects.filter(pk__in=plan.release_ids)
-    quarantines = Bar.objects.active().applying_to(OuterRef("project"))
-    condition = Q(
-        Exists(
-            quarantines.filter(
-                Q(digest=OuterRef("content_digest")) | Q(digest__in=plan.digests.values())
-            )
-        )
+def _exclude_quarantined(plans: Collection[RollbackPlan]) -> list[RollbackPlan]:
+    """The versions of a source release that a plan leaves out do not count."""
+    releases = Release.objects.annotate(is_quarantined=is_quarantined_expression()).in_bulk(
+        {pk for plan in plans for pk in plan.release_ids}
     )
-    if plan.is_whole_release:
-        condition |= Q(is_quarantined_expression(), pk=plan.after.release_id)
-    else:
-        digest = compute_content_digest(plan.load_versions())
-        condition |= Q(Exists(quarantines.filter(digest=digest)))
-    return releases.filter(condition).exists()
+    composed = [plan for plan in plans if not plan.is_whole_release]
+    versions = ArtifactVersion.objects.select_related("artifact").in_bulk(
+        {pk for plan in composed for pk in plan.version_ids}
+    )
+
+    def list_digests(plan: RollbackPlan) -> list[str]:
+        own = compute_content_digest([versions[pk] for pk in plan.version_ids])
+        return [
+            own,
+            *plan.digests.values(),
+            *(releases[pk].content_digest for pk in plan.release_ids),
+        ]
+
+    quarantines = Bar.objects.active().for_digests(
+        {digest for plan in composed for digest in list_digests(plan)},
+        next(iter(releases.values())).project_id,
+    )
+    digests = set(quarantines.values_list("digest", flat=True))
+
+    def is_allowed(plan: RollbackPlan) -> bool:
+        if plan.is_whole_release:
+            return not vars(releases[plan.after.release_id])["is_quarantined"]
+        return digests.isdisjoint(list_digests(plan))
+
+    return list(filter(is_allowed, plans))
 
 
 def _attach_release(plan: RollbackPlan, release: Release | None = None) -> RollbackPlan:

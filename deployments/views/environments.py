@@ -81,9 +81,10 @@ class EnvironmentPage(BaseTargetPage):
         timeline = DeploymentHistory.load(environment.pk) if may_submit else DeploymentHistory(())
         targets = {target.release_id: target for target in timeline.rollback_targets()}
         loaded = {
-            attempt.change_request.release_id: attempt.change_request.release
+            attempt.change_request.release_id: None
+            if attempt.is_quarantined  # type: ignore[attr-defined]  # annotated
+            else attempt.change_request.release
             for attempt in past
-            if not attempt.is_quarantined  # type: ignore[attr-defined]  # annotated
         }
         rollback = find_rollback_release(timeline, loaded=loaded)
         can_import = self.may_import and not state.release and not waiting

@@ -36,6 +36,10 @@ class RollbackPlan:
         return {pk: change.items[pk] for pk, change in self.state.items() if pk != VALUES}
 
     @property
+    def version_ids(self) -> list[int]:
+        return [item.version_id for item in self.items.values()]
+
+    @property
     def release_ids(self) -> set[int]:
         """The releases whose quarantine rules this plan out."""
         if self.is_whole_release and self.after.base_id:
@@ -57,7 +61,7 @@ class RollbackPlan:
         versions = ArtifactVersion.objects.select_related("artifact")
         if self.release:
             return list(versions.filter(releases=self.release))
-        return list(versions.filter(pk__in=[item.version_id for item in self.items.values()]))
+        return list(versions.filter(pk__in=self.version_ids))
 
 
 def iter_rollback_plans(
