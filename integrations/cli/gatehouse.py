@@ -2018,8 +2018,8 @@ def suggest_running_commit(client: ApiClient, checkout: Checkout, artifact: str)
     if previous := checkout.git("rev-parse", "--verify", "--quiet", "HEAD^"):
         tag = checkout.git("describe", "--tags", "--abbrev=0", previous) or "TAG"
         client.console.info(
-            f"{artifact} has no earlier version, so everyone who ever committed is an author. If it "
-            f"already runs, name the tag or commit that runs today, such as --since {tag}."
+            f"{artifact} has no earlier version with a commit, so everyone who ever committed is an "
+            f"author. If it already runs, name the tag or commit that runs today, such as --since {tag}."
         )
 
 
@@ -3186,6 +3186,11 @@ def handle_rollback(client: ApiClient, args: argparse.Namespace) -> int:
     items = client.get(f"releases/{created['release']['id']}/")["items"]
     versions = ", ".join(f"{item['artifact']} {item['version']}" for item in items)
     client.console.info(f"Rollback to {versions}.")
+    for risk in created["risks"]:
+        if risk["code"] == "skipped_versions":
+            client.console.item(
+                f"{risk['message']} The later states have quarantined content or a deleted model."
+            )
     print_warnings(client, created)
     return track_change_request(client, int(created["number"]), args)
 

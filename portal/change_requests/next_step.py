@@ -12,7 +12,7 @@ from catalog.models import Environment
 from catalog.permissions import Permission
 from catalog.zones import format_local_time
 from deployments.lifecycle.pipeline_runs import has_pipeline_target, is_deployed_manually
-from deployments.models import DeploymentState
+from deployments.models import DeploymentState, StepType
 from portal.change_requests.blockers import BlockerLink, get_blocker_links
 from portal.change_requests.decision import can_submit_result
 from portal.change_requests.detail import ChangeRequestDetail
@@ -291,6 +291,10 @@ def _describe_deployed(detail: ChangeRequestDetail) -> NextStep:
     step = _suggest_promotion(detail, title) or NextStep(
         tone="good", title=title, text="" if detail.data.review else "No further action is needed."
     )
+    if not any(row.verb == StepType.VERIFY for row in detail.steps):
+        step = replace(
+            step, text=f"Gatehouse has not verified what runs there. {step.text}".strip()
+        )
     if orders := detail.pending_aliases:
         is_delayed = any(row.sentence or not row.version.model.registry.is_active for row in orders)
         text = " ".join(row.status_message for row in orders)

@@ -112,6 +112,8 @@ def _get_badges(section: InboxSection, request: RequestSummary) -> Iterator[Stat
         yield get_status_style(request.risk)
     if request.report_only:
         yield get_status_style("report_only")
+    if request.not_applied:
+        yield get_status_style("items_not_applied")
     if section.shows_state:
         yield get_status_style(request.state)
 

@@ -14,6 +14,7 @@ from django.utils import timezone
 
 from catalog.models import ArtifactVersion, Environment, RiskTier, Tier
 from deployments.live_state.deployed_versions import DeployedVersion, get_deployed_states
+from deployments.live_state.verification import DigestVerificationStatus
 from models_registry.inventory.models import InventoryModel
 from models_registry.models import Finding
 from releases.models import Condition, ReleaseItem, Validation
@@ -33,6 +34,10 @@ class ModelDeployment:
     is_unknown: bool
     is_drifted: bool = False
 
+    @property
+    def is_applied(self) -> bool:
+        return self.version.verification != DigestVerificationStatus.NOT_APPLIED
+
 
 @dataclass(frozen=True)
 class ModelSummary:
@@ -41,15 +46,20 @@ class ModelSummary:
     Attributes:
         validations: newest first.
         due_dates: those of the open conditions.
+        items: the deployed versions, and those that a target did not apply.
         states: the ``ValidationState`` by version ID, from ``with_validation_states``.
     """
 
     record: InventoryModel
     validations: Sequence[Validation]
     due_dates: Sequence[date]
-    deployments: Sequence[ModelDeployment]
+    items: Sequence[ModelDeployment]
     newest_version_id: int | None
     states: Mapping[int, str] = field(default_factory=dict)
+
+    @property
+    def deployments(self) -> list[ModelDeployment]:
+        return [item for item in self.items if item.is_applied]
 
     @property
     def validated_version_id(self) -> int | None:
@@ -198,7 +208,7 @@ def load_deployments(records: Sequence[InventoryModel]) -> dict[int, list[ModelD
     deployments = defaultdict(list)
     for environment, state in get_deployed_states(environments.values()):
         unknown = {name for doubt in state.doubts for name in doubt.artifacts}
-        for version in state.applied:
+        for version in state.items:
             if record_id := ids.get((environment.project_id, version.artifact)):
                 deployment = ModelDeployment(
                     environment,

@@ -7,6 +7,7 @@ from datetime import datetime
 from itertools import takewhile
 
 from catalog.models import ArtifactVersion
+from releases.changes.list_rows import join_first
 from releases.history.timeline import VALUES, DeployedChange, DeployedItem, DeploymentHistory, State
 from releases.models import Release
 
@@ -93,8 +94,14 @@ def describe_rollback(plan: RollbackPlan, history: DeploymentHistory) -> list[tu
             rows.append((current.name, f"stays at {current.label}"))
         elif pk in replaced:
             rows.append((current.name, f"stays at {current.label} (no earlier version to restore)"))
-    values = [("Helm values", f"return to those of {plan.after.label}")]
-    return sorted(rows) + (values if VALUES in changes else [])
+    rows.sort()
+    if VALUES in changes:
+        rows.append(("Helm values", f"return to those of {plan.after.label}"))
+    if skipped := history.find_skipped(plan.digests):
+        rows.append(
+            ("Skipped", f"{join_first(skipped)}, because of a quarantine or a deleted model")
+        )
+    return rows
 
 
 def _plan(

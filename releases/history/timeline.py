@@ -240,6 +240,16 @@ class DeploymentHistory:
             and (len(self._stacks[pk]) > 1) == restorable
         ]
 
+    def find_skipped(self, digests: Mapping[int, str]) -> list[str]:
+        """Return the earlier good versions that lie between these digests and the deployed ones."""
+        skipped = []
+        for pk in self.changes(digests) - {VALUES}:
+            stack = self._stacks[pk]
+            if digests[pk] in stack:
+                between = list(stack.values())[list(stack).index(digests[pk]) + 1 : -1]
+                skipped += [f"{row.items[pk].name} {row.items[pk].label}" for row in between]
+        return sorted(skipped)
+
     def undone(self, digests: Mapping[int, str]) -> dict[int, DeployedChange]:
         """Return the digests that are not an earlier good state: artifact ID to the undoing deployment.
 

@@ -100,6 +100,9 @@ def _find_partial_rollback(
             f"{item.name} stays at {item.label}, because it has no earlier version to restore."
         )
         yield Risk("partial_rollback", message)
+    if skipped := history.find_skipped(digests):
+        message = f"This rollback goes back past {join_first(skipped)}."
+        yield Risk("skipped_versions", message)
     if items := history.left_behind(digests):
         names = ", ".join(sorted(f"{item.name} {item.label}" for item in items))
         message = (

@@ -124,6 +124,11 @@ def handle_rollback(client: ApiClient, args: argparse.Namespace) -> int:
     items = client.get(f"releases/{created['release']['id']}/")["items"]
     versions = ", ".join(f"{item['artifact']} {item['version']}" for item in items)
     client.console.info(f"Rollback to {versions}.")
+    for risk in created["risks"]:
+        if risk["code"] == "skipped_versions":
+            client.console.item(
+                f"{risk['message']} The later states have quarantined content or a deleted model."
+            )
     print_warnings(client, created)
     return track_change_request(client, int(created["number"]), args)
 

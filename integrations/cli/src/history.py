@@ -220,8 +220,8 @@ def suggest_running_commit(client: ApiClient, checkout: Checkout, artifact: str)
     if previous := checkout.git("rev-parse", "--verify", "--quiet", "HEAD^"):
         tag = checkout.git("describe", "--tags", "--abbrev=0", previous) or "TAG"
         client.console.info(
-            f"{artifact} has no earlier version, so everyone who ever committed is an author. If it "
-            f"already runs, name the tag or commit that runs today, such as --since {tag}."
+            f"{artifact} has no earlier version with a commit, so everyone who ever committed is an "
+            f"author. If it already runs, name the tag or commit that runs today, such as --since {tag}."
         )
 
 

@@ -180,6 +180,7 @@ def test_unbound_model_is_not_applied_anywhere(service, scenario, api, get_page)
         get_change_request_url(request.number),
         f"/model-versions/{model.model_version.pk}/",
         f"/artifact-versions/{model.pk}/",
+        f"/models/{model.model_version.model_id}/",
     ):
         assert "Not applied" in get_page(path), path
     reader = create_api_client(factories.admin())
@@ -341,3 +342,13 @@ def test_reported_success_is_compared_with_the_workload(service, api, value, sta
 
     assert turn(request).state == state
     assert service.get_statuses() == statuses
+
+
+@pytest.mark.parametrize("is_manual", [False, True])
+def test_request_says_if_nothing_was_verified(service, scenario, get_page, is_manual):
+    if is_manual:
+        scenario.set_executor("manual")
+    deployment = run(request := scenario.request(scenario.version()))
+    if is_manual:
+        submit_manual_result(deployment.pk, result="succeeded", comment="", by=factories.admin())
+    assert ("has not verified" in get_page(get_change_request_url(request.number))) == is_manual

@@ -114,12 +114,17 @@ def test_composed_release_only_restores_its_own_environment(ground, deploy, past
     assert "another environment" in ground.asked(**elsewhere).blocking[0]
 
 
-def test_quarantine_of_a_source_blocks_the_rollback_and_the_next_one_skips_it(ground, past):
+def test_quarantine_of_a_source_blocks_the_rollback_and_the_next_one_skips_it(ground, past, client):
     request = rollback(ground)
     quarantine(past.image.release)
     assert f"Release {past.image.release} is quarantined" in refresh(request).blocking[0]
     assert list_quarantined() == {past.image.release, request.release}
-    assert rollback(ground).release == past.pair.release
+    client.force_login(factories.person("priya"))
+    assert "payments-api 1.1.0, because of a quarantine" in client.get(PAGE).text
+    further = rollback(ground)
+    assert further.release == past.pair.release
+    assert "goes back past payments-api 1.1.0." in str(further.risks)
+    assert "goes back past" not in str(request.risks)
 
 
 def test_quarantine_of_a_version_that_is_left_out_does_not_count(ground, past):
