@@ -79,7 +79,7 @@ STATUS_STYLES: Final[dict[str, StatusStyle]] = {
     "address_pinned": StatusStyle("good", "shield-check", "Pinned to a commit"),
     "digest_unverified": StatusStyle("unknown", "help-octagon", "Digest not verified"),
     "not_compared": StatusStyle("unknown", "eye-off", "Not verified"),
-    "not_applied": StatusStyle("neutral", "circle-minus", "Not applied"),
+    "not_applied": StatusStyle("warn", "circle-minus", "Not applied"),
     "items_not_applied": StatusStyle("warn", "circle-minus", "Items not applied"),
     "drifted": StatusStyle("bad", "shield-x", "Not running as approved"),
     "in_doubt": StatusStyle("unknown", "help-octagon", "Unknown state"),

@@ -37,7 +37,8 @@ _REASONS: Final = {
         "This version was deployed, but was later observed replaced or not running. See the findings."
     ),
     DigestVerificationStatus.NOT_APPLIED: (
-        "The deployment target did not apply this version, so it was not deployed."
+        "The deployment target did not apply this version, so it was not deployed. Bind or list it in "
+        "the target, and request it again."
     ),
 }
 

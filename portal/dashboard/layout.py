@@ -118,6 +118,7 @@ def _build_tile(cell: Cell, slug: str) -> dict[str, Any]:
             if run.kind == ArtifactKind.MODEL
         ),
         "issue": _build_issue(cell) if needs_attention else None,
+        "not_applied": ", ".join(f"{run.display_name} {run.version}" for run in state.not_applied),
         "restrictions": [
             {"style": restriction.style, "message": localize_timestamps(restriction.message)}
             for restriction in {item.kind: item for item in cell.restrictions}.values()
