@@ -135,16 +135,18 @@ def roll_back(
     reason: str,
     release: Release | None = None,
     artifact: str = "",
+    shown: str = "",
     by: User,
 ) -> ChangeRequest:
     """Submit a rollback request for the previous state, or for exactly the given release.
 
     Args:
         artifact: the name of the artifact to roll back. Defaults to the most recent change.
+        shown: the key of the plan that the user confirmed, if any.
 
     Raises:
         NotPermitted: without ``submit_change``.
-        InvalidState: the environment has no earlier verified release.
+        InvalidState: the environment has no earlier verified release, or the plan has changed.
         DomainError: ``submit`` rejects the request.
     """
     require_permission(Permission.SUBMIT_CHANGE, by, environment)
@@ -157,7 +159,9 @@ def roll_back(
     )
     if target_release is None:
         raise InvalidState(
-            f"Cannot roll back {environment} because it has no earlier verified release. Releases "
-            "with quarantined content or a deleted model do not count."
+            f"Cannot roll back {environment} because it has no earlier verified release of what "
+            "the last change deployed. Quarantined content and deleted models do not count."
         )
+    if shown and isinstance(target_release, RollbackPlan) and shown != target_release.key:
+        raise InvalidState("The versions to restore have changed. Select Roll back to review them.")
     return submit(target_release, environment, kind=ChangeKind.ROLLBACK, reason=reason, by=by)

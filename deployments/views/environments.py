@@ -97,6 +97,7 @@ class EnvironmentPage(BaseTargetPage):
             **self._live_state_context(state),
             "pinned": pinned,
             "rollback": rollback,
+            "rollback_fields": [("shown", rollback.key)] if rollback else [],
             "rollback_items": describe_rollback(rollback, timeline) if rollback else [],
             "rollback_approvers": describe_required_approvals(
                 policy, baselines, ChangeKind.ROLLBACK
@@ -264,7 +265,8 @@ class RollBackEnvironment(PageAction, EnvironmentPage):
 
     def perform_action(self, fields: dict[str, Any]) -> HttpResponse:
         """Submit the change request and redirect to it."""
-        change_request = roll_back(self.environment, **fields, by=self.caller)
+        shown = self.request.POST.get("shown", "")
+        change_request = roll_back(self.environment, **fields, shown=shown, by=self.caller)
         return redirect("portal:change-request", change_request.number)
 
     def get_success_url(self) -> str:

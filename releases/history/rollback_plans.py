@@ -41,6 +41,11 @@ class RollbackPlan:
         return [item.version_id for item in self.items.values()]
 
     @property
+    def key(self) -> str:
+        """Identifies the plan in a form."""
+        return "-".join(map(str, [self.after.number, *sorted(self.version_ids)]))
+
+    @property
     def release_ids(self) -> set[int]:
         """The releases whose quarantine rules this plan out."""
         if self.is_whole_release and self.after.base_id:

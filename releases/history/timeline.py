@@ -70,6 +70,10 @@ class DeployedChange:
             return self.release_id == release.pk
         return self.content_digest == release.content_digest
 
+    def completes(self, other: "DeployedChange") -> bool:
+        """Return whether this is the other change, or applies the items of its release that it left out."""
+        return self is other or (self.release_id == other.release_id and bool(other.not_applied))
+
     @property
     def label(self) -> str:
         """The name of the change request, such as ``CR-12``."""
@@ -182,8 +186,10 @@ class DeploymentHistory:
         After a rollback, that is the latest change that is still in effect and replaced something.
         """
         last = self.last_change(None if artifact_id is None else [artifact_id])
-        if last is None or last.kind != ChangeKind.ROLLBACK:
-            return {pk for pk, change in self._last_change.items() if change is last}
+        if last is None:
+            return set()
+        if last.kind != ChangeKind.ROLLBACK:
+            return {pk for pk, change in self._last_change.items() if last.completes(change)}
         origins = {
             pk: next(reversed(stack.values()))
             for pk, stack in self._stacks.items()
@@ -236,7 +242,7 @@ class DeploymentHistory:
             change.items[pk]
             for pk, change in self._last_change.items()
             if pk not in {VALUES, *digests}
-            and change in undone
+            and any(map(change.completes, undone))
             and (len(self._stacks[pk]) > 1) == restorable
         ]
 

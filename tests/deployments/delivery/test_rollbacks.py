@@ -119,6 +119,19 @@ def test_rollback_never_applies_a_model_that_was_not_applied(
     assert get_variables(api.spec()) == {}
 
 
+def test_release_that_was_completed_after_binding_is_rolled_back_as_one_change(
+    service, scenario, api
+):
+    good = service.deploy(scenario.version())
+    set_variables(api, MODEL_URI="models:/churn/1")
+    release = service.deploy(scenario.version(), service.model(2)).release
+    service.bind()
+    service.deploy(release=release)
+    request = rollback(scenario)
+    assert request.release == good.release
+    assert "churn stays at 2" in str(request.risks)
+
+
 def test_item_that_was_not_applied_is_not_verified(service, scenario, api):
     production = scenario.production
     release = service.deploy(service.model(1), scenario.version()).release

@@ -1,6 +1,7 @@
 """A rollback restores everything that a change replaced, also if it came in separate releases."""
 
 import io
+import re
 from datetime import timedelta
 from types import SimpleNamespace
 
@@ -91,6 +92,20 @@ def test_dialog_lists_each_item_and_creates_no_release(ground, deploy, past, cli
     request = ground.staging.change_requests.latest("number")
     assert "worker stays at 9" in str(request.risks)
     assert contents(request) == {"7", "1.4.0"}
+
+
+def test_dialog_submits_only_what_it_showed(ground, past, client):
+    def submit(page):
+        shown = re.search(r'name="shown" value="([^"]+)"', page.text)[1]
+        return client.post(f"{PAGE}rollback/", {"reason": "It fails.", "shown": shown})
+
+    client.force_login(factories.person("priya"))
+    page = client.get(PAGE)
+    quarantine(past.image.release)
+    refused = submit(page)
+    assert (refused.status_code, "versions to restore have changed" in refused.text) == (409, True)
+    assert submit(refused).status_code == 302
+    assert ground.staging.change_requests.get(kind="rollback").release == past.pair.release
 
 
 def test_copy_of_a_composed_release_is_never_a_rollback(ground, deploy, past):
