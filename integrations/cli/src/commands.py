@@ -129,6 +129,8 @@ def handle_rollback(client: ApiClient, args: argparse.Namespace) -> int:
             client.console.item(
                 f"{risk['message']} The later states have quarantined content or a deleted model."
             )
+        elif (risk["code"], risk["severity"]) == ("partial_rollback", "warning"):
+            client.console.item(risk["message"])
     print_warnings(client, created)
     return track_change_request(client, int(created["number"]), args)
 

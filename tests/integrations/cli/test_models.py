@@ -170,10 +170,12 @@ def test_ship_on_a_helm_target_does_not_release_other_deployed_models(run, envir
 def test_rollback_restores_the_model_and_the_image(run, environments):
     environments.set_executor("manual")
     model, image = environments.model(), environments.version()
-    for versions in ([model], [image], [environments.model(), environments.version()]):
+    worker = environments.version("worker", "9")
+    for versions in ([model], [image], [environments.model(), environments.version(), worker]):
         deploy_manually(environments.request(*versions))
     assert "--change-kind" in run("rollback", "staging", "--reason", "Errors", "--version", "1")[1]
     for _ in range(2):
         status, output = run("rollback", "staging", "--reason", "Errors")
         assert (status, f"Rollback to {model}, {image}." in output) == (0, True), output
+        assert "worker stays at 9" in output
     assert ChangeRequest.objects.filter(kind="rollback").count() == 1
