@@ -292,9 +292,7 @@ def _describe_deployed(detail: ChangeRequestDetail) -> NextStep:
         tone="good", title=title, text="" if detail.data.review else "No further action is needed."
     )
     if not any(row.verb == StepType.VERIFY for row in detail.steps):
-        step = replace(
-            step, text=f"Gatehouse has not verified what runs there. {step.text}".strip()
-        )
+        step = replace(step, text=f"Gatehouse has not verified the live state. {step.text}".strip())
     if orders := detail.pending_aliases:
         is_delayed = any(row.sentence or not row.version.model.registry.is_active for row in orders)
         text = " ".join(row.status_message for row in orders)
