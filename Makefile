@@ -28,7 +28,7 @@ found_python = python=$$($(find_python)); \
 ready = $(found_python) requirements/install.py
 
 .PHONY: help base dev mlflow run run-mlflow stop test test-slow test-all test-mlflow coverage lint format schema bench \
-	test-cluster soak drills lock reset test-integration test-sandbox test-programs test-system test-browser \
+	test-cluster soak drills lock audit reset test-integration test-sandbox test-programs test-system test-browser \
 	test-connectors test-faults test-upgrades test-journeys test-smoke test-argocd test-serving test-image
 
 help:  ## List the targets
@@ -207,8 +207,13 @@ lock: dev  ## Regenerate the lock files from requirements/*.in
 	@cd requirements && $(call locked,bootstrap,bootstrap.in) && $(call locked,base,base.in) \
 	  && $(call locked,devkit,base.in devkit.in --constraint base.lock) \
 	  && $(call locked,dev,dev.in) && $(call locked,mlflow,mlflow.in) && $(call locked,peers,peers.in) \
-	  && $(call locked,model-tools,model-tools.in) \
+	  && $(call locked,model-tools,model-tools.in) && $(call locked,audit,audit.in) \
 	  && ! grep -n '://' *.lock
+
+# devkit.lock includes the production packages. With --strict, a package that was not looked up fails too.
+audit:  ## Check the packages that Gatehouse ships for known vulnerabilities
+	@$(found_python) requirements/install_separate.py audit
+	@.venv-audit/bin/python -m pip_audit --strict --disable-pip --require-hashes $(ARGS) -r requirements/devkit.lock
 
 reset: base  ## Delete all data that `make run` created in this checkout
 	@exec $(PY) -m devkit.launcher reset

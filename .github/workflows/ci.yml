@@ -67,7 +67,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [drills, coverage]
+        target: [drills, coverage, audit]
     timeout-minutes: 360
     steps:
       - uses: actions/checkout@v4

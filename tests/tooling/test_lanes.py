@@ -70,7 +70,7 @@ def test_merge_check_has_one_smoke_test_for_each_real_system():
 def test_workflow_runs_every_lane():
     jobs = yaml.safe_load((ROOT / ".github/workflows/ci.yml").read_text())["jobs"]
     assert jobs["test"]["strategy"]["matrix"]["target"] == ["lint", *map(get_make_target, LANES)]
-    assert jobs["nightly"]["strategy"]["matrix"]["target"] == ["drills", "coverage"]
+    assert jobs["nightly"]["strategy"]["matrix"]["target"] == ["drills", "coverage", "audit"]
 
 
 def test_core_lane_reports_what_it_left_out(tmp_path):
