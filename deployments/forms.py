@@ -161,12 +161,15 @@ class DeploymentTargetForm(forms.Form):
         self.order_fields(["executor", *own_fields, *shared_fields])
 
     def clean(self) -> dict[str, Any]:
-        """Ignore the preselected cluster if the executor needs none and no namespace is entered."""
+        """Ignore other executors' fields, and a preselected cluster that is not needed."""
         data = self.cleaned_data
         executor = get_executors().get(data.get("executor", ""))
         if executor and CLUSTER_FIELD not in executor.fields and not data.get("namespace"):
             data["cluster"] = None
-        return data
+        unused = (
+            set(target_fields()) - {field.name for field in executor.fields} if executor else ()
+        )
+        return {name: value for name, value in data.items() if name not in unused}
 
 
 class _OptionalJSONField(forms.JSONField):

@@ -4,6 +4,7 @@ from typing import Any, Final
 
 from django import forms
 
+from catalog.secrets.fields import CredentialField
 from common.http.url_fields import URLFormField
 from models_registry.actions.resolve_finding import MAX_COMMENT_LENGTH
 from models_registry.models import Finding, RetrainingTrigger, TriggerKind
@@ -32,20 +33,11 @@ class RegistryForm(forms.Form):
         label="Model name patterns",
         widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
     )
-    credentials = forms.CharField(
-        required=False,
-        max_length=100,
-        widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
-    )
-    webhook_secret = forms.CharField(
-        required=False,
-        max_length=100,
+    credentials = CredentialField(label="Credentials", required=False)
+    webhook_secret = CredentialField(
         label="Webhook secret",
-        help_text=(
-            "Name of the project secret or file. Leave empty to disable webhooks and rely "
-            "on the periodic sync."
-        ),
-        widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
+        required=False,
+        help_text="Leave empty to disable webhooks and rely on the periodic sync.",
     )
     is_active = forms.BooleanField(required=False, initial=True, label="Enable sync")
 
@@ -54,10 +46,7 @@ class RegistryForm(forms.Form):
         self.fields["tracking_url"].help_text = product.url_help
         self.fields["name_pattern"].help_text = product.pattern_help
         self.fields["credentials"].required = product.needs_credentials
-        self.fields["credentials"].help_text = (
-            f"Name of the project secret or file with {product.credentials_help}, "
-            "not the value itself."
-        )
+        self.fields["credentials"].help_text = f"Enter {product.credentials_help}."
         if not product.has_webhooks:
             del self.fields["webhook_secret"]
         if not product.has_workspaces:
@@ -65,11 +54,6 @@ class RegistryForm(forms.Form):
         # Some services have tracking URIs that are not URLs.
         if message := product.describe_unsupported(self.data.get("tracking_url", "")):
             self.fields["tracking_url"].error_messages["invalid"] = message
-
-    @property
-    def secret_fields(self) -> list[str]:
-        """The fields that name a secret."""
-        return [name for name in ("credentials", "webhook_secret") if name in self.fields]
 
 
 class NewRegistryForm(RegistryForm):
@@ -163,13 +147,8 @@ class TriggerForm(forms.Form):
         help_text="For GitLab and GitHub, such as main.",
         widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
     )
-    secret = forms.CharField(
-        max_length=100,
-        help_text=(
-            "Name of the project secret or file that contains the token, user:password or signing "
-            "secret. Do not enter the secret itself."
-        ),
-        widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
+    secret = CredentialField(
+        label="Secret", help_text="The token, user:password or signing secret."
     )
     parameters = forms.CharField(
         required=False,

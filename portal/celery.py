@@ -140,6 +140,7 @@ app.conf.update(
             "schedule": 30.0,
         },
         "record the scheduler heartbeat": {"task": "portal.heartbeat", "schedule": 15.0},
+        "report exposed secrets": {"task": "secrets.report_exposed", "schedule": 300.0},
         "delete expired idempotency keys": {
             "task": "portal.forget_idempotency_keys",
             "schedule": 600.0,

@@ -191,7 +191,7 @@ class EventView(GenericAPIView[Event]):
         record_log_access(
             AccessChannel.API, by=request.user, wanted=criteria, project=result.project
         )
-        return Response(body)
+        return Response(body, headers={"Cache-Control": "no-transform"})  # clients hash the entry
 
 
 def serialize_event(event: Any) -> dict[str, Any]:

@@ -7,6 +7,7 @@ from django import forms
 from assurance.destinations.actions.pause import MAX_REASON_LENGTH
 from audit.streaming.models import BodyLayout, DestinationKind, RecordFormat
 from audit.streaming.spec import MAX_NAME_LENGTH, MAX_URL_LENGTH
+from catalog.secrets.fields import SecretNameField
 
 _START_CHOICES: Final = (
     ("beginning", "The first entry of the log"),
@@ -17,11 +18,9 @@ _MAX_FILE_NAME_LENGTH: Final = 100
 MAX_BIGINT: Final = 2**63 - 1
 
 
-class _SecretFileField(forms.CharField):
+class _SecretFileField(SecretNameField):
     def __init__(self, label: str, help_text: str = _SECRET_FILE_HELP) -> None:
-        super().__init__(
-            label=label, required=False, max_length=_MAX_FILE_NAME_LENGTH, help_text=help_text
-        )
+        super().__init__(label=label, required=False, help_text=help_text)
 
 
 class DestinationForm(forms.Form):
@@ -37,9 +36,7 @@ class DestinationForm(forms.Form):
         help_text="https://host/path, without a query string.",
     )
     layout = forms.ChoiceField(label="Request body", choices=BodyLayout.choices)
-    signing_secret = forms.CharField(
-        label="Signing secret", max_length=_MAX_FILE_NAME_LENGTH, help_text=_SECRET_FILE_HELP
-    )
+    signing_secret = SecretNameField(label="Signing secret", help_text=_SECRET_FILE_HELP)
     authorization_secret = _SecretFileField(
         "Authorization header",
         f"{_SECRET_FILE_HELP} Its content is sent as the Authorization header.",

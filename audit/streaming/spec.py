@@ -28,7 +28,7 @@ _FIELDS_BY_KIND: Final = {
     DestinationKind.FILE: {"file_name"},
 }
 _COMMON_FIELDS: Final = {"name", "kind", "format"}
-_SECRET_FILE_FIELDS: Final = {
+SECRET_FILE_FIELDS: Final = {
     "signing_secret": "secret",
     "authorization_secret": "secret",
     "ca_file": "certificate",
@@ -91,7 +91,7 @@ class DestinationSpec:
         blank = type(self)(name=self.name, kind=self.kind)
         cleaned = blank.with_changes({name: getattr(self, name) for name in used})
         _CHECKS[DestinationKind(self.kind)](cleaned)
-        for field, label in _SECRET_FILE_FIELDS.items():
+        for field, label in SECRET_FILE_FIELDS.items():
             file_name = getattr(cleaned, field)
             if file_name and not SECRET_NAME_PATTERN.fullmatch(file_name):
                 raise StreamingError(

@@ -18,11 +18,14 @@ from catalog.protection.review import reviewed_action
 from catalog.secrets.audit_events import SecretEvent
 from catalog.secrets.binding import check_secret_owner, lock_secret, save_binding
 from catalog.secrets.encryption import decrypt_secret
+from catalog.secrets.exposed.masking import exposed_names
 from catalog.secrets.models import SecretBinding, SecretSource, StoredSecret
+from catalog.secrets.names import reject_token
 from catalog.secrets.stored import HOST_HELP, HOST_PATTERN, clean_hosts, encrypt_value, save_value
 from catalog.secrets.uses import find_secret_uses
 from common.governance import Exemption, Safeguard, governed
 from common.http.webhook_signing import SECRET_NAME_PATTERN, SecretUnreadable
+from common.secret_names import mask_name
 
 MANAGE_BINDINGS_ACTION: Final = "manage secret bindings"
 
@@ -98,7 +101,7 @@ def delete_secret(project: Project, name: str, *, by: User) -> None:
     require_permission(Permission.MANAGE_PROJECT, by, project)
     secret = _lock_stored_secret(project, name)
     if not secret.is_active:
-        raise NotFound(f"The project {project.slug} has no secret {name!r:.120}.")
+        raise NotFound(f"The project {project.slug} has no secret {mask_name(name)!r:.120}.")
     with _review(secret, "Delete", by=by):
         secret.ciphertext, secret.hosts, secret.updated_by = "", [], by
         secret.save()
@@ -106,8 +109,8 @@ def delete_secret(project: Project, name: str, *, by: User) -> None:
 
 
 def _lock_stored_secret(project: Project, name: str) -> StoredSecret:
-    rows = StoredSecret.objects.select_for_update().filter(project=project, name=name)
-    secret = rows.first() or StoredSecret(name=name)
+    rows = StoredSecret.objects.select_for_update().filter(project=project)
+    secret = rows.filter(name__in=exposed_names.unmask(name)).first() or StoredSecret(name=name)
     secret.project = project
     return secret
 
@@ -127,7 +130,7 @@ def _review(secret: StoredSecret, verb: str, *, by: User) -> Iterator[None]:
     before, destinations = _describe(secret), DestinationCheck(secret.project_id)
     yield
     destinations.review(
-        summary=f"{verb} the secret {secret.name} of {secret.project.slug}",
+        summary=f"{verb} the secret {secret} of {secret.project.slug}",
         before=before | used_by,
         after=_describe(secret) | used_by,
         project=secret.project,
@@ -203,6 +206,7 @@ def revoke_secret_binding(pk: int, *, by: User) -> SecretBinding:
 
 
 def _validate(binding: SecretBinding) -> None:
+    reject_token(binding.name, field="name")
     if not SECRET_NAME_PATTERN.fullmatch(binding.name):
         raise InvalidInput.for_field("name", "Enter the secret's file name, not its value or path.")
     if binding.source not in SecretSource.values:

@@ -10,6 +10,8 @@ class SecretEvent(EventName):
     ROTATED = "secrets.rotated", "{actor} rotated the secret {object} ({destination})."
     DELETED = "secrets.deleted", "{actor} deleted the secret {object}."
     REENCRYPTED = "secrets.reencrypted", "{actor} re-encrypted the secret {object}."
+    EXPOSED = "secrets.exposed", "{actor} found that the secret name {object} looks like a token."
+    EXPOSURE_RESOLVED = "secrets.exposure_resolved", "{actor} marked {object} as {resolution}."
     BOUND = "secrets.bound", "{actor} bound the secret {object} to {scope} ({destination})."
     BINDING_REVOKED = (
         "secrets.binding_revoked",

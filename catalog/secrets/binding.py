@@ -14,6 +14,8 @@ from catalog.models import Project, User, get_system_user
 from catalog.permissions import is_administrator
 from catalog.secrets.audit_events import SecretEvent
 from catalog.secrets.models import SecretBinding, SecretSource
+from catalog.secrets.names import reject_token
+from catalog.secrets.pasted import allow_host_if_pasted
 from catalog.secrets.reference import SecretRef, find_secret_owner
 from catalog.secrets.stored import find_stored_secret, open_stored_secret
 from common.http.webhook_signing import SecretUnreadable
@@ -50,10 +52,11 @@ def bind_secret(ref: SecretRef, *, field: str, by: User | None) -> None:
         by: who configures it; None for a reference that was stored without a binding.
 
     Raises:
-        InvalidInput: the secret may not be used for this project or host.
+        InvalidInput: the name is a token, or the secret may not be used for this project or host.
     """
     if not ref.name or _check_stored_secret(ref, field=field) or is_secret_bound(ref):
         return
+    reject_token(ref.name, field=field)
     lock_secret(ref.name)
     if is_secret_bound(ref):
         return
@@ -120,6 +123,7 @@ def _check_stored_secret(ref: SecretRef, *, field: str) -> bool:
     secret = find_stored_secret(ref)
     if secret is None or not secret.is_active:
         return False
+    allow_host_if_pasted(secret, ref, field=field)
     try:
         open_stored_secret(secret, ref)
     except SecretUnreadable as error:

@@ -1,4 +1,4 @@
-"""Stored secrets, and the bindings of secret files."""
+"""Stored secrets, the bindings of secret files, and tokens that were saved as names."""
 
 from typing import Any
 
@@ -6,8 +6,10 @@ from django.conf import settings
 from django.contrib.postgres.fields import ArrayField
 from django.db import models
 from django.db.models import Q
+from django.db.models.functions import Coalesce
 
 from catalog.models import Project
+from common.secret_names import mask_name
 
 
 class SecretSource(models.TextChoices):
@@ -85,7 +87,7 @@ class SecretBinding(models.Model):
     @property
     def audit_object(self) -> dict[str, Any]:
         """The identity of this binding in an audit event."""
-        return {"type": "secret-binding", "id": self.pk, "label": self.name}
+        return {"type": "secret-binding", "id": self.pk, "label": mask_name(self.name)}
 
     @property
     def audit_project(self) -> str | None:
@@ -129,7 +131,7 @@ class StoredSecret(models.Model):
         ]
 
     def __str__(self) -> str:
-        return self.name
+        return mask_name(self.name)
 
     @property
     def is_active(self) -> bool:
@@ -148,8 +150,66 @@ class StoredSecret(models.Model):
     @property
     def audit_object(self) -> dict[str, Any]:
         """The identity of this secret in an audit event."""
-        return {"type": "secret", "id": self.pk, "label": self.name}
+        return {"type": "secret", "id": self.pk, "label": mask_name(self.name)}
 
     @property
     def audit_project(self) -> str:
         return self.project.slug
+
+
+class ExposureState(models.TextChoices):
+    NEW = "new", "new"
+    REPORTED = "reported", "reported"
+    REVOKED = "revoked", "revoked"
+    NOT_A_TOKEN = "not_a_token", "not a token"
+
+
+class ExposedSecretQuerySet(models.QuerySet["ExposedSecret"]):
+    """Queries for exposed secrets."""
+
+    def open(self) -> "ExposedSecretQuerySet":
+        """Return those that no administrator has dealt with."""
+        return self.filter(state__in=[ExposureState.NEW, ExposureState.REPORTED])
+
+    def masked(self) -> "ExposedSecretQuerySet":
+        """Return those that must not be displayed."""
+        return self.exclude(state=ExposureState.NOT_A_TOKEN)
+
+
+class ExposedSecret(models.Model):
+    """A secret's name that looks like a token, and that a version before 0.6.0 accepted.
+
+    Attributes:
+        project: null if a cluster, a log destination or a subscription for all projects used it.
+        host: where it was meant to be sent, if known.
+    """
+
+    name = models.CharField(max_length=100)
+    project = models.ForeignKey(Project, models.PROTECT, null=True, blank=True, related_name="+")
+    host = models.CharField(max_length=1000, blank=True)
+    state = models.CharField(max_length=20, choices=ExposureState, default=ExposureState.NEW)
+
+    objects = ExposedSecretQuerySet.as_manager()
+
+    class Meta:
+        ordering = ["pk"]
+        constraints = [
+            models.UniqueConstraint(
+                "name", Coalesce("project", 0), name="exposed_secret_unique_name"
+            ),
+        ]
+
+    def __str__(self) -> str:
+        return mask_name(self.name)
+
+    @property
+    def audit_stream(self) -> str:
+        return f"exposed-secret/{self.pk}"
+
+    @property
+    def audit_object(self) -> dict[str, Any]:
+        return {"type": "exposed-secret", "id": self.pk, "label": str(self)}
+
+    @property
+    def audit_project(self) -> str | None:
+        return self.project.slug if self.project else None

@@ -9,6 +9,8 @@ from django.utils.functional import cached_property
 
 from catalog.permissions import Permission
 from catalog.secrets.actions import delete_secret, set_secret
+from catalog.secrets.exposed.actions import get_exposures_to_resolve
+from catalog.secrets.exposed.masking import exposed_names
 from catalog.secrets.forms import NewSecretForm, RotateSecretForm
 from catalog.secrets.models import StoredSecret
 from catalog.secrets.uses import find_secret_uses
@@ -37,6 +39,7 @@ class _SecretList(_BaseSecretsPage):
                 for secret in page.rows
             ],
             "may_manage": self.permissions.has(Permission.MANAGE_PROJECT),
+            "has_exposed": get_exposures_to_resolve(self.caller).filter(project=self.project),
             "form": NewSecretForm(),
         }
 
@@ -67,7 +70,7 @@ class RotateSecretPage(FormPage, _BaseSecretsPage):
     @cached_property
     def secret(self) -> StoredSecret:
         secrets = StoredSecret.objects.active().filter(project=self.project)
-        secret = secrets.filter(name=self.kwargs["name"]).first()
+        secret = secrets.filter(name__in=exposed_names.unmask(self.kwargs["name"])).first()
         if secret is None:
             raise Http404("This secret does not exist.")
         return secret

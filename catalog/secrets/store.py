@@ -9,6 +9,7 @@ from catalog.secrets.reference import SecretRef
 from catalog.secrets.stored import find_stored_secret, open_stored_secret
 from common.http import webhook_signing
 from common.http.webhook_signing import SecretUnreadable
+from common.secret_names import mask_name
 
 
 def authorize_secret(ref: SecretRef) -> None:
@@ -26,7 +27,7 @@ def authorize_secret(ref: SecretRef) -> None:
         with transaction.atomic():
             bind_secret(ref, field="secret", by=None)
     except InvalidInput as error:
-        raise SecretUnreadable(error.message) from error
+        raise SecretUnreadable(error.message.replace(ref.name, mask_name(ref.name))) from error
 
 
 def read_secret(ref: SecretRef) -> str:
@@ -40,7 +41,7 @@ def read_secret(ref: SecretRef) -> str:
             return open_stored_secret(stored, ref)
         if not is_secret_bound(ref):
             raise SecretUnreadable(
-                f"The secret {ref.name} was deleted. Add it again on the project's Secrets page."
+                f"The secret {stored} was deleted. Add it again on the project's Secrets page."
             )
     authorize_secret(ref)
     setting = ref.source.label

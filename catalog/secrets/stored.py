@@ -11,6 +11,7 @@ from catalog.models import Project, User
 from catalog.secrets.audit_events import SecretEvent
 from catalog.secrets.encryption import decrypt_secret, encrypt_secret
 from catalog.secrets.models import SecretSource, StoredSecret
+from catalog.secrets.names import reject_token
 from catalog.secrets.reference import SecretRef
 from common.http.webhook_signing import SECRET_NAME_PATTERN, SecretUnreadable
 
@@ -96,6 +97,7 @@ def encrypt_value(project: Project, name: str, value: str, *, field: str = "valu
 
 def check_secret_name(name: str) -> None:
     """Raise ``InvalidInput`` unless the name is valid."""
+    reject_token(name, field="name")
     if not SECRET_NAME_PATTERN.fullmatch(name):
         raise InvalidInput.for_field(
             "name",
@@ -120,7 +122,7 @@ def clean_hosts(hosts: Sequence[str]) -> list[str]:
 
 def save_value(secret: StoredSecret, ciphertext: str, hosts: list[str], *, by: User) -> None:
     """Store a new value with its audit event, inside the action's transaction."""
-    event = SecretEvent.ROTATED if secret.is_active else SecretEvent.CREATED
+    event = SecretEvent.ROTATED if secret.is_active and secret.version else SecretEvent.CREATED
     secret.ciphertext, secret.hosts, secret.updated_by = ciphertext, hosts, by
     secret.version += 1
     secret.save()

@@ -3,6 +3,7 @@
 from django.urls import URLPattern, URLResolver, path
 
 from catalog.secrets import project_views, views
+from catalog.secrets.exposed.views import ExposedSecretsPage, ResolveExposure
 
 app_name = "secrets"
 
@@ -18,6 +19,8 @@ urlpatterns: list[URLPattern | URLResolver] = [
         project_views.DeleteSecret.as_view(),
         name="delete",
     ),
+    path("exposed-tokens/", ExposedSecretsPage.as_view(), name="exposed"),
+    path("exposed-tokens/<int:pk>/resolve/", ResolveExposure.as_view(), name="resolve-exposure"),
     path("secrets/", views.SecretBindingsPage.as_view(), name="bindings"),
     path("secrets/bind/", views.CreateSecretBinding.as_view(), name="bind"),
     path("secrets/<int:pk>/revoke/", views.RevokeSecretBinding.as_view(), name="revoke"),

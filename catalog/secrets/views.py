@@ -12,15 +12,18 @@ from catalog.secrets.actions import (
     create_secret_binding,
     revoke_secret_binding,
 )
+from catalog.secrets.exposed.masking import exposed_names
+from catalog.secrets.fields import SecretNameField
 from catalog.secrets.models import SecretBinding, SecretSource
 from catalog.views.page import Page, PageAction
 from catalog.views.pagination import paginate
+from common.secret_names import mask_name
 
 
 class SecretBindingForm(forms.Form):
     """A new binding."""
 
-    name = forms.CharField(label="File name", max_length=100)
+    name = SecretNameField(label="File name")
     source = forms.ChoiceField(label="Directory", choices=SecretSource.choices)
     project = forms.ModelChoiceField(
         Project.objects.all(),
@@ -47,11 +50,11 @@ class SecretBindingsPage(Page):
         require_superuser(self.caller, MANAGE_BINDINGS_ACTION)
         bindings = SecretBinding.objects.active().select_related("project", "created_by")
         if name := self.request.GET.get("name", "").replace("\0", ""):
-            bindings = bindings.filter(name=name)
+            bindings = bindings.filter(name__in=exposed_names.unmask(name))
         return {
             "bindings": paginate(bindings, self.request, descending=True),
-            "name": name,
-            "form": SecretBindingForm(initial={"name": name}),
+            "name": mask_name(name),
+            "form": SecretBindingForm(initial={"name": mask_name(name)}),
         }
 
     def get_success_url(self) -> str:

@@ -12,6 +12,8 @@ import re
 from pathlib import Path
 from typing import Final
 
+from common.secret_names import mask_name
+
 SECRET_NAME_PATTERN: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,98}[A-Za-z0-9]")
 _PREFIX: Final = "whsec_"
 
@@ -35,7 +37,7 @@ def get_secret_path(directory: str, name: str) -> Path:
     if not directory:
         raise SecretUnreadable("No secrets directory is configured.")
     if not SECRET_NAME_PATTERN.fullmatch(name):
-        raise SecretUnreadable(f"{name!r:.120} is not a valid secret file name.")
+        raise SecretUnreadable(f"{mask_name(name)!r:.120} is not a valid secret file name.")
     return Path(directory) / name
 
 
@@ -48,9 +50,9 @@ def read_secret(directory: str, name: str) -> str:
     try:
         text = get_secret_path(directory, name).read_text(encoding="utf-8").strip()
     except (OSError, UnicodeDecodeError) as error:
-        raise SecretUnreadable(f"Cannot read the secret {name}.") from error
+        raise SecretUnreadable(f"Cannot read the secret {mask_name(name)}.") from error
     if not text:
-        raise SecretUnreadable(f"The secret {name} is empty.")
+        raise SecretUnreadable(f"The secret {mask_name(name)} is empty.")
     return text
 
 
@@ -71,7 +73,7 @@ def decode_signing_secret(text: str, name: str = "") -> bytes:
     """
     if not text.startswith(_PREFIX):
         return text.encode()
-    label = f"The secret {name}".strip()
+    label = f"The secret {mask_name(name)}".strip()
     try:
         secret = base64.b64decode(text.removeprefix(_PREFIX), validate=True)
     except binascii.Error as error:

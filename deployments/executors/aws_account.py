@@ -13,7 +13,7 @@ from catalog.secrets.stored import describe_own_secrets, is_own_secret
 from common.http.guard import OutboundRequestBlocked, check_url
 from common.http.webhook_signing import SecretUnreadable
 from deployments.errors import InvalidTarget
-from deployments.executors.fields import AddressField, TargetField
+from deployments.executors.fields import AddressField, SecretField, TargetField
 from deployments.executors.port import PermanentError, TransientError
 from deployments.models import Target
 
@@ -31,13 +31,11 @@ REGION_FIELD: Final = TargetField(
     longest=40,
     missing="Enter the AWS region.",
 )
-SECRET_FIELD: Final = TargetField(
+SECRET_FIELD: Final = SecretField(
     name="aws_secret",
     label="AWS secret",
-    help="the name of the project secret that contains ACCESS_KEY_ID:SECRET_ACCESS_KEY.",
-    longest=100,
+    help="ACCESS_KEY_ID:SECRET_ACCESS_KEY.",
     missing="Enter the name of a project secret.",
-    is_shown=False,
 )
 URL_FIELD: Final = AddressField(
     name="aws_url",

@@ -8,6 +8,7 @@ from rest_framework import serializers
 
 from catalog.api.strict import StrictCharField
 from catalog.db.validation import FieldErrors, collect_field_errors, collect_text_errors
+from catalog.secrets.fields import CredentialField
 from common.http.url_fields import URLFormField
 from deployments.models import Target
 
@@ -110,3 +111,14 @@ class AddressField(TargetField):
             label=self.label,
             help_text=help_text,
         )
+
+
+@dataclass(frozen=True, kw_only=True)
+class SecretField(TargetField):
+    """The name of a secret. The form also takes a new value."""
+
+    longest: int = 100
+    is_shown: bool = False
+
+    def on_form(self, help_text: str) -> forms.Field:
+        return CredentialField(required=False, label=self.label, help_text=help_text)

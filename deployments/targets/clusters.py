@@ -8,6 +8,7 @@ from catalog.models import Environment, User
 from catalog.permissions import is_administrator
 from catalog.secrets.binding import bind_secret, filter_with_bound_secret, lock_secret, save_binding
 from catalog.secrets.models import SecretBinding
+from catalog.secrets.names import reject_token
 from catalog.secrets.reference import SecretRef, find_secret_owner
 from deployments.executors.secrets import get_credentials_secret_ref
 from deployments.models import Cluster, Target
@@ -48,6 +49,7 @@ def carry_over_bindings(
     new = get_credentials_secret_ref(cluster, None)
     if not new.name or (new.name, new.host) == (old.name, old.host):
         return
+    reject_token(new.name, field="credentials")
     lock_secret(new.name)
     was_shared = not old.name or _is_bound_to_all(old)
     uses = [replace(old, project_id=target.environment.project_id) for target in targets]

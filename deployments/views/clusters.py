@@ -9,6 +9,7 @@ from django.http import HttpRequest, HttpResponse
 from django.shortcuts import get_object_or_404, redirect
 from django.urls import reverse
 
+from catalog.secrets.fields import SecretNameField
 from catalog.views.page import FormPage
 from deployments.actions.create_cluster import create_cluster
 from deployments.actions.remove_cluster import remove_cluster
@@ -21,12 +22,10 @@ from deployments.targets.clusters import require_cluster_administrator
 class ClusterForm(forms.Form):
     """A cluster's settings."""
 
-    credentials = forms.CharField(
+    credentials = SecretNameField(
         label="Credentials file",
-        max_length=100,
         required=False,
         help_text="A kubeconfig or token file in KUBERNETES_CREDENTIALS_DIR.",
-        widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
     )
     server = forms.CharField(
         label="API server URL",

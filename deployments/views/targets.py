@@ -6,7 +6,8 @@ from django.db.models import QuerySet
 
 from catalog.models import Artifact, ArtifactKind
 from catalog.permissions import Permission
-from catalog.secrets.forms import suggest_secrets
+from catalog.secrets.form_page import CredentialFormPage, offer_secrets
+from catalog.secrets.models import SecretSource
 from catalog.views.page import FormPage, PageAction
 from catalog.views.projects import BaseEnvironmentPage
 from deployments.actions.add_binding import BindingSpec, add_binding
@@ -35,7 +36,7 @@ class TestConnection(PageAction, TargetSettingsPage):
         return "The connection test has started."
 
 
-class DeploymentTargetFormPage(FormPage, BaseEnvironmentPage):
+class DeploymentTargetFormPage(CredentialFormPage, BaseEnvironmentPage):
     """``/projects/<slug>/environments/<name>/target/``."""
 
     template_name = "catalog/project_form.html"
@@ -43,7 +44,7 @@ class DeploymentTargetFormPage(FormPage, BaseEnvironmentPage):
 
     def get_form(self, data: Any = None) -> DeploymentTargetForm:
         form = DeploymentTargetForm(data, initial=self._get_initial_data())
-        return suggest_secrets(form, [self.project], "webhook_secret", "git_secret")
+        return offer_secrets(form, [self.project], SecretSource.WEBHOOKS)
 
     def _get_initial_data(self) -> dict[str, Any]:
         target = Target.objects.filter(environment=self.environment).first()

@@ -6,6 +6,7 @@ from typing import Any
 from django import forms
 
 from catalog.models import Environment
+from catalog.secrets.fields import CredentialField
 from integrations.ci_gates.registry import get_ci_systems
 
 
@@ -32,17 +33,11 @@ class GateConnectionForm(forms.Form):
         required=False,
         help_text="Terraform only: the environment that its workspaces deploy to.",
     )
-    secret = forms.CharField(
-        label="Webhook secret",
-        max_length=100,
-        required=False,
-        help_text="Azure DevOps, GitHub and Terraform only: the name of a project secret or mounted file.",
+    secret = CredentialField(
+        label="Webhook secret", required=False, help_text="Azure DevOps, GitHub and Terraform only."
     )
-    credentials = forms.CharField(
-        label="API credentials",
-        max_length=100,
-        required=False,
-        help_text="The name of a project secret or mounted file with the private key or token.",
+    credentials = CredentialField(
+        label="API credentials", required=False, help_text="The private key or token."
     )
 
     def __init__(self, data: Any, *, environments: Iterable[Environment]) -> None:

@@ -2,6 +2,7 @@
 
 from django import forms
 
+from catalog.secrets.fields import CredentialField
 from integrations.git_providers.registry import get_git_providers
 
 
@@ -11,12 +12,10 @@ class RepositoryForm(forms.Form):
     address = forms.CharField(
         label="Repository URL", max_length=300, help_text="https://github.com/acme/payments"
     )
-    secret = forms.CharField(
+    secret = CredentialField(
         label="Access token",
-        max_length=100,
         required=False,
-        help_text="The name of a project secret or mounted file. Not needed for public repositories "
-        "or with the GitHub App.",
+        help_text="Not needed for public repositories or with the GitHub App.",
     )
     forge = forms.ChoiceField(label="Git provider", required=False)
     tickets = forms.CharField(

@@ -4,7 +4,7 @@ from django import forms
 
 from catalog.api.strict import MAX_ID
 from catalog.models import Project
-from catalog.secrets.forms import SecretValueField
+from catalog.secrets.fields import SecretValueField
 
 
 class AppForm(forms.Form):

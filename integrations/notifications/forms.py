@@ -6,7 +6,9 @@ from django import forms
 from django.db.models import QuerySet
 
 from catalog.models import Environment, Project
-from catalog.secrets.forms import SecretValueField, suggest_secrets
+from catalog.secrets.fields import CredentialField
+from catalog.secrets.form_page import offer_secrets
+from catalog.secrets.models import SecretSource
 from integrations.notifications.channel import Channel
 from integrations.notifications.models import MAX_ADDRESS_LENGTH, Frequency
 from integrations.notifications.registry import get_notification_types
@@ -51,17 +53,9 @@ class SubscriptionForm(forms.Form):
     """A new subscription, with only the fields that its channel uses."""
 
     address = forms.CharField(label="Address", max_length=MAX_ADDRESS_LENGTH, required=False)
-    secret_value = SecretValueField(
+    secret = CredentialField(
         label="Secret value",
-        rows=2,
-        required=False,
         help_text="Stored encrypted as a secret of the project that you select below.",
-    )
-    secret = forms.CharField(
-        label="Existing secret",
-        max_length=100,
-        required=False,
-        help_text="Instead of a value: the name of a project secret or mounted file.",
     )
     options = forms.CharField(
         label="Options", required=False, widget=forms.Textarea(attrs={"rows": 4})
@@ -109,11 +103,12 @@ class SubscriptionForm(forms.Form):
         if "address" not in used:
             del self.fields["address"]
         if "secret" not in used:
-            del self.fields["secret"], self.fields["secret_value"]
+            del self.fields["secret"]
             return
-        suggest_secrets(self, projects, "secret")
+        offer_secrets(self, projects, SecretSource.NOTIFICATIONS)
+        self.fields["secret"].required = "secret" in channel.required_fields
         if channel.secret_is_url:
-            self.fields["secret_value"].label = "Webhook URL"
+            self.fields["secret"].label = "Webhook URL"
 
     def clean_options(self) -> dict[str, str]:
         """Parse the ``name = value`` lines into a dictionary."""

@@ -11,8 +11,9 @@ from django.utils.functional import cached_property
 
 from catalog.models import Project
 from catalog.permissions import Permission
-from catalog.secrets.forms import suggest_secrets
-from catalog.views.page import FormPage, PageAction
+from catalog.secrets.form_page import CredentialFormPage, offer_secrets
+from catalog.secrets.models import SecretSource
+from catalog.views.page import PageAction
 from catalog.views.projects import Breadcrumbs, ProjectPage
 from models_registry.actions.change_registry import change_registry
 from models_registry.actions.create_registry import RegistrySpec, create_registry
@@ -47,7 +48,7 @@ class RegistryListPage(ProjectPage):
         }
 
 
-class NewRegistryPage(FormPage, ProjectPage):
+class NewRegistryPage(CredentialFormPage, ProjectPage):
     """``/projects/<slug>/new-model-registry/``."""
 
     template_name = "models_registry/new_registry.html"
@@ -63,7 +64,7 @@ class NewRegistryPage(FormPage, ProjectPage):
 
     def get_form(self, data: Any = None) -> NewRegistryForm:
         form = NewRegistryForm(data, product=self.product)
-        return suggest_secrets(form, [self.project], *form.secret_fields)
+        return offer_secrets(form, [self.project], SecretSource.MLFLOW)
 
     def get_context(self) -> dict[str, Any]:
         self.require_permission(Permission.MANAGE_PROJECT)
@@ -145,7 +146,7 @@ class SyncRegistryNow(PageAction, RegistryPage):
         return reverse("models_registry:registry", args=[self.registry.pk])
 
 
-class EditRegistryPage(FormPage, RegistryPage):
+class EditRegistryPage(CredentialFormPage, RegistryPage):
     """``/model-registries/<id>/edit/``."""
 
     template_name = "catalog/project_form.html"
@@ -158,7 +159,7 @@ class EditRegistryPage(FormPage, RegistryPage):
             product=self.registry.product,
             initial={name: getattr(self.registry, name) for name in names},
         )
-        return suggest_secrets(form, [self.project], *form.secret_fields)
+        return offer_secrets(form, [self.project], SecretSource.MLFLOW)
 
     def get_context(self) -> dict[str, Any]:
         self.require_permission(Permission.MANAGE_PROJECT)

@@ -11,8 +11,9 @@ from django.utils.functional import cached_property
 from catalog.access.project_permissions import ProjectPermissions, get_project_permissions
 from catalog.display.timeline import build_timeline
 from catalog.permissions import Permission, require_permission
-from catalog.secrets.forms import suggest_secrets
-from catalog.views.page import FormPage, Page, PageAction
+from catalog.secrets.form_page import CredentialFormPage, offer_secrets
+from catalog.secrets.models import SecretSource
+from catalog.views.page import Page, PageAction
 from catalog.views.projects import Breadcrumbs, ProjectPage
 from models_registry.actions.request_retraining import request_retraining
 from models_registry.actions.set_trigger import (
@@ -146,7 +147,7 @@ class VerifyRetrainingStartPage(PageAction, RetrainingPage):
         )
 
 
-class TriggerPage(FormPage, ProjectPage):
+class TriggerPage(CredentialFormPage, ProjectPage):
     """``/projects/<slug>/retraining-trigger/``: the project's default trigger."""
 
     template_name = "catalog/project_form.html"
@@ -164,7 +165,7 @@ class TriggerPage(FormPage, ProjectPage):
 
     def get_form(self, data: Any = None) -> TriggerForm:
         form = TriggerForm(data, initial=TriggerForm.get_initial_data(self.trigger))
-        return suggest_secrets(form, [self.project], "secret")
+        return offer_secrets(form, [self.project], SecretSource.RETRAINING)
 
     def get_context(self) -> dict[str, Any]:
         if not self.permissions.has(Permission.MANAGE_PROJECT):

@@ -4,15 +4,11 @@ import re
 from collections.abc import Iterator
 from typing import Any, Final
 
-from catalog.accounts.tokens import TOKEN_PATTERN
+from catalog.secrets.exposed.masking import exposed_names
+from common.secret_names import KNOWN_TOKEN_FORMATS
 
 REDACTED: Final = "<redacted>"
 
-_TOKEN: Final = re.compile(
-    r"-----BEGIN [A-Z ]{0,20}PRIVATE KEY-----"
-    rf"|(?<![\w-])(?:{TOKEN_PATTERN.pattern}|eyJ[\w-]{{10,}}\.eyJ|whsec_[\w+/]{{16}}"
-    r"|gh[pousr]_\w{30}|github_pat_\w{30}|glpat-[\w-]{20}|xox[abp]-\d{6}|AKIA[A-Z0-9]{16})"
-)
 _URL: Final = re.compile(r"(https?://)([^/?#]*)([^?#]*)(.*)", re.IGNORECASE | re.DOTALL)
 _SECRET_NAME: Final = re.compile(
     r"token|secret|passw|credential|signature|authorization|api_?key"
@@ -30,7 +26,7 @@ def is_secret_name(name: str) -> bool:
 
 def contains_credential(text: str) -> bool:
     """Return whether the text has a known token format, or is a URL with a password or token."""
-    if _TOKEN.search(text):
+    if KNOWN_TOKEN_FORMATS.search(text):
         return True
     url = _URL.fullmatch(text.strip())
     if url is None:
@@ -57,7 +53,7 @@ def redact(value: Any) -> Any:
         path = "/".join(REDACTED if _looks_random(part) else part for part in url[3].split("/"))
         query = _PARAMETER.sub(_redact_parameter, url[4])
         value = f"{url[1]}{REDACTED + at if at else ''}{host}{path}{query}"
-    return REDACTED if _TOKEN.search(value) else value
+    return REDACTED if KNOWN_TOKEN_FORMATS.search(value) or value in exposed_names else value
 
 
 def restore(wanted: Any, stored: Any) -> Any:
@@ -86,7 +82,9 @@ def _strings(value: Any) -> Iterator[str]:
 
 
 def _looks_random(text: str) -> bool:
-    return bool(_TOKEN.search(text) or (_RANDOM_WORD.search(text) and re.search(r"\d", text)))
+    return bool(
+        KNOWN_TOKEN_FORMATS.search(text) or (_RANDOM_WORD.search(text) and re.search(r"\d", text))
+    )
 
 
 def _redact_parameter(match: re.Match[str]) -> str:

@@ -145,10 +145,12 @@ def export_project(state: ProjectState) -> dict[str, Any]:
             for username, account in sorted(state.service_accounts.items())
         ],
         "secrets": [
-            without_empty({"name": name, "hosts": hosts}) for name, hosts in state.secrets.items()
+            without_empty({"name": redact(name), "hosts": hosts})
+            for name, hosts in state.secrets.items()
         ],
         "oci_registries": [
-            without_empty(describe(registry, REGISTRY_SETTINGS)) for registry in state.registries
+            without_empty(redact(describe(registry, REGISTRY_SETTINGS)))
+            for registry in state.registries
         ],
         "model_registries": [
             without_empty(redact(describe(registry, ("name", "kind", *MODEL_REGISTRY_SETTINGS))))

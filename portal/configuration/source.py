@@ -12,6 +12,8 @@ from typing import Any, Final
 
 import yaml
 
+from catalog.secrets.names import is_new_token
+from common.secret_names import is_secret_field
 from portal.configuration.credentials import REDACTED, contains_credential
 
 Path = tuple[str | int, ...]
@@ -159,7 +161,7 @@ class Source:
 
     def _read_scalar(self, event: yaml.ScalarEvent, path: Path) -> Any:
         text = event.value
-        if contains_credential(text):
+        if contains_credential(text) or (_takes_secret_name(path) and is_new_token(text)):
             self.reject(
                 path,
                 "This value contains a credential. Remove it from the file, and revoke it if the "
@@ -224,3 +226,7 @@ def _describe_syntax_error(error: yaml.MarkedYAMLError, text: str, line: int) ->
     start = error.context_mark
     context = f" {error.context} that starts on line {start.line + 1}" if start else ""
     return f"Invalid YAML: {error.problem}{context}."
+
+
+def _takes_secret_name(path: Path) -> bool:
+    return is_secret_field(path[-1]) or (path[-1] == "name" and path[-3:-2] == ("secrets",))

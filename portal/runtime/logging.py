@@ -7,6 +7,8 @@ from typing import Any
 
 import structlog
 
+from common.secret_names import mask_name
+
 _SECRET_NAMES = re.compile(
     r"password|secret|token|authorization|cookie|csrf|api_?key", re.IGNORECASE
 )
@@ -14,6 +16,7 @@ _SECRET_VALUES = re.compile(
     r"gh_[A-Za-z0-9_-]{20,}|whsec_[A-Za-z0-9+/=_-]{8,}|PRIVATE\+KEY\+\S+|Bearer\s+\S+"
     r"|://[^/\s:@]*:[^/\s@]+@|[?&](?i:password|secret|token|api_?key)=[^&\s'\"]+"
 )
+_SECRET_NAME_IN_URL = re.compile(r"(/secret(?:s|-bindings)/(?:\?name=)?)([^/&\s]+)")
 _TASK_LOGGERS = ("celery.app.trace", "celery.worker.strategy", "celery.beat")
 """At INFO level they log every periodic task, which is over a hundred lines a minute."""
 REDACTED_PLACEHOLDER = "[removed]"
@@ -27,7 +30,8 @@ def remove_secrets(
         if _SECRET_NAMES.search(key):
             event[key] = REDACTED_PLACEHOLDER
         elif isinstance(value, str):
-            event[key] = _SECRET_VALUES.sub(REDACTED_PLACEHOLDER, value)
+            text = _SECRET_NAME_IN_URL.sub(lambda match: match[1] + mask_name(match[2]), value)
+            event[key] = _SECRET_VALUES.sub(REDACTED_PLACEHOLDER, text)
     return event
 
 

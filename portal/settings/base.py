@@ -88,8 +88,10 @@ MIDDLEWARE = [
     "portal.middleware.core.OriginMiddleware",
     "django_htmx.middleware.HtmxMiddleware",
     "allauth.account.middleware.AccountMiddleware",
+    "catalog.secrets.exposed.masking.MaskingMiddleware",
     "portal.api.idempotency.IdempotencyMiddleware",
 ]
+RELOAD_EXPOSED_NAMES = True
 
 ROOT_URLCONF = "portal.urls"
 WSGI_APPLICATION = "portal.wsgi.application"

@@ -33,6 +33,7 @@ STORAGES = {
     "staticfiles": {"BACKEND": "django.contrib.staticfiles.storage.StaticFilesStorage"},
 }
 COMPARE_REPLICAS = False  # tests change the storage and keys of a running process
+RELOAD_EXPOSED_NAMES = False  # a periodic query would make query counts vary
 WHITENOISE_AUTOREFRESH = True  # nothing is collected for tests
 OUTGOING_ALLOWED_HOSTS = ["127.0.0.1", "localhost"]
 CARRY_OUT_RETRY_SECONDS = 0

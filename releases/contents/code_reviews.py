@@ -110,6 +110,7 @@ class ReviewedRange(NamedTuple):
     problem: ReviewProblem | None
     merges: Sequence[Merge] = ()
     lookup: Mapping[str, Any] | None = None
+    connection_error: str = ""
 
 
 ReviewedRangeLoader = Callable[

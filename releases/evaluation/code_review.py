@@ -190,6 +190,8 @@ def _get_outcome(gate: Gate, review: _ItemReview) -> GateOutcome:
     ]
     if problems[_MAX_NAMED:]:
         messages.append(f"There are {len(problems)} problems in total.")
+    if error := review.source.connection_error:
+        messages.append(f"The connection to the repository failed: {error}")
     remedy = next((REMEDIES[problem] for _, problem in problems if problem in REMEDIES), "")
     return GateOutcome(
         verdict,

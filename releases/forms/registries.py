@@ -2,6 +2,8 @@
 
 from django import forms
 
+from catalog.secrets.fields import CredentialField
+
 
 class RegistryForm(forms.Form):
     """A registry's address and credentials."""
@@ -14,8 +16,4 @@ class RegistryForm(forms.Form):
     username = forms.CharField(
         max_length=200, required=False, help_text="Not needed for a public registry."
     )
-    secret = forms.CharField(
-        max_length=100,
-        required=False,
-        help_text="The name of the project secret with the password or token.",
-    )
+    secret = CredentialField(label="Password or token", required=False)

@@ -12,8 +12,8 @@ from django.urls import reverse
 from catalog.artifacts.registries import get_identity_grants
 from catalog.models import ImageCheck
 from catalog.permissions import Permission
-from catalog.secrets.forms import suggest_secrets
-from catalog.views.page import FormPage, PageAction
+from catalog.secrets.form_page import CredentialFormPage, offer_secrets
+from catalog.views.page import PageAction
 from catalog.views.projects import ProjectPage
 from releases.actions.import_attachments import import_attachments
 from releases.actions.remove_oci_registry import remove_oci_registry
@@ -22,7 +22,7 @@ from releases.forms.registries import RegistryForm
 from releases.views.artifacts import ArtifactVersionPage
 
 
-class RegistriesPage(FormPage, ProjectPage):
+class RegistriesPage(CredentialFormPage, ProjectPage):
     """``/projects/<slug>/oci-registries/``."""
 
     template_name = "releases/registries.html"
@@ -30,7 +30,7 @@ class RegistriesPage(FormPage, ProjectPage):
 
     def get_form(self, data: Any = None) -> forms.Form | None:
         form = super().get_form(data)
-        return form and suggest_secrets(form, [self.project], "secret")
+        return form and offer_secrets(form, [self.project])
 
     def get_context(self) -> dict[str, Any]:
         """List the registries with their latest image check."""

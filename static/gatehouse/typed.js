@@ -25,7 +25,8 @@
   }
 
   const placeOf = (form) => new URL(form.getAttribute("action") || "", window.location.href).pathname;
-  const isTyped = (field) => field.name && !["hidden", "password", "file", "submit", "button"].includes(field.type);
+  const isTyped = (field) => field.name && !field.hasAttribute("data-secret")
+    && !["hidden", "password", "file", "submit", "button"].includes(field.type);
   const isTicked = (field) => field.type === "checkbox" || field.type === "radio";
 
   function fieldsOf(form) {

@@ -41,6 +41,7 @@ from catalog.models import (
 from catalog.protection.errors import ApprovalRequired
 from catalog.protection.proposal_context import review_together
 from catalog.secrets.actions import set_secret
+from catalog.secrets.models import ExposedSecret
 from deployments.actions.add_binding import BindingSpec, add_binding
 from deployments.actions.create_cluster import create_cluster
 from deployments.actions.set_target import TargetSpec, set_target
@@ -346,6 +347,7 @@ def plant_integrations(world):
     gate = connect_ci_system(
         project, system="terraform", url=URL, environment=STAGING, secret=f"{HIDDEN}.ci", by=admin
     )
+    ExposedSecret.objects.create(project=project, name="f" * 40, host=f"{MARKER}.example.com")
     set_secret(project, name=MARKER, value=TEXT, hosts=[f"{MARKER}.example.com"], by=admin)
     repository = add_repository(project, address=f"https://github.com/acme/{MARKER}", by=admin)
     subscription = subscribe(

@@ -707,6 +707,8 @@ signals/sources/
 people/-/teams/<slug:slug>/
 people/<username:username>/
 evidence-kinds/
+exposed-tokens/
+exposed-tokens/<int:pk>/resolve/
 baseline-policies/
 policies/
 policies/<slug:name>/

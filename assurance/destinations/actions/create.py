@@ -4,7 +4,11 @@ from typing import Any
 
 from django.db import IntegrityError, transaction
 
-from assurance.destinations.actions.config import check_destination_unique, get_audited_config
+from assurance.destinations.actions.config import (
+    check_destination_unique,
+    get_audited_config,
+    reject_tokens,
+)
 from assurance.destinations.permissions import require_destination_manager
 from audit.audit_events import StreamEvent
 from audit.recording.record import record
@@ -31,6 +35,7 @@ def create_destination(wanted: DestinationSpec, *, from_now: bool = False, by: A
     """
     require_destination_manager(by)
     validated = wanted.validated()
+    reject_tokens(validated)
     if Destination.objects.count() >= MAX_DESTINATIONS:
         raise StreamingInvalidState(
             f"The limit of {MAX_DESTINATIONS} destinations is reached. Remove one first."

@@ -4,7 +4,11 @@ from typing import Any
 
 from django.db import transaction
 
-from assurance.destinations.actions.config import check_destination_unique, get_audited_config
+from assurance.destinations.actions.config import (
+    check_destination_unique,
+    get_audited_config,
+    reject_tokens,
+)
 from assurance.destinations.actions.locking import lock_destination
 from assurance.destinations.permissions import require_destination_manager
 from audit.audit_events import StreamEvent
@@ -28,6 +32,7 @@ def update_destination(pk: int, changes: dict[str, Any], *, by: Any) -> Destinat
     require_destination_manager(by)
     before = DestinationSpec.from_destination(destination)
     after = before.with_changes(changes).validated()
+    reject_tokens(after, before)
     check_destination_unique(after, exclude_pk=destination.pk)
     changed = [name for name in CONFIGURABLE_FIELDS if before.values[name] != after.values[name]]
     if not changed:

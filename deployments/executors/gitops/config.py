@@ -14,7 +14,7 @@ from catalog.secrets.models import SecretSource
 from catalog.secrets.reference import SecretRef
 from catalog.secrets.store import read_secret
 from common.http.webhook_signing import SecretUnreadable
-from deployments.executors.fields import TargetField
+from deployments.executors.fields import SecretField, TargetField
 from deployments.executors.gitops.forges import FORGES, Forge
 from deployments.executors.gitops.reconcilers import RECONCILERS
 from deployments.executors.gitops.remote import Remote
@@ -81,13 +81,7 @@ FIELDS: Final = (
         pattern=r"(?!.*\.lock(/|\Z))\w[\w-]*([./][\w-]+)*",
         invalid="Enter a branch name, such as main or env/production.",
     ),
-    TargetField(
-        name="git_secret",
-        label="Git token",
-        help="the name of the project secret that contains an access token, not the token itself.",
-        longest=100,
-        is_shown=False,
-    ),
+    SecretField(name="git_secret", label="Git token", help="an access token that can push."),
     _ChoiceField(
         name="manifest_format",
         label="Manifest format",

@@ -1,5 +1,6 @@
 """The fields of a Kubernetes target, and namespace ownership rules."""
 
+import re
 from typing import Any, Final
 
 from django import forms
@@ -10,6 +11,8 @@ from catalog.api.strict import StrictCharField
 from catalog.db.locking import lock_row
 from catalog.db.validation import FieldErrors
 from catalog.errors import InvalidInput
+from catalog.secrets.names import is_new_token
+from common.secret_names import mask_name
 from deployments.checks.registry import validate_checks
 from deployments.errors import InvalidTarget
 from deployments.executors.fields import TargetField
@@ -79,6 +82,7 @@ NAMESPACE_FIELD: Final = TargetField(
     longest=63,
     missing="Enter a namespace.",
 )
+_SECRET_NAME: Final = re.compile(r'("secret"\s*:\s*")([^"]*)')
 
 
 class _ListField(forms.JSONField):
@@ -89,7 +93,12 @@ class _ListField(forms.JSONField):
         return [] if parsed is None else parsed
 
     def prepare_value(self, value: Any) -> Any:
-        return super().prepare_value(value) if value else ""
+        """Mask a token, also in text that is not valid JSON."""
+        text = super().prepare_value(value) if value else ""
+        return _SECRET_NAME.sub(
+            lambda match: match[1] + mask_name(match[2]) if is_new_token(match[2]) else match[0],
+            text,
+        )
 
 
 class ChecksField(TargetField):

@@ -16,7 +16,7 @@ from common.http.guard import (
 from deployments.audit_events import DeploymentEvent
 from deployments.errors import InvalidTarget
 from deployments.executors.destinations import Destination
-from deployments.executors.fields import AddressField, TargetField
+from deployments.executors.fields import AddressField, SecretField
 from deployments.executors.port import (
     Document,
     Done,
@@ -45,13 +45,11 @@ URL_FIELD: Final = AddressField(
     help="the URL that receives the signed request.",
     longest=500,
 )
-SECRET_FIELD: Final = TargetField(
+SECRET_FIELD: Final = SecretField(
     name="webhook_secret",
     label="Webhook secret",
-    help="the name of the project secret or file that contains the signing secret, not the secret itself.",
-    longest=100,
+    help="the key that signs the request.",
     for_clients="The name of the project secret or file that contains the signing secret.",
-    is_shown=False,
 )
 
 

@@ -9,8 +9,8 @@ from django.shortcuts import redirect
 from django.urls import reverse
 
 from catalog.permissions import Permission
-from catalog.secrets.forms import suggest_secrets
-from catalog.views.page import FormPage
+from catalog.secrets.form_page import CredentialFormPage, offer_secrets
+from catalog.secrets.models import SecretSource
 from catalog.views.pagination import paginate
 from catalog.views.projects import ProjectPage
 from integrations.ci_gates.actions.connect import connect_ci_system
@@ -21,7 +21,7 @@ from integrations.ci_gates.models import GateConnection, GateRequest
 from integrations.ci_gates.registry import get_ci_systems
 
 
-class GatesPage(FormPage, ProjectPage):
+class GatesPage(CredentialFormPage, ProjectPage):
     """``/projects/<slug>/gates/``."""
 
     template_name = "integrations/ci_gates.html"
@@ -30,7 +30,7 @@ class GatesPage(FormPage, ProjectPage):
     def get_form(self, data: Any = None) -> forms.Form | None:
         """Limit the environment choices to the project."""
         form = GateConnectionForm(data, environments=self.project.environments.in_use())
-        return suggest_secrets(form, [self.project], "secret", "credentials")
+        return offer_secrets(form, [self.project], SecretSource.GATES, SecretSource.NOTIFICATIONS)
 
     def get_context(self) -> dict[str, Any]:
         """List the connections and the newest gate requests."""

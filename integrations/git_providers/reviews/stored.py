@@ -38,10 +38,14 @@ def load_reviewed_ranges(
             "head": version.commit,
         }
         if not repository.is_confirmed:
-            # The worker requests a missing confirmation. Without a base, it reads nothing.
+            # The worker connects and requests a missing confirmation. Without a base, it reads nothing.
+            needs_worker = repository.trouble or not (
+                repository.confirmation_id and repository.looked_at
+            )
             yield ReviewedRange(
                 ReviewProblem.UNCONFIRMED,
-                lookup=None if repository.confirmation_id else lookup | {"base": ""},
+                lookup=lookup | {"base": ""} if needs_worker else None,
+                connection_error=repository.trouble,
             )
         elif base in {"", version.commit}:
             yield ReviewedRange(ReviewProblem.NO_COMMITS if base else ReviewProblem.NO_BASE)
@@ -71,9 +75,8 @@ def _build_range(
             continue
         merges = [Merge(**records[repository.pk, commit].data) for commit in commits]
         return ReviewedRange(ReviewProblem(problem) if problem else None, merges), lookup.is_final
-    return ReviewedRange(
-        ReviewProblem.PROVIDER_ERROR if repository.trouble else ReviewProblem.PENDING
-    ), False
+    problem = ReviewProblem.PROVIDER_ERROR if repository.trouble else ReviewProblem.PENDING
+    return ReviewedRange(problem, connection_error=repository.trouble), False
 
 
 def find_provider_authors(

@@ -38,7 +38,6 @@ def sync_reviews(repository: Repository, client: RepositoryClient) -> None:
     """Store each merge as it is read, so that the next run continues after a rate limit or timeout."""
     deadline = time.monotonic() + LEASE_DURATION.total_seconds() / 2
     for lookups in _get_waiting(repository).values_list("code_review__lookups", flat=True):
-        request_missing_confirmation(repository)
         for row in lookups:
             if row["repository"] != repository.pk or not row["base"]:
                 continue
@@ -58,8 +57,10 @@ def sync_reviews(repository: Repository, client: RepositoryClient) -> None:
 
 @transaction.atomic(durable=True)
 def reevaluate_waiting_requests(repository: Repository) -> None:
+    """Call this after every sync, so that a failed connection does not delay the confirmation."""
     if numbers := list(_get_waiting(repository).values_list("pk", flat=True)):
         mark_for_evaluation(Q(pk__in=numbers))
+        request_missing_confirmation(repository)
 
 
 def _get_waiting(repository: Repository) -> QuerySet[ChangeRequest]:

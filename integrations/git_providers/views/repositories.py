@@ -8,8 +8,8 @@ from django.shortcuts import redirect
 from django.urls import reverse
 
 from catalog.permissions import Permission
-from catalog.secrets.forms import suggest_secrets
-from catalog.views.page import FormPage
+from catalog.secrets.form_page import CredentialFormPage, offer_secrets
+from catalog.secrets.models import SecretSource
 from catalog.views.projects import ProjectPage
 from integrations.git_providers.actions.add_repository import add_repository
 from integrations.git_providers.actions.remove_repository import remove_repository
@@ -17,7 +17,7 @@ from integrations.git_providers.forms import RepositoryForm
 from integrations.git_providers.registry import get_git_providers
 
 
-class RepositoriesPage(FormPage, ProjectPage):
+class RepositoriesPage(CredentialFormPage, ProjectPage):
     """``/projects/<slug>/repositories/``."""
 
     template_name = "integrations/repositories.html"
@@ -25,7 +25,7 @@ class RepositoriesPage(FormPage, ProjectPage):
 
     def get_form(self, data: Any = None) -> forms.Form | None:
         form = super().get_form(data)
-        return form and suggest_secrets(form, [self.project], "secret")
+        return form and offer_secrets(form, [self.project], SecretSource.NOTIFICATIONS)
 
     def get_context(self) -> dict[str, Any]:
         """List the repositories with their connection status."""

@@ -1,7 +1,6 @@
 """Create a subscription."""
 
 from collections.abc import Mapping, Sequence
-from secrets import token_hex
 from typing import Final
 
 from django.db import transaction
@@ -10,10 +9,7 @@ from audit.recording.record import record
 from catalog.errors import InvalidInput, InvalidState
 from catalog.models import Environment, Project, User
 from catalog.secrets.binding import bind_secret
-from catalog.secrets.models import StoredSecret
-from catalog.secrets.stored import encrypt_value, save_value
 from common.governance import Safeguard, governed
-from common.http.guard import OutboundRequestBlocked, check_url
 from integrations.notifications.audit_events import NotificationEvent
 from integrations.notifications.lifecycle import describe_destination
 from integrations.notifications.models import Frequency, Subscription
@@ -36,7 +32,6 @@ def subscribe(  # noqa: PLR0913 -- keyword-only form fields
     events: Sequence[str],
     address: str = "",
     secret: str = "",
-    secret_value: str = "",
     options: Mapping[str, str] | None = None,
     pace: str = Frequency.IMMEDIATE,
     project: Project | None = None,
@@ -46,8 +41,7 @@ def subscribe(  # noqa: PLR0913 -- keyword-only form fields
     """Subscribe a destination to future events of these types.
 
     Email to the user's own address requires only view access to the project. Other destinations
-    require ``manage_project``. A ``secret_value`` is stored as a new secret of the project, allowed for
-    the destination's host only.
+    require ``manage_project``.
 
     Raises:
         NotPermitted: ``by`` cannot add this destination.
@@ -73,11 +67,7 @@ def subscribe(  # noqa: PLR0913 -- keyword-only form fields
             )
     else:
         require_can_add_destination(project, by)
-    if secret_value:
-        _name_new_secret(subscription)
     validate_subscription(subscription)
-    if secret_value:
-        _store_secret(subscription, secret_value, by=by)
     if Subscription.objects.active().filter(owner=by).count() >= MAX_SUBSCRIPTIONS:
         raise InvalidState(
             f"You have reached the limit of {MAX_SUBSCRIPTIONS} subscriptions. End one before "
@@ -94,28 +84,3 @@ def subscribe(  # noqa: PLR0913 -- keyword-only form fields
         channel=channel,
     )
     return subscription
-
-
-def _name_new_secret(subscription: Subscription) -> None:
-    if subscription.secret:
-        raise InvalidInput.for_field(
-            "secret", "Enter either a value or an existing secret, not both."
-        )
-    subscription.secret = f"{subscription.channel}-{token_hex(4)}"
-
-
-def _store_secret(subscription: Subscription, value: str, *, by: User) -> None:
-    """The name is new, so no protected environment relies on it."""
-    if subscription.project is None:
-        raise InvalidInput.for_field(
-            "project",
-            "Select the project that stores the secret. A subscription for all projects needs a "
-            "secret file.",
-        )
-    ref = get_channel(subscription.channel).secret_ref(subscription)
-    try:
-        host = check_url(value.strip()) if ref.is_url else ref.host
-    except OutboundRequestBlocked as error:
-        raise InvalidInput.for_field("secret_value", error.message) from error
-    ciphertext = encrypt_value(subscription.project, ref.name, value, field="secret_value")
-    save_value(StoredSecret(project=subscription.project, name=ref.name), ciphertext, [host], by=by)

@@ -12,7 +12,9 @@ from django.utils import timezone
 from django.utils.functional import cached_property
 
 from catalog.actions.update_user import update_user
+from catalog.errors import InvalidInput
 from catalog.models import Project, User
+from catalog.secrets.form_page import CredentialFormPage
 from catalog.views.page import FormPage, Page, PageAction
 from catalog.views.pagination import paginate
 from integrations.notifications.actions.confirm_subscription import confirm_subscription
@@ -98,7 +100,7 @@ class SubscriptionListPage(Page):
         }
 
 
-class NewSubscriptionPage(FormPage):
+class NewSubscriptionPage(CredentialFormPage):
     """``/account/notifications/new/<channel>/``."""
 
     template_name = "integrations/notifications/subscription_form.html"
@@ -120,6 +122,15 @@ class NewSubscriptionPage(FormPage):
 
     def get_context(self) -> dict[str, Any]:
         return {"channel": self.channel, "crumbs": [_get_list_crumb()]}
+
+    def get_secret_project(self, fields: dict[str, Any]) -> Project:
+        if not isinstance(project := fields["project"], Project):
+            raise InvalidInput.for_field(
+                "project",
+                "Select the project that stores the secret. A subscription for all projects needs a "
+                "secret file.",
+            )
+        return project
 
     def perform_action(self, fields: dict[str, Any]) -> HttpResponse:
         """Create the subscription and open its page, where it can be tested."""

@@ -51,7 +51,7 @@ def test_slack_connects_with_a_pasted_url(world, client, server):
     ("changes", "message"),
     [
         ({"secret_value": "plugh"}, "Enter a URL"),
-        ({"secret": "token"}, "not both"),
+        ({"events": []}, "Paste it again"),
         ({"project": ""}, "Select the project that stores the secret"),
     ],
 )

@@ -143,6 +143,21 @@ def test_connection_from_before_protection_needs_confirmation(team, fake_api):
     assert (team.sync(request).state, get_codes(request)) == ("awaiting_approval", ["unconfirmed"])
 
 
+def test_failed_connection_is_shown_at_the_gate_and_delays_no_confirmation(team, fake_api):
+    git = FakeHistory("gitlab", fake_api)
+    team.project.environments.update(protected=False)
+    team.connect(git.address, git.kind, confirm=False)
+    Repository.objects.update(secret="missing")
+    team.protect()
+    request = team.check(git.merge())
+    assert "The connection to the repository failed" in team.read(request, team.ann)
+    approve_config_change(Repository.objects.get().confirmation, by=team.ann)
+    assert get_codes(team.sync(team.refresh(request))) == ["provider_error"]
+    assert "The connection to the repository failed" in team.read(request, team.ann)
+    Repository.objects.update(secret="")
+    assert team.sync(request).state == "queued"
+
+
 @pytest.mark.parametrize(("role", "codes"), [("developer", []), ("viewer", ["not_an_approver"])])
 @pytest.mark.slow
 def test_reviewer_takes_two_people_to_link(team, git, role, codes):

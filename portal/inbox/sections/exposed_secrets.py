@@ -1,0 +1,47 @@
+"""Inbox section: tokens to revoke in the projects that the user administers."""
+
+from collections.abc import Sequence
+from typing import Final
+
+from django.urls import reverse
+
+from catalog.secrets.models import ExposedSecret
+from portal.inbox.row import InboxRow
+from portal.inbox.section import InboxSection
+
+
+class ExposedSecretsSection(InboxSection):
+    name = "exposed_secrets"
+    title = "Exposed tokens"
+    position = 4
+    source = """(
+            SELECT id AS number, project_id FROM secrets_exposedsecret
+            WHERE state IN ('new', 'reported') AND (
+                (SELECT is_superuser FROM catalog_user WHERE id = %(caller)s)
+                OR project_id = ANY(ARRAY(
+                    SELECT content_object_id FROM catalog_projectuserobjectpermission
+                    WHERE user_id = %(caller)s
+                      AND (expires_at IS NULL OR expires_at > statement_timestamp())
+                      AND permission_id = ANY(ARRAY(
+                          SELECT id FROM auth_permission WHERE codename = 'manage_project'
+                      ))
+                )))
+        ) cr WHERE true"""
+    needs_action = True
+    lists_requests = False
+
+    def load_rows(self, ids: Sequence[int]) -> list[InboxRow]:
+        return [
+            InboxRow(
+                key=f"exposed-secret-{exposed.pk}",
+                url=reverse("secrets:exposed"),
+                title=f"Revoke the token ending in {exposed.name[-4:]}",
+                when=None,
+                reason=exposed.project.name if exposed.project else "Organization settings",
+                ask="It was saved as the name of a secret, and is in the audit log.",
+            )
+            for exposed in ExposedSecret.objects.filter(pk__in=ids).select_related("project")
+        ]
+
+
+SECTION: Final = ExposedSecretsSection()
