@@ -47,6 +47,36 @@ class ScanFinding(NamedTuple):
     detail: str = ""
 
 
+class AdverseFact(NamedTuple):
+    """A count, list or flag that approvers see as a risk, although the report did not fail.
+
+    Attributes:
+        name: the fact's name. Use dots for nested facts.
+        label: a plural noun phrase for a count or list, or a statement for a flag.
+        listed_in: the fact that names what is counted.
+        above: another count that it must exceed.
+    """
+
+    name: str
+    label: str
+    listed_in: str = ""
+    above: str = ""
+    is_serious: bool = False
+
+    def describe(self, facts: Facts) -> str:
+        """Return the label with the value; empty if the report has no such problem."""
+        value: Json = facts
+        for key in self.name.split("."):
+            value = as_mapping(value).get(key)
+        names = as_list(value) or as_list(facts.get(self.listed_in))
+        count, limit = len(value) if isinstance(value, list) else value, facts.get(self.above, 0)
+        if not (isinstance(count, int) and isinstance(limit, int) and count > limit):
+            return ""
+        if value is True:
+            return self.label
+        return self.label + (list_names([str(name) for name in names], count) or f": {count}")
+
+
 class Kind:
     """An evidence kind: how its reports are parsed, combined and displayed.
 
@@ -76,6 +106,7 @@ class Kind:
         added_later: default values for facts that older stored reports lack.
         problem_nouns: the singular and plural noun for each fact that counts problems.
         listed_problem: the one of those facts that counts the first entries of `rows`.
+        adverse_facts: the problems that a report can have without failing.
         next_step: how to fix a failure, as in "Fix the tests and upload a new JUnit report."
     """
 
@@ -103,6 +134,7 @@ class Kind:
     added_later: ClassVar[Mapping[str, Json]] = {}
     problem_nouns: ClassVar[Mapping[str, tuple[str, str]]] = {}
     listed_problem: ClassVar[str] = ""
+    adverse_facts: ClassVar[Sequence[AdverseFact]] = ()
     next_step: ClassVar[str] = "Fix the cause"
 
     def __init_subclass__(cls) -> None:
@@ -171,6 +203,10 @@ class Kind:
                 earlier_subjects and later_subjects and not earlier_subjects & later_subjects
             )
             yield report if report.name != later.name or is_unrelated else None
+
+    def can_rerun_in_part(self, report: Parsed) -> bool:
+        """Return whether a rerun of only some of the report's files can update it."""
+        return False
 
     def is_newer(self, facts: Facts, other: Facts) -> bool:
         """Return whether `facts` has a later date than `other`, which then cannot replace it."""

@@ -12,6 +12,7 @@ from releases.contents.claims import find_unseen_claims, get_new_versions
 from releases.contents.locations import find_relocated_labels
 from releases.contents.past_decisions import find_repeated_report_only
 from releases.contents.version_changes import VersionChange
+from releases.evaluation.content_reports import load_content_reports
 from releases.evaluation.failed_reports import FailedReport, Replacement, find_failed_reports
 from releases.evaluation.gate_finding import GateFinding
 from releases.evaluation.regrouping import find_regrouped_releases
@@ -95,9 +96,10 @@ def _find_unread_failures(
 ) -> list[str]:
     """A rollback keeps its path if the report had failed already when its content was deployed."""
     since = restored.deployed_at if restored else None
+    reports = load_content_reports(steps, change_request.release.sources)
     titles = {
         failure.title
-        for failure in find_failed_reports(steps, gates, change_request.release.sources)
+        for failure in find_failed_reports(reports, gates)
         if failure.is_changed
         and failure.replacement != Replacement.OTHER_PATH
         and not _is_decided_by_gates(failure)

@@ -37,6 +37,7 @@ from releases.evaluation.approval_free import (
     select_approval_rules,
 )
 from releases.evaluation.code_review import evaluate_code_review
+from releases.evaluation.content_reports import SubjectReports, load_content_reports
 from releases.evaluation.failed_reports import FailedReport, find_failed_reports
 from releases.evaluation.gate_finding import GateFinding
 from releases.evaluation.gate_results import (
@@ -154,9 +155,13 @@ class ChangeRequestEvaluation:
     next_check_at: datetime
 
     @cached_property
+    def content_reports(self) -> list[SubjectReports]:
+        return load_content_reports(self.steps, self.sources)
+
+    @cached_property
     def failed_reports(self) -> list[FailedReport]:
         """The failed reports about the content, whether or not a gate reads them."""
-        return list(find_failed_reports(self.steps, self.gates, self.sources))
+        return list(find_failed_reports(self.content_reports, self.gates))
 
     @property
     def blocking(self) -> list[str]:

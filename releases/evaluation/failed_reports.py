@@ -1,26 +1,18 @@
 """The failed reports about a release's content, whether or not a gate reads them."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from enum import StrEnum
-from typing import Final
 
-from django.db.models import Q
-
-from catalog.artifacts.identity import find_same_content, shares_digest
 from catalog.models import ArtifactVersion
-from releases.contents.same_releases import find_same_releases
-from releases.contents.version_changes import VersionChange
+from releases.evaluation.content_reports import FAILED_OUTCOMES, SubjectReports
 from releases.evaluation.gate_finding import GateFinding
 from releases.evidence.current_reports import get_effective_results
 from releases.evidence.related_reports import exclude_rerun_reports
 from releases.evidence.replacement import may_be_another_job
 from releases.gates.explanations import describe_by_kind
-from releases.models import Evidence, Release
+from releases.models import Evidence
 from report_formats.discovery import get_evidence_kind
-from report_formats.outcomes import EvidenceOutcome
-
-_FAILED: Final = (EvidenceOutcome.FAIL, EvidenceOutcome.ERROR)
 
 
 class Replacement(StrEnum):
@@ -72,38 +64,12 @@ class FailedReport:
 
 
 def find_failed_reports(
-    steps: Sequence[VersionChange], gates: Sequence[GateFinding], sources: Sequence[Release] = ()
+    subjects: Sequence[SubjectReports], gates: Sequence[GateFinding]
 ) -> Iterator[FailedReport]:
-    """Yield the failures under any label, name or kind of the content; two queries if there are none."""
-    versions = [step.to for step in steps]
-    same = find_same_content(versions)
-    content = {
-        row: {other.pk for other in (row, *same[row.pk]) if shares_digest(row, other)}
-        for row in versions
-    }
-    reports = Evidence.objects.without_monitoring().filter(
-        Q(artifact_version__in=set().union(*content.values()))
-        | Q(release__in=[row.pk for row in (*find_same_releases(versions), *sources)])
-    )
-    kinds = set(reports.filter(outcome__in=_FAILED).values_list("kind", flat=True))
-    if not kinds:
-        return
-    rows = reports.filter(kind__in=kinds).order_by("pk")
-    rows = rows.select_related("run", "added_by", "release__project", "artifact_version__artifact")
-    changed = [step.to for step in steps if step.changes_content] or versions
-    # One source release's report is no rerun of another's.
-    rows_by_source = {
-        source.pk: [row for row in rows if row.release_id == source.pk] for source in sources
-    }
-    others = [row for row in rows if row.release_id not in rows_by_source]
-    subjects = [(version, others) for version in (*versions, None)]
-    for version, candidates in (*subjects, *((None, own) for own in rows_by_source.values())):
-        ids = content[version] if version else {None}
-        for report, replacement in _find_failures(
-            [row for row in candidates if row.artifact_version_id in ids]
-        ):
+    """Yield the failures under any label, name or kind of the content."""
+    for version, is_changed, reports in subjects:
+        for report, replacement in _find_failures(reports):
             readers = [row for row in gates if report in (*row.sources, *row.reports.rows)]
-            is_changed = version is None or version in changed
             yield FailedReport(report, version, is_changed, readers, replacement)
 
 
@@ -112,18 +78,25 @@ def _find_failures(reports: Sequence[Evidence]) -> Iterator[tuple[Evidence, Repl
     by_id = {row.pk: row for row in reports}
     current = [row for row in reports if row.replaced_by_id is None]
     for row in exclude_rerun_reports(current, []):
-        if get_effective_results(row).outcome in _FAILED:
+        if get_effective_results(row).outcome in FAILED_OUTCOMES:
             yield row, None
-        elif row.outcome in _FAILED:  # the tests that failed ran again
+        elif row.outcome in FAILED_OUTCOMES:  # the tests that failed ran again
             later = [other for other in current if other.pk > row.pk and other.kind == row.kind]
             manual = [other for other in later if _overrides(other, row)]
             yield from _check_replacement(row, manual or later)
     for row in reports:
-        if row.replaced_by_id and get_effective_results(row).outcome in _FAILED:
-            chain = [row]
-            while successor := by_id.get(chain[-1].replaced_by_id or 0):
-                chain.append(successor)
-            yield from _check_replacement(row, chain[1:])
+        if row.replaced_by_id and get_effective_results(row).outcome in FAILED_OUTCOMES:
+            yield from check_successors(row, by_id)
+
+
+def check_successors(
+    report: Evidence, by_id: Mapping[int, Evidence]
+) -> Iterator[tuple[Evidence, Replacement]]:
+    """Yield a replaced report unless one of its successors is a true rerun."""
+    chain = [report]
+    while successor := by_id.get(chain[-1].replaced_by_id or 0):
+        chain.append(successor)
+    yield from _check_replacement(report, chain[1:])
 
 
 def _check_replacement(

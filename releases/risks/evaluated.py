@@ -26,6 +26,7 @@ from releases.history.refused_commits import find_refused_commits
 from releases.hooks import TARGET_NOT_APPLIED
 from releases.models import ChangeKind, ChangeRequest, Evidence
 from releases.models.validation import ValidationOutcome
+from releases.risks.adverse_facts import find_adverse_facts
 from releases.risks.earlier_requests import find_in_earlier_requests
 from releases.risks.risk import Risk, Severity
 from releases.risks.warnings import find_warning_risks
@@ -52,6 +53,7 @@ def find_evaluated_risks(
         *earlier,
         *_find_refused_commits(change_request, evaluation, earlier),
         *_find_failed_reports(evaluation),
+        *find_adverse_facts(evaluation.content_reports),
         *_find_rejected_models(evaluation),
         *islice(_find_replaced_metrics(evaluation), MAX_REPLACED_METRICS),
         *(Risk("regrouped_release", text, severity=Severity.SERIOUS) for text in regrouped),

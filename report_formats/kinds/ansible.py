@@ -10,7 +10,7 @@ from typing import BinaryIO, Final
 from common.canonical import Json
 from report_formats.errors import EvidenceRejected
 from report_formats.gate_presets import Preset
-from report_formats.kind import Kind, Row, as_list, as_mapping
+from report_formats.kind import AdverseFact, Kind, Row, as_list, as_mapping
 from report_formats.outcomes import EvidenceOutcome
 from report_formats.parsing.bounded_read import truncate_line
 from report_formats.parsing.json_values import get_text, iter_objects, to_float
@@ -57,6 +57,7 @@ class Ansible(Kind):
     )
     first_facts = ("hosts", "changed_hosts", *_COUNT_FACTS)
     columns = ("Task", "Host")
+    adverse_facts = (AdverseFact("rescued", "Failed tasks that were rescued"),)
 
     def looks_like(self, look: ReportPreview) -> bool:
         return {"plays", "stats"} <= look.members.keys()

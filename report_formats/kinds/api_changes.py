@@ -11,6 +11,7 @@ from common.canonical import Json
 from report_formats.errors import EvidenceRejected
 from report_formats.gate_presets import Preset
 from report_formats.kind import (
+    AdverseFact,
     Kind,
     Row,
     as_list,
@@ -56,6 +57,7 @@ class ApiChanges(Kind):
     presets = (Preset("api-kept", "No breaking API changes", "evidence.breaking == 0"),)
     first_facts = _COUNT_FACTS
     columns = ("Location", "Change")
+    adverse_facts = (AdverseFact("maybe_breaking", "Potentially breaking changes"),)
 
     def looks_like(self, look: ReportPreview) -> bool:
         return _extract_changes(look.document) is not None and look.document != []

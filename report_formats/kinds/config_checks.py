@@ -8,6 +8,7 @@ from common.canonical import Json
 from report_formats.errors import EvidenceRejected
 from report_formats.gate_presets import Preset
 from report_formats.kind import (
+    AdverseFact,
     Kind,
     Row,
     as_list,
@@ -57,6 +58,7 @@ class ConfigChecks(Kind):
     presets = (Preset("configuration", "No configuration checks failed", "evidence.failed == 0"),)
     first_facts = CONFIG_COUNT_FACTS
     columns = ("Rule", "Violation")
+    adverse_facts = (AdverseFact("warned", "Checks with a warning"),)
 
     def looks_like(self, look: ReportPreview) -> bool:
         tool = find_config_reader(look.document)

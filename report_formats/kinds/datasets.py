@@ -19,6 +19,7 @@ from report_formats.facts.dataset_versions import (
     format_dataset_digest,
     get_weakest_strength,
 )
+from report_formats.kind import AdverseFact
 from report_formats.outcomes import EvidenceOutcome
 from report_formats.parsing.bounded_read import truncate_line
 from report_formats.parsing.strict_json import read_json
@@ -62,6 +63,7 @@ class DatasetsParser(DatasetKind):
         "weakest": "the lowest digest strength",
         "schema": "the report's schema",
     }
+    adverse_facts = (AdverseFact("none", "Datasets without a digest"),)
 
     def looks_like(self, look: ReportPreview) -> bool:
         return look.members.get("schema") == REPORT_SCHEMA_ID

@@ -16,6 +16,7 @@ from common.canonical import Json
 from report_formats.dataset_kind import DatasetKind
 from report_formats.errors import EvidenceRejected
 from report_formats.facts.dataset_versions import DIGEST_STRENGTHS, NONE, get_weakest_strength
+from report_formats.kind import AdverseFact
 from report_formats.outcomes import EvidenceOutcome
 from report_formats.parsing.bounded_read import truncate_line
 from report_formats.parsing.strict_yaml import YamlNode, read_yaml
@@ -74,6 +75,7 @@ class DvcParser(DatasetKind):
         "results": "outputs that no stage reads",
         "stale": "files that a stage read in a different version than was produced",
     }
+    adverse_facts = (AdverseFact("none", "Datasets without a digest"),)
 
     def looks_like(self, look: ReportPreview) -> bool:
         return bool(_SCHEMA_LINE_PATTERN.search(look.begins)) and "stages:" in look.begins

@@ -12,7 +12,7 @@ from typing import BinaryIO, Final
 
 from common.canonical import Json
 from report_formats.errors import EvidenceRejected
-from report_formats.kind import Kind, as_mapping
+from report_formats.kind import AdverseFact, Kind, as_mapping
 from report_formats.outcomes import EvidenceOutcome
 from report_formats.parsing.bounded_read import truncate_line
 from report_formats.parsing.strict_json import read_tool_json
@@ -49,6 +49,10 @@ class EvidentlyParser(Kind):
     }
     facts_for_rules = frozenset({"values", "drift.columns"})
     lists_failures = True
+    adverse_facts = (
+        AdverseFact("drift.drifted", "Drifted columns"),
+        AdverseFact("tests.warning", "Tests with a warning"),
+    )
 
     def looks_like(self, look: ReportPreview) -> bool:
         try:

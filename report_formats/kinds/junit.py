@@ -14,6 +14,7 @@ from common.canonical import Json
 from report_formats.facts.platforms import parse_platform
 from report_formats.gate_presets import Preset
 from report_formats.kind import (
+    AdverseFact,
     Kind,
     as_list,
     get_shared_name,
@@ -102,6 +103,10 @@ class JUnitParser(Kind):
     tracks_cases = True
     facts_for_rules = (_RECORDS_RETRIES,)
     added_later = {"flaky": 0}
+    adverse_facts = (
+        AdverseFact("flaky", "Tests that passed only on retry"),
+        AdverseFact("skipped", "More tests were skipped than passed", above="passed"),
+    )
 
     def looks_like(self, look: ReportPreview) -> bool:
         return (
@@ -170,6 +175,12 @@ class JUnitParser(Kind):
                 yield report
             else:
                 yield _build_remaining_result(report, original, runs) if runs.tests else None
+
+    def can_rerun_in_part(self, report: Parsed) -> bool:
+        """Not if a failed test is in several files: a rerun of one matrix cell would end all failures."""
+        tests = JUnitRunRecord.deserialize(report.ran).tests
+        runs = Counter(test.id for test in tests)
+        return all(runs[test.id] == 1 for test in tests if test.verdict.is_failure)
 
     def describe_failure(self, facts: Facts, name: str) -> str:
         """Describe failures and errors together, because the report lists them together."""

@@ -5,7 +5,7 @@ from typing import BinaryIO, Final
 
 from common.canonical import Json
 from report_formats.errors import EvidenceRejected
-from report_formats.kind import Kind, as_mapping
+from report_formats.kind import AdverseFact, Kind, as_mapping
 from report_formats.outcomes import EvidenceOutcome
 from report_formats.parsing.bounded_read import truncate_line
 from report_formats.parsing.json_values import get_text, to_float
@@ -38,6 +38,7 @@ class LlmEvaluation(Kind):
     }
     first_facts = ("model", "limited")
     facts_for_rules = ("stderr", "samples", "shots", "versions")
+    adverse_facts = (AdverseFact("limited", "Only a subset of the samples was evaluated"),)
 
     def looks_like(self, look: ReportPreview) -> bool:
         return {"results", "versions", "n-shot"} <= look.members.keys()

@@ -6,7 +6,7 @@ from typing import BinaryIO, Final
 from common.canonical import Json
 from report_formats.errors import EvidenceRejected
 from report_formats.gate_presets import Preset
-from report_formats.kind import Kind
+from report_formats.kind import AdverseFact, Kind
 from report_formats.outcomes import EvidenceOutcome
 from report_formats.parsing.bounded_read import detect_bom_encoding, read_text, truncate_line
 from report_formats.parsing.json_or_xml import read_document
@@ -63,6 +63,10 @@ class LoadTest(Kind):
     )
     first_facts = ("requests", "error_percent", "p95_ms", "thresholds_failed")
     facts_for_rules = ("endpoints",)
+    adverse_facts = (
+        AdverseFact("failed_requests", "Failed requests"),
+        AdverseFact("checks_failed", "Failed checks"),
+    )
 
     def looks_like(self, look: ReportPreview) -> bool:
         return is_load_report(look.document) or _is_csv_report(look.begins)

@@ -11,7 +11,7 @@ from typing import BinaryIO, Final
 from common.canonical import Json
 from report_formats.errors import EvidenceRejected
 from report_formats.gate_presets import Preset
-from report_formats.kind import Kind, Row, as_list
+from report_formats.kind import AdverseFact, Kind, Row, as_list
 from report_formats.outcomes import EvidenceOutcome
 from report_formats.parsing.bounded_read import truncate_line
 from report_formats.parsing.json_values import get_text, iter_objects
@@ -57,6 +57,9 @@ class ManifestDiff(Kind):
     )
     first_facts = _COUNT_FACTS
     columns = ("Object", "Change")
+    adverse_facts = (
+        AdverseFact("removed", "Objects to delete", listed_in="removed_objects", is_serious=True),
+    )
 
     def looks_like(self, look: ReportPreview) -> bool:
         return _is_diff(look.document)

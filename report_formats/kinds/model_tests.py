@@ -12,6 +12,7 @@ from common.canonical import Json
 from report_formats.errors import EvidenceRejected
 from report_formats.gate_presets import Preset
 from report_formats.kind import (
+    AdverseFact,
     Kind,
     as_list,
     as_mapping,
@@ -122,6 +123,7 @@ class ModelTests(Kind):
     first_facts = _COUNT_FACTS
     facts_for_rules = ("values",)
     lists_failures = True
+    adverse_facts = (AdverseFact("warned", "Checks with a warning"),)
 
     def looks_like(self, look: ReportPreview) -> bool:
         return any(recognizes(look.document) for _, recognizes, _ in _TOOLS)

@@ -9,7 +9,7 @@ from common.canonical import Json
 from report_formats.errors import EvidenceRejected
 from report_formats.facts.model_files import NO_FILE_LIST, format_paths
 from report_formats.gate_presets import Preset
-from report_formats.kind import Kind, as_mapping
+from report_formats.kind import AdverseFact, Kind, as_mapping
 from report_formats.outcomes import EvidenceOutcome
 from report_formats.parsing.bounded_read import truncate_line
 from report_formats.parsing.json_values import get_text, get_text_list, iter_objects, to_float
@@ -65,6 +65,7 @@ class ModelScan(Kind):
     lists_failures = True
     columns = ("File", "Problem")
     compares_files = True
+    adverse_facts = (AdverseFact("unscanned", "Model files that were not scanned"),)
 
     def looks_like(self, look: ReportPreview) -> bool:
         return bool(get_text(look.document, "summary", "modelscan_version"))

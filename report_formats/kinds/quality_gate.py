@@ -9,7 +9,7 @@ from typing import BinaryIO, Final
 from common.canonical import Json
 from report_formats.errors import EvidenceRejected
 from report_formats.gate_presets import Preset
-from report_formats.kind import Kind, as_mapping
+from report_formats.kind import AdverseFact, Kind, as_mapping
 from report_formats.outcomes import EvidenceOutcome
 from report_formats.parsing.bounded_read import truncate_line
 from report_formats.parsing.json_values import get_text, iter_objects
@@ -26,7 +26,7 @@ class QualityGate(Kind):
     """The `quality_gate` evidence kind: a SonarQube quality gate's status and conditions."""
 
     kind = "quality_gate"
-    version = "1"
+    version = "2"
     title = "Quality gate"
     report = "quality gate result"
     hint = "Quality gate: SonarQube"
@@ -34,12 +34,15 @@ class QualityGate(Kind):
         "status": "OK, WARN, ERROR or NONE",
         "conditions": "status, value and threshold by metric",
         "failed": "metrics whose conditions failed",
+        "warned": "metrics whose conditions have a warning",
         "ignored_conditions": "whether any conditions were ignored",
     }
     presets = (
         Preset("quality-gate", "The SonarQube quality gate passed", 'evidence.status == "OK"'),
     )
     first_facts = ("status",)
+    added_later = {"warned": []}
+    adverse_facts = (AdverseFact("warned", "Conditions with a warning"),)
 
     def looks_like(self, look: ReportPreview) -> bool:
         return bool(_find_gate(look.document))
@@ -63,6 +66,7 @@ class QualityGate(Kind):
             "status": status,
             "conditions": dict(conditions),
             "failed": list(failed),
+            "warned": [name for name, row in conditions.items() if row["status"] == "WARN"],
             "ignored_conditions": gate.get("ignoredConditions") is True,
         }
         if status == "NONE" or not status:

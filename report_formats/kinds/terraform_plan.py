@@ -13,6 +13,7 @@ from common.canonical import Json
 from report_formats.errors import EvidenceRejected
 from report_formats.gate_presets import Preset
 from report_formats.kind import (
+    AdverseFact,
     Kind,
     Row,
     as_list,
@@ -90,6 +91,14 @@ class InfrastructurePlan(Kind):
     first_facts = ("destroys", *_ACTIONS)
     facts_for_rules = ("by_type",)
     columns = ("Resource", "Change")
+    adverse_facts = (
+        AdverseFact(
+            "destroys", "Resources to delete or replace", listed_in="destroyed", is_serious=True
+        ),
+        AdverseFact("forget", "Resources to remove from the state"),
+        AdverseFact("drift", "Resources changed outside Terraform"),
+        AdverseFact("checks_failed", "Failed checks"),
+    )
 
     def looks_like(self, look: ReportPreview) -> bool:
         fields = look.members

@@ -4,7 +4,7 @@ from typing import BinaryIO, Final
 
 from common.canonical import Json
 from report_formats.gate_presets import Preset
-from report_formats.kind import Kind, as_list, as_mapping
+from report_formats.kind import AdverseFact, Kind, as_list, as_mapping
 from report_formats.outcomes import EvidenceOutcome
 from report_formats.parsing.bounded_read import truncate_line
 from report_formats.parsing.json_values import get_text
@@ -47,6 +47,7 @@ class TfdvAnomalies(Kind):
     first_facts = ("anomalies", "errors", "warnings", "features")
     lists_failures = True
     columns = ("Feature", "Anomaly")
+    adverse_facts = (AdverseFact("warnings", "Data anomalies with a warning"),)
 
     def looks_like(self, look: ReportPreview) -> bool:
         fields = get_fields(look.members)

@@ -5,7 +5,7 @@ from typing import BinaryIO, Final
 
 from common.canonical import Json
 from report_formats.gate_presets import Preset
-from report_formats.kind import Kind, as_list
+from report_formats.kind import AdverseFact, Kind, as_list
 from report_formats.outcomes import EvidenceOutcome
 from report_formats.parsing.bounded_read import truncate_line
 from report_formats.parsing.json_values import get_text, to_float
@@ -56,6 +56,11 @@ class TfmaValidation(Kind):
     first_facts = ("validation_ok", "rubber_stamp", "slices", "failed")
     lists_failures = True
     columns = ("Metric", "Result")
+    adverse_facts = (
+        AdverseFact(
+            "rubber_stamp", "Change thresholds were ignored, because there was no baseline model"
+        ),
+    )
 
     def looks_like(self, look: ReportPreview) -> bool:
         return bool(look.members) and get_fields(look.members).keys() <= _FIELDS

@@ -10,6 +10,7 @@ from report_formats.facts.severity import SEVERITIES, parse_severity
 from report_formats.gate_presets import Preset
 from report_formats.inventory import Inventory, ListedFinding, ListedPackage
 from report_formats.kind import (
+    AdverseFact,
     Kind,
     Row,
     ScanFinding,
@@ -117,6 +118,9 @@ class Vulnerabilities(Kind):
     names_flaws = True
     first_facts = (*_COUNTED_SEVERITIES, "total", "suppressed", "packages")
     facts_for_rules = ("fixable",)
+    adverse_facts = (
+        AdverseFact("known_exploited", "Known exploited vulnerabilities", is_serious=True),
+    )
 
     def looks_like(self, look: ReportPreview) -> bool:
         """Match a report that exactly one scanner reader recognizes, unless it is an SBOM."""

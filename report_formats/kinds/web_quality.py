@@ -5,7 +5,7 @@ from typing import BinaryIO, Final
 from common.canonical import Json
 from report_formats.errors import EvidenceRejected
 from report_formats.gate_presets import Preset
-from report_formats.kind import Kind, as_list, as_mapping
+from report_formats.kind import AdverseFact, Kind, as_list, as_mapping
 from report_formats.outcomes import EvidenceOutcome
 from report_formats.parsing.bounded_read import truncate_line
 from report_formats.parsing.json_values import get_text, iter_objects, to_float
@@ -52,6 +52,7 @@ class WebQuality(Kind):
         ),
     )
     first_facts = (*_SCORE_FACTS, "url")
+    adverse_facts = (AdverseFact("warnings", "Warnings about the run"),)
 
     def looks_like(self, look: ReportPreview) -> bool:
         return {"lighthouseVersion", "categories"} <= look.members.keys()
