@@ -79,19 +79,27 @@ def detect_report_kind(stream: BinaryIO, *, limit: int, also: Sequence[Kind] = (
         raise EvidenceRejected.for_field(
             "kind", f"This report could be of kind {names}. Specify the kind."
         )
+    _reject_unsupported_format(preview)
     hint = " To attach this HTML file for download, specify the kind document."
     message = _format_unknown_kind_error(preview) + (hint if document_format == "html" else "")
     raise EvidenceRejected.for_field("kind", message)
 
 
-def _format_unknown_kind_error(preview: ReportPreview) -> str:
+def _reject_unsupported_format(preview: ReportPreview) -> None:
+    """The error on ``file`` tells clients that specifying a kind does not help."""
     for signature, format_name, alternative in _UNSUPPORTED_FORMATS:
         if (
             preview.root == signature
             if isinstance(signature, str)
             else signature <= _get_first_object(preview).keys()
         ):
-            return f"This is {format_name}, which is not supported. Upload {alternative} instead."
+            message = (
+                f"This is {format_name}, which is not supported. Upload {alternative} instead."
+            )
+            raise EvidenceRejected(message, fields={"kind": [message], "file": [message]})
+
+
+def _format_unknown_kind_error(preview: ReportPreview) -> str:
     if preview.members and all(
         isinstance(value, int | float) for value in preview.members.values()
     ):

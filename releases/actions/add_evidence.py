@@ -1,6 +1,7 @@
 """Add evidence: store the file, parse its facts and re-evaluate open change requests."""
 
 from collections.abc import Sequence
+from copy import copy
 from dataclasses import replace
 from datetime import datetime
 from pathlib import PurePosixPath
@@ -29,6 +30,7 @@ from releases.models import Evidence, Release, ReportNameSource
 from releases.models.evidence import MAX_REPORT_NAME_LENGTH
 from report_formats.discovery import get_evidence_kind
 from report_formats.errors import EvidenceRefused
+from report_formats.kind import Kind
 from report_formats.parsing.bounded_read import format_byte_size
 from report_formats.port import Parsed
 
@@ -55,7 +57,8 @@ def add_evidence(  # noqa: PLR0913 -- the fields of an upload
     read. It is stored before the row exists; a crash in between leaves an orphaned file.
 
     Args:
-        kind: detected from the content if empty.
+        kind: detected from the content if empty. The file's other kinds are then added too, as the
+            report's ``also``.
         stream: seekable; read from the start.
         others: additional files of the same report.
         name: the job or check that produced the report; defaults to the name in the report.
@@ -85,11 +88,9 @@ def add_evidence(  # noqa: PLR0913 -- the fields of an upload
         project=project,
         artifact_version=about if isinstance(about, ArtifactVersion) else None,
         release=about if isinstance(about, Release) else None,
-        kind=evidence_kind.kind,
         name=name,
         named_by=ReportNameSource.SENDER if name else "",
         file_name=file_name[-MAX_FILE_NAME_LENGTH:].replace("\x00", ""),
-        parser_version=evidence_kind.version,
         signatures=[signer.as_facts() for signer in opened.signers],
         valid_until=valid_until,
         added_by=by,
@@ -100,19 +101,40 @@ def add_evidence(  # noqa: PLR0913 -- the fields of an upload
         evidence.file_name = f"{stem} and {len(others)} more.zip"
     with bundle_report_files(files) as (stored_file, evidence.files):
         evidence.sha256, evidence.size = _hash_and_check_size(stored_file)
-        parsed = evidence_kind.as_named(_parse_reports(opened, about), name)
-        parsed = replace(parsed, platform=identify_platform(evidence, parsed, opened.about))
-        evidence.is_kept = not parsed.holds_secrets
+        for file, path in zip(evidence.files, upload.paths, strict=False):
+            file["path"] = path
+        reports = _read_reports(evidence, opened, all_kinds=not kind)
         if evidence.is_kept:
             store_evidence_file(stored_file, evidence.sha256)
-    backfill_report_identity(evidence)
-    return _save_evidence(evidence, parsed, upload, by=by)
+    for report, _ in reports:
+        backfill_report_identity(report)
+    return _save_evidence(reports, upload, by=by)
+
+
+def _read_reports(
+    evidence: Evidence, opened: UnpackedReports, *, all_kinds: bool
+) -> list[tuple[Evidence, Parsed]]:
+    _, parsed = first = _read_as(opened.kind, evidence, opened)
+    also = parsed.also if all_kinds else ()
+    reports = [first, *(_read_as(get_evidence_kind(kind), copy(evidence), opened) for kind in also)]
+    for report, _ in reports:
+        report.is_kept = not any(result.holds_secrets for _, result in reports)
+    return reports
+
+
+def _read_as(kind: Kind, evidence: Evidence, opened: UnpackedReports) -> tuple[Evidence, Parsed]:
+    evidence.kind, evidence.parser_version = kind.kind, kind.version
+    parsed = kind.as_named(
+        _parse_reports(replace(opened, kind=kind), evidence.about), evidence.name
+    )
+    return evidence, replace(parsed, platform=identify_platform(evidence, parsed, opened.about))
 
 
 @transaction.atomic(durable=True)
 def _save_evidence(
-    evidence: Evidence, parsed: Parsed, upload: UploadMetadata, *, by: User
+    reports: Sequence[tuple[Evidence, Parsed]], upload: UploadMetadata, *, by: User
 ) -> Evidence:
+    (evidence, parsed), *others = reports
     subject = evidence.about
     if isinstance(subject, ArtifactVersion):
         lock_first_label(subject)
@@ -121,7 +143,10 @@ def _save_evidence(
     require_permission(Permission.ADD_EVIDENCE, by, evidence.project)
     if get_evidence_kind(evidence.kind).excuses_others:
         require_permission(Permission.SUPPRESS_FINDINGS, by, evidence.project)
-    return record_evidence(evidence, parsed, by=by, upload=upload)
+    record_evidence(evidence, parsed, by=by, upload=upload)
+    upload = replace(upload, replaces=())
+    evidence.also = [record_evidence(*other, by=by, upload=upload) for other in others]
+    return evidence
 
 
 def _parse_reports(opened: UnpackedReports, subject: ArtifactVersion | Release) -> Parsed:

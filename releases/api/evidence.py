@@ -76,6 +76,7 @@ class EvidenceSerializer(serializers.Serializer[Any]):
     artifact_version = serializers.IntegerField(source="artifact_version_id", allow_null=True)
     release = serializers.IntegerField(source="release_id", allow_null=True)
     file_name = serializers.CharField()
+    path = serializers.CharField(help_text="The path that the client sent for a current report.")
     sha256 = serializers.CharField()
     size = serializers.IntegerField(help_text="In bytes.")
     files = FileSerializer(
@@ -108,6 +109,14 @@ class EvidenceSerializer(serializers.Serializer[Any]):
     )
     replaces = ReplacedReportSerializer(
         many=True, help_text="The earlier reports that this one replaced."
+    )
+
+
+class AddedEvidenceSerializer(EvidenceSerializer):
+    """An uploaded report."""
+
+    also = EvidenceSerializer(
+        many=True, help_text="The other kinds of report in the file, if no kind was specified."
     )
 
 
@@ -158,9 +167,14 @@ class NewEvidenceSerializer(StrictSerializer):
         required=False,
         allow_blank=True,
         help_text=(
-            "The file's path on the client. If several earlier reports match, the one with this "
-            "path is replaced."
+            "The file's path on the client. An unnamed report replaces only one from the same path, "
+            "apart from dates, run numbers and temporary directories."
         ),
+    )
+    paths = serializers.ListField(
+        child=StrictCharField(max_length=MAX_PATH_LENGTH),
+        required=False,
+        help_text="The path of each file, if they are not all in the directory of `path`.",
     )
     replaces = serializers.ListField(
         child=serializers.IntegerField(),
@@ -212,6 +226,7 @@ class EvidenceEndpoint(BaseApiView):
         is_cli = self.request.headers.get("User-Agent") == _CLI_USER_AGENT
         upload = UploadMetadata(
             path=fields.get("path", ""),
+            paths=fields.get("paths", ()),
             sent_with=frozenset(fields.get("sent_with", "").split()),
             from_old_client=is_cli and "sent_with" not in fields,
             replaces=fields.get("replaces", ()),
@@ -235,7 +250,8 @@ class EvidenceEndpoint(BaseApiView):
                 )  # report the error on the field that the client sent
             raise
         [added] = _load_report(evidence.pk)
-        return Response(EvidenceSerializer(added).data, status=201)
+        added.also = [row for other in evidence.also for row in _load_report(other.pk)]
+        return Response(AddedEvidenceSerializer(added).data, status=201)
 
 
 class VersionEvidenceView(EvidenceEndpoint):
@@ -259,7 +275,7 @@ class VersionEvidenceView(EvidenceEndpoint):
         "Upload evidence for an artifact version",
         name="artifact_version_evidence_add",
         body=NewEvidenceSerializer,
-        response=EvidenceSerializer,
+        response=AddedEvidenceSerializer,
         status=201,
         scope=Scope.ARTIFACTS,
     )
@@ -305,7 +321,7 @@ class ReleaseEvidenceView(EvidenceEndpoint):
         "Upload evidence for a release",
         name="release_evidence_add",
         body=NewEvidenceSerializer,
-        response=EvidenceSerializer,
+        response=AddedEvidenceSerializer,
         status=201,
         scope=Scope.ARTIFACTS,
     )

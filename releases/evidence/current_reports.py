@@ -142,7 +142,13 @@ def group_by_version(rows: Iterable[Evidence]) -> dict[tuple[int | None, str], l
 
 
 def _get_current(kinds: Collection[str]) -> EvidenceQuerySet:
-    return Evidence.objects.current().without_monitoring().with_labels().filter(kind__in=kinds)
+    return (
+        Evidence.objects.current()
+        .without_monitoring()
+        .with_labels()
+        .with_path()
+        .filter(kind__in=kinds)
+    )
 
 
 @compiled_query()
@@ -236,4 +242,7 @@ def _build_gate_report(row: Evidence, name: str, ran: bytes) -> GateReport:
         name=name,
         signed_by=row.signatures,
         ran=ran,
+        id=row.pk,
+        # Evaluations of the past do not load the path, and show no next step.
+        path=vars(row).get("path", "") if row.named_by == ReportNameSource.REPORT else "",
     )

@@ -73,7 +73,7 @@ def load_related_reports(
 def load_reports(condition: Q) -> list[Evidence]:
     """Return the current reports for ``exclude_rerun_reports``; one query."""
     replaced = Evidence.objects.filter(replaced_by=OuterRef("pk"))
-    rows = Evidence.objects.current().without_monitoring().filter(condition)
+    rows = Evidence.objects.current().without_monitoring().with_path().filter(condition)
     rows = rows.select_related("run", "added_by", "release", "artifact_version__artifact")
     return list(rows.annotate(has_replaced=Exists(replaced)))
 

@@ -1,10 +1,9 @@
-"""Decide which earlier reports a new report replaces (docs/guides/evidence.md, "Names").
+"""Decide which earlier reports a new report replaces (docs/guides/evidence.md).
 
 A report is replaced only by a rerun of the same tool on the same subject and platform, and never by a
-file of the same client call.
+file of the same client call. Without a name, the rerun must also come from the same path.
 """
 
-import re
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
@@ -20,6 +19,7 @@ from releases.errors import EvidenceLost
 from releases.evidence.current_reports import get_effective_results, get_report_label
 from releases.evidence.platforms import get_platform
 from releases.evidence.report_names import is_rerun_name, parse_shard_name
+from releases.evidence.report_paths import get_path_key, get_path_keys, get_retry_words
 from releases.evidence.stored_reports import parse_stored_report
 from releases.models import Evidence, ReportNameSource, ReportRun
 from releases.models.evidence import MAX_REPORT_NAME_LENGTH, EvidenceQuerySet, is_about_content
@@ -33,9 +33,6 @@ from report_formats.port import Parsed
 
 MAX_CURRENT_REPORTS: Final = 1000
 """The limit per kind and subject. Gates read all current reports, and the approval statement lists each."""
-_RUN_ID: Final = re.compile(r"[0-9a-f][0-9a-f_:T-]{7,}")
-"""A timestamp, hash or UUID in a path."""
-_RETRY: Final = re.compile(r"re-?(?:run|try)|attempt", re.IGNORECASE)
 LEGACY_CLIENT_UPLOAD_WINDOW: Final = timedelta(minutes=5)
 """Uploads of a client that does not send ``sent_with`` count as one call for this long."""
 
@@ -46,12 +43,14 @@ class UploadMetadata:
 
     Attributes:
         path: the file's path on the client.
+        paths: the path of each file, if they are in several directories.
         sent_with: SHA-256 of all files of the same client call.
         from_old_client: whether the client sends several files in one call without declaring it.
         replaces: IDs of reports that the client withdraws explicitly.
     """
 
     path: str = ""
+    paths: Sequence[str] = ()
     sent_with: Collection[str] = ()
     from_old_client: bool = False
     replaces: Collection[int] = ()
@@ -207,15 +206,24 @@ def _path(report: Evidence) -> str:
     return _stored_run(report).path or report.file_name
 
 
+def _have_paths(*reports: Evidence) -> bool:
+    return all(_stored_run(report).path for report in reports)
+
+
 def may_be_another_job(earlier: Evidence, later: Evidence) -> bool:
-    """Return whether an unnamed report came from another path that is not named like a retry."""
-    before, now = _stored_run(earlier).path, _stored_run(later).path
-    if not before or not now:
-        before, now = earlier.file_name, later.file_name
-    return (
-        later.named_by != ReportNameSource.SENDER
-        and _RUN_ID.sub("", before) != _RUN_ID.sub("", now)
-        and not _RETRY.search(now)
+    """Return whether an unnamed report came from another path, and is no retry of failed tests."""
+    if later.named_by == ReportNameSource.SENDER:
+        return False
+    kind, have_paths = get_evidence_kind(later.kind), _have_paths(earlier, later)
+    before, now = (
+        get_path_keys(row.paths if have_paths else (row.file_name,), is_test_run=kind.tracks_cases)
+        for row in (earlier, later)
+    )
+    repeated = before & now
+    if kind.tracks_cases and (words := get_retry_words(_path(later))) is not None:
+        repeated |= {key for key in before if words.issubset(key)}
+    return repeated != before and not (
+        repeated and kind.can_rerun_in_part(_get_results_with_run(earlier))
     )
 
 
@@ -282,7 +290,13 @@ def _find_rerun_reports(
 
 def _may_be_rerun(earlier: Evidence, later: Evidence, kind: Kind) -> bool:
     before, now = (get_platform(report, _stored_run(report)) for report in (earlier, later))
-    return covers_platform(now, before) and not kind.is_newer(earlier.facts, later.facts)
+    # A VEX revision must end the statements that it omits. No gate reads monitoring reports.
+    ignores_path = kind.excuses_others or later.is_monitoring or not _have_paths(earlier, later)
+    return (
+        covers_platform(now, before)
+        and not kind.is_newer(earlier.facts, later.facts)
+        and (ignores_path or not may_be_another_job(earlier, later))
+    )
 
 
 def _is_named_rerun(earlier: Evidence, later: Evidence, kind: Kind) -> bool:
@@ -309,7 +323,10 @@ def _is_unnamed_rerun(earlier: Evidence, later: Evidence, kind: Kind) -> bool:
         {*_stored_run(report).subjects, *_hashes(kind.speaks_of(report.facts))}
         for report in (earlier, later)
     )
-    is_same_file = _path(earlier) == _path(later) or earlier.file_name == later.file_name == ""
+    is_same_file = (
+        get_path_key(_path(earlier)) == get_path_key(_path(later))
+        or earlier.file_name == later.file_name == ""
+    )
     if not before:
         was_read = _stored_run(earlier).tools is not None
         return was_read or not now or earlier.file_name == later.file_name

@@ -66,6 +66,8 @@ def evaluate_on_reports(
         if outcome.outcome == gate.failure_verdict and not gate.satisfied_by
         else ""
     )
+    if outcome.outcome != GateVerdict.PASS and (advice := _explain_paths(reports)):
+        remedy = f"{gate.satisfied_by or outcome.satisfied_by} {advice}".strip()
     return replace(
         outcome.with_note(after=_describe_sources(reports)),
         satisfied_by=remedy or outcome.satisfied_by,
@@ -124,6 +126,20 @@ def _suggest_reruns(reports: Sequence[GateReport]) -> str:
     return (
         f"Fix {', '.join(names[:_MAX_LISTED])}{more} and upload it again; the new report replaces "
         "the old one."
+    )
+
+
+def _explain_paths(reports: Sequence[GateReport]) -> str:
+    """Explain how to replace the reports that a later one from another path did not replace."""
+    suspects = [report for report in reports if report.outcome != EvidenceOutcome.PASS] or reports
+    newest = max(report.id for report in reports)
+    earlier = [report for report in suspects if report.path and report.id != newest][:_MAX_LISTED]
+    if not earlier:
+        return ""
+    paths = ", ".join(f"{report.path} (report {report.id})" for report in earlier)
+    return (
+        f"Only a rerun from the same path replaces {paths}. If the check has moved or was removed, "
+        f"run gatehouse report --replaces {earlier[0].id} in CI."
     )
 
 

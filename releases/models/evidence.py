@@ -1,6 +1,8 @@
 """Evidence: typed reports, stored as the original file and the facts parsed from it."""
 
-from collections.abc import Iterable
+import posixpath
+from collections.abc import Iterable, Sequence
+from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final
 
 from django.conf import settings
@@ -8,7 +10,7 @@ from django.contrib.postgres.expressions import ArraySubquery
 from django.contrib.postgres.fields import ArrayField
 from django.contrib.postgres.indexes import GinIndex
 from django.db import models
-from django.db.models.functions import JSONObject
+from django.db.models.functions import Coalesce, JSONObject
 from django.urls import reverse
 from django.utils import timezone
 
@@ -74,12 +76,16 @@ class EvidenceQuerySet(models.QuerySet["Evidence"]):
         labels = models.Func(models.F("artifact_version"), template=template, output_field=_IDS)
         return self.annotate(labels=labels)
 
+    def with_path(self) -> "EvidenceQuerySet":
+        """Load ``path`` without the rest of the run."""
+        return self.annotate(path=Coalesce("run__path", models.Value("")))  # type: ignore[no-redef]  # fills the cached property
+
     def with_replaced(self) -> "EvidenceQuerySet":
-        """Annotate ``replaces``: a short description of each report that this one replaced."""
+        """Annotate ``path``, and ``replaces``: a short description of each report that this one replaced."""
         fields = {name: name for name in ("id", "name", "file_name", "outcome", "summary")}
         replaced = Evidence.objects.filter(replaced_by=models.OuterRef("pk")).order_by("pk")
         described = ArraySubquery(replaced.values(json=JSONObject(**fields)))
-        return self.annotate(replaces=described)
+        return self.with_path().annotate(replaces=described)
 
     def without_monitoring(self) -> "EvidenceQuerySet":
         """Return the reports that gates and comparisons can read."""
@@ -145,6 +151,9 @@ class Evidence(Confirmable):
     pruned_at = models.DateTimeField(null=True, editable=False)
     """When the retention policy deleted the file."""
 
+    also: Sequence["Evidence"] = ()
+    """The reports of other kinds that an upload read from the same file. Not stored."""
+
     objects = EvidenceQuerySet.as_manager()
 
     class Meta:
@@ -189,6 +198,20 @@ class Evidence(Confirmable):
     def is_manual(self) -> bool:
         """Whether a person uploaded it, directly or with an unconfirmed credential."""
         return self.added_by.is_person or not self.is_confirmed
+
+    @cached_property
+    def path(self) -> str:
+        """The first file's path on the client, if it sent one."""
+        return self.run.path if hasattr(self, "run") else ""
+
+    @cached_property
+    def paths(self) -> tuple[str, ...]:
+        """The path of each file. By default, they are in the directory of the first."""
+        directory = posixpath.dirname(self.path.replace("\\", "/"))
+        others = (
+            file.get("path") or posixpath.join(directory, file["name"]) for file in self.files[1:]
+        )
+        return (self.path, *others)
 
     @property
     def about(self) -> ArtifactVersion | Release:

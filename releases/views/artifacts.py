@@ -167,7 +167,10 @@ class _AddEvidence(PageAction):
             valid_until=fields["valid_until"],
             by=self.caller,
         )
-        return f"{get_kind_title(evidence.kind)}: {evidence.summary} {describe_replaced(evidence)}".strip()
+        return " ".join(
+            f"{get_kind_title(report.kind)}: {report.summary} {describe_replaced(report)}".strip()
+            for report in (evidence, *evidence.also)
+        )
 
 
 class _AddMixedReports(PageAction):

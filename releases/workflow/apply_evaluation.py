@@ -31,7 +31,7 @@ from releases.states import APPROVED_STATES, ChangeRequestState, ChangeRequestTr
 from releases.workflow.contributors import sync_contributors
 from releases.workflow.transitions import apply_transition
 
-WORDING_VERSION = 4
+WORDING_VERSION = 5
 """Increase it when blocker messages are reworded, so that an upgrade does not report them as new."""
 
 _EVALUATION_FIELDS = [

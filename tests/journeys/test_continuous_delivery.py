@@ -44,11 +44,8 @@ def test_a_reviewed_pull_request_deploys_without_approval(reader, remote):
     set_up_project(reader, "carol", policy=POLICY)
     assert "run it for a commit on main" in reader.page.content()
     reader.follow(f"""
-        Open <http://localhost:8123/projects/orders/secrets/>.
-        Enter `gitea` in **Name**, enter `{remote.gitea.token}` in **Value**,
-        enter `127.0.0.1` in **Allowed hosts**, and select **Add secret**.
         Open <http://localhost:8123/projects/orders/set-up/>, and select **Connect repository**.
-        Enter `{remote.url}` in **Repository URL**, enter `gitea` in **Access token**,
+        Enter `{remote.url}` in **Repository URL**, enter `{remote.gitea.token}` in **Access token**,
         choose `Gitea or Forgejo` in **Git provider**, and select **Add repository**.
     """)
     for name in ("carol", "bob"):

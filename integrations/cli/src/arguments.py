@@ -128,6 +128,7 @@ def add_report_options(parser: argparse.ArgumentParser) -> None:
         report_name="name of the job or check that produced the report",
         report_kind="report type (default: detected automatically)",
     )
+    parser.set_defaults(replaces=[])
 
 
 def read_values_file(path: str) -> str:
@@ -219,6 +220,8 @@ def add_report_arguments(parser: argparse.ArgumentParser) -> None:
     )
     help_text = "upload to the release with this version, such as evaluations of an LLM application"
     parser.add_argument("--release", action="store_true", dest="to_release", help=help_text)
+    help_text = "withdraw this report, if its check has moved or was removed; can be repeated"
+    parser.add_argument("--replaces", type=int, action="append", metavar="ID", help=help_text)
     add_report_options(parser)
 
 

@@ -45,35 +45,48 @@ def upload_reports(
     )
     # The server never replaces a report whose files belong to the same call.
     sent_with = " ".join(sha256(read_bytes(path)).hexdigest() for path in files)
-    for paths in group_report_files(files):
-        contents = [read_bytes(path) for path in paths]
-        report = find_identical_report(existing, contents, args)
-        if report is None:
+    groups = list(group_report_files(files))
+    if args.replaces and len(groups) > 1:
+        raise CommandError(EXIT_USAGE, "--replaces takes one report. Upload the others separately.")
+    for paths in groups:
+        contents = [(get_report_path(path), read_bytes(path)) for path in paths]
+        reports = find_identical_reports(existing, contents, args)
+        if not reports:
             try:
-                report = upload_report(
-                    client, endpoint, list(zip(paths, contents)), sent_with, args
-                )
+                report = upload_report(client, endpoint, contents, sent_with, args)
             except CommandError as error:
                 if error.status != EXIT_USAGE:  # invalid, or too large for the server or a proxy
                     raise
-                is_unknown = "kind" in error.problem.get("errors", {})
+                is_unknown = list(error.problem.get("errors", ())) == ["kind"]
                 hint = " Upload it separately with --report-kind." if is_unknown else ""
                 errors.append(f"{', '.join(paths[:3])}: {error.message}{hint}")
                 continue
-        uploaded.append(report)
-        name = f" {report['name']}" if report["name"] else ""
-        client.console.info(f"{label}: {report['kind']}{name}: {report['summary']}")
-        for replaced in report.get("replaces", ()):
-            client.console.item(
-                f"Replaces report {replaced['id']} ({replaced['file_name']}): {replaced['summary']}"
-            )
+            reports = [report, *report.pop("also", ())]
+        uploaded += reports
+        for report in reports:
+            print_report(client, label, report)
     if errors:
         skip_or_raise(client, endpoint, existing, errors)
     return uploaded
 
 
+def print_report(client: ApiClient, label: str, report: Mapping[str, Any]) -> None:
+    """Print the result, and the reports that it replaced."""
+    name = f" {report['name']}" if report["name"] else ""
+    client.console.info(f"{label}: {report['kind']}{name}: {report['summary']}")
+    for replaced in report.get("replaces", ()):
+        client.console.item(
+            f"Replaces report {replaced['id']} ({replaced['file_name']}): {replaced['summary']}"
+        )
+
+
+def get_report_path(path: str) -> str:
+    """Return the path without the working directory, which differs between runners."""
+    return path.removeprefix(os.getcwd().rstrip(os.sep) + os.sep)
+
+
 def skip_or_raise(
-    client: ApiClient, endpoint: str, existing: Iterable[dict[str, Any]], errors: Sequence[str]
+    client: ApiClient, endpoint: str, existing: Sequence[dict[str, Any]], errors: Sequence[str]
 ) -> None:
     """With ``--fail-open``, tell the server that reports are missing, so that approvers see it."""
     if not client.fail_open:
@@ -82,9 +95,10 @@ def skip_or_raise(
     for line in lines:
         client.console.warn(f"Skipped because of --fail-open: {line}")
     content = "\n".join(["Skipped reports", *lines]).encode(errors="replace")
-    args = argparse.Namespace(report_name="", report_kind="skipped_reports")
-    if find_identical_report(existing, [content], args) is None:
-        upload_report(client, endpoint, [("skipped-reports.txt", content)], "", args)
+    args = argparse.Namespace(report_name="", report_kind="skipped_reports", replaces=[])
+    files = [("skipped-reports.txt", content)]
+    if not find_identical_reports(existing, files, args):
+        upload_report(client, endpoint, files, "", args)
 
 
 def find_readable_files(patterns: Sequence[str]) -> tuple[list[str], list[str]]:
@@ -126,18 +140,34 @@ def group_report_files(paths: Iterable[str]) -> Iterator[list[str]]:
         yield suites
 
 
-def find_identical_report(
-    existing: Iterable[dict[str, Any]], contents: Sequence[bytes], args: argparse.Namespace
-) -> dict[str, Any] | None:
-    """Return the existing report with identical content. A re-upload would invalidate approvals."""
+def find_identical_reports(
+    existing: Sequence[dict[str, Any]], files: Sequence[tuple[str, bytes]], args: argparse.Namespace
+) -> list[dict[str, Any]]:
+    """Return the existing report of each kind with identical content, unless an upload would matter.
+
+    A re-upload would invalidate approvals. But two checks can write the same bytes, and then the file
+    may be the rerun of a third report.
+    """
     from hashlib import sha256
 
-    digests = sorted(sha256(content).hexdigest() for content in contents)
-    for report in existing:
-        hashes = sorted(file["sha256"] for file in report["files"]) or [report["sha256"]]
-        if hashes == digests and args.report_name in ("", report["name"]):
-            return report
-    return None
+    digests = sorted(sha256(content).hexdigest() for _, content in files)
+    identical = [
+        report
+        for report in reversed(existing)
+        if (sorted(file["sha256"] for file in report["files"]) or [report["sha256"]]) == digests
+        and args.report_name in ("", report["name"])
+        and args.report_kind in ("", report["kind"])
+    ]
+    by_kind = {report["kind"]: report for report in identical}
+    path = files[0][0]
+    has_moved = not args.report_name and all(
+        report.get("path", "") not in ("", path) for report in identical
+    )
+    may_be_rerun = has_moved and any(
+        report["kind"] in by_kind and (report["outcome"] != "pass" or report["path"] == path)
+        for report in existing
+    )
+    return [] if may_be_rerun or args.replaces else list(by_kind.values())
 
 
 def upload_report(
@@ -150,7 +180,11 @@ def upload_report(
     """Upload the files as one report."""
     boundary = os.urandom(16).hex()
     parts = [("name", args.report_name), ("kind", args.report_kind)]
-    parts += [("sent_with", sent_with), ("path", sanitize_log_line(files[0][0])[-500:])]
+    paths = [sanitize_log_line(path)[-500:] for path, _ in files]
+    parts += [("sent_with", sent_with), ("path", paths[0])]
+    parts += [("replaces", number) for number in args.replaces]
+    if len({os.path.dirname(path) for path in paths}) > 1:
+        parts += [("paths", path) for path in paths]
     body = b"".join(
         f'--{boundary}\r\nContent-Disposition: form-data; name="{name}"\r\n\r\n{value}\r\n'.encode()
         for name, value in parts

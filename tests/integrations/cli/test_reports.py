@@ -6,6 +6,7 @@ import pytest
 
 from releases.models import Evidence
 from tests.integrations.cli.test_client import API, checkout, run
+from tests.releases.evidence.test_report_paths import count, scan
 
 __all__ = ["checkout", "run"]
 
@@ -42,3 +43,31 @@ def test_files_of_one_call_count_together_and_a_rerun_replaces_its_own(run, chec
     (checkout / "style.sarif").write_text(sarif("note"))
     assert f"Replaces report {style.pk} (style.sarif)" in send()
     assert get_active_reports() == [("code.sarif", 1), ("style.sarif", 0)]
+
+
+def test_scans_from_other_paths_count_until_they_are_rerun_or_withdrawn(run, checkout):
+    def send(name, content, *flags):
+        (checkout / name).write_text(content)
+        result = run("report", name, *flags)
+        assert result.returncode == 0, result.stderr
+        return result.stdout
+
+    run("register", API)
+    send("vuln.json", scan(critical=1))
+    assert "Replaces" not in send("secret.json", scan())
+    for _ in range(2):
+        assert "20 passed, 1 failed" in send("misconfig.json", scan(misconfigured=True))
+    assert (count("critical"), Evidence.objects.count()) == (1, 4)
+    send(str(checkout / "vuln.json"), scan())  # the same bytes as secret.json
+    assert count("critical") == 0
+
+    send("old.json", scan(critical=1))
+    send("vuln.json", scan(), "--replaces", str(Evidence.objects.latest("pk").pk))
+    assert count("critical") == 0
+
+
+def test_kind_is_suggested_only_where_it_helps(run, checkout):
+    (checkout / "pmd.xml").write_text("<pmd/>")
+    (checkout / "other.xml").write_text("<other/>")
+    assert "--report-kind" in run("register", API, "--report", "other.xml").stderr
+    assert run("report", "pmd.xml").stderr.strip().endswith("SARIF output instead.")

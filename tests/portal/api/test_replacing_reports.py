@@ -94,11 +94,11 @@ def test_files_of_one_call_never_replace_each_other(call, fields):
 
 
 def test_repeated_call_with_new_file_names_replaces_the_old_call(call):
-    call({"a-1.sarif": sarif(1), "b-1.sarif": sarif(0)})
-    call({"a-2.sarif": sarif(0, run=2), "b-2.sarif": sarif(0, run=3)})
+    call({"a-run-1.sarif": sarif(1), "b-run-1.sarif": sarif(0)})
+    call({"a-run-2.sarif": sarif(0, run=2), "b-run-2.sarif": sarif(0, run=3)})
     assert [report.file_name for report in Evidence.objects.current()] == [
-        "a-2.sarif",
-        "b-2.sarif",
+        "a-run-2.sarif",
+        "b-run-2.sarif",
     ]
 
 

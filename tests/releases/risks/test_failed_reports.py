@@ -123,8 +123,8 @@ def test_adding_a_lenient_gate_does_not_make_failed_tests_a_standard_change(proj
     [
         ("alpine/junit.xml", "debian/junit.xml", "blocked"),
         ("junit-win.xml", "junit-mac.xml", "blocked"),
-        ("py39/junit.xml", "py312/junit.xml", "risk"),
-        ("junit-arm64.xml", "junit.xml", "risk"),
+        ("py39/junit.xml", "py312/junit.xml", "blocked"),
+        ("junit-arm64.xml", "junit.xml", "blocked"),
         ("junit.xml", "junit.xml", "clean"),
         ("junit.xml", "junit-retry.xml", "clean"),
         ("2027-01-05_10_00_00.xml", "2027-01-05_10_09_30.xml", "clean"),
@@ -135,7 +135,10 @@ def test_report_of_another_job_does_not_hide_a_failure(project, first, second, r
     for path, report in ((first, FAILED), (second, FIXED)):
         add_evidence(version, stream=io.BytesIO(report), upload=UploadMetadata(path), by=project.ci)
     data = project.get(project.request(version))
-    assert (bool(data["blocking"]), bool(data["risks"])) == (result == "blocked", result == "risk")
+    assert (bool(data["blocking"]), bool(data["risks"])) == (result == "blocked", False)
+    for blocker in data["blocking"]:
+        assert "Only a rerun from the same path replaces" in blocker
+        assert "gatehouse report --replaces" in blocker
 
 
 def test_unknown_author_that_the_policy_allows_is_shown_with_the_gates(project):

@@ -1,0 +1,85 @@
+"""Compare the paths of unnamed reports (docs/guides/evidence.md, "When a report replaces another").
+
+A part of a path is ignored only if it clearly changes with each run. A short number may be a version in a
+build matrix, and mistaking one cell for a rerun of another would hide a failure.
+"""
+
+import posixpath
+import re
+from functools import lru_cache
+from typing import Final
+
+_GENERIC_WORDS: Final = frozenset({
+    "artifact", "artifacts", "build", "ci", "coverage", "failed", "failures", "grype", "json", "junit",
+    "out", "output", "plan", "pytest", "report", "reports", "result", "results", "sarif", "sbom", "scan",
+    "scans", "second", "test", "tests", "tmp", "trivy", "unit", "vuln", "vulns", "xml",
+})  # fmt: skip
+"""Words that no version follows, and that do not name a matrix cell."""
+_TEMPORARY_DIRECTORY: Final = re.compile(
+    r"(?:^|(?<=/))(?:(?:private/)?var/folders/[^/]+/[^/]+/T|_?(?i:te?mp))/(?:([^/]+)/)?"
+)
+_RANDOM_SUFFIX: Final = re.compile(
+    r"^(?:tmp|pytest-of-).*|(?<![^._-])(?:[0-9a-f]{6}|(?=[^._-]*(?:[a-z0-9][A-Z]|[A-Z]{2}[a-z]|[0-9][a-z]))\w{6,})$"
+)
+_DATE: Final = (
+    r"(?<![0-9])(?:20[0-9]{2}(?:[-_./]?[0-9]{2}){2}|(?:[0-9]{1,2}[-_.]){2}20[0-9]{2}|20[0-9]{2}(?:-[0-9]{1,2}){2})"
+    r"(?:[-t_ .][0-9]{2}(?:[-_.:]?[0-9]{2}){1,2}(?:\.[0-9]+)?(?:z|\+[0-9:]{4,5})?)?(?![0-9])"
+)
+_RUN_ID: Final = re.compile(
+    rf"""
+    [0-9a-f]{{8}}(?:-[0-9a-f]{{4}}){{3}}-[0-9a-f]{{12}}
+    | (?<![^/])[^/_]*_[^/_]*_(?=20[0-9]{{2}}-[^/]*\.trx$)  # dotnet test: USER_MACHINE_DATE.trx
+    | {_DATE}
+    | (?<![a-z0-9])(?=[a-f]*[0-9])[0-9a-f]{{7,}}(?![a-z0-9])  # a commit or another hash
+    | [0-9]{{5,}}
+    | (?<![a-z])(?:(?:runs?|jobs?|pipelines?|builds|attempts?|try|_work)[-_/ ]?|build[-_ ]?)
+      [0-9]+(?!\.?[0-9])
+    | [#@][0-9]+(?=/)  # Jenkins workspaces
+    | (?<![^/])tmp\.\w{{6,}}(?=/)  # mktemp
+    """,
+    re.VERBOSE,
+)
+_RUN_NUMBER: Final = re.compile(r"[4-9][0-9]|(?!31[0-9]$)[0-9]{3,4}")
+"""Smaller numbers and 310 to 319 are common versions of Node.js, Java and Python."""
+_SHARD: Final = re.compile(
+    r"(?<![a-z])(?:shard|split|chunk|part)[-_ ]?[0-9]+(?:[-_]?of[-_]?[0-9]+)?"
+)
+_RETRY: Final = re.compile(
+    r"(?<![a-z])(?:re-?(?:runs?|try|tries)|attempt)(?![a-z])(?:[-_]?[0-9](?!\.?[0-9]))?",
+    re.IGNORECASE,
+)
+_WORD: Final = re.compile(r"[^\W\d_]+|\d+")
+
+PathKey = tuple[str, ...]
+
+
+def get_path_key(path: str, *, is_test_run: bool = False) -> PathKey:
+    """Return the words of a path without dates, run numbers and temporary directories.
+
+    Args:
+        is_test_run: whether to ignore shard numbers, because reruns are compared test by test.
+    """
+    path = posixpath.normpath(path.replace("\\", "/"))
+    path = _TEMPORARY_DIRECTORY.sub(
+        lambda match: f"{_RANDOM_SUFFIX.sub('', match[1] or '')}/", path
+    )
+    if is_test_run:
+        path = _SHARD.sub("/", path.lower())
+    key: list[str] = []
+    for word in _WORD.findall(_RUN_ID.sub("/", path.lower())):
+        if not (_RUN_NUMBER.fullmatch(word) and (not key or key[-1] in _GENERIC_WORDS)):
+            key.append(word)
+    return tuple(key)
+
+
+@lru_cache(maxsize=4)  # one upload is compared with every earlier report
+def get_path_keys(paths: tuple[str, ...], *, is_test_run: bool) -> frozenset[PathKey]:
+    """Return the distinct keys of a report's files."""
+    return frozenset(get_path_key(path, is_test_run=is_test_run) for path in paths)
+
+
+def get_retry_words(path: str) -> set[str] | None:
+    """If a test report is named like a retry, return the words that the first run's path must have."""
+    if not _RETRY.search(path):
+        return None
+    return set(get_path_key(_RETRY.sub("-", path), is_test_run=True)) - _GENERIC_WORDS
