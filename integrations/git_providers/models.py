@@ -15,6 +15,7 @@ from catalog.models import (
     User,
     UserKind,
 )
+from common.secret_names import mask_name
 from integrations.outbound.connection_lease import LeasedConnection
 
 
@@ -95,6 +96,11 @@ class Repository(LeasedConnection):
         return (
             self.confirmation is not None and self.confirmation.state == ConfigChangeState.APPLIED
         )
+
+    @property
+    def connection_error(self) -> str:
+        """The last error. One that version 0.5.0 stored can quote a token."""
+        return self.trouble.replace(self.secret, mask_name(self.secret))
 
     @property
     def missing_confirmation_id(self) -> int | None:

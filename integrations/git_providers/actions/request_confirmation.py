@@ -5,6 +5,7 @@ from django.db import transaction
 from catalog.permissions import Permission
 from catalog.protection.confirmations import CONFIRM_SOURCE_ACTION, request_confirmation
 from common.governance import Safeguard, governed
+from common.secret_names import mask_name
 from integrations.git_providers.models import Repository
 from integrations.git_providers.registry import get_git_providers
 
@@ -21,7 +22,7 @@ def request_missing_confirmation(repository: Repository) -> None:
         details={
             "repository": repository.address,
             "Git provider": get_git_providers()[repository.forge].title,
-            "token": repository.secret or None,
+            "token": mask_name(repository.secret) or None,
         },
         permission=Permission.MANAGE_PROJECT,
         project=repository.project,

@@ -45,7 +45,7 @@ def load_reviewed_ranges(
             yield ReviewedRange(
                 ReviewProblem.UNCONFIRMED,
                 lookup=lookup | {"base": ""} if needs_worker else None,
-                connection_error=repository.trouble,
+                connection_error=repository.connection_error,
             )
         elif base in {"", version.commit}:
             yield ReviewedRange(ReviewProblem.NO_COMMITS if base else ReviewProblem.NO_BASE)
@@ -76,7 +76,7 @@ def _build_range(
         merges = [Merge(**records[repository.pk, commit].data) for commit in commits]
         return ReviewedRange(ReviewProblem(problem) if problem else None, merges), lookup.is_final
     problem = ReviewProblem.PROVIDER_ERROR if repository.trouble else ReviewProblem.PENDING
-    return ReviewedRange(problem, connection_error=repository.trouble), False
+    return ReviewedRange(problem, connection_error=repository.connection_error), False
 
 
 def find_provider_authors(
