@@ -1,12 +1,16 @@
-"""Date form field and day boundaries in the user's time zone."""
+"""Form fields for dates and periods, and day boundaries in the user's time zone."""
 
-import re
+from collections.abc import Mapping
+from contextlib import suppress
 from datetime import UTC, date, datetime, time, timedelta
 from typing import Any
 
 from django import forms
 from django.utils import timezone
-from django.utils.dateparse import parse_datetime
+
+from common.dates import InvalidDate, parse_day, parse_day_or_time
+from common.filter_form import FilterForm
+from common.periods import Period
 
 
 class DayField(forms.DateField):
@@ -14,11 +18,26 @@ class DayField(forms.DateField):
 
     widget = forms.DateInput(attrs={"type": "date"})
 
-    def clean(self, value: Any) -> date | None:
-        day: date | None = super().clean(value)
-        if day is not None and not date.min + _TWO_DAYS < day < date.max - _TWO_DAYS:
+    def parse(self, text: str) -> date:
+        return parse_day(text)
+
+    def to_python(self, value: Any) -> date | None:
+        if value in self.empty_values:
+            return None
+        try:
+            parsed = self.parse(str(value))
+        except InvalidDate as error:
+            raise forms.ValidationError(str(error), code="invalid") from None
+        day = parsed.date() if isinstance(parsed, datetime) else parsed
+        if not date.min + _TWO_DAYS < day < date.max - _TWO_DAYS:
             raise forms.ValidationError("This date is out of range. Choose another date.")
-        return day
+        return parsed
+
+    def prepare_value(self, value: Any) -> Any:
+        """Return the ISO spelling, because the date picker drops any other."""
+        with suppress(InvalidDate):
+            return parse_day(str(value)).isoformat() if value else value
+        return value
 
 
 class PeriodBoundField(DayField):
@@ -37,32 +56,38 @@ class PeriodBoundField(DayField):
         super().__init__(label=label, required=False, help_text=help_text)
         self.is_end = is_end
 
+    def parse(self, text: str) -> date:
+        return parse_day_or_time(text)
+
     def clean(self, value: Any) -> datetime | None:
-        if not (isinstance(value, str) and ":" in value):
-            day = super().clean(value)
-            return (end_of_day if self.is_end else start_of_day)(day) if day else None
-        # An unescaped plus sign in a query string arrives as a space.
-        text = re.sub(r"(:[\d.]+) (\d\d(:?\d\d)?)$", r"\1+\2", value.strip().upper())
-        try:
-            parsed = parse_datetime(text)
-        except ValueError:
-            parsed = None
-        if parsed is None:
-            raise forms.ValidationError("Enter a valid timestamp, such as 2026-03-31T14:00:00Z.")
-        super().clean(parsed.date())
-        return (parsed if parsed.tzinfo else timezone.make_aware(parsed)).astimezone(UTC)
+        parsed = super().clean(value)
+        if isinstance(parsed, datetime):
+            return (parsed if parsed.tzinfo else timezone.make_aware(parsed)).astimezone(UTC)
+        return (end_of_day if self.is_end else start_of_day)(parsed) if parsed else None
 
 
-def check_period(form: forms.Form) -> None:
-    """Add an error if the form's ``since`` is after its ``until``."""
-    since, until = form.cleaned_data.get("since"), form.cleaned_data.get("until")
-    # Equal timestamps are an empty period, but an end date is one day before its cleaned value.
-    if (
-        since
-        and until
-        and (since > until or (since == until and ":" not in str(form.data["until"])))
-    ):
-        form.add_error("until", "The end date must not be before the start date.")
+class PeriodFilterForm(FilterForm):
+    """A filter whose subclass declares ``since`` and ``until`` as ``PeriodBoundField``."""
+
+    @classmethod
+    def parse_period(cls, params: Mapping[str, Any]) -> Period:
+        """Return the period of valid parameters, without the cost of building a form."""
+        return Period(*(cls.base_fields[name].clean(params.get(name)) for name in Period._fields))
+
+    @property
+    def period(self) -> Period | None:
+        """The period for the filter bar, or None if a filter is invalid."""
+        return self.parse_period(self.data) if self.is_valid() else None
+
+    def clean(self) -> None:
+        since, until = self.cleaned_data.get("since"), self.cleaned_data.get("until")
+        # Equal timestamps are an empty period, but an end date is one day before its cleaned value.
+        if (
+            since
+            and until
+            and (since > until or (since == until and ":" not in str(self.data["until"])))
+        ):
+            self.add_error("until", "The end date must not be before the start date.")
 
 
 _TWO_DAYS = timedelta(days=2)

@@ -22,6 +22,7 @@ from assurance.change_report.unwatched import find_unwatched
 from audit.models import Event
 from catalog.api.json_list import clean_form
 from catalog.views.csv_download import stream_csv
+from common.periods import Period
 from releases.evaluation.change_summary import MAX_COMMITS
 from releases.states import TestingStatus
 
@@ -93,11 +94,19 @@ class UnwatchedEnvironmentSerializer(serializers.Serializer[Any]):
     message = serializers.CharField()
 
 
+class ReportPeriodSerializer(serializers.Serializer[Any]):
+    """The period that the report covers. Null is an open end."""
+
+    since = serializers.DateTimeField(allow_null=True, help_text="Inclusive.")
+    until = serializers.DateTimeField(allow_null=True, help_text="Exclusive.")
+
+
 class ChangeReportSerializer(serializers.Serializer[Any]):
     next = serializers.URLField(allow_null=True)
     previous = serializers.URLField(allow_null=True)
     results = ReportRowSerializer(many=True)
     unwatched = UnwatchedEnvironmentSerializer(many=True)
+    period = ReportPeriodSerializer()
 
 
 class ChangeReportView(GenericAPIView[Event]):
@@ -118,7 +127,9 @@ class ChangeReportView(GenericAPIView[Event]):
         scope = _parse_scope(request)
         paginator: Any = self.paginator
         page = paginator.page(paginator.paginate_fetched(partial(load_page, scope), request))
-        return Response(ChangeReportSerializer(page | {"unwatched": find_unwatched(scope)}).data)
+        period = Period(scope.since, scope.until)
+        body = page | {"unwatched": find_unwatched(scope), "period": period}
+        return Response(ChangeReportSerializer(body).data, headers=period.headers)
 
 
 class ChangeReportCsvView(GenericAPIView[Event]):
@@ -142,6 +153,7 @@ class ChangeReportCsvView(GenericAPIView[Event]):
     def get(self, request: Request) -> StreamingHttpResponse:
         """Rows of the kind `not_watched` follow the changes."""
         scope = _parse_scope(request)
+        self.headers.update(Period(scope.since, scope.until).headers)
         return stream_csv("change-report", iter_csv(iter_rows(scope), find_unwatched(scope)))
 
 

@@ -21,7 +21,9 @@ from assurance.controls.evaluation import (
 from assurance.controls.scope import ControlScope, build_control_scope
 from audit.models import Event
 from catalog.access.audit_log_readers import AuditScope
+from catalog.api.strict import StrictDateTimeField
 from catalog.models.project import Tier
+from common.periods import Period
 
 
 class QuestionSerializer(serializers.Serializer[Any]):
@@ -34,8 +36,8 @@ class QuestionSerializer(serializers.Serializer[Any]):
         required=False, max_length=63, help_text="An environment name in the project."
     )
     tier = serializers.ChoiceField(Tier.choices, required=False, help_text="An environment tier.")
-    since = serializers.DateTimeField(required=False, help_text="Inclusive.")
-    until = serializers.DateTimeField(required=False, help_text="Exclusive.")
+    since = StrictDateTimeField(required=False, help_text="Inclusive.")
+    until = StrictDateTimeField(required=False, help_text="Exclusive.")
 
 
 class ExceptionSerializer(serializers.Serializer[Any]):
@@ -128,14 +130,16 @@ class ControlsView(GenericAPIView[Event]):
         reach = require_log_scope(request.user)
         all_frameworks = get_frameworks()
         controls = [control for framework in all_frameworks for control in framework.controls]
-        control_results = iter(
-            evaluate_controls(controls, _parse_scope(request, reach), whole=reach.is_global)
-        )
+        scope = _parse_scope(request, reach)
+        control_results = iter(evaluate_controls(controls, scope, whole=reach.is_global))
         body = [
             _serialize_framework(framework, [next(control_results) for _ in framework.controls])
             for framework in all_frameworks
         ]
-        return Response(FrameworkSerializer(body, many=True).data)
+        return Response(
+            FrameworkSerializer(body, many=True).data,
+            headers=Period(scope.since, scope.until).headers,
+        )
 
 
 class ControlView(GenericAPIView[Event]):
@@ -161,7 +165,9 @@ class ControlView(GenericAPIView[Event]):
         [result] = evaluate_controls(
             [control], params, whole=reach.is_global, shown=MAX_EXCEPTIONS_SHOWN
         )
-        return Response(ControlSerializer(result).data)
+        return Response(
+            ControlSerializer(result).data, headers=Period(params.since, params.until).headers
+        )
 
 
 def _parse_scope(request: Request, reach: AuditScope) -> ControlScope:

@@ -21,7 +21,6 @@ from assurance.log.categories import CATEGORIES
 from assurance.log.filtering import apply_filters, apply_search
 from assurance.log.forms import EventCriteriaForm
 from audit.actions.record_log_access import AccessChannel, record_log_access
-from audit.days import check_period
 from audit.models import Event, EventQuerySet, Pending
 from audit.parts import get_facts_section
 from audit.reading.descriptions import attach_descriptions, get_description_templates
@@ -106,9 +105,6 @@ class EventQueryForm(EventCriteriaForm):
         help_text=f"Events per page (default: {DEFAULT_PAGE_SIZE}, maximum: {MAX_PAGE_SIZE}).",
     )
 
-    def clean(self) -> None:
-        check_period(self)
-
 
 class EventsView(GenericAPIView[Event]):
     """``audit/events/``."""
@@ -150,7 +146,7 @@ class EventsView(GenericAPIView[Event]):
             wanted=_get_recorded_filters(criteria),
             project=project,
         )
-        return Response(body)
+        return Response(body, headers=EventQueryForm.parse_period(params).headers)
 
 
 def _get_page(events: EventQuerySet, after: int, size: int) -> tuple[list[Any], bool]:

@@ -26,7 +26,9 @@ from assurance.packs.scope import (
     PackScope,
 )
 from catalog.access.audit_log_readers import get_audit_scope
+from catalog.api.strict import StrictDateTimeField
 from catalog.models import Tier
+from common.periods import get_excluded_day_warnings
 
 _MAX_BIGINT: Final = 2**63 - 1
 
@@ -74,8 +76,8 @@ class NewPackSerializer(RejectUnknownFieldsSerializer):
         min_length=1,
         max_length=MAX_CHANGE_REQUESTS,
     )
-    since = serializers.DateTimeField(required=False, allow_null=True, help_text="Inclusive.")
-    until = serializers.DateTimeField(
+    since = StrictDateTimeField(required=False, allow_null=True, help_text="Inclusive.")
+    until = StrictDateTimeField(
         required=False, allow_null=True, help_text="Exclusive. A date means the start of that day."
     )
     control = serializers.CharField(
@@ -142,6 +144,11 @@ class PackSerializer(serializers.Serializer[Any]):
             "until the pack is ready, and for packs built by earlier releases."
         ),
     )
+    warnings = serializers.ListField(
+        child=serializers.CharField(),
+        required=False,
+        help_text="Only on creation. Reports that a date in `until` is not part of the period.",
+    )
 
 
 class PacksView(GenericAPIView[Pack]):
@@ -181,7 +188,8 @@ class PacksView(GenericAPIView[Pack]):
             raise PermissionDenied(error.sentence) from error
         except PackRequestError as error:
             raise ValidationError({error.field or "body": [error.sentence]}) from error
-        return Response(PackSerializer(pack).data, status=201)
+        warnings = get_excluded_day_warnings(payload.initial_data.get("until"))
+        return Response({**PackSerializer(pack).data, "warnings": warnings}, status=201)
 
 
 class PackView(GenericAPIView[Pack]):

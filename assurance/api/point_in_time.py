@@ -1,8 +1,7 @@
 """API for the point-in-time view of an environment."""
 
-from datetime import UTC, datetime
+from datetime import datetime
 
-from django.utils.dateparse import parse_datetime
 from rest_framework.request import Request
 from rest_framework.response import Response
 
@@ -14,6 +13,7 @@ from catalog.access.audit_log_readers import get_audit_scope
 from catalog.api.endpoint import BaseApiView
 from catalog.api.openapi import api_operation, query_parameter
 from catalog.errors import InvalidInput
+from common.dates import InvalidDate, parse_utc_time
 
 
 class PointInTimeView(BaseApiView):
@@ -46,12 +46,6 @@ class PointInTimeView(BaseApiView):
 
 def _parse_time(value: str) -> datetime:
     try:
-        at = parse_datetime(value)
-    except ValueError:
-        at = None
-    if at is None:
-        raise InvalidInput.for_field("time", "Enter a timestamp such as 2026-03-03T14:05:00Z.")
-    try:
-        return at.astimezone(UTC) if at.tzinfo else at.replace(tzinfo=UTC)
-    except OverflowError:
-        raise InvalidInput.for_field("time", "The timestamp is out of range.") from None
+        return parse_utc_time(value)
+    except InvalidDate as error:
+        raise InvalidInput.for_field("time", str(error)) from None

@@ -7,10 +7,9 @@ from django.utils.html import format_html_join
 from django.utils.safestring import SafeString
 
 from assurance.change_report.scope import ReportScope
-from audit.days import PeriodBoundField, check_period
+from audit.days import PeriodBoundField, PeriodFilterForm
 from catalog.access.audit_log_readers import AuditScope
 from catalog.models import Tier
-from common.filter_form import FilterForm
 
 
 class ProjectCheckboxes(forms.CheckboxSelectMultiple):
@@ -35,7 +34,7 @@ class ProjectsField(forms.CharField):
         return tuple(sorted({slug.strip() for slug in text.split(",")} - {""}))
 
 
-class ChangeReportForm(FilterForm):
+class ChangeReportForm(PeriodFilterForm):
     """Selects the period, tier and projects."""
 
     since = PeriodBoundField(label="From", subject="Deployed")
@@ -58,9 +57,6 @@ class ChangeReportForm(FilterForm):
             message = f"Project {min(others)!r:.80} does not exist, or you cannot audit it."
             raise forms.ValidationError(message, code="not_found")
         return slugs
-
-    def clean(self) -> None:
-        check_period(self)
 
     def get_scope(self) -> ReportScope:
         """Return the scope of a valid form."""

@@ -10,6 +10,7 @@ from assurance.controls.scope import ControlScope, build_control_scope
 from audit.days import DayField, end_of_day, start_of_day
 from catalog.access.audit_log_readers import AuditScope
 from catalog.models.project import Tier
+from common.periods import Period
 
 
 class ControlScopeForm(forms.Form):
@@ -34,6 +35,12 @@ class ControlScopeForm(forms.Form):
         if isinstance(project, forms.ChoiceField):
             all_label = "All" if reach.is_global else "All that you can audit"
             project.choices = [("", all_label), *((slug, slug) for slug in reach.projects)]
+
+    @property
+    def period(self) -> Period | None:
+        """The period for the filter bar, or None if a filter is invalid."""
+        scope = self.question if self.is_valid() else None
+        return Period(scope.since, scope.until) if scope else None
 
     def clean(self) -> dict[str, Any]:
         """Build the evaluation scope from the fields."""

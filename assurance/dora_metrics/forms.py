@@ -10,6 +10,7 @@ from django.utils import timezone
 from django.utils.http import urlencode
 
 from assurance.dora_metrics.scope import ReportScope
+from audit.days import DayField
 from catalog.models import Membership, Project, Team, Tier, User
 
 PERIOD_CHOICES: Final = {
@@ -31,11 +32,10 @@ def _choice_field(label: str, choices: Any = ()) -> forms.ChoiceField:
     )
 
 
-def _date_field(label: str) -> forms.DateField:
-    return forms.DateField(
+def _date_field(label: str) -> DayField:
+    return DayField(
         label=label,
         required=False,
-        widget=forms.DateInput({"type": "date"}),
         validators=[MinValueValidator(MIN_DATE), MaxValueValidator(MAX_DATE)],
     )
 

@@ -9,12 +9,11 @@ from django.db.models import Q
 
 from assurance.log.categories import CATEGORIES, expand_event_type, get_category_by_type
 from assurance.log.search_query import parse_search_terms
-from audit.days import PeriodBoundField
+from audit.days import PeriodBoundField, PeriodFilterForm
 from audit.status.event_status import SealStatus
 from catalog.access.audit_log_readers import AuditScope
 from catalog.accounts.lookup import find_users_by_name
 from catalog.models import User
-from common.filter_form import FilterForm
 
 OUTCOME_CHOICES: Final = ("success", "failure", "denied", "error")
 _CHANGE_REQUEST: Final = re.compile(r"cr-(\d{1,18})", re.IGNORECASE)
@@ -36,7 +35,7 @@ def _get_type_options(selected: str) -> list[tuple[str, Any]]:
     return options
 
 
-class EventCriteriaForm(FilterForm):
+class EventCriteriaForm(PeriodFilterForm):
     """The filters that the page shares with the API."""
 
     text = forms.CharField(

@@ -14,6 +14,7 @@ from rest_framework.generics import GenericAPIView
 from rest_framework.request import Request
 from rest_framework.response import Response
 
+from audit.days import PeriodFilterForm
 from catalog.access.visible_project import find_visible_project
 from catalog.api.json_list import PageFetcher
 from catalog.api.naive_timestamps import add_interpreted_timestamps, find_naive_timestamps
@@ -102,6 +103,8 @@ class BaseApiView(GenericAPIView[Any]):
         """Return a paginated response for rows that the database serializes as JSON."""
         paginator: Any = self.paginator
         rows = paginator.paginate_fetched(fetch, self.request)
+        if self.filter_form_class and issubclass(self.filter_form_class, PeriodFilterForm):
+            self.headers.update(self.filter_form_class.parse_period(self.request.GET).headers)
         renderer: Any = self.renderer_classes[0]()
         envelope: bytes = renderer.render(paginator.page([]))
         results = ",".join(document for _, document in rows).encode()

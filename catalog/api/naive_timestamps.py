@@ -9,9 +9,10 @@ from typing import Any, Final
 
 import orjson
 from django.http import HttpResponse
-from django.utils.dateparse import parse_datetime
 from rest_framework import serializers
 from rest_framework.response import Response
+
+from common.dates import parse_time
 
 INTERPRETED_TIMESTAMPS_FIELD: Final = "understood"
 """The response field that lists how each naive timestamp was interpreted."""
@@ -24,9 +25,9 @@ def find_naive_timestamps(
     timestamps = {}
     for name, field in serializer.fields.items():
         value = data.get(name)
-        if isinstance(field, serializers.DateTimeField) and isinstance(value, str):
-            parsed = parse_datetime(value.strip())
-            if parsed is not None and parsed.tzinfo is None:
+        if isinstance(field, serializers.DateTimeField) and isinstance(value, str) and value:
+            parsed = parse_time(value)
+            if parsed.tzinfo is None:
                 timestamps[name] = parsed.replace(tzinfo=UTC)
     return timestamps
 

@@ -1,10 +1,13 @@
 """Serializers and fields that reject unknown fields and do not coerce types."""
 
 from collections.abc import Mapping
+from datetime import date, datetime
 from typing import Any, Final
 
 from django.utils.datastructures import MultiValueDict
 from rest_framework import serializers
+
+from common.dates import InvalidDate, parse_day, parse_utc_time
 
 MAX_ID: Final = 2**63 - 1
 
@@ -103,10 +106,26 @@ class RelatedNamesField(serializers.ListField):
 
 
 class StrictDateTimeField(serializers.DateTimeField):
-    """An ISO 8601 timestamp. Without a time zone, it is interpreted as UTC."""
+    """A timestamp, or a date that stands for its midnight. The default time zone is UTC."""
 
-    def to_internal_value(self, value: Any) -> Any:
-        """Return an aware datetime."""
+    def to_internal_value(self, value: Any) -> datetime:
+        """Return the time in UTC."""
         if not isinstance(value, str):
             self.fail("invalid", format="YYYY-MM-DDThh:mm:ssZ")
-        return super().to_internal_value(value)
+        try:
+            return parse_utc_time(value)
+        except InvalidDate as error:
+            raise serializers.ValidationError(str(error)) from None
+
+
+class StrictDateField(serializers.DateField):
+    """A date without a time."""
+
+    def to_internal_value(self, value: Any) -> date:
+        """Return the date."""
+        if not isinstance(value, str):
+            self.fail("invalid", format="YYYY-MM-DD")
+        try:
+            return parse_day(value)
+        except InvalidDate as error:
+            raise serializers.ValidationError(str(error)) from None

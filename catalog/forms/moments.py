@@ -6,19 +6,17 @@ from zoneinfo import ZoneInfo
 
 from django import forms
 from django.utils import timezone
-from django.utils.dateparse import parse_datetime
 from django.utils.html import format_html
 from django.utils.safestring import SafeString
 
 from catalog.zones import find_zone, get_zone_abbreviation
+from common.dates import InvalidDate, parse_time
 
 ZONE_FIELD_NAME: Final = "{}_zone"
 """Name pattern of the hidden field with the time zone in which the input was rendered."""
 
 FOLD_FIELD_NAME: Final = "{}_which"
 """Name pattern of the field that disambiguates a repeated local time. Rendered only when needed."""
-
-_INVALID_MESSAGE: Final = "Enter a valid date/time."
 
 FIRST, SECOND = "0", "1"
 """The values of ``datetime.fold``."""
@@ -36,8 +34,8 @@ class LocalTimeValue(NamedTuple):
     def at(self) -> datetime | None:
         """The parsed date and time, or None if the text is invalid."""
         try:
-            return parse_datetime(self.text.strip())
-        except ValueError:  # well formed but invalid, such as February 31
+            return parse_time(self.text)
+        except InvalidDate:
             return None
 
     @property
@@ -91,13 +89,13 @@ class MomentField(forms.Field):
         if not submitted.text.strip():
             super().clean("")
             return None
-        at = submitted.at
-        if at is None:
-            raise forms.ValidationError(_INVALID_MESSAGE)
         try:
+            at = parse_time(submitted.text)
             return (at if at.tzinfo else _localize(at, submitted)).astimezone(UTC)
+        except InvalidDate as error:
+            raise forms.ValidationError(str(error)) from None
         except OverflowError:
-            raise forms.ValidationError(_INVALID_MESSAGE) from None
+            raise forms.ValidationError("This date is out of range. Choose another date.") from None
 
 
 def _localize(at: datetime, submitted: LocalTimeValue) -> datetime:

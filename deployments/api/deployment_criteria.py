@@ -3,12 +3,12 @@
 from django import forms
 from django.db.models import QuerySet
 
-from audit.days import PeriodBoundField, check_period
+from audit.days import PeriodBoundField, PeriodFilterForm
 from catalog.models import Project, Team, Tier
 from deployments.models import Deployment
 
 
-class DeploymentCriteriaForm(forms.Form):
+class DeploymentCriteriaForm(PeriodFilterForm):
     """As in Insights, the period applies to the end of a deployment."""
 
     tier = forms.ChoiceField(required=False, choices=Tier.choices)
@@ -25,9 +25,6 @@ class DeploymentCriteriaForm(forms.Form):
         choices=[(name, name) for name in ("software", "models")],
         help_text="Whether the release contains a model. Makes `show` default to `all`.",
     )
-
-    def clean(self) -> None:
-        check_period(self)
 
     def select_deployments(self) -> QuerySet[Deployment]:
         """Return the deployments that match a valid form, except for ``show`` and ``kind``."""

@@ -10,6 +10,7 @@ from typing import Any, Final
 from drf_spectacular.extensions import OpenApiAuthenticationExtension
 from drf_spectacular.generators import SchemaGenerator
 
+from common.periods import PERIOD_HEADER
 from portal.api.errors import CONTENT_TYPE
 
 PROBLEM_SCHEMA: Final = {
@@ -50,6 +51,12 @@ _UNKNOWN_PARAMETERS: Final = {
         "The query parameters that the list ignored, percent-encoded and separated by commas. At "
         f"most {MAX_UNKNOWN_PARAMETERS} names of {MAX_UNKNOWN_NAME_BYTES} bytes each; `*` marks "
         "what was left out."
+    ),
+    "schema": {"type": "string"},
+}
+_PERIOD: Final = {
+    "description": (
+        "The period used, as `start/end` in UTC. The end is exclusive, and `..` is an open end."
     ),
     "schema": {"type": "string"},
 }
@@ -148,11 +155,14 @@ def add_common_responses(result: dict[str, Any], **_hook_arguments: object) -> d
         _get_response_name(status): _build_error_response(description)
         for status, description in _get_error_responses("post").items()
     }
-    components["headers"] = {"UnknownParameters": _UNKNOWN_PARAMETERS}
+    components["headers"] = {"UnknownParameters": _UNKNOWN_PARAMETERS, "Period": _PERIOD}
     for method, operation in _iter_operations(result):
         if "page_size" in get_query_parameters(operation):
             header = {"$ref": "#/components/headers/UnknownParameters"}
             operation["responses"]["200"]["headers"] = {UNKNOWN_PARAMETERS_HEADER: header}
+        if "until" in get_query_parameters(operation):
+            header = {"$ref": "#/components/headers/Period"}
+            operation["responses"]["200"].setdefault("headers", {})[PERIOD_HEADER] = header
         if method == "post":
             operation.setdefault("parameters", []).append(IDEMPOTENCY_KEY_PARAMETER)
         if operation["operationId"] in REVIEWED_OPERATIONS:

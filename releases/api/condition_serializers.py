@@ -5,7 +5,7 @@ from typing import Any
 
 from rest_framework import serializers
 
-from catalog.api.strict import StrictCharField, StrictSerializer
+from catalog.api.strict import StrictCharField, StrictDateField, StrictSerializer
 from releases.models.validation import MAX_CONDITION_LENGTH
 from releases.validation.conditions import MAX_CONDITIONS, NewCondition
 
@@ -15,7 +15,7 @@ class NewConditionSerializer(StrictSerializer):
 
     text = StrictCharField(max_length=MAX_CONDITION_LENGTH)
     owner = StrictCharField(max_length=300, help_text="The username of a project member.")
-    due_on = serializers.DateField(help_text="The last day, in UTC.")
+    due_on = StrictDateField(help_text="The last day, in UTC.")
 
     def to_internal_value(self, data: Any) -> NewCondition:
         """Accept an object, or its JSON text in a multipart request."""

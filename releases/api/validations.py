@@ -12,7 +12,7 @@ from rest_framework.response import Response
 
 from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.openapi import api_operation
-from catalog.api.strict import StrictCharField, StrictChoiceField, StrictSerializer
+from catalog.api.strict import StrictCharField, StrictChoiceField, StrictDateField, StrictSerializer
 from catalog.models import TokenScope as Scope
 from models_registry.inventory.models import InventoryModel
 from models_registry.models import Finding, FindingState, Severity
@@ -70,7 +70,7 @@ class NewValidationSerializer(StrictSerializer):
     outcome = StrictCharField(
         max_length=40, help_text=f"One of: {', '.join(ValidationOutcome.values)}."
     )
-    expires_on = serializers.DateField(
+    expires_on = StrictDateField(
         required=False,
         allow_null=True,
         help_text="The last day on which it is valid, in UTC. Not needed for a rejection.",

@@ -11,7 +11,7 @@ from rest_framework.response import Response
 
 from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.openapi import api_operation
-from catalog.api.strict import StrictCharField, StrictSerializer
+from catalog.api.strict import StrictCharField, StrictDateTimeField, StrictSerializer
 from catalog.models import TokenScope as Scope
 from releases.actions.confirm_waiver import confirm_waiver
 from releases.actions.revoke_waiver import revoke_waiver
@@ -69,7 +69,7 @@ class NewWaiverSerializer(StrictSerializer):
     gate = StrictCharField(max_length=100)
     reason = StrictCharField(max_length=2000)
     compensating_control = StrictCharField(max_length=2000, required=False, allow_blank=True)
-    expires_at = serializers.DateTimeField()
+    expires_at = StrictDateTimeField()
     artifact_version = serializers.IntegerField(required=False, min_value=1, max_value=2**63 - 1)
     statement_digest = StrictCharField(
         max_length=71,

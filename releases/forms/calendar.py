@@ -7,6 +7,7 @@ from typing import Any, Final
 from django import forms
 from django.utils import timezone
 
+from audit.days import DayField
 from catalog.forms.conditional_fields import show_field_when
 from catalog.forms.model_fields import build_form_fields
 from catalog.forms.moments import MomentField
@@ -35,7 +36,7 @@ class CalendarFilter(forms.Form):
     team = forms.TypedChoiceField(required=False, coerce=int, empty_value=None)
     tier = forms.ChoiceField(required=False, choices=[("all", "All tiers"), *Tier.choices])
     view = forms.CharField(required=False, widget=forms.HiddenInput)
-    on = forms.CharField(required=False, widget=forms.HiddenInput)
+    on = DayField(label="Date", required=False, widget=forms.HiddenInput)
 
     def __init__(self, data: Any, *, projects: Iterable[Project], teams: Mapping[int, str]) -> None:
         super().__init__(data, auto_id="filter_%s")

@@ -6,11 +6,10 @@ from typing import Any, Final
 from django import forms
 from django.db.models import Q, QuerySet
 
-from audit.days import PeriodBoundField, check_period
+from audit.days import PeriodBoundField, PeriodFilterForm
 from catalog.accounts.lookup import find_users_by_name
 from catalog.models import Tier, User
 from catalog.models.project import RiskTier
-from common.filter_form import FilterForm
 from releases.models import Approval, ChangeRequest, Contributor
 from releases.states import FINAL_STATES, ChangeRequestState
 
@@ -22,7 +21,7 @@ CURRENT_USER: Final = "me"
 UNFINISHED_STATES: Final = [state for state in ChangeRequestState if state not in FINAL_STATES]
 
 
-class ChangeCriteriaForm(FilterForm):
+class ChangeCriteriaForm(PeriodFilterForm):
     tier = forms.ChoiceField(required=False, choices=[("", "Any"), *Tier.choices])
     risk = forms.ChoiceField(
         required=False,
@@ -66,13 +65,12 @@ class ChangeCriteriaForm(FilterForm):
             raise forms.ValidationError("No user has this name. Enter a full name or username.")
         return user_ids
 
-    def clean(self) -> dict[str, Any]:
+    def clean(self) -> None:
         """Reject incomplete or contradictory filters."""
-        data: dict[str, Any] = super().clean() or self.cleaned_data
+        super().clean()
+        data = self.cleaned_data
         if data.get("part") and "person" in data and data["person"] is None:
             self.add_error("person", "Enter a name or “me” to filter by involvement.")
-        check_period(self)
-        return data
 
     def apply(self, requests: "QuerySet[ChangeRequest]") -> "QuerySet[ChangeRequest]":
         """Return the requests that match a valid form."""

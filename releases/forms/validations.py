@@ -5,6 +5,7 @@ from typing import Any, Final
 
 from django import forms
 
+from audit.days import DayField
 from models_registry.models import Severity
 from releases.actions.validator_findings import MAX_TEXT_LENGTH
 from releases.forms.changes import DecisionForm, MultipleFileField
@@ -16,11 +17,8 @@ _CONDITION_ROWS: Final = 5
 _PARTS: Final = ("text", "owner", "due_on")
 
 
-def _build_date_field(label: str, help_text: str = "") -> forms.DateField:
-    widget = forms.DateInput(attrs={"type": "date"}, format="%Y-%m-%d")
-    return forms.DateField(
-        label=label, required=False, help_text=help_text, input_formats=["%Y-%m-%d"], widget=widget
-    )
+def _build_date_field(label: str, help_text: str = "") -> DayField:
+    return DayField(label=label, required=False, help_text=help_text)
 
 
 class ConditionsForm(forms.Form):

@@ -13,6 +13,7 @@ from django.utils import timezone
 
 from catalog.models import Project, Team, Tier
 from catalog.views.page import Page
+from common.dates import InvalidDate, parse_day
 from releases.calendar.agenda import (
     AgendaFilter,
     CalendarAgenda,
@@ -46,7 +47,8 @@ class CalendarPage(Page):
         query = self.request.GET.dict()
         query["tier"] = query.get("tier", Tier.PRODUCTION.value) or "all"
         filter_form = CalendarFilter(query, projects=projects, teams=teams)
-        fields = filter_form.cleaned_data if filter_form.is_valid() else {}
+        filter_form.full_clean()
+        fields = filter_form.cleaned_data
         tier = query["tier"] if query["tier"] in Tier.values else ""
         agenda_filter = AgendaFilter(
             project=fields.get("project", ""), team=fields.get("team"), tier=tier
@@ -137,8 +139,8 @@ class CalendarPage(Page):
 def get_requested_date(request: HttpRequest) -> date | None:
     """Return the date in ``?on=``, or None if it is invalid or out of range."""
     try:
-        on = date.fromisoformat(request.GET.get("on", ""))
-    except ValueError:
+        on = parse_day(request.GET.get("on", ""))
+    except InvalidDate:
         return None
     # The earliest and latest years have no previous or next month.
     return on if date(2000, 1, 1) <= on < date(2200, 1, 1) else None

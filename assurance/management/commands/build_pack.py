@@ -4,13 +4,13 @@ import os
 import shutil
 import time
 from argparse import ArgumentParser
-from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any, Final
 
 from django.contrib.auth import get_user_model
 from django.core.management.base import BaseCommand, CommandError
 
+from assurance.management.period_options import add_period_options, read_period_options
 from assurance.packs.build import build_evidence_pack
 from assurance.packs.download import download_pack
 from assurance.packs.errors import PackRequestError
@@ -43,16 +43,7 @@ class Command(BaseCommand):
         parser.add_argument(
             "--change-request", type=_parse_change_number, action="append", metavar="CR-12"
         )
-        parser.add_argument(
-            "--since",
-            type=_parse_time,
-            help="start of the period, inclusive (UTC), such as 2026-01-01",
-        )
-        parser.add_argument(
-            "--until",
-            type=_parse_time,
-            help="end of the period, exclusive (UTC), such as 2026-04-01",
-        )
+        add_period_options(parser)
         parser.add_argument(
             "--control", help="include this control's check results, such as soc2/CC8.1"
         )
@@ -67,6 +58,7 @@ class Command(BaseCommand):
         parser.add_argument("--as", dest="username", help="run as this user")
 
     def handle(self, *args: Any, **options: Any) -> None:
+        options["since"], options["until"] = read_period_options(options, self.stderr)
         by, output = self._get_user(options["username"]), options["output"]
         if not os.access(output if output.exists() else output.parent, os.W_OK):
             raise CommandError(
@@ -133,8 +125,3 @@ def _build_scope(options: dict[str, Any]) -> PackScope:
 
 def _parse_change_number(text: str) -> int:
     return int(text.upper().removeprefix("CR-"))
-
-
-def _parse_time(text: str) -> datetime:
-    parsed = datetime.fromisoformat(text)
-    return parsed if parsed.tzinfo else parsed.replace(tzinfo=UTC)

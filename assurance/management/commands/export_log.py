@@ -3,7 +3,6 @@
 import sys
 from argparse import ArgumentParser
 from contextlib import nullcontext
-from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
@@ -11,6 +10,7 @@ from django.contrib.auth import get_user_model
 from django.core.management.base import BaseCommand, CommandError
 
 from assurance.exports.bulk_export import BulkExportFormat, BulkExportOptions, export_audit_log
+from assurance.management.period_options import add_period_options, read_period_options
 from assurance.packs.errors import PackPermissionDenied
 from audit.recording.log_subject import get_system_actor
 from audit.recording.origin import RequestOrigin, use_request_origin
@@ -30,22 +30,14 @@ class Command(BaseCommand):
         )
         parser.add_argument("--project", help="limit to this project slug")
         parser.add_argument("--type", help="limit to this event type, such as releases.approved")
-        parser.add_argument(
-            "--since",
-            type=_parse_time,
-            help="start of the period, inclusive (UTC), such as 2026-01-01",
-        )
-        parser.add_argument(
-            "--until",
-            type=_parse_time,
-            help="end of the period, exclusive (UTC), such as 2026-04-01",
-        )
+        add_period_options(parser)
         parser.add_argument(
             "--after", type=int, default=-1, help="export only entries after this leaf index"
         )
         parser.add_argument("--as", dest="username", help="run as this user")
 
     def handle(self, *args: Any, **options: Any) -> None:
+        options["since"], options["until"] = read_period_options(options, self.stderr)
         names = ("project", "type", "since", "until", "after")
         export_options = BulkExportOptions(
             format=BulkExportFormat(options["format"]), **{name: options[name] for name in names}
@@ -75,8 +67,3 @@ class Command(BaseCommand):
 
 def _open_output(output: str) -> Any:
     return nullcontext(sys.stdout.buffer) if output == "-" else Path(output).open("wb")
-
-
-def _parse_time(text: str) -> datetime:
-    parsed = datetime.fromisoformat(text)
-    return parsed if parsed.tzinfo else parsed.replace(tzinfo=UTC)

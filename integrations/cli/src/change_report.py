@@ -24,15 +24,25 @@ def handle_change_report(client: ApiClient, args: argparse.Namespace) -> int:
     query = {name: getattr(args, name) for name in ("since", "until", "tier", "project")}
     path, is_file = "audit/change-report/", args.file not in ("", "-")
     if client.console.as_json and not is_file:
+        response = client.request("GET", with_query(path, {**query, "page_size": "1"}))
         client.console.result = {
             "results": list(client.paginate(path, **query, page_size="200")),
-            "unwatched": client.get(path, **query, page_size="1")["unwatched"],
+            "unwatched": response.json()["unwatched"],
         }
-        return EXIT_SUCCESS
-    write_output(
-        args.file, client.request("GET", with_query(f"{path}csv/", query), is_csv=True).content
-    )
+    else:
+        response = client.request("GET", with_query(f"{path}csv/", query), is_csv=True)
+        write_output(args.file, response.content)
+    if (period := response.headers.get("gatehouse-period")) and not client.console.quiet:
+        client.console.warn(describe_period(period))
     if is_file:
         projects = args.project or "all projects that you can audit"
         client.console.info(f"Exported the changes of {projects} to {args.file}.")
     return EXIT_SUCCESS
+
+
+def describe_period(header: str) -> str:
+    """Describe the value of a ``Gatehouse-Period`` header."""
+    since, _, until = header.partition("/")
+    start = "the first record" if since == ".." else since
+    end = "now" if until == ".." else f"{until} (excluded)"
+    return f"Period: from {start} until {end}."

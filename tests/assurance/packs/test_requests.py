@@ -248,11 +248,13 @@ def test_command_writes_pack(world, sealing, tmp_path, capsys):
     target = tmp_path / "pack.zip"
     call_command(
         "build_pack", "--output", str(target), "--project", "payments", "--sample", "CR-1", "--full",
-        "--control", "soc2/CC8.1",
+        "--control", "soc2/CC8.1", "--until", "31.12.2099",
     )  # fmt: skip
     with zipfile.ZipFile(target) as archive:
         assert json.loads(archive.read("control.json"))["control"] == "soc2/CC8.1"
-    assert capsys.readouterr().out.endswith(f"  {target}\n")
+    printed = capsys.readouterr()
+    assert printed.out.endswith(f"  {target}\n")
+    assert "Period: through 30 Dec 2099 (UTC)\nThe period excludes 2099-12-31." in printed.err
     status, output = run_verifier(target, "--log-key", sealing.vkey)
     assert status == verifier.VERIFIED, output
     assert Event.objects.filter(type="audit.pack_downloaded").exists()

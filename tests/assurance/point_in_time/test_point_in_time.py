@@ -336,7 +336,7 @@ def test_page_shows_state_with_links_to_events(world, as_):
     [
         ("2999-01-01T00:00", "is in the future"),
         ("1999-01-01T00:00", "was created on"),
-        ("yesterday", "Enter a valid date/time."),
+        ("yesterday", "Enter a valid date, such as 2026-03-31"),
         ("0001-01-01T00:00", "was created on"),
     ],
 )

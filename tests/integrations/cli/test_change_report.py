@@ -23,3 +23,11 @@ def test_csv_file_json_and_invalid_filter(server, tmp_path, capsys):
 
     assert gatehouse.main([*command, "--since", "June"]) == gatehouse.EXIT_USAGE
     assert "valid date" in capsys.readouterr().err
+
+    assert gatehouse.main([*command, "--since", "01/04/2026"]) == gatehouse.EXIT_USAGE
+    assert "2026-04-01 for 1 Apr 2026" in capsys.readouterr().err
+
+    assert gatehouse.main([*command, "--since", "2025/10/01", "--until", "31.12.2025"]) == 0
+    printed = capsys.readouterr()
+    assert "from 2025-10-01T00:00:00Z until 2026-01-01T00:00:00Z (excluded)" in printed.err
+    assert "Period" not in printed.out
