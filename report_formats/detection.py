@@ -24,11 +24,6 @@ _UNSUPPORTED_FORMATS: Final[tuple[tuple[str | frozenset[str], str, str], ...]] =
         "the output of @microsoft/eslint-formatter-sarif",
     ),
     (
-        frozenset({"results", "errors", "paths"}),
-        "a Semgrep report",
-        "the output of semgrep --sarif",
-    ),
-    (
         frozenset({"results", "errors", "metrics"}),
         "a Bandit report",
         "the output of bandit -f sarif",

@@ -9,6 +9,7 @@ from common.canonical import Json
 from report_formats.errors import EvidenceRejected
 from report_formats.kind import as_mapping
 from report_formats.parsing.bounded_read import read_text
+from report_formats.parsing.console_text import has_go_events, starts_with_json
 from report_formats.parsing.strict_json import iter_tool_json_documents
 from report_formats.parsing.xml_stream import feed_xml
 from report_formats.port import Facts
@@ -96,8 +97,10 @@ def _build_preview(stream: BinaryIO, limit: int) -> ReportPreview:
     except EvidenceRejected:
         stream.seek(0)
     text = read_text(stream, limit=limit)
-    if text.lstrip()[:1] in {"{", "["}:
+    is_go = has_go_events(text)
+    if is_go or starts_with_json(text):
+        documents = iter_tool_json_documents(text, with_text=is_go)
         # Yarn and govulncheck write several documents to one file. The first identifies the format.
-        first, *more = islice(iter_tool_json_documents(text), 2)
+        first, *more = islice((item for item in documents if not isinstance(item, str)), 2)
         return ReportPreview(document=[first] if more else first)
     return ReportPreview(begins=text[:_PREVIEW_LENGTH])

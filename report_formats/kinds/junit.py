@@ -24,6 +24,7 @@ from report_formats.kind import (
 )
 from report_formats.outcomes import EvidenceOutcome
 from report_formats.parsing.bounded_read import read_text, truncate_line
+from report_formats.parsing.console_text import has_go_events, starts_with_json
 from report_formats.parsing.json_or_xml import read_document
 from report_formats.parsing.json_values import iter_objects
 from report_formats.parsing.strict_json import iter_tool_json_documents
@@ -69,7 +70,7 @@ class JUnitParser(Kind):
 
     kind = "junit"
     is_test = True
-    version = "3"
+    version = "4"
     title = "Test results"
     report = "JUnit report"
     hint = "Tests: JUnit, NUnit, xUnit, TRX, Robot, TAP, Go, Jest, Cucumber, Playwright, Cypress, pytest, …"
@@ -113,7 +114,7 @@ class JUnitParser(Kind):
             look.root in {"testsuites", "testsuite", *XML_READERS}
             or find_runner_reader(look.document) is not None
             or go_test.is_go_test_event(next(iter_objects(look.document), {}))
-            or bool(tap.START_PATTERN.match(look.begins))
+            or tap.is_tap(look.begins)
         )
 
     def parse(self, stream: BinaryIO, *, limit: int) -> Parsed:
@@ -208,20 +209,16 @@ def _read_native_format(stream: BinaryIO, limit: int) -> RunnerReport | None:
             return None
         left_out = SKIPPED_XML_ELEMENTS.get(root, ())
         return XML_READERS[root](read_xml_tree(stream, limit=limit, left_out=left_out))
-    head_text = head.decode(errors="replace")
-    if head[:1] in {b"{", b"["}:
-        return _read_native_json(
-            stream, limit, is_go_stream=bool(go_test.START_PATTERN.match(head_text))
-        )
-    if tap.START_PATTERN.match(head_text):
-        return tap.read_tap(read_text(stream, limit=limit))
-    return None
+    text = read_text(stream, limit=limit)
+    stream.seek(0)
+    if has_go_events(text):  # the stream can be very large, so it is decoded incrementally
+        return go_test.read_go_test(iter_tool_json_documents(text, with_text=True))
+    if starts_with_json(text):
+        return _read_native_json(stream, limit)
+    return tap.read_tap(text) if tap.is_tap(text) else None
 
 
-def _read_native_json(stream: BinaryIO, limit: int, *, is_go_stream: bool) -> RunnerReport | None:
-    """Parse a runner's JSON. Go's event stream can be very large, so it is decoded incrementally."""
-    if is_go_stream:
-        return go_test.read_go_test(iter_tool_json_documents(read_text(stream, limit=limit)))
+def _read_native_json(stream: BinaryIO, limit: int) -> RunnerReport | None:
     document = read_document(stream, limit=limit)
     stream.seek(0)
     if go_test.is_go_test_event(next(iter_objects(document), {})):

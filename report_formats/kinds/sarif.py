@@ -45,6 +45,7 @@ from report_formats.readers.sarif.gitlab import (
     is_gitlab_code_scan,
 )
 from report_formats.readers.sarif.platforms import read_platform
+from report_formats.readers.sarif.semgrep import convert_semgrep_scan, is_semgrep_scan
 from report_formats.readers.sarif.vulnerabilities import iter_vulnerabilities
 from report_formats.sniffing import ReportPreview
 
@@ -144,7 +145,7 @@ class SarifParser(Kind):
     version = "4"
     title = "SARIF scan"
     report = "SARIF report"
-    hint = "SARIF: scanner findings, including GitLab SAST and secret detection"
+    hint = "SARIF: scanner findings, including Semgrep JSON, GitLab SAST and secret detection"
     facts = {
         "critical": "number of critical findings",
         "high": "number of high-severity findings",
@@ -178,12 +179,18 @@ class SarifParser(Kind):
     names_flaws = True
 
     def looks_like(self, look: ReportPreview) -> bool:
-        """Match a SARIF log or a GitLab code scanning report."""
-        return {"runs", "version"} <= look.members.keys() or is_gitlab_code_scan(look.document)
+        """Match a SARIF log, a GitLab code scanning report or Semgrep's JSON."""
+        return (
+            {"runs", "version"} <= look.members.keys()
+            or is_gitlab_code_scan(look.document)
+            or is_semgrep_scan(look.document)
+        )
 
     def parse(self, stream: BinaryIO, *, limit: int) -> Parsed:
         document = read_tool_json(stream, limit=min(limit, MAX_REPORT_BYTES))
         quotes_secrets = contains_detected_secrets(document)
+        if is_semgrep_scan(document):
+            document = convert_semgrep_scan(document)
         log = _parse_log(convert_to_sarif(document) if is_gitlab_code_scan(document) else document)
         findings = log.findings()
         counts = Counter({severity: len(group) for severity, group in findings.items()})
@@ -329,7 +336,7 @@ def _format_summary(log: _SarifLog, counts: Counter[str]) -> str:
     if log.errors:
         return (
             f"{tool} logged errors while scanning ({log.errors}), so its results are incomplete. "
-            "Fix the errors in the report's notifications and scan again."
+            "Fix the errors that the report lists and scan again."
         )
     if log.scanned_nothing:
         return (

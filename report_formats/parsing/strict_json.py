@@ -8,15 +8,17 @@ import math
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
+from itertools import islice
 from typing import Any, BinaryIO, Final, NoReturn
 
 from common.canonical import MAX_SAFE_INTEGER, Json
 from report_formats.errors import EvidenceRejected
 from report_formats.parsing.bounded_read import read_text, truncate_line
+from report_formats.parsing.console_text import skip_notices
 
 # Length of the largest allowed integer, including its sign. Longer ones are not converted.
 _MAX_INTEGER_LENGTH: Final = 17
-_WHITESPACE: Final = re.compile(r"\s*")
+_TEXT_LINE: Final = re.compile(r"[^{][^\r\n]*")
 _UNSAFE_ESCAPE: Final = re.compile(r"\\u(?:0000|[dD][89a-fA-F])")
 
 
@@ -46,32 +48,36 @@ def read_tool_json(stream: BinaryIO, *, limit: int) -> Json:
     the last one wins, because dependency-check writes `security-severity` once for CVSS 3 and again
     for CVSS 4. A duplicate key with a list or object is rejected, because data would be lost.
     """
-    text = read_text(stream, limit=limit)
-    return _loads(text, **_get_lenient_hooks(text))
+    first, *more = islice(iter_tool_json_documents(read_text(stream, limit=limit)), 2)
+    if more:
+        raise EvidenceRejected(
+            "The report has several JSON documents. Upload each as its own file."
+        )
+    return first
 
 
-def iter_tool_json_documents(text: str) -> Iterator[Json]:
+def iter_tool_json_documents(text: str, *, with_text: bool = False) -> Iterator[Json]:
     """Yield concatenated JSON documents, each parsed as by `read_tool_json`.
 
     A document can span one line or many. Every document after the first must be an object.
+    Progress messages around them are skipped. Other text could report a failure, so it is rejected,
+    unless `with_text` is set: then each line is yielded as a string.
     """
     decoder = json.JSONDecoder(**_get_lenient_hooks(text))
-    offset = _skip_whitespace(text, 0)
+    offset = skip_notices(text)
     while True:
-        with _translate_json_errors():
-            value, offset = decoder.raw_decode(text, offset)
+        if with_text and (line := _TEXT_LINE.match(text, offset)):
+            value, offset = line[0], line.end()
+        else:
+            with _translate_json_errors():
+                value, offset = decoder.raw_decode(text, offset)
         yield value
-        offset = _skip_whitespace(text, offset)
+        offset = skip_notices(text, offset)
         if offset == len(text):
             return
-        if text[offset] != "{":
+        if text[offset] != "{" and not with_text:
             with _translate_json_errors():
                 raise json.JSONDecodeError("Extra data", text, offset)
-
-
-def _skip_whitespace(text: str, offset: int) -> int:
-    match = _WHITESPACE.match(text, offset)
-    return match.end() if match else offset
 
 
 def _get_lenient_hooks(text: str) -> dict[str, Any]:

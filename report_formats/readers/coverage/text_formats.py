@@ -17,6 +17,8 @@ _NOT_EXECUTED: Final = "-"
 
 def read_lcov(text: str) -> CoverageData:
     """Parse an lcov tracefile. A source file can have one record per test."""
+    if text.rfind("\nSF:") > text.rfind("end_of_record") >= 0:
+        raise EvidenceRejected("The lcov report is truncated: its last file has no end_of_record.")
     lines = LineCoverage()
     file = ""
     for line in text.splitlines():

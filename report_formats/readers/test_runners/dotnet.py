@@ -155,11 +155,11 @@ def read_trx(root: Element) -> RunnerReport:
         unit.attributes.get("id", ""): unit.first("TestMethod").attributes.get("className", "")
         for unit in root.first("TestDefinitions").children
     }
-    results = [child for child in root.first("Results").children if child.name.endswith("Result")]
+    results = _get_trx_results(root.first("Results"))
     outcome = root.first("ResultSummary").attributes.get("outcome", "")
     times = root.first("Times").attributes
     return RunnerReport(
-        [_parse_trx_result(result, classes) for result in results],
+        [test for result in results for test in _parse_trx_result(result, classes)],
         started_at=times.get("start", ""),
         seconds=sum(_parse_duration(result.attributes.get("duration", "")) for result in results),
         failure="" if outcome in _FINISHED_OUTCOMES else f"The run did not finish: {outcome}.",
@@ -168,14 +168,26 @@ def read_trx(root: Element) -> RunnerReport:
     )
 
 
-def _parse_trx_result(result: Element, classes: Mapping[str, str]) -> RunnerTest:
+def _get_trx_results(parent: Element) -> list[Element]:
+    return [
+        child for child in parent.children if child.name.endswith(("Result", "ResultAggregation"))
+    ]
+
+
+def _parse_trx_result(result: Element, classes: Mapping[str, str]) -> list[RunnerTest]:
+    """Return a test, or its data rows. Their parent counts only for a failure that no row shows."""
     attributes = result.attributes
-    return RunnerTest(
+    test = RunnerTest(
         classes.get(attributes.get("testId", ""), ""),
         attributes.get("testName", ""),
         _TRX_VERDICTS.get(attributes.get("outcome", ""), Verdict.ERROR),
         result.find_text("Output", "ErrorInfo", "Message"),
     )
+    inner = _get_trx_results(result.first("InnerResults"))
+    rows = [row for child in inner for row in _parse_trx_result(child, classes)]
+    if test.verdict.is_failure and not any(row.verdict.is_failure for row in rows):
+        rows.append(test)
+    return rows or [test]
 
 
 def _parse_duration(duration: str) -> float:

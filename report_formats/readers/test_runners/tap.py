@@ -6,11 +6,21 @@ from typing import Final
 from report_formats.readers.junit.summary import Verdict
 from report_formats.readers.test_runners.base import RunnerReport, RunnerTest
 
-START_PATTERN: Final = re.compile(r"\s*(?:TAP version 1[0-9]\b|1\.\.[0-9]+\b|(?:not )?ok\b)")
+_START: Final = re.compile(r"\s*(?:TAP version 1[0-9]\b|1\.\.[0-9]+\b|(?:not )?ok\b)")
+_START_AFTER_TEXT: Final = re.compile(
+    r"^(?:(?:TAP version 1[0-9]|1\.\.[0-9]{1,7})$|(?:not )?ok 1\b)", re.MULTILINE
+)
+_SEARCH_LENGTH: Final = 64 * 1024
 _TEST_LINE: Final = re.compile(
     r"(?P<no>not )?ok\b(?: +(?P<number>[0-9]+))?(?: +-)?(?: +(?P<name>[^#\n]*))?(?P<rest>#.*)?"
 )
 _PLAN_LINE: Final = re.compile(r"1\.\.(?P<last>[0-9]{1,7})")
+
+
+def is_tap(text: str) -> bool:
+    """Return whether the text is TAP. Other output can precede it, but JUnit XML only quotes it."""
+    head = text[:_SEARCH_LENGTH].replace("\r", "\n")
+    return bool(_START.match(head) or (_START_AFTER_TEXT.search(head) and "<testsuite" not in head))
 
 
 def read_tap(text: str) -> RunnerReport:

@@ -66,7 +66,7 @@ BOMB = (
         (b"<testcase name='a'/>", "root element is <testcase>"),
         (b"<testsuite>" * 65, "nested deeper than 64"),
         (b"<testsuite><testcase>" + b"<a>" * 100, "nested deeper than 64"),
-        (zlib.compress(PYTEST.encode()), "not well-formed XML"),
+        (zlib.compress(PYTEST.encode()), "not valid UTF-8 text"),
     ],
 )
 def test_malformed_report_is_rejected(document, message):
