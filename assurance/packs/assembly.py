@@ -224,8 +224,10 @@ class PackAssembler:
                 scope, log, self.key, statement.changes, metadata["time_stamps"]
             ).encode(),
         )
+        usernames = dict(self.snapshot.all("SELECT pseudonym, username FROM catalog_user", {}))
         archive.add(
-            "report.pdf", render_pack_report(metadata, scope, statement, samples, self.model)
+            "report.pdf",
+            render_pack_report(metadata, scope, statement, samples, self.model, usernames),
         )
         self.progress.at(2)
         archive.add("index.html", render_pack_viewer(metadata, scope, log, statement, samples))

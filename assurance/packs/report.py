@@ -1,8 +1,8 @@
 """The pack's PDF report: tagged PDF/A-2a and PDF/UA-1, reproducible byte for byte."""
 
 import tempfile
-import unicodedata
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from datetime import datetime
 from pathlib import Path
 from typing import Any, Final
@@ -13,6 +13,7 @@ from assurance.packs.completeness import CompletenessStatement
 from assurance.packs.control import describe_control
 from assurance.packs.model_record.files import ModelRecord
 from assurance.packs.model_record.layout import iter_model_blocks
+from assurance.packs.printable_text import escape_missing_glyphs, replace_unprintable_names
 from assurance.packs.samples import SampledChange
 from assurance.packs.scope import PackMode, PackScope
 from assurance.packs.timestamps import (
@@ -26,11 +27,6 @@ _MAX_SAMPLES: Final = 50
 """Samples in the report. The others have a summary in their own folder."""
 
 _MAX_TEXT_LENGTH: Final = 600
-_FONT_RANGES: Final = (
-    (0x20, 0x7E), (0xA0, 0x24F), (0x370, 0x4FF), (0x1E00, 0x1EFF), (0x2010, 0x203F), (0x20A0, 0x20BF),
-    (0x2190, 0x22FF),
-)  # fmt: skip
-"""Code points that the font covers. PDF/A rejects missing glyphs, so others are escaped."""
 
 REPORT_LIMITATIONS: Final = (
     "Changes made outside Gatehouse are listed only where and while Gatehouse was watching.",
@@ -75,31 +71,20 @@ _STAMP_STEP: Final = (
 )
 
 
-def escape_missing_glyphs(text: str) -> str:
-    """Replace characters that the report's font lacks with their code points."""
-    return "".join(map(_escape_character, text))
-
-
-def _escape_character(character: str) -> str:
-    code = ord(character)
-    if unicodedata.category(character) in {"Cc", "Zl", "Zp", "Zs"}:
-        return " "
-    has_glyph = any(first <= code <= last for first, last in _FONT_RANGES)
-    return (
-        character if has_glyph and unicodedata.category(character)[0] != "C" else f"[U+{code:04X}]"
-    )
-
-
 def render_pack_report(
     metadata: dict[str, Any],
     scope: PackScope,
     statement: CompletenessStatement,
     samples: Sequence[SampledChange],
     model: ModelRecord | None = None,
+    usernames: Mapping[str, str] = {},
 ) -> bytes:
     import typst  # noqa: PLC0415 -- a large library that only this function needs
 
-    data = _build_report_data(metadata, scope, statement, samples)
+    changes, samples, model = replace_unprintable_names(
+        [statement.changes, samples, model], usernames
+    )
+    data = _build_report_data(metadata, scope, replace(statement, changes=changes), samples)
     document = _escape_recursively(
         data | {"model": list(iter_model_blocks(model)) if model else []}
     ) | {"steps": data["steps"]}  # commands keep their line breaks

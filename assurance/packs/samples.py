@@ -52,8 +52,12 @@ class SampledChange:
     disclosed: Mapping[str, Mapping[str, Sequence[str]]]
     omitted: Mapping[str, OmissionReason]
     """The attachments that are not in the pack, by digest."""
-    facts: Sequence[tuple[str, str]] = ()
-    """Labeled values from the change report."""
+    report_row: ReportRow | None = None
+
+    @property
+    def facts(self) -> Sequence[tuple[str, str]]:
+        """Labeled values from the change report."""
+        return describe_sample(self.report_row) if self.report_row else ()
 
 
 def select_samples(numbers: Sequence[int], scope: PackScope, root: bytes) -> list[int]:
@@ -126,7 +130,7 @@ def add_sample(
     omitted = {digest: find_omission_reason(snapshot, digest) for digest in missing}
     if omitted:
         archive.add(f"{base}/omitted_attachments.json", orjson.dumps(omitted))
-    sample = SampledChange(change, entries, disclosed, omitted, describe_sample(report_row))
+    sample = SampledChange(change, entries, disclosed, omitted, report_row)
     archive.add(f"{base}/summary.txt", render_sample_summary(sample, diffs).encode())
     return sample
 

@@ -17,8 +17,9 @@ from assurance.packs import zip_file
 from assurance.packs.completeness import CompletenessStatement, CountComparison
 from assurance.packs.formats.cyclonedx import build_cyclonedx_declarations
 from assurance.packs.formats.oscal import OscalFinding, OscalInputs, build_assessment_results
+from assurance.packs.printable_text import escape_missing_glyphs
 from assurance.packs.recorded_change import ReconstructedChangeRequest, RecordedApproval
-from assurance.packs.report import escape_missing_glyphs, render_pack_report
+from assurance.packs.report import render_pack_report
 from assurance.packs.samples import SampledChange
 from assurance.packs.scope import PackScope
 from audit.verify import gatehouse_verify as verifier
