@@ -39,6 +39,7 @@ from assurance.access.review_due import ProjectReviewStatus, ReviewStatus, get_r
 from catalog.access.audit_log_readers import get_audit_scope
 from catalog.models import Project, User
 from catalog.permissions import Permission, has_permission
+from catalog.views.csv_download import download_csv
 from catalog.views.last_reviewer import LastReviewerWarningMixin
 from catalog.views.page import Page, PageAction
 from catalog.views.projects import Breadcrumbs, ProjectPage
@@ -146,8 +147,8 @@ class ProjectAccessCsvExport(AccessPage):
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
         name = f"access-{self.project.slug}"
         if kwargs["kind"] == "csv":
-            return _build_download(build_access_csv(self.access), f"{name}.csv")
-        return _build_download(_dump_json(self.access.document), f"{name}.json")
+            return download_csv(name, build_access_csv(self.access))
+        return _download_json(name, self.access.document)
 
 
 class AccessReviewPage(Page):
@@ -247,13 +248,11 @@ class AccessReviewCsvExport(AccessReviewPage):
                 if progress
                 else build_signed_review_csv(review)
             )
-            return _build_download(data, f"{name}.csv")
+            return download_csv(name, data)
         document = review.document if is_signed else self.reviewed.document
         digest = review.digest if is_signed else self.reviewed.digest
         notes = get_review_notes(review)
-        return _build_download(
-            _dump_json({"digest": digest, "document": document, "notes": notes}), f"{name}.json"
-        )
+        return _download_json(name, {"digest": digest, "document": document, "notes": notes})
 
 
 def _parse_decisions(request: HttpRequest) -> Mapping[str, AccessDecisionInput]:
@@ -347,11 +346,7 @@ def _build_signed_context(review: AccessReview) -> dict[str, Any]:
     }
 
 
-def _dump_json(document: Any) -> bytes:
-    return orjson.dumps(document, option=orjson.OPT_INDENT_2 | orjson.OPT_SORT_KEYS) + b"\n"
-
-
-def _build_download(data: bytes, name: str) -> HttpResponse:
-    kind = "text/csv; charset=utf-8" if name.endswith(".csv") else "application/json"
-    headers = {"Content-Disposition": f'attachment; filename="{name}"'}
-    return HttpResponse(data, content_type=kind, headers=headers)
+def _download_json(name: str, document: Any) -> HttpResponse:
+    data = orjson.dumps(document, option=orjson.OPT_INDENT_2 | orjson.OPT_SORT_KEYS) + b"\n"
+    headers = {"Content-Disposition": f'attachment; filename="{name}.json"'}
+    return HttpResponse(data, content_type="application/json", headers=headers)

@@ -27,7 +27,7 @@ _CONVERTIBLE: Final = re.compile(
 
 def iter_csv(rows: Iterable[ReportRow], unwatched: Iterable[UnwatchedEnvironment]) -> Iterator[str]:
     """Yield the file in chunks. The environments that were not watched follow the changes."""
-    yield "\ufeff" + format_csv_row(COLUMNS)  # Excel needs the mark to read UTF-8
+    yield format_csv_row(COLUMNS)
     lines = (_format_cells(_get_cells(row)) for row in rows)
     while chunk := "".join(islice(lines, BATCH_SIZE)):
         yield chunk

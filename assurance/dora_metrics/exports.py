@@ -1,6 +1,6 @@
 """CSV exports of the DORA metrics and of the deployments behind them."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from typing import Any, Final
 
 from django.http import HttpRequest, HttpResponse, HttpResponseBadRequest
@@ -10,6 +10,7 @@ from assurance.dora_metrics.calculation import compute_dora_report
 from assurance.dora_metrics.forms import ReportFilterForm
 from assurance.dora_metrics.outcomes import list_outcomes
 from assurance.dora_metrics.pages import DeploymentListPage, ReportPage
+from catalog.views.csv_download import download_csv
 
 _METRIC_COLUMNS: Final = (
     "deployments", "per_day", "lead_seconds", "attempts", "failures", "failure_rate", "restore_seconds",
@@ -44,7 +45,9 @@ class MetricsCsvExport(ReportPage):
             [group, name, period.start, period.end, *_get_cells(metrics, _METRIC_COLUMNS)]
             for group, name, period, metrics in groups
         )
-        return _download("dora-metrics", ("group", "name", "from", "to", *_METRIC_COLUMNS), rows)
+        return download_csv(
+            "dora-metrics", build_csv(("group", "name", "from", "to", *_METRIC_COLUMNS), rows)
+        )
 
 
 class DeploymentsCsvExport(DeploymentListPage):
@@ -55,20 +58,14 @@ class DeploymentsCsvExport(DeploymentListPage):
             return _reject(self.form)
         _, outcomes = list_outcomes(self.scope, self.selection, models=self.has_models)
         rows = (_get_cells(outcome, _DEPLOYMENT_COLUMNS) for outcome in outcomes)
-        return _download("deployments", ("change_request", *_DEPLOYMENT_COLUMNS[1:]), rows)
+        return download_csv(
+            "deployments", build_csv(("change_request", *_DEPLOYMENT_COLUMNS[1:]), rows)
+        )
 
 
 def _get_cells(record: object, names: Sequence[str]) -> list[Any]:
     values = (getattr(record, name) for name in names)
     return [round(value, 4) if isinstance(value, float) else value for value in values]
-
-
-def _download(name: str, header: Sequence[str], rows: Iterable[Sequence[Any]]) -> HttpResponse:
-    return HttpResponse(
-        build_csv(header, rows),
-        content_type="text/csv; charset=utf-8",
-        headers={"Content-Disposition": f'attachment; filename="{name}.csv"'},
-    )
 
 
 def _reject(form: ReportFilterForm) -> HttpResponse:

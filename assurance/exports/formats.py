@@ -1,5 +1,6 @@
 """CSV and JSON Lines formatting for filtered exports."""
 
+from codecs import BOM_UTF8
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from typing import Any, Final
@@ -95,7 +96,8 @@ EXPORT_FORMATS: Final = _index_by_name(
         ExportFormat(
             "csv",
             "text/csv; charset=utf-8",
-            csv_text.format_csv_row(EXPORT_COLUMNS).encode(),
+            # Excel needs the mark. It is added here so that the recorded hash covers it.
+            BOM_UTF8 + csv_text.format_csv_row(EXPORT_COLUMNS).encode(),
             _format_csv_line,
         ),
         ExportFormat("jsonl", "application/jsonl", b"", _format_json_line),

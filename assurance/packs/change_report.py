@@ -1,5 +1,6 @@
 """Add the change report to a pack."""
 
+from codecs import BOM_UTF8
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from datetime import datetime
@@ -69,8 +70,9 @@ def add_change_report(
     )
     rows = summary.collect(_make_erasable(iter_rows(selection, snapshot.all), statement.people))
     with archive.open_member(CHANGE_REPORT_PATH) as out:
+        out.write(BOM_UTF8)  # for Excel; verifiers read the other lists' headers without one
         for chunk in iter_csv(rows, unwatched):
-            out.write(chunk.removeprefix("\ufeff").encode())  # no list has a byte order mark
+            out.write(chunk.encode())
             renew_lease()
     statement.files.append(
         PackFile(

@@ -1,7 +1,9 @@
-"""Responses for the CSV export of a list."""
+"""CSV downloads. Each starts with a byte order mark, without which Excel does not read UTF-8."""
 
+from codecs import BOM_UTF8
 from collections.abc import Iterator
 from http import HTTPStatus
+from itertools import chain
 
 from django import forms
 from django.http import HttpResponse, StreamingHttpResponse
@@ -10,14 +12,22 @@ from django.utils import timezone
 from catalog.views.sorting import Sorting
 
 
+def download_csv(name: str, content: bytes) -> HttpResponse:
+    """Return a download named ``<name>.csv``."""
+    return HttpResponse(BOM_UTF8 + content, headers=_get_headers(name))
+
+
 def stream_csv(name: str, lines: Iterator[str]) -> StreamingHttpResponse:
     """Return a download named ``<name>-<today>.csv``."""
-    filename = f"{name}-{timezone.localdate():%Y-%m-%d}.csv"
-    return StreamingHttpResponse(
-        lines,
-        content_type="text/csv; charset=utf-8",
-        headers={"Content-Disposition": f'attachment; filename="{filename}"'},
-    )
+    headers = _get_headers(f"{name}-{timezone.localdate():%Y-%m-%d}")
+    return StreamingHttpResponse(chain([BOM_UTF8], lines), headers=headers)
+
+
+def _get_headers(name: str) -> dict[str, str]:
+    return {
+        "Content-Type": "text/csv; charset=utf-8",
+        "Content-Disposition": f'attachment; filename="{name}.csv"',
+    }
 
 
 def reject_invalid_query(form: forms.Form, sorting: Sorting | None = None) -> HttpResponse | None:

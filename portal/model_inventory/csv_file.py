@@ -18,8 +18,7 @@ from models_registry.inventory.models import InventoryModel, Lifecycle
 from models_registry.inventory.names import DEPENDENCY_SEPARATOR
 
 COLUMNS: Final = ("project", "name", *FIELDS)
-HEADER: Final = "\ufeff" + format_csv_row(COLUMNS)
-"""Without the byte order mark, Excel would not read the file as UTF-8."""
+HEADER: Final = format_csv_row(COLUMNS)
 MAX_BYTES: Final = 10 * 1024 * 1024
 MAX_ROWS: Final = 10_000
 _HEADER_SEARCH_ROWS: Final = 10

@@ -6,6 +6,7 @@ from typing import Any
 from django.http import HttpRequest, HttpResponse
 
 from assurance.csv_text import build_csv
+from catalog.views.csv_download import download_csv
 from deployments.inventory.export import CSV_COLUMNS, iter_csv_rows
 from deployments.inventory.query_form import MISSING_QUERY_MESSAGE
 from deployments.views.inventory import InventoryPage
@@ -21,9 +22,5 @@ class InventoryExport(InventoryPage):
         if self.form.is_valid():
             with self.open_inventory() as scope:
                 if result := self.search(scope):
-                    return HttpResponse(
-                        build_csv(CSV_COLUMNS, iter_csv_rows(result)),
-                        content_type="text/csv; charset=utf-8",
-                        headers={"Content-Disposition": 'attachment; filename="inventory.csv"'},
-                    )
+                    return download_csv("inventory", build_csv(CSV_COLUMNS, iter_csv_rows(result)))
         return self.render_page(HTTPStatus.BAD_REQUEST)

@@ -71,7 +71,7 @@ def add_history(world, *changes, days_ago=3, environment=None):
 
 
 def read_csv(client, path, **params):
-    return list(csv.DictReader(io.StringIO(client.get(path, params).content.decode())))
+    return list(csv.DictReader(io.StringIO(client.get(path, params).content.decode("utf-8-sig"))))
 
 
 def test_emergency_change_is_a_failure_of_the_deployment_it_fixed(world, client):

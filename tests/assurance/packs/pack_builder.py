@@ -121,7 +121,7 @@ def join_references(folder: Path) -> set[str]:
     joined = set()
     with closing(sqlite3.connect(":memory:")) as database:
         for path in [folder / "change_report.csv", *folder.glob("population/*.csv")]:
-            with path.open(encoding="utf-8", newline="") as stream:
+            with path.open(encoding="utf-8-sig", newline="") as stream:
                 header, *rows = csv.reader(stream)
             database.execute(f"CREATE TABLE [{path.stem}] {tuple(header)}")
             database.executemany(

@@ -2,6 +2,7 @@
 
 import csv
 import json
+from codecs import BOM_UTF8
 from pathlib import Path
 
 import pytest
@@ -29,7 +30,7 @@ from tests.support.api_clients import create_api_client
 
 
 def read_rows(path):
-    with path.open(encoding="utf-8", newline="") as stream:
+    with path.open(encoding="utf-8-sig", newline="") as stream:
         return list(csv.DictReader(stream))
 
 
@@ -61,6 +62,8 @@ def test_production_pack_across_projects(world, ledger, tmp_path):
     scope = json.loads((folder / "scope.json").read_bytes())
     assert scope["change_requests"] == [row.number for row in changes]
     assert {path.name for path in folder.glob("samples/*")} == {row.label for row in changes}
+    marked = [path.name for path in folder.rglob("*.csv") if path.read_bytes().startswith(BOM_UTF8)]
+    assert marked == ["change_report.csv"]
     report = read_rows(folder / "change_report.csv")
     assert [(row["change_request"], row["exceptions"]) for row in report[:4]] == [
         ("", "outside_change"),

@@ -283,7 +283,9 @@ def test_export_lists_all_three_groups_and_escapes_formulas(world, find, client)
     deploy(world, artifact="b")
     deploy(world, sbom("pkg:npm/qs@6.5.2"), artifact="c")
 
-    rows = csv.DictReader(io.StringIO(client.get("/inventory/export.csv?package=log4j").text))
+    rows = csv.DictReader(
+        io.StringIO(client.get("/inventory/export.csv?package=log4j").content.decode("utf-8-sig"))
+    )
 
     assert [(row["status"], row["artifact"], row["package"]) for row in rows] == [
         ("found", "a", "'=log4j()"),

@@ -53,7 +53,9 @@ def test_csv_export_escapes_formulas(payments, browse):
     evil = '=HYPERLINK("https://evil.example";"x")'
     update_user(factories.person("tom"), full_name=evil, by=factories.admin())
     factories.member("tom", payments, "viewer")
-    rows = list(csv.DictReader(io.StringIO(read_stream(export(browse("admin"), "csv")).decode())))
+    rows = list(
+        csv.DictReader(io.StringIO(read_stream(export(browse("admin"), "csv")).decode("utf-8-sig")))
+    )
     assert len(rows) == Event.objects.exclude(type__startswith="audit.list_export").count()
     assert any(evil in row["sentence"] for row in rows)
     cells = [cell for row in rows for cell in row.values()]

@@ -40,7 +40,7 @@ def get_position(page):
 
 def read_decisions(client, summary):
     text = client.get(summary.context["export_url"]).getvalue().decode()
-    return list(csv.DictReader(text.splitlines()))
+    return list(csv.DictReader(text.removeprefix("\ufeff").splitlines()))
 
 
 def test_review_keeps_its_agenda_and_exports_each_decision(world, as_):

@@ -60,7 +60,7 @@ def test_invalid_user_filter_shows_a_field_error(world, two_requests, as_):
 def test_csv_export_applies_the_filter_and_escapes_formulas(world, two_requests, as_):
     ChangeRequest.objects.update(reason="=1+1")
     response = as_("tom").get(EXPORT_URL, {"person": "me", "part": "decided"})
-    [row] = csv.DictReader(response.getvalue().decode().splitlines())
+    [row] = csv.DictReader(response.getvalue().decode("utf-8-sig").splitlines())
     assert row["number"] == two_requests[0].removeprefix("CR-")
     assert row["approved_by"] == world.tom.display_name
     assert row["reason"] == "'=1+1"

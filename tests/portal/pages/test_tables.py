@@ -99,7 +99,7 @@ def read_pages(client, url, direction="after_url"):
 def read_export(client, page):
     response = client.get(page.context["export_url"])
     assert response.streaming
-    return list(csv.DictReader(response.getvalue().decode().splitlines()))
+    return list(csv.DictReader(response.getvalue().decode("utf-8-sig").splitlines()))
 
 
 def test_every_change_column_sorts_across_pages_and_in_the_export(world, admin_client):
