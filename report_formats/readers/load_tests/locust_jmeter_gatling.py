@@ -195,21 +195,31 @@ def _iter_request_rows(rows: Iterable[Mapping[str, str]]) -> Iterator[Mapping[st
 
     A transaction controller's row duplicates the requests it contains. With "Generate parent
     sample", those requests have no rows of their own. If the other rows cannot account for a
-    transaction's counts, the transaction's rows are used instead.
+    transaction's counts, the transaction's rows are used instead. A nested transaction can count
+    more samples than there are rows, so a request that its thread started during it also accounts
+    for it.
     """
     transactions = defaultdict(list)
     requests = failures = 0
+    last_request: dict[str, float] = {}
+    without_requests = set()
     for row in rows:
+        thread, at = row.get("threadname") or "", to_float(row.get("timestamp")) or 0
         if (row.get("responsemessage") or "").startswith(_TRANSACTION_MESSAGE_PREFIX):
             transactions[row.get("label")].append(row)
+            if not thread or last_request.get(thread, 0) <= at:
+                without_requests.add(row.get("label"))
         else:
+            last_request[thread] = at
             requests, failures = requests + 1, failures + _has_failed(row)
             yield row
-    for runs in transactions.values():
+    for label, runs in transactions.items():
         samples = sum(
             int(n) for row in runs for n in _COUNT_PATTERN.findall(row["responsemessage"])[:1]
         )
-        if samples > requests or sum(map(_has_failed, runs)) > failures:
+        if (samples > requests and label in without_requests) or sum(
+            map(_has_failed, runs)
+        ) > failures:
             yield from runs
 
 

@@ -18,12 +18,22 @@ _CODE_SCAN_TYPES: Final = frozenset(
 
 def is_gitlab_code_scan(document: Json) -> bool:
     """Return whether the document is a GitLab SAST, DAST, fuzzing or secret detection report."""
-    report = as_mapping(document)
-    return "vulnerabilities" in report and get_text(report, "scan", "type") in _CODE_SCAN_TYPES
+    types = _get_scan_types(document)
+    return "vulnerabilities" in as_mapping(document) and bool(types) and types <= _CODE_SCAN_TYPES
 
 
 def contains_detected_secrets(document: Json) -> bool:
-    return get_text(document, "scan", "type") == _SECRET_DETECTION
+    return _SECRET_DETECTION in _get_scan_types(document)
+
+
+def _get_scan_types(document: Json) -> set[str]:
+    """Return the scan's type. Older reports have no `scan`, but a category in each finding."""
+    report = as_mapping(document)
+    if "scan" in report or "dependency_files" in report:
+        return {get_text(report, "scan", "type")}
+    return {
+        get_text(finding, "category") for finding in iter_objects(report.get("vulnerabilities"))
+    }
 
 
 def convert_to_sarif(document: Json) -> Json:

@@ -51,6 +51,8 @@ class _Package:
 
 def is_go_test_event(document: Facts) -> bool:
     """Return whether the object is a `go test -json` event."""
+    if document.keys() <= {"Time", "Action", "Test"}:  # `go tool test2json` names no package
+        return get_text(document, "Action") in {"start", "run"}
     return "Action" in document and ("Package" in document or "ImportPath" in document)
 
 
