@@ -102,5 +102,5 @@ def _build_preview(stream: BinaryIO, limit: int) -> ReportPreview:
         documents = iter_tool_json_documents(text, with_text=is_go)
         # Yarn and govulncheck write several documents to one file. The first identifies the format.
         first, *more = islice((item for item in documents if not isinstance(item, str)), 2)
-        return ReportPreview(document=[first] if more else first)
+        return ReportPreview(document=[first] if more or is_go else first)
     return ReportPreview(begins=text[:_PREVIEW_LENGTH])

@@ -18,6 +18,7 @@ from report_formats.parsing.console_text import skip_notices
 
 # Length of the largest allowed integer, including its sign. Longer ones are not converted.
 _MAX_INTEGER_LENGTH: Final = 17
+MAX_TEXT_LINES: Final = 100_000
 _TEXT_LINE: Final = re.compile(r"[^{][^\r\n]*")
 _UNSAFE_ESCAPE: Final = re.compile(r"\\u(?:0000|[dD][89a-fA-F])")
 
@@ -64,10 +65,14 @@ def iter_tool_json_documents(text: str, *, with_text: bool = False) -> Iterator[
     unless `with_text` is set: then each line is yielded as a string.
     """
     decoder = json.JSONDecoder(**_get_lenient_hooks(text))
-    offset = skip_notices(text)
+    offset, text_lines = skip_notices(text), 0
     while True:
         if with_text and (line := _TEXT_LINE.match(text, offset)):
             value, offset = line[0], line.end()
+            if (text_lines := text_lines + 1) > MAX_TEXT_LINES:
+                raise EvidenceRejected(
+                    f"The report has more than {MAX_TEXT_LINES:,} lines that are not JSON."
+                )
         else:
             with _translate_json_errors():
                 value, offset = decoder.raw_decode(text, offset)

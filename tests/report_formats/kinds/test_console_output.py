@@ -69,3 +69,12 @@ def test_truncated_or_unknown_output_is_rejected(content, message):
 
 def test_truncated_tap_after_other_output_is_an_error():
     assert read_report("Starting\nok 1 - total\n").outcome == "error"
+
+
+def test_go_output_that_ends_after_one_event_is_an_error():
+    assert read_report(f"Starting\n{go_event('start')}").outcome == "error"
+
+
+def test_lines_of_text_are_limited():
+    with pytest.raises(EvidenceRejected, match="more than 100,000 lines"):
+        read_report(GO[0] + "\nx" * 100_001)
