@@ -224,7 +224,8 @@ class PackAssembler:
                 scope, log, self.key, statement.changes, metadata["time_stamps"]
             ).encode(),
         )
-        usernames = dict(self.snapshot.all("SELECT pseudonym, username FROM catalog_user", {}))
+        accounts = self.snapshot.all("SELECT pseudonym, username FROM catalog_user", {})
+        usernames = {row[0]: row[1] for row in accounts}
         archive.add(
             "report.pdf",
             render_pack_report(metadata, scope, statement, samples, self.model, usernames),

@@ -100,7 +100,7 @@ def test_every_csv_column_is_documented(folder):
         assert row["meaning"], row
     for path in folder.rglob("*.csv"):
         name = path.relative_to(folder).as_posix()
-        header = path.read_text().splitlines()[0].split(",")
+        header = path.read_text("utf-8-sig").splitlines()[0].split(",")
         if name.startswith("samples/"):
             name = "samples/*/timeline.csv"
         assert explained.get(name) == header, name
