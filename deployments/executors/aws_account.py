@@ -35,7 +35,7 @@ SECRET_FIELD: Final = SecretField(
     name="aws_secret",
     label="AWS secret",
     help="ACCESS_KEY_ID:SECRET_ACCESS_KEY.",
-    missing="Enter the name of a project secret.",
+    missing="Enter the secret with the access key.",
 )
 URL_FIELD: Final = AddressField(
     name="aws_url",

@@ -343,5 +343,5 @@ def test_file_with_a_random_name_keeps_working(world, repository, secrets, serve
     sync_repository(repository.pk)
     assert Repository.objects.get().trouble == ""
     client.force_login(world.oskar)
-    client.post(f"/exposed-tokens/{ExposedSecret.objects.get().pk}/resolve/", {"not_a_token": ""})
+    client.post(f"/exposed-tokens/{ExposedSecret.objects.get().pk}/resolve/?unmask")
     assert TOKEN in client.get(f"/{PROJECT}/repositories/").text

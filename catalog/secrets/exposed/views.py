@@ -25,7 +25,7 @@ class ResolveExposure(PageAction, ExposedSecretsPage):
     """``/exposed-tokens/<pk>/resolve/``."""
 
     def perform_action(self, fields: dict[str, Any]) -> str:
-        is_token = "not_a_token" not in self.request.POST
+        is_token = "unmask" not in self.request.GET
         exposed = resolve_exposure(self.kwargs["pk"], is_token=is_token, by=self.caller)
         exposed_names.reload()
         return f"Marked {exposed} as {exposed.get_state_display()}."

@@ -104,7 +104,8 @@ def test_size_limit(admin):
         ('a: 1\nb: "\\0"', 2, "NUL"),
         ("a: {{ name }}", 1, "A key must be text"),
         ("a: [1\nb: 2", 2, "that starts on line 1"),
-        pytest.param("[" * 10_000, 1, "nested", id="deep"),
+        pytest.param("[" * 500, 1, "nested", id="deep"),
+        pytest.param("[" * 10_000, 1, "maximum nesting depth", id="too deep for LibYAML"),
     ],
 )
 def test_unreadable_yaml(text, line, message):
