@@ -317,6 +317,10 @@ class DeployedArtifactSerializer(serializers.Serializer[Any]):
     is_newer = serializers.BooleanField(
         help_text="Whether the deployed version is newer, so that this request would downgrade it."
     )
+    is_assumed_newer = serializers.BooleanField(
+        required=False,
+        help_text="Present if the versions cannot be ordered, and the deployed one was registered later.",
+    )
 
 
 class MayBeginSerializer(serializers.Serializer[Any]):

@@ -64,7 +64,12 @@ class VersionChange:
         ]
 
     def is_downgrade_from(self, present: DeployedVersion) -> bool:
-        return present in self.replaced and self.order.is_newer(present.version, self.to)
+        return present in self.replaced and self.order.is_known_newer(present.version, self.to)
+
+    def is_assumed_older_than(self, present: DeployedVersion) -> bool:
+        """Return whether only the order of registration makes the deployed version the newer one."""
+        is_older = present in self.replaced and self.order.is_newer(present.version, self.to)
+        return is_older and not self.is_downgrade_from(present)
 
 
 StatementVersions = list[dict[str, Any]]
@@ -127,6 +132,7 @@ def serialize_for_display(steps: Iterable[VersionChange]) -> list[dict[str, Any]
             "is_certain": deployed.is_certain,
             "is_newer": step.is_downgrade_from(deployed),
         }
+        | ({"is_assumed_newer": True} if step.is_assumed_older_than(deployed) else {})
         for step in steps
         for deployed in step.present
     ]

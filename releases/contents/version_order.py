@@ -1,10 +1,6 @@
 """Version labels, and which of two versions of an artifact is the newer one.
 
-Where Git ancestry is known, it decides. Otherwise the labels do.
-
-Semantic versions are ordered as https://semver.org/#spec-item-11 specifies. Other labels that start with
-numbers, such as 2026.01.5, are ordered by those numbers. For the rest, including commit hashes, the later
-registration is the newer one.
+Git ancestry decides where it is known, then the labels, and then the order of registration.
 """
 
 import re
@@ -16,9 +12,9 @@ from semver import Version
 
 from catalog.models import ArtifactVersion
 from releases.contents.included_versions import NON_CUMULATIVE_KINDS
+from releases.contents.label_order import compare_labels
 from releases.contents.version_graph import VersionGraph, VersionNode, walk
 
-_NUMBERS: Final = re.compile(r"v?(\d{1,18}(?:\.\d{1,18})*)(?=$|[-+_.])")
 # Git abbreviates hashes to seven or more characters, and about one in 27 of those has only digits.
 _COMMIT_HASH: Final = re.compile(r"[0-9a-f]{7,}(?=$|[-+_])")
 # Pre-releases in other schemes: 1.4.2rc1 and 1.4.2.dev1 (PEP 440), 1.4.2.RC1 and 1.4.2.0-SNAPSHOT (Maven).
@@ -34,7 +30,14 @@ class VersionOrder:
     descents: frozenset[tuple[int, int]] = frozenset()
 
     def is_newer(self, version: ArtifactVersion, other: ArtifactVersion) -> bool:
-        return self._decide(version, other, default=is_newer(version, other))
+        """Return whether the first is newer, or was registered later if that is unknown."""
+        order = compare_labels(version.version, other.version) or version.pk - other.pk
+        return self._decide(version, other, default=order > 0)
+
+    def is_known_newer(self, version: ArtifactVersion, other: ArtifactVersion) -> bool:
+        """Return whether ancestry or the labels show that the first is newer."""
+        order = compare_labels(version.version, other.version)
+        return self._decide(version, other, default=order > 0)
 
     def is_later(self, version: ArtifactVersion, other: ArtifactVersion) -> bool:
         """Return whether the first may have fixes that the second lacks, regardless of their labels."""
@@ -81,17 +84,6 @@ def _contains(graph: VersionGraph, node: VersionNode, commit: str) -> bool:
     )
 
 
-def is_newer(version: ArtifactVersion, other: ArtifactVersion) -> bool:
-    """Return whether the first is newer than the second, if their ancestry is unknown."""
-    first, second = parse_semver(version.version), parse_semver(other.version)
-    if first is not None and second is not None and first != second:
-        return first > second
-    numbers, others = _leading_numbers(version.version), _leading_numbers(other.version)
-    if numbers is not None and others is not None and numbers != others:
-        return numbers > others
-    return version.pk > other.pk
-
-
 def parse_semver(label: str) -> Version | None:
     """Return the label as a semantic version, or None. A ``v`` prefix and short forms are accepted."""
     if _COMMIT_HASH.match(label):
@@ -108,14 +100,3 @@ def is_prerelease(label: str) -> bool:
     if version is None:
         return _OTHER_PRERELEASE.search(label) is not None
     return version.prerelease is not None
-
-
-def _leading_numbers(label: str) -> tuple[int, ...] | None:
-    """Return the numbers that a label starts with, without trailing zeros."""
-    match = _NUMBERS.match(label)
-    if match is None or _COMMIT_HASH.match(label):
-        return None
-    numbers = [int(number) for number in match.group(1).split(".")]
-    while numbers and not numbers[-1]:
-        numbers.pop()
-    return tuple(numbers)

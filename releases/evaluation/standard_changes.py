@@ -122,8 +122,10 @@ def _check_version_change(standard: StandardChangeRules, step: VersionChange) ->
         yield f"It changes {artifact.display_name}, which standard changes do not cover."
     if not step.present:
         yield f"{artifact.display_name} is not deployed in this environment yet."
-    elif step.undone or not all(deployed.is_certain for deployed in step.present):
+    elif any(step.is_downgrade_from(row) or not row.is_certain for row in step.present):
         yield f"{name} is a downgrade, or the deployed version is unknown."
+    elif step.undone:
+        yield f"{name} was built before the deployed version."
     elif step.replaced and _exceeds(get_version_jump(step), standard.largest_jump):
         yield f"{name} is more than a {standard.largest_jump} step."
 

@@ -461,7 +461,7 @@ class _Replayer:
 def _rebuild_deployed_version(recorded: Mapping[str, Any], to: ArtifactVersion) -> DeployedVersion:
     """Rebuild a deployed version from its record. The registration order is inferred from the labels."""
     version = ArtifactVersion(
-        pk=to.pk + 1 if recorded["is_newer"] else 0,
+        pk=to.pk + 1 if recorded["is_newer"] or recorded.get("is_assumed_newer") else 0,
         artifact=to.artifact,
         version=recorded["version"],
         digest=recorded["digest"],

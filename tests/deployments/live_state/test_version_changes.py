@@ -233,3 +233,18 @@ def test_lower_version_is_downgrade_even_if_built_later(scenario):
     deploy(scenario, scenario.version(version="1.10"))
     assert scenario.asked(scenario.version(version="1.9.4")).goes_back
     assert not scenario.asked(scenario.version(version="1.11")).goes_back
+
+
+def test_later_date_is_no_downgrade(scenario):
+    deploy(scenario, scenario.version(version="v2026-9-02"))
+    request = scenario.asked(scenario.version(version="v2026-12-18"))
+    assert not request.goes_back and "downgrade" not in str(request.risks)
+
+
+def test_unordered_labels_invalidate_an_approval_but_claim_no_downgrade(scenario):
+    request = schedule_for_tonight(scenario, scenario.version(version="9c13f2a"))
+    deploy(scenario, scenario.version(version="3f2a9c1"))
+    request = reevaluated(request)
+    assert (request.state, request.goes_back) == ("awaiting_approval", False)
+    assert request.running[0]["is_assumed_newer"]
+    assert "built later" in str(request.risks) and "is a downgrade" not in str(request.risks)
