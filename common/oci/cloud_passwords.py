@@ -95,7 +95,8 @@ def _request_token(url: str, field: str, **form: str) -> str:
     if status in {HTTPStatus.BAD_REQUEST, HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN}:
         raise RegistryError(
             f"{host} rejected Gatehouse's Azure identity (HTTP {status}). An operator must check "
-            "its federated credential and its AcrPull role."
+            "its federated credential and its role: Container Registry Repository Reader if the "
+            "registry uses ABAC, and otherwise AcrPull."
         )
     if status == HTTPStatus.OK and response.is_complete:
         token = parse_json_object(response.content, f"The token response of {host}").get(field)
