@@ -51,6 +51,7 @@ jobs:
             --label "org.opencontainers.image.source=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" .
           python -m pip wheel --no-deps --wheel-dir dist .
           sed -i "0,/^  repository: \"\"$/s||  repository: $IMAGE|" charts/gatehouse/values.yaml
+          sed -i "s|^  nodeSelector: {}$|  nodeSelector: {kubernetes.io/arch: amd64}|" charts/gatehouse/values.yaml
           helm package charts/gatehouse --destination dist
       - name: Publish
         env:

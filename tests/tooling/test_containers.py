@@ -3,6 +3,7 @@
 import json
 import os
 import re
+import shutil
 import stat
 import subprocess
 import tomllib
@@ -341,3 +342,13 @@ def test_signer_key_and_state_are_mounted_only_in_signer_and_backup():
     writers = [name for name, s in SERVICES.items() if volumes & set(s.get("volumes", []))]
     assert writers == ["signer", "backup"]
     assert not any("DATABASE_URL" in name for name in SERVICES["signer"]["environment"])
+
+
+@pytest.mark.integration
+def test_published_chart_selects_the_architecture_of_its_image(tmp_path):
+    chart = shutil.copytree(CHECKOUT / "charts/gatehouse", tmp_path / "charts/gatehouse")
+    workflow = (CHECKOUT / ".github/workflows/publish.yml").read_text()
+    [edit] = [line for line in workflow.splitlines() if "nodeSelector" in line]
+    subprocess.run(["sh", "-c", edit], cwd=tmp_path, check=True)
+    values = yaml.safe_load((chart / "values.yaml").read_text())
+    assert values["pods"]["nodeSelector"] == {"kubernetes.io/arch": "amd64"}
