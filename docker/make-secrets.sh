@@ -28,12 +28,24 @@ if [ -z "$name" ]; then
   name="${host:-localhost}/gatehouse"
 fi
 if [ ! -s secrets/signer_key ]; then
-  openssl genpkey -algorithm ed25519 -outform DER -out secrets/.signer.der
-  id=$({ printf '%s\n\001' "$name"; openssl pkey -inform DER -in secrets/.signer.der -pubout -outform DER | tail -c 32; } \
-    | openssl dgst -sha256 -r | cut -c 1-8)
-  seed=$({ printf '\001'; tail -c 32 secrets/.signer.der; } | openssl base64 -A)
+  key=secrets/.signer
+  rm -f "$key"*
+  # Write the seed and then the public key, 32 bytes each.
+  if openssl genpkey -algorithm ed25519 -outform DER -out "$key" 2>/dev/null; then
+    { tail -c 32 "$key"; openssl pkey -inform DER -in "$key" -pubout -outform DER | tail -c 32; } >"$key.raw"
+  else
+    # The LibreSSL of macOS has no Ed25519. An unencrypted OpenSSH key has both at a fixed offset.
+    ssh-keygen -q -t ed25519 -N '' -C '' -f "$key.ssh"
+    sed '/^-/d' "$key.ssh" | tr -d '\n' | openssl base64 -d -A | head -c 225 | tail -c 64 >"$key.raw"
+  fi
+  if [ "$(wc -c <"$key.raw")" -ne 64 ]; then
+    echo "gatehouse: cannot generate the signing key. Install OpenSSL 1.1.1 or later." >&2
+    exit 1
+  fi
+  id=$({ printf '%s\n\001' "$name"; tail -c 32 "$key.raw"; } | openssl dgst -sha256 -r | cut -c 1-8)
+  seed=$({ printf '\001'; head -c 32 "$key.raw"; } | openssl base64 -A)
   printf 'PRIVATE+KEY+%s+%s+%s\n' "$name" "$id" "$seed" >secrets/signer_key
-  rm secrets/.signer.der
+  rm "$key"*
 elif [ "$(cut -d + -f 3 secrets/signer_key | head -n 1)" != "$name" ]; then
   echo "gatehouse: secrets/signer_key is the key of another log, not $name. Restore the previous value of" >&2
   echo "GATEHOUSE_HOST or LOG_ORIGIN, or delete the key if Gatehouse has never used it." >&2

@@ -21,12 +21,14 @@ fi
 
 # The audit log signing key, as PRIVATE+KEY+origin+hash+base64(1 || seed).
 if [ ! -s signer_key ]; then
-  openssl genpkey -algorithm ed25519 -outform DER -out signer.der
-  id=$({ printf '%s\n\001' "$origin"; openssl pkey -inform DER -in signer.der -pubout -outform DER | tail -c 32; } \
-    | openssl dgst -sha256 -r | cut -c 1-8)
-  seed=$({ printf '\001'; tail -c 32 signer.der; } | openssl base64 -A)
+  # The LibreSSL of macOS has no Ed25519. Bytes 162 to 225 of an OpenSSH key are its seed and public key.
+  rm -f signer.ssh
+  ssh-keygen -q -t ed25519 -N '' -C '' -f signer.ssh
+  sed '/^-/d' signer.ssh | tr -d '\n' | openssl base64 -d -A | head -c 225 | tail -c 64 >signer.raw
+  id=$({ printf '%s\n\001' "$origin"; tail -c 32 signer.raw; } | openssl dgst -sha256 -r | cut -c 1-8)
+  seed=$({ printf '\001'; head -c 32 signer.raw; } | openssl base64 -A)
   printf 'PRIVATE+KEY+%s+%s+%s\n' "$origin" "$id" "$seed" >signer_key
-  rm signer.der
+  rm signer.ssh signer.ssh.pub signer.raw
 elif [ "$(cut -d + -f 3 signer_key | head -n 1)" != "$origin" ]; then
   echo "$2/signer_key is the key of another log, not $origin. Use another directory." >&2
   exit 1

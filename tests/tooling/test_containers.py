@@ -352,3 +352,20 @@ def test_published_chart_selects_the_architecture_of_its_image(tmp_path):
     subprocess.run(["sh", "-c", edit], cwd=tmp_path, check=True)
     values = yaml.safe_load((chart / "values.yaml").read_text())
     assert values["pods"]["nodeSelector"] == {"kubernetes.io/arch": "amd64"}
+
+
+@pytest.mark.requires(shutil.which("ssh-keygen"), reason="ssh-keygen is not installed")
+@pytest.mark.parametrize("path", ["docker/make-secrets.sh", "charts/gatehouse/create-keys.sh"])
+def test_signer_key_is_generated_if_openssl_lacks_ed25519(tmp_path, path):
+    (tmp_path / "bin").mkdir()
+    openssl = tmp_path / "bin/openssl"
+    openssl.write_text(
+        f'#!/bin/sh\ncase $1 in *pkey) exit 1;; esac\nexec {shutil.which("openssl")} "$@"\n'
+    )
+    openssl.chmod(0o700)
+    command = ["sh", shutil.copy(CHECKOUT / path, openssl.parent), "localhost", "secrets"]
+    variables = {"PATH": f"{openssl.parent}:{os.environ['PATH']}"}
+    subprocess.run(command, check=True, cwd=tmp_path, env=variables)
+    key = SigningKey.parse((tmp_path / "secrets/signer_key").read_text().strip())
+    assert key.name == "localhost/gatehouse"
+    assert not list(tmp_path.glob("secrets/*signer.*"))
