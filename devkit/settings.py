@@ -16,13 +16,14 @@ if "SECRET_KEY" not in os.environ and "SECRET_KEY_FILE" not in os.environ:
     )
 
 from portal.settings.base import *  # noqa: E402 -- reads the variables set above
-from portal.settings.env import env_int, env_list  # noqa: E402 -- likewise
+from portal.settings.env import env_int, env_list, env_str  # noqa: E402 -- likewise
 
 INSTALLED_APPS = [*INSTALLED_APPS, "devkit"]
 # The sandbox cluster and demo receivers listen on loopback.
 OUTGOING_ALLOWED_HOSTS = ["127.0.0.1", "localhost", *env_list("OUTGOING_ALLOWED_HOSTS")]
-# The demo sends no notifications. They appear on the mailbox page instead.
+# Notifications appear on the mailbox page. With a mail server, email to real addresses is sent.
 MESSAGES_STAY_IN = "devkit.mailbox.keeping.keep"
+MAILBOX_ADDRESS_SUFFIX = "@demo.example" if env_str("EMAIL_HOST", default="") else ""
 MAILBOX_ROOT = str(get_current_layout().home / "mailbox")
 MAILBOX_URL = "/mailbox/"
 GITOPS_LOCAL_ROOT = str(get_current_layout().home / "repositories")

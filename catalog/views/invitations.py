@@ -19,6 +19,7 @@ from catalog.permissions import GlobalPermission, require_global_permission
 from catalog.protection.access import role_needs_review
 from catalog.views.page import FormPage, Page, PageAction
 from catalog.views.pagination import paginate
+from common.mail.mailbox import goes_to_mailbox
 
 
 class InvitationForm(forms.Form):
@@ -61,7 +62,7 @@ def build_links_context(links: list[InvitationLink]) -> dict[str, Any]:
 
 
 def _get_mail_warning() -> str:
-    if settings.MESSAGES_STAY_IN:
+    if goes_to_mailbox():
         return "This installation sends no email, so give each person their link."
     if (settings.EMAIL_HOST, settings.DEFAULT_FROM_EMAIL) == ("localhost", "gatehouse@localhost"):
         return "Email is not configured (EMAIL_HOST), so give each person their link."

@@ -20,6 +20,7 @@ from audit.models import Event
 from catalog.models import get_system_user
 from catalog.zones import find_zone, localize_timestamps
 from common.leases import Lease, LeaseLost, generate_holder_name
+from common.mail.mailbox import goes_to_mailbox
 from common.retries import backoff, jitter
 from integrations.notifications.audience import NotificationAudience
 from integrations.notifications.channel import Channel
@@ -358,7 +359,9 @@ def _dispatch(
     channel: Channel, subscription: Subscription, messages: Sequence[Message], joined_id: str
 ) -> str:
     """Send the messages, or pass them to the demo's local mailbox."""
-    if settings.MESSAGES_STAY_IN:
+    if settings.MESSAGES_STAY_IN and (
+        channel.name != "email" or goes_to_mailbox(subscription.address or subscription.owner.email)
+    ):
         store_locally = import_string(settings.MESSAGES_STAY_IN)
         return str(store_locally(channel, subscription, messages))
     return channel.send(subscription, messages, joined_id=joined_id)

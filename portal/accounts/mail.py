@@ -5,6 +5,7 @@ from django.core.mail import EmailMessage
 from django.utils.module_loading import import_string
 
 from catalog.models import User
+from common.mail.mailbox import goes_to_mailbox
 from integrations.notifications.channels.email import CHANNEL
 from integrations.notifications.message import Message
 from integrations.notifications.models import Subscription
@@ -12,7 +13,7 @@ from integrations.notifications.models import Subscription
 
 def send_account_email(message: Message, address: str, *, owner: User) -> bool:
     """Send the message and return True, or put it in the owner's demo mailbox."""
-    if settings.MESSAGES_STAY_IN:
+    if goes_to_mailbox(address):
         import_string(settings.MESSAGES_STAY_IN)(
             CHANNEL, Subscription(owner=owner, address=address), [message]
         )

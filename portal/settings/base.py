@@ -308,6 +308,7 @@ SECRETS_FIRST_USE = env_choice(
 # The demo stores notifications instead of sending them: the dotted path of a function that takes
 # (channel, receiver, messages).
 MESSAGES_STAY_IN = ""
+MAILBOX_ADDRESS_SUFFIX = ""  # email to other addresses is sent
 MAILBOX_URL = ""
 MAILBOX_ROOT = ""
 # The directory with the demo's Git repositories. Without it, GitOps targets cannot use file:// URLs.

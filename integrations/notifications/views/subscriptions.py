@@ -17,6 +17,7 @@ from catalog.models import Project, User
 from catalog.secrets.form_page import CredentialFormPage
 from catalog.views.page import FormPage, Page, PageAction
 from catalog.views.pagination import paginate
+from common.mail.mailbox import goes_to_mailbox
 from integrations.notifications.actions.confirm_subscription import confirm_subscription
 from integrations.notifications.actions.end_subscription import end_subscription
 from integrations.notifications.actions.queue_test_message import queue_test_message
@@ -70,7 +71,7 @@ class PreferencesPage(FormPage):
         return {
             "mine": self.personal_subscription,
             "deliveries": _with_titles(recent),
-            "mailbox_url": settings.MAILBOX_URL,
+            "mailbox_url": settings.MAILBOX_URL if goes_to_mailbox(self.caller.email) else "",
             "mandatory": [
                 kind.title for kind in get_notification_types().values() if kind.is_mandatory
             ],

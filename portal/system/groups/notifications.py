@@ -10,6 +10,7 @@ from django.urls import reverse
 from django.utils import timezone
 
 from common.mail.backend import get_connection_error
+from common.mail.mailbox import goes_to_mailbox
 from integrations.notifications.models import Delivery, DeliveryState, Subscription
 from integrations.notifications.pausing import PAUSED_MESSAGE
 from portal.system.component import Component, ComponentGroup, ComponentStatus
@@ -43,7 +44,7 @@ def _check_notifications() -> Iterator[Component]:
 
 def _check_email_settings() -> Iterator[Component]:
     """Warn before the first message fails. A local mail server can work with the defaults."""
-    if settings.MESSAGES_STAY_IN or not settings.DEFAULT_FROM_EMAIL.endswith("@localhost"):
+    if goes_to_mailbox() or not settings.DEFAULT_FROM_EMAIL.endswith("@localhost"):
         return
     sent = Delivery.objects.filter(state=DeliveryState.SENT, subscription__channel="email")
     if not sent.exists():
