@@ -56,7 +56,7 @@ def accept_invitation(
         Invitation.objects.unexpired()
         .select_for_update()
         .filter(email=email)
-        .order_by("project_id")
+        .order_by("project_id", "pk")
     )
     used = get_usable_invitation(digest)  # again, now that it is locked
     is_verified = is_verified or digest == used.emailed_digest
@@ -82,6 +82,11 @@ def accept_invitation(
             email_verified=is_verified,
         )
         invitation.delete()
+    if Invitation.objects.filter(email=email).exclude(role=None).exists():
+        messages.append(
+            "Another invitation has expired or came from someone else, so you did not get its role. "
+            "Ask its sender to assign it."
+        )
     reevaluate_authorship(person)
     return Acceptance(person, messages)
 

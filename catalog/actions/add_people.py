@@ -1,15 +1,15 @@
 """Add several people to a project, whether or not they have an account."""
 
-from collections.abc import Iterable
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from functools import partial
 
 from django.db import transaction
 
+from catalog.accounts.people_plan import plan_people
 from catalog.actions.grant_membership import grant_membership
 from catalog.actions.invitations import InvitationLink, create_invitation
-from catalog.errors import AlreadyExists
-from catalog.models import Invitation, Project, Role, User
+from catalog.models import Project, Role, User
 from catalog.protection.errors import ApprovalRequired
 from common.db.nesting import call_nested
 from common.governance import Safeguard, governed
@@ -26,14 +26,14 @@ class AddedPeople:
 @governed(Safeguard.SECOND_PERSON)
 @transaction.atomic(durable=True)
 def add_people(
-    project: Project | None, people: Iterable[tuple[User | str, Role | None]], *, by: User
+    project: Project | None, people: Sequence[tuple[User | str, Role | None]], *, by: User
 ) -> AddedPeople:
     """Invite each address, and assign or propose the role of each user. An error undoes all of it."""
     added = AddedPeople()
-    invited = Invitation.objects.unexpired().filter(project=project, invited_by=by)
-    for person, role in people:
-        if isinstance(person, str) and invited.filter(email__iexact=person, role=role).exists():
-            added.messages.append(f"{person} is already invited, and that link still works.")
+    for person, role, outcome, _ in plan_people(project, people, by=by):
+        if not outcome.writes:
+            name = person if isinstance(person, str) else person.display_name
+            added.messages.append(f"{name} {outcome}.")
         elif isinstance(person, str):
             added.links.append(
                 call_nested(
@@ -42,16 +42,12 @@ def add_people(
             )
         elif project and role:
             added.messages.append(_assign_role(project, role, person, by))
-        else:
-            added.messages.append(f"{person.display_name} already has an account.")
     return added
 
 
 def _assign_role(project: Project, role: Role, person: User, by: User) -> str:
     try:
         call_nested(partial(grant_membership, project, role=role, user=person, by=by))
-    except AlreadyExists:
-        return f"{person.display_name} already has the role {role.title}."
     except ApprovalRequired as required:
         return f"{role.title} for {person.display_name}: {required.message}"
     return f"Added the role {role.title} for {person.display_name}."

@@ -42,7 +42,7 @@ def create_invitation(
     send_email: bool = True,
     by: User,
 ) -> InvitationLink:
-    """Invite a person. This replaces an earlier invitation of the address to the same project.
+    """Invite a person. This replaces only an earlier invitation to the same project and role.
 
     Raises:
         NotPermitted: without ``manage_people``, or without ``manage_members`` in the project.
@@ -71,7 +71,7 @@ def create_invitation(
         message = f"{invitation.email} already has an account. Assign a role to it instead."
         raise AlreadyExists(message, fields={"email": [message]})
     for earlier in Invitation.objects.select_for_update().filter(
-        email=invitation.email, project=project
+        email=invitation.email, project=project, role=role
     ):
         _revoke(earlier, by)
     invitation.save(force_insert=True)

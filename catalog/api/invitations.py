@@ -73,8 +73,8 @@ class InvitationsView(BaseApiView):
     def post(self, request: Request) -> Response:
         """Requires ``manage_people``, and ``manage_members`` in the project.
 
-        Replaces an earlier invitation of the address to the same project. Unlike the link in the
-        email, the returned one does not verify the address.
+        Replaces an earlier invitation of the address to the same project and role. Another role is
+        added. Unlike the link in the email, the returned one does not verify the address.
         """
         require_global_permission(GlobalPermission.MANAGE_USERS, self.caller)
         fields = self.validate_body(NewInvitationSerializer)

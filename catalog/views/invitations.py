@@ -1,5 +1,6 @@
 """Pages that create, list, reissue and revoke invitations."""
 
+from collections.abc import Sequence
 from http import HTTPStatus
 from typing import Any
 
@@ -10,15 +11,17 @@ from django.http import HttpResponse
 from django.shortcuts import get_object_or_404
 from django.urls import reverse
 
+from catalog.accounts.people_plan import plan_people
 from catalog.actions.add_people import add_people
 from catalog.actions.invitations import InvitationLink, create_invitation, revoke_invitation
-from catalog.forms.people_list import PeopleField
+from catalog.forms.people_list import PeopleField, PeopleList
 from catalog.models import Invitation, Project, Role, User
 from catalog.models.invitation import InvitationQuerySet
 from catalog.permissions import GlobalPermission, require_global_permission
 from catalog.protection.access import role_needs_review
 from catalog.views.page import FormPage, Page, PageAction
 from catalog.views.pagination import paginate
+from catalog.views.preview import Preview, PreviewMixin
 from common.mail.mailbox import goes_to_mailbox
 
 
@@ -26,7 +29,8 @@ class InvitationForm(forms.Form):
     """Invites several people with the same role."""
 
     emails = PeopleField(
-        label="Email addresses", help_text="Separate them with commas, semicolons or new lines."
+        label="Email addresses",
+        help_text="Type them, or paste them from a spreadsheet, an email or a chat.",
     )
 
     def __init__(self, user: User, data: Any = None, *, project: str = "") -> None:
@@ -47,6 +51,35 @@ class InvitationForm(forms.Form):
             initial="developer",
             help_text="Applies in the chosen project.",
         )
+
+
+def build_people_preview(
+    project: Project | None,
+    people: Sequence[tuple[User | str, Role | None]],
+    lists: Sequence[PeopleList],
+    *,
+    submit_label: str,
+    by: User,
+) -> Preview:
+    """Describe what ``add_people`` will do with the people who were read from the lists."""
+    labels = {person: label for row in lists for person, label in row.labels.items() if label}
+    return Preview(
+        title=f"Add people to {project.name}" if project else "Invite people",
+        submit_label=submit_label,
+        columns=["Person", "Listed as", "Role", "Result"],
+        rows=[
+            (
+                person if isinstance(person, str) else f"{person.display_name} ({person.username})",
+                labels.get(person, ""),
+                role.title if role else "None",
+                outcome.capitalize()
+                + (". A reviewer must approve the role first" if needs_review else ""),
+            )
+            for person, role, outcome, needs_review in plan_people(project, people, by=by)
+        ],
+        ignored=[text for row in lists for text in row.ignored],
+        details=project.slug if project else "",
+    )
 
 
 def build_links_context(links: list[InvitationLink]) -> dict[str, Any]:
@@ -94,18 +127,28 @@ class BaseInvitationsPage(Page):
         return response
 
 
-class InvitationsPage(FormPage, BaseInvitationsPage):
+class InvitationsPage(PreviewMixin, FormPage, BaseInvitationsPage):
     """``/people/-/invitations/``."""
 
     def get_form(self, data: Any = None) -> forms.Form:
         require_global_permission(GlobalPermission.MANAGE_USERS, self.caller)
         return InvitationForm(self.caller, data, project=self.request.GET.get("project", ""))
 
-    def perform_action(self, fields: dict[str, Any]) -> HttpResponse:
+    def get_people(self, fields: dict[str, Any]) -> list[tuple[User | str, Role | None]]:
         role = fields["role"] if fields["project"] else None
-        added = add_people(
-            fields["project"], [(person, role) for person in fields["emails"]], by=self.caller
+        return [(person, role) for person in fields["emails"].labels]
+
+    def build_preview(self, fields: dict[str, Any]) -> Preview:
+        return build_people_preview(
+            fields["project"],
+            self.get_people(fields),
+            [fields["emails"]],
+            submit_label="Send invitations",
+            by=self.caller,
         )
+
+    def perform_action(self, fields: dict[str, Any]) -> HttpResponse:
+        added = add_people(fields["project"], self.get_people(fields), by=self.caller)
         if added.messages:
             messages.info(self.request, " ".join(added.messages))
         return self.render_links(added.links)
@@ -128,4 +171,6 @@ class RevokeInvitation(PageAction, BaseInvitationsPage):
     def perform_action(self, fields: dict[str, Any]) -> str:
         invitation = get_object_or_404(self.get_invitations(), pk=self.kwargs["pk"])
         revoke_invitation(invitation, by=self.caller)
-        return f"Revoked the invitation of {invitation.email}."
+        others = self.get_invitations().unexpired().filter(email=invitation.email)
+        note = " Their other invitations still work." if others.exists() else ""
+        return f"Revoked the invitation of {invitation.email}.{note}"

@@ -49,13 +49,7 @@ class LastReviewerWarningMixin(PageAction):
         return result
 
     def _render_warning(self, warning: str) -> HttpResponse:
-        posted = [
-            (name, value)
-            for name, values in self.request.POST.lists()
-            for value in values
-            if name != "csrfmiddlewaretoken"
-        ]
-        context = {"warning": warning, "fields": [*posted, (_CONFIRMED, "on")]}
+        context = {"warning": warning, "fields": [*self.get_posted_fields(), (_CONFIRMED, "on")]}
         return render(
             self.request, "catalog/last_reviewer.html", context, status=HTTPStatus.CONFLICT
         )

@@ -91,6 +91,15 @@ class PageAction(Page):
         """Return the form, bound to ``data`` if given."""
         return self.form_class(data) if self.form_class else None
 
+    def get_posted_fields(self, *excluded: str) -> list[tuple[str, str]]:
+        """Return the posted names and values, for a confirmation page to submit again."""
+        return [
+            (name, value)
+            for name, values in self.request.POST.lists()
+            for value in values
+            if name not in {"csrfmiddlewaretoken", *excluded}
+        ]
+
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
         """Redirect to the page. A GET arrives here when the user had to sign in again."""
         return redirect(self.get_success_url())

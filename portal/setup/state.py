@@ -137,7 +137,7 @@ class SetupState:
 
     @cached_property
     def users_by_role(self) -> dict[str, set[int]]:
-        """The IDs of each role's users, directly or through a team. Invitations have negative IDs."""
+        """The IDs of each role's users, directly or through a team. Invited people have negative IDs."""
         users_by_role: dict[str, set[int]] = defaultdict(set)
         rows = (
             Membership.objects.active().filter(project=self.project).select_related("role", "user")
@@ -147,7 +147,8 @@ class SetupState:
             users_by_role[membership.role.slug] |= {
                 user.pk for user in members if user and user.is_person and user.is_active
             }
+        ids = {invitation.email: -invitation.pk for invitation in self.invitations}
         for invitation in self.invitations:
             if invitation.role:
-                users_by_role[invitation.role.slug].add(-invitation.pk)
+                users_by_role[invitation.role.slug].add(ids[invitation.email])
         return users_by_role

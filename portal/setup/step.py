@@ -8,6 +8,7 @@ from typing import Any, ClassVar
 from django import forms
 
 from catalog.permissions import Permission
+from catalog.views.preview import Preview
 from portal.change_requests.next_step import NextStep
 from portal.setup.state import SetupState
 
@@ -62,6 +63,10 @@ class SetupStep(ABC):
 
     def get_form(self, state: SetupState, data: Any = None) -> forms.Form | None:
         """Return the step's form with default values, or None if no input is needed."""
+        return None
+
+    def build_preview(self, state: SetupState, fields: dict[str, Any]) -> Preview | None:
+        """Return a preview if the user must confirm the form's result."""
         return None
 
     def submit(self, state: SetupState, fields: dict[str, Any]) -> str | OneTimeResult:

@@ -11,7 +11,7 @@ from django.shortcuts import render
 from django.urls import reverse
 from django.utils.functional import cached_property
 
-from catalog.views.page import PageAction
+from catalog.views.preview import Preview, PreviewMixin
 from catalog.views.projects import ProjectPage
 from integrations.ci_identity.pipelines.snippet import build_snippet
 from portal.setup.registry import get_setup_steps
@@ -76,7 +76,7 @@ class SetupPage(ProjectPage):
         return reverse("portal:set-up", args=[self.project.slug])
 
 
-class SubmitSetupStep(PageAction, SetupPage):
+class SubmitSetupStep(PreviewMixin, SetupPage):
     """``/projects/<slug>/set-up/<step>/``."""
 
     @cached_property
@@ -94,6 +94,9 @@ class SubmitSetupStep(PageAction, SetupPage):
             self.require_permission(self.step.required_permission)
         return self.step.get_form(self.get_state(), data)
 
+    def build_preview(self, fields: dict[str, Any]) -> Preview | None:
+        return self.step.build_preview(self.get_state(), fields)
+
     def perform_action(self, fields: dict[str, Any]) -> str | HttpResponse:
         result = self.step.submit(self.get_state(), fields)
         if not isinstance(result, OneTimeResult):
@@ -105,9 +108,10 @@ class SubmitSetupStep(PageAction, SetupPage):
         return response
 
     def render_page(self, status: int = HTTPStatus.OK, **overrides: Any) -> HttpResponse:
-        """Render an invalid form inside its own step."""
+        """Render a submitted form inside its own step, without the polling that would replace it."""
         invalid_form = overrides.pop("form", None)
         if invalid_form is not None:
+            overrides["waits"] = False
             overrides["steps"] = [
                 item | {"form": invalid_form, "is_next": True, "is_invalid": True}
                 if item["step"] is self.step

@@ -64,6 +64,7 @@ def test_new_team_deploys_a_release_within_twelve_clicks(
     press("Save environments")
     press("Save policies")
     page.get_by_label("Reviewer").fill("priya")
+    press("Preview team")
     press("Add team")
     page.get_by_label("CI system").select_option("shell")
     press("Create pipeline")

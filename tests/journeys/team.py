@@ -45,7 +45,7 @@ def set_up_project(
            {"Check **Start in report-only mode**." if report_only else ""} Select **Save environments**.
         4. {f"Choose `{policy}` in **production**." if policy else ""} Select **Save policies**.
         5. Enter `{format_addresses("bob", *members)}` in **Team members**,
-           enter `bob@example.com` in **Reviewer**, and select **Add team**.
+           enter `bob@example.com` in **Reviewer**, select **Preview team**, and select **Add team**.
     """)
     # In a later project, they have accounts.
     links = copy_links(reader, "bob", *members) if copies_links and name == "Orders" else {}
@@ -92,7 +92,8 @@ def invite(reader, *names: str) -> dict[str, str]:
     """Invite further developers to Orders, and return their links."""
     reader.follow(f"""
         Open <http://localhost:8123/projects/orders/members/>, and select **Invite people**.
-        Enter `{format_addresses(*names)}` in **Email addresses**, and select **Send invitations**.
+        Enter `{format_addresses(*names)}` in **Email addresses**, select **Preview invitations**,
+        and select **Send invitations**.
     """)
     return copy_links(reader, *names)
 

@@ -122,7 +122,7 @@ def set_up(reader, repository, kubeconfig) -> Orders:
         reader.follow(f"""
             Open <http://localhost:8123/projects/orders/members/>, and select **Invite people**.
             Enter `{name}@example.com` in **Email addresses**, choose `{role}` in **Role**,
-            and select **Send invitations**.
+            select **Preview invitations**, and select **Send invitations**.
         """)
     for name in ("aud", "sam", "carol", "bob"):
         accept_invitation(reader, name, read_emailed_link(reader, name))

@@ -11,7 +11,8 @@ from catalog.errors import InvalidInput
 from catalog.forms.people_list import PeopleField
 from catalog.models import Project, Role, User
 from catalog.permissions import GlobalPermission, Permission, has_global_permission
-from catalog.views.invitations import build_links_context
+from catalog.views.invitations import build_links_context, build_people_preview
+from catalog.views.preview import Preview
 from deployments.actions.apply_deferred_protection import apply_deferred_protection
 from deployments.executors.fields import PLAIN_TEXT_ATTRS
 from portal.setup.state import SetupState
@@ -39,7 +40,7 @@ class TeamForm(forms.Form):
         self.fields["members"] = PeopleField(
             label="Team members",
             required=False,
-            help_text="Email addresses or usernames, separated by commas or new lines."
+            help_text="Email addresses, and usernames on lines of their own."
             + (
                 " People without an account get an invitation; use the address in their commits."
                 if self.may_invite
@@ -59,7 +60,6 @@ class TeamForm(forms.Form):
                 self.fields[_get_field_name(rule)] = PeopleField(
                     label=rule.title or rule.name,
                     required=False,
-                    widget=forms.TextInput(PLAIN_TEXT_ATTRS),
                     help_text=f"The policy also requires: {describe_approvers(rule)}",
                 )
         # Only a superuser can give a role to themselves.
@@ -74,13 +74,17 @@ class TeamForm(forms.Form):
         people: dict[User | str, str] = (
             {self.caller: _MEMBER_ROLE} if fields.get("include_me") else {}
         )
-        for name in self.roles:
-            for person in fields.get(name, ()):
+        lists = {name: fields[name] for name in self.roles if name in fields}
+        for name, listed in lists.items():
+            for person in listed.labels:
                 if problem := self._find_problem(name, person, people.get(person)):
                     self.add_error(name, problem)
                 people[person] = self.roles[name]
         roles = Role.objects.in_bulk(people.values(), field_name="slug")
-        return {"people": [(person, roles[slug]) for person, slug in people.items()]}
+        return {
+            "people": [(person, roles[slug]) for person, slug in people.items()],
+            "lists": list(lists.values()),
+        }
 
     def _find_problem(self, field: str, person: User | str, earlier_role: str | None) -> str:
         if field == "reviewer" and person == self.caller:
@@ -97,7 +101,7 @@ class TeamStep(SetupStep):
     position = 30
     title = "Team"
     lead = "Add everyone who commits. They follow their own changes here, and approve each other's."
-    submit_label = "Add team"
+    submit_label = "Preview team"
     edit_label = "Add people"
     required_permission = Permission.MANAGE_MEMBERS
 
@@ -110,7 +114,7 @@ class TeamStep(SetupStep):
         summary = f"{len(people)} {'person' if len(people) == 1 else 'people'}"
         links = [(reverse("catalog:project-members", args=[state.project.slug]), "Manage members")]
         if state.invitations:
-            summary += f", including {len(state.invitations)} invited"
+            summary += f", including {len({row.email for row in state.invitations})} invited"
             if has_global_permission(state.caller, GlobalPermission.MANAGE_USERS):
                 links = [(reverse("catalog:invitations"), "View invitations")]
         notes = problems or list(dict.fromkeys(_warn_about_authors(state)))
@@ -124,10 +128,19 @@ class TeamStep(SetupStep):
     def get_form(self, state: SetupState, data: Any = None) -> forms.Form | None:
         return TeamForm(state, data)
 
-    def submit(self, state: SetupState, fields: dict[str, Any]) -> str | OneTimeResult:
-        """Assign the roles and create the invitations, whose links are shown only once."""
+    def build_preview(self, state: SetupState, fields: dict[str, Any]) -> Preview:
         if not fields["people"]:
             raise InvalidInput.for_field("members", "Enter at least one person.")
+        return build_people_preview(
+            state.project,
+            fields["people"],
+            fields["lists"],
+            submit_label="Add team",
+            by=state.caller,
+        )
+
+    def submit(self, state: SetupState, fields: dict[str, Any]) -> str | OneTimeResult:
+        """Assign the roles and create the invitations, whose links are shown only once."""
         added = add_people(state.project, fields["people"], by=state.caller)
         apply_deferred_protection(Project.objects.filter(pk=state.project.pk))
         message = " ".join(added.messages)

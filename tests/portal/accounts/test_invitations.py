@@ -5,14 +5,15 @@ from concurrent.futures import ThreadPoolExecutor
 from threading import Barrier
 
 import pytest
-from django.core.exceptions import ValidationError
 from django.db import connection
 from django.test import Client, RequestFactory
+from django.test.utils import CaptureQueriesContext
 from django.utils import timezone
 
 from audit.models import Event
 from catalog.accounts.tokens import hash_token
 from catalog.actions.accept_invitation import accept_invitation
+from catalog.actions.create_project import create_project
 from catalog.actions.deactivate_user import deactivate_user
 from catalog.actions.decide_config_change import approve_config_change
 from catalog.actions.end_membership import end_membership
@@ -22,7 +23,6 @@ from catalog.actions.set_global_permissions import set_global_permissions
 from catalog.artifacts.author_accounts import find_accounts, find_identity_claims
 from catalog.erasure import erase
 from catalog.errors import DomainError
-from catalog.forms.people_list import PeopleField
 from catalog.models import ConfigChange, Invitation, Role, User
 from portal.accounts.reset_eligibility import may_reset_password
 from portal.middleware.request_log import RequestLogMiddleware
@@ -32,6 +32,7 @@ from tests import factories
 from tests.integrations.sso.conftest import fields, idp, provider
 from tests.integrations.sso.helpers import current_username, sign_in, signed_in_client, text_of
 from tests.support.api_clients import create_api_client
+from tests.support.previews import confirm
 
 __all__ = ["fields", "idp", "provider"]
 
@@ -67,27 +68,100 @@ def get_roles():
     return [row.role.slug for row in User.objects.get(email=ADA).memberships.all()]
 
 
-def test_pasted_lists(kept_payments):
-    for text in (
-        "a@x.org, B@X.org;A@x.org,", "a@x.org\r\n\r\nb@x.org.", "a@x.org b@x.org", "Al\ta@x.org\nBo\tb@x.org",
-        'Al <a@x.org>, "Bo, Jr." <b@x.org>', "Doe, Al <a@x.org>; Roe, Bo <b@x.org>",
-        "mailto:a@x.org, Bo O'Neil (b@x.org)", "'a@x.org' <a@x.org>; \"b@x.org\"",
-    ):  # fmt: skip
-        assert PeopleField().clean(text) == ["a@x.org", "b@x.org"], text
-    tom = factories.person("tom")
-    assert PeopleField().clean("tom, Al <a@x.org>\nTOM@example.com, Tom Becker") == [tom, "a@x.org"]
-    for text in ("a@x.org, b%s@", "a@x.org, b.x.org", ", ;"):
-        with pytest.raises(ValidationError) as caught:
-            PeopleField().clean(text)
-        assert caught.value.messages
+def preview(user, emails, role="viewer"):
+    data = {"emails": emails, "project": "payments", "role": role}
+    return signed_in_client(user).post(PAGE, data)
+
+
+def invite_again(user, role="security"):
+    return confirm(preview(user, ADA, role)).context["invitation_links"][0]
+
+
+def test_preview_writes_nothing_and_keeps_the_list(oskar):
+    text = f"Name,Email\nAda,{ADA}\ntom\noskar\nsofia"
+    page = preview(oskar, text, "developer")
+    assert [row[-1] for row in page.context["preview"].rows] == [
+        "Gets an invitation",
+        "Already has the role",
+        "Is skipped, because you cannot assign a role to yourself",
+        "Gets the role",
+    ]
+    assert [row.text for row in page.context["preview"].ignored] == ["Name,Email"]
+    form = page.client.post(PAGE, dict(page.context["fields"], edit_list="on")).context["form"]
+    assert form["emails"].value() == text and not Invitation.objects.exists()
+    assert confirm(page).status_code == 201 and oskar.memberships.count() == 1
+
+
+def test_changed_result_needs_another_confirmation(oskar):
+    page = preview(oskar, ADA)
+    factories.person("ada")
+    page = confirm(page)
+    assert "has changed since" in text_of(page) and get_roles() == []
+    confirm(page)
+    assert get_roles() == ["viewer"]
+
+
+def test_preview_and_confirmation_need_permission(oskar):
+    tom, page = factories.person("tom"), preview(oskar, ADA)
+    set_global_permissions(tom, permissions=["manage_people"], by=factories.admin())
+    set_global_permissions(oskar, permissions=[], by=factories.admin())
+    assert preview(tom, ADA).status_code == confirm(page).status_code == 403
+
+
+def test_preview_has_a_constant_query_count(oskar):
+    counts = []
+    for size in (1, 1, 20):
+        people = [factories.person(f"user{number}") for number in range(size)]
+        text = "\n".join(f"{row.username}\n{row.email}\nnew.{row.email}" for row in people)
+        with CaptureQueriesContext(connection) as queries:
+            assert len(preview(oskar, text).context["preview"].rows) == 2 * size
+        counts.append(len(queries))
+    assert counts[1] == counts[2]
+
+
+@pytest.mark.parametrize("used", [0, 1])
+def test_second_invitation_adds_its_role_to_both_links(link, oskar, used):
+    accept([link, invite_again(oskar)][used].url)
+    assert sorted(get_roles()) == ["developer", "security"]
+
+
+@pytest.mark.parametrize("cause", ["expiry", "revocation"])
+def test_invitations_end_separately(link, oskar, cause):
+    second = invite_again(oskar)
+    if cause == "expiry":
+        Invitation.objects.filter(pk=link.invitation.pk).update(expires_at=timezone.now())
+    else:
+        page = signed_in_client(oskar).post(f"{PAGE}{link.invitation.pk}/revoke/", follow=True)
+        assert "other invitations still work" in text_of(page)
+    assert accept(link.url).status_code == 404
+    assert ("did not get its role" in text_of(accept(second.url))) == (cause == "expiry")
+    assert get_roles() == ["security"]
+
+
+def test_each_invited_role_is_reviewed(link, oskar, kept_payments):
+    protect_production(kept_payments, by=oskar)
+    assert "A reviewer must approve" in text_of(preview(oskar, ADA, "security"))
+    accept(invite_again(oskar).url)
+    assert get_roles() == []
+    for change in ConfigChange.objects.pending():
+        approve_config_change(change, by=factories.person("priya"))
+    assert sorted(get_roles()) == ["developer", "security"]
+
+
+def test_invitation_to_a_hidden_project_is_neither_shown_nor_collected(oskar):
+    admin, role = factories.admin(), Role.objects.get(slug="developer")
+    hidden = create_project(slug="merger", name="Merger", risk_tier="low", by=admin)
+    before = preview(oskar, ADA).context["preview"]
+    create_invitation(email=ADA, project=hidden, role=role, by=admin)
+    assert preview(oskar, ADA).context["preview"] == before
+    assert "Merger" not in text_of(accept(invite_again(oskar).url))
+    assert get_roles() == ["security"]
 
 
 def test_page_invites_new_addresses_and_adds_existing_users(oskar):
     factories.person("olga")
     client = signed_in_client(oskar)
-    page = client.post(
-        PAGE, {"emails": f"{ADA}; olga@example.com", "project": "payments", "role": "viewer"}
-    )
+    page = confirm(preview(oskar, f"{ADA}; olga@example.com"))
     assert (
         "Added the role Viewer for Olga Petrova" in text_of(page)
         and "no-store" in page["Cache-Control"]

@@ -28,6 +28,7 @@ from releases.policy_presets import get_or_create_preset_policy, get_policy_pres
 from releases.tasks import reevaluate_project
 from tests import factories
 from tests.portal.accounts.test_invitations import accept
+from tests.support.previews import confirm
 
 pytestmark = pytest.mark.core
 
@@ -49,7 +50,7 @@ def step_submitter(client):
         [step] = [item for item in page.context["steps"] if item["step"].name == name]
         initial = {field.html_name: submitted_value(field) for field in step["form"]}
         url = reverse("portal:set-up-step", args=["orders", name])
-        return client.post(url, initial | overrides, follow=True)
+        return confirm(client.post(url, initial | overrides, follow=True), follow=True)
 
     return submit_step
 
@@ -369,7 +370,7 @@ def test_protection_waits_for_a_deployment_and_the_reviewer(set_up, signs_in):
     set_up("policy", **{f"in_{production.pk}": f"version:{publish_version('open').pk}"})
     assert set_up("people", members="tom").status_code == 422
     assert "Choose a colleague" in page_text(set_up("people", reviewer="admin"))
-    page = set_up("people", members="tom, ada@example.com", reviewer="Ada <ada@example.com>")
+    page = set_up("people", members="tom\nada@example.com", reviewer="Ada <ada@example.com>")
     [link] = page.context["invitation_links"]
     if signs_in == "before":
         accept(link.url)
@@ -487,3 +488,12 @@ def test_resubmission_keeps_the_links_and_the_token(set_up):
     for _ in range(2):
         set_up("pipeline", **another)
     assert tokens.count() == 2
+
+
+def test_person_with_two_invitations_counts_once(set_up):
+    set_up("environments", reached="manual")
+    set_up("policy")
+    set_up("people", reviewer="ada@example.com")
+    page = set_up("people", members="ada@example.com")
+    assert Project.objects.get(slug="orders").invitations.count() == 2
+    assert "2 people, including 1 invited" in page_text(page)
