@@ -1,5 +1,8 @@
 """Add an environment to a project."""
 
+from collections.abc import Sequence
+from typing import Any
+
 from django.db.models import Max
 
 from audit.recording.record import record
@@ -29,9 +32,13 @@ def create_environment(
     position: int | None = None,
     protected: bool = False,
     protect_after_setup: bool = False,
+    former_names: Sequence[str] = (),
     by: User,
 ) -> Environment:
     """Create an environment, by default last in the promotion order. Project-wide roles apply to it.
+
+    Args:
+        former_names: for the copy of a renamed environment, whose shared policies may use them.
 
     Raises:
         NotPermitted: without ``manage_project``.
@@ -48,6 +55,7 @@ def create_environment(
         project=project, name=name, tier=tier, position=last + 1 if position is None else position
     )
     environment.protect_after_setup = protect_after_setup
+    environment.former_names = list(former_names)
     check_fields(environment, "name", "tier", "position")
     check_position(environment.position)
     taken_by = project.environments.filter(position=environment.position).first()
@@ -67,12 +75,14 @@ def create_environment(
         by=by,
     )
     sync_grants(project)
+    aliases: dict[str, Any] = {"former_names": environment.former_names} if former_names else {}
     record(
         CatalogEvent.ENVIRONMENT_CREATED,
         subject=environment,
         by=by,
         tier=environment.tier,
         position=environment.position,
+        **aliases,
     )
     if protected or any(
         rule.requires_protection for rule in load_rule_source().find_rules(environment)

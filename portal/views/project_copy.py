@@ -11,9 +11,11 @@ from django.utils.cache import add_never_cache_headers
 from catalog.models import Project, User
 from catalog.permissions import GlobalPermission, require_global_permission
 from catalog.views.page import FormPage
+from catalog.views.preview import Preview, PreviewMixin
 from deployments.executors.fields import PLAIN_TEXT_ATTRS
 from portal.configuration.copying.ci_identity import TOKEN_LIFETIME
 from portal.configuration.copying.lines import MAX_PROJECTS, parse_projects
+from portal.configuration.copying.plan import CopyPlan, plan_copies
 from portal.configuration.copying.projects import copy_project
 
 
@@ -61,10 +63,11 @@ class CopyProjectForm(forms.Form):
         field.label_from_instance = lambda project: project.name
 
 
-class CopyProjectPage(FormPage):
+class CopyProjectPage(PreviewMixin, FormPage):
     """``/new-project/copy/``."""
 
     template_name = "catalog/project_form.html"
+    plan: CopyPlan
 
     def get_form(self, data: Any = None) -> forms.Form:
         """Check the permission before showing or validating the form."""
@@ -79,14 +82,39 @@ class CopyProjectPage(FormPage):
                 "New projects get the same environments, policies, members, and pipeline or manual "
                 "targets, and their own CI identity. Secrets and destinations are never copied."
             ),
-            "submit_label": "Create projects",
+            "submit_label": "Preview projects",
             "cancel_url": reverse("catalog:projects"),
         }
 
+    def build_preview(self, fields: dict[str, Any]) -> Preview:
+        projects, ignored = parse_projects(fields["projects"])
+        self.plan = plan = plan_copies(
+            fields["source"], projects, use_tokens=fields["use_tokens"], by=self.caller
+        )
+        modes = [(row.names, row.protected, row.report_only) for row in plan.environments]
+        return Preview(
+            title=f"Copy {plan.source.name}"
+            + (" in report-only mode" if fields["report_only"] else ""),
+            submit_label="Create projects",
+            columns=["Name", "Slug (permanent)", "Repository", "Running version", "CI identity"],
+            rows=[
+                (
+                    new.name,
+                    new.slug,
+                    new.repository,
+                    new.running_version,
+                    _describe_identity(plan, new.slug),
+                )
+                for new in plan.projects
+            ],
+            ignored=ignored,
+            warnings=plan.warnings,
+            details=repr((plan.source.slug, plan.source.risk_tier, plan.template, modes)),
+        )
+
     def perform_action(self, fields: dict[str, Any]) -> HttpResponse:
         """Show the result without a redirect, because the tokens are not stored."""
-        projects = parse_projects(fields.pop("projects"))
-        result = copy_project(projects=projects, **fields, by=self.caller)
+        result = copy_project(self.plan, report_only=fields["report_only"], by=self.caller)
         context = self.get_context() | {
             "source": fields["source"],
             "result": result,
@@ -96,3 +124,8 @@ class CopyProjectPage(FormPage):
         response = render(self.request, "portal/project_copies.html", context)
         add_never_cache_headers(response)
         return response
+
+
+def _describe_identity(plan: CopyPlan, slug: str) -> str:
+    claims = {f"{name}={value}" for _, row in plan.trusts[slug] for name, value in row.items()}
+    return f"OIDC: {', '.join(sorted(claims))}" if claims else "Token"

@@ -13,7 +13,7 @@ from catalog.models.service_account import CI_JOB_SCOPES
 from integrations.ci_identity.actions.create_trust import create_oidc_trust
 from integrations.ci_identity.issuers.registry import get_issuer_types
 from integrations.ci_identity.models import Trust
-from portal.configuration.copying.lines import NewProject
+from portal.configuration.copying.new_project import NewProject
 from portal.configuration.copying.template import CI_ROLE
 from portal.configuration.state import ProjectState
 

@@ -2,44 +2,38 @@
 
 import json
 import re
-from collections import defaultdict
-from collections.abc import Callable, Sequence
-from dataclasses import dataclass, field, replace
+from collections.abc import Callable
+from dataclasses import dataclass, field
 from functools import partial
 from typing import Any, Final
-from urllib.parse import urljoin, urlsplit
+from urllib.parse import urljoin
 from uuid import UUID
 
 from django.db import transaction
 
+from catalog.actions.create_environment import create_environment
 from catalog.actions.create_project import create_project
 from catalog.actions.set_pipeline_settings import set_pipeline_settings
 from catalog.actions.update_environment import update_environment
-from catalog.errors import DomainError, InvalidInput, NotFound, Unavailable
+from catalog.errors import InvalidInput
 from catalog.models import (
     ConfigChange,
     Project,
     Tier,
     User,
 )
-from catalog.permissions import (
-    GlobalPermission,
-    require_global_permission,
-)
 from catalog.protection.proposal_context import review_together
 from common.db.nesting import call_nested
 from deployments.lifecycle.setup_protection import find_awaiting_reviewer
-from integrations.ci_identity.models import Trust
 from integrations.ci_identity.pipelines.plan import DEFAULT_BUILD_OUTPUT
 from integrations.git_providers.actions.add_repository import add_repository
 from integrations.git_providers.registry import detect_git_provider
 from portal.configuration.copying import ci_identity
-from portal.configuration.copying.lines import NewProject
-from portal.configuration.copying.template import build_template
+from portal.configuration.copying.new_project import NewProject
+from portal.configuration.copying.plan import CopyPlan, for_each_project
 from portal.configuration.run import Run
 from portal.configuration.schema import read_entries
 from portal.configuration.source import Source
-from portal.configuration.state import load_projects
 from portal.configuration.steps.projects import apply_projects
 from releases.changes.lock_waiters import abort_for_waiters
 
@@ -66,99 +60,41 @@ class CopyResult:
     review: UUID | None = None
 
 
-def copy_project(
-    source: Project,
-    projects: Sequence[NewProject],
-    *,
-    report_only: bool = False,
-    use_tokens: bool = False,
-    by: User,
-) -> CopyResult:
+def copy_project(plan: CopyPlan, *, report_only: bool = False, by: User) -> CopyResult:
     """Create all of the projects or none, with one review for what needs a second person.
 
     Raises:
-        NotPermitted: ``by`` may not create projects.
-        NotFound: ``by`` cannot see the source.
         InvalidInput: a project cannot be created.
         Unavailable: other work needed one of the locks.
     """
-    require_global_permission(GlobalPermission.ADD_PROJECT, by)
-    if not Project.objects.visible_to(by).contains(source):
-        raise NotFound("There is no such project that you have access to.")
     with (
         review_together() as review,
         transaction.atomic(),
         abort_for_waiters(_INTERRUPTED, queue="configuration") as check,
     ):
-        copier = _Copier(source, by, check, report_only=report_only, use_tokens=use_tokens)
-        projects = [copier.resolve_repository(new) for new in projects]
-        # Reporting the usual mistakes first saves time, and the numbers of configuration changes.
-        _for_each(projects, copier.check)
-        _for_each(projects, copier.create)
+        copier = _Copier(plan, by, check, report_only=report_only)
+        for_each_project(plan.projects, copier.create)
     copier.result.review = review if ConfigChange.objects.filter(review=review).exists() else None
     return copier.result
 
 
-def _for_each(projects: Sequence[NewProject], step: Callable[[NewProject], None]) -> None:
-    lines_by_message = defaultdict(list)
-    for new in projects:
-        try:
-            with transaction.atomic():
-                call_nested(partial(step, new))
-        except Unavailable:
-            raise
-        except DomainError as error:
-            lines_by_message[error.message].append(str(new.line))
-    if lines_by_message:
-        errors = [
-            f"Line{'s' if lines[1:] else ''} {', '.join(lines)}: {message}"
-            for message, lines in lines_by_message.items()
-        ]
-        raise InvalidInput("No project was created.", fields={"projects": errors})
-
-
 class _Copier:
     def __init__(
-        self,
-        source: Project,
-        user: User,
-        check_waiters: Callable[[], None],
-        *,
-        report_only: bool,
-        use_tokens: bool,
+        self, plan: CopyPlan, user: User, check_waiters: Callable[[], None], *, report_only: bool
     ) -> None:
         self.user, self.check_waiters, self.report_only = user, check_waiters, report_only
-        self.state = load_projects([source])[source.slug]
-        self.repositories = list(source.repositories.active().order_by("pk"))
-        self.owner = _get_owner(self.repositories[0].address) if self.repositories else ""
-        account, trusts = ci_identity.find_ci_identity(self.state)
-        self.template = build_template(self.state, account, user)
-        self.trusts = [] if use_tokens else trusts
-        self.result = CopyResult(
-            ci_identity.describe_dropped_claims(self.trusts) + self.template.left_out
-        )
-
-    def resolve_repository(self, new: NewProject) -> NewProject:
-        """Complete ``owner/name`` with the host of the source's repository."""
-        if new.repository and self.repositories and "://" not in new.repository:
-            new = replace(
-                new, repository=urljoin(self.repositories[0].address, f"/{new.repository}")
-            )
-        self.owner = self.owner or _get_owner(new.repository)
-        return new
-
-    def check(self, new: NewProject) -> None:
-        """Reject an existing slug, and a line without the IDs for its trusts."""
-        if Project.objects.filter(slug=new.slug).exists():
-            raise InvalidInput(
-                f"A project with the slug {new.slug!r} already exists. Choose another name."
-            )
-        for trust in self.trusts:
-            self._build_claims(trust, new)
+        self.source, self.template, self.trusts = plan.source, plan.template, plan.trusts
+        self.environments = plan.environments
+        self.repositories = list(plan.source.repositories.active().order_by("pk"))
+        self.result = CopyResult(plan.template.left_out, notes=set(plan.warnings))
 
     def create(self, new: NewProject) -> None:
+        with transaction.atomic():
+            call_nested(partial(self._create, new))
+
+    def _create(self, new: NewProject) -> None:
         """Members come first, so that an environment that a baseline protects has reviewers."""
-        values = {"slug": new.slug, "name": new.name, "risk_tier": self.state.project.risk_tier}
+        values = {"slug": new.slug, "name": new.name, "risk_tier": self.source.risk_tier}
         project = create_project(**values, by=self.user)
         members = [
             *self.template.members,
@@ -169,35 +105,35 @@ class _Copier:
             service_accounts=[{"username": new.account, "description": "CI pipeline"}],
             members=[row for row in members if "environments" not in row],
         )
+        for row in self.environments:
+            create_environment(
+                project, name=row.name, tier=row.tier, former_names=row.other_names, by=self.user
+            )
         self._apply(slug=new.slug, environments=self.template.environments, members=members)
         self._copy_modes(project)
         pipeline = {
             "system": "",
             "build_output": DEFAULT_BUILD_OUTPUT,
-            **self.state.project.pipeline_settings,
+            **self.source.pipeline_settings,
             "running_version": new.running_version,
         }
         pipeline["build_output"] = self._rename_output(pipeline["build_output"], new)
         project = set_pipeline_settings(project, **pipeline, by=self.user)
         self._add_repository(project, new.repository)
         account = project.service_accounts.get()
-        claims = [(trust, self._build_claims(trust, new)) for trust in self.trusts]
+        claims = self.trusts[new.slug]
         ci_identity.copy_trusts(claims, account, by=self.user)
-        token = "" if self.trusts else ci_identity.issue_ci_token(account, by=self.user)
+        token = "" if claims else ci_identity.issue_ci_token(account, by=self.user)
         self.result.copies.append(CopiedProject(project, new.account, new.repository, token))
 
     def _rename_output(self, path: str, new: NewProject) -> str:
         """Replace the source's slug where it is a whole word, but not in a file extension."""
         if path == DEFAULT_BUILD_OUTPUT:
             return path
-        slug = self.state.project.slug
+        slug = self.source.slug
         names = {slug.replace("-", "_"): new.slug.replace("-", "_"), slug: new.slug}
         pattern = rf"(?<![a-zA-Z\d.])(?:{'|'.join(map(re.escape, names))})(?![a-zA-Z\d])"
         return re.sub(pattern, lambda match: names[match[0]], path)
-
-    def _build_claims(self, trust: Trust, new: NewProject) -> dict[str, str]:
-        has_same_owner = _get_owner(new.repository) in {"", self.owner}
-        return ci_identity.build_claims(trust, new, has_same_owner=has_same_owner)
 
     def _apply(self, **entry: Any) -> None:
         source = Source()
@@ -212,7 +148,7 @@ class _Copier:
             raise InvalidInput(source.errors[0].message)
 
     def _copy_modes(self, project: Project) -> None:
-        originals = {row.name: row for row in self.state.environments}
+        originals = {row.name: row for row in self.environments}
         for environment in project.environments.all():
             original = originals[environment.name]
             if self.report_only or original.report_only:
@@ -243,7 +179,3 @@ class _Copier:
                 "pipeline anyway. To also show pull requests, add them in each project's settings."
             )
         self.result.notes.add(note)
-
-
-def _get_owner(repository: str) -> str:
-    return urlsplit(repository).path.strip("/").rpartition("/")[0].lower()

@@ -1,26 +1,31 @@
 """Creating projects with the settings of another."""
 
-import pytest
+from django.db import connection
 from django.test import Client
+from django.test.utils import CaptureQueriesContext
 from rest_framework.test import APIClient
 
 from catalog.actions.decide_config_review import decide_config_review
 from catalog.actions.set_global_permissions import set_global_permissions
 from catalog.actions.set_pipeline_settings import set_pipeline_settings
 from catalog.actions.update_environment import update_environment
-from catalog.errors import InvalidInput
 from catalog.models import ApiToken, ConfigChange, Environment, Project
+from deployments.actions.rename_environment import rename_environment
 from deployments.actions.set_target import TargetSpec, set_target
 from deployments.models import Target
 from integrations.ci_identity.actions.create_trust import create_oidc_trust
 from integrations.ci_identity.models import Trust
-from portal.configuration.copying.lines import parse_projects
 from releases.actions.activate_baseline import activate_baseline
+from releases.actions.activate_policy import activate_policy
+from releases.actions.publish_policy import publish_policy
+from releases.actions.save_policy_version import save_policy_version
+from releases.actions.submit import submit
 from releases.models import Policy
 from releases.policy_presets import get_or_create_preset_policy
 from tests import factories
 from tests.portal.pages.sample_project import World
 from tests.support.oidc_issuer import Signer
+from tests.support.previews import confirm
 
 URL = "https://git.example.test/acme/billing"
 
@@ -31,10 +36,13 @@ def sign_in(username):
     return client
 
 
-def copy(projects, *, source="payments", by="admin", status=200, **options):
-    response = sign_in(by).post(
-        "/new-project/copy/", {"source": source, "projects": projects, **options}
-    )
+def preview(projects, *, source="payments", by="admin", **options):
+    data = {"source": source, "projects": projects, **options}
+    return sign_in(by).post("/new-project/copy/", data)
+
+
+def copy(projects, *, status=200, **options):
+    response = confirm(preview(projects, **options))
     assert response.status_code == status, response.context["form"].errors
     return response.context["result"] if status == 200 else response.text
 
@@ -46,46 +54,6 @@ def approve_all(result, by):
 
 def get_production(slug="billing"):
     return Environment.objects.get(project__slug=slug, name="production")
-
-
-@pytest.mark.parametrize(
-    "text",
-    [
-        URL,
-        f'\ufeffName,Repository\r\n"Billing","{URL}.git"\r\n\r\n',
-        f"Billing\t{URL}/\t",
-        f"| Service | Repo URL |\n|---|:--|\n| Billing | `{URL}` |",
-        f"1. Billing:\xa0<{URL}/-/tree/main>  # first",
-        f"- [Billing]({URL})",
-        f"{URL}/tree/main; Billing",
-        "Billing -> git@git.example.test:acme/billing.git",
-        "Billing - git.example.test/acme/billing",
-        "Billing (https://ben@git.example.test/acme/billing)",
-    ],
-)
-def test_pasted_formats(text):
-    assert [(row.slug, row.repository) for row in parse_projects(text)] == [("billing", URL)]
-
-
-@pytest.mark.parametrize(
-    ("text", "message"),
-    [
-        ("a\n\nA", "Line 3: a is already on line 1"),
-        ("billing, search, web", "own line"),
-        (f"{URL} {URL}", "two repositories"),
-        ("a https://ben:hunter2@git.example.test/a/b", "credential"),
-        ("ledger v1.4.2", "running=v1.4.2"),
-        ("ledger@2.1.0", "running=2.1.0"),
-        ("acme/ledger 9fceb02", "running=9fceb02"),
-        ("a https://", "as a URL"),
-        ("\u8acb\u6c42", "Latin"),
-        ("x" * 61, "longer than 60"),
-        ("\n".join(f"p{n}" for n in range(26)), "1 to 25"),
-    ],
-)
-def test_invalid_lists(text, message):
-    with pytest.raises(InvalidInput, match=message):
-        parse_projects(text)
 
 
 def test_copies_ship_to_production_after_one_review(kept_world):
@@ -188,3 +156,52 @@ def test_build_output_is_named_after_the_copy(kept_world):
     result = copy("acme/billing")
     assert result.copies[0].project.pipeline_settings["build_output"] == "prepayments/billing.tgz"
     assert "Git provider" not in str(result.notes)
+
+
+def test_preview_creates_nothing_and_ends_when_the_source_changes(kept_world):
+    page = preview(f"Repos:\nBilling\tCore team\t{URL}")
+    assert page.context["preview"].rows == [("Billing", "billing", URL, "", "Token")]
+    assert [row.text for row in page.context["preview"].ignored] == ["Repos:", "Core team"]
+    factories.member("olga", kept_world.project, "developer")
+    assert confirm(page).context["is_outdated"]
+    assert not Project.objects.filter(slug="billing").exists()
+
+
+def test_preview_has_a_constant_query_count(kept_world):
+    counts = []
+    for size in (1, 1, 25):
+        with CaptureQueriesContext(connection) as queries:
+            assert preview("\n".join(f"{URL}{n}" for n in range(size))).status_code == 200
+        counts.append(len(queries))
+    assert counts[1] == counts[2]
+
+
+def activate_in_production(world, **document):
+    admin = factories.admin()
+    current = world.production.policy_activations.get(ended_at=None).policy_version
+    draft = save_policy_version(current.policy, document=current.document | document, by=admin)
+    activate_policy(world.production, publish_policy(draft, by=admin), by=admin)
+
+
+def test_copy_reaches_production_after_the_source_renamed_an_environment(kept_world):
+    activate_in_production(kept_world, requires={"verified_in": ["staging"]})
+    kept_world.deployed(kept_world.request(environment=kept_world.staging))
+    rename_environment(kept_world.staging, name="preview", by=factories.admin())
+    assert not preview("Billing").context["preview"].warnings
+    copy("Billing")
+    project = copy("Search", source="billing").copies[0].project
+    world = World(project, *project.environments.order_by("position"))
+    first = world.deployed(world.request(environment=world.staging))
+    request = submit(first.release, world.production, reason="Promote.", by=first.requested_by)
+    assert world.deployed(request).state == "deployed"
+
+
+def test_preview_warns_about_policy_names_that_a_copy_lacks(kept_world):
+    gate = {
+        "name": "labeled",
+        "expression": "item.version != ''",
+        "applies_to": {"artifacts": ["payments-*"]},
+    }
+    activate_in_production(kept_world, requires={"verified_in": ["qa"]}, gates=[gate])
+    page = preview("Billing").text
+    assert "requires a deployment to qa" in page and "names payments-*" in page

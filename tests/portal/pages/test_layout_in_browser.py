@@ -62,6 +62,10 @@ def test_copies_and_a_shared_policy_change_take_one_review_each(
     page.get_by_role("link", name="Copy settings from a project").click()
     page.get_by_label("Copy settings from").select_option(label="Payments")
     page.get_by_label("New projects").fill("\n".join(f"Service {n}" for n in range(11)))
+    press("Preview projects")
+    assert axe_violations(page) == []
+    press("Edit list")
+    press("Preview projects")
     press("Create projects")
     expect(page.locator("h1")).to_have_text("11 projects created")
     assert axe_violations(page) == []
