@@ -12,7 +12,6 @@ from catalog.permissions import (
     require_global_permission,
     require_permission,
 )
-from catalog.protection.access import role_needs_review
 
 
 class Outcome(StrEnum):
@@ -38,7 +37,6 @@ class PlannedPerson(NamedTuple):
     person: User | str
     role: Role | None
     outcome: Outcome
-    needs_review: bool
 
 
 def plan_people(
@@ -52,14 +50,12 @@ def plan_people(
     addresses = [person for person, _ in people if isinstance(person, str)]
     if addresses or project is None:
         require_global_permission(GlobalPermission.MANAGE_USERS, by)
-    memberships, reviewed = set(), set()
+    memberships = set()
     if project:
         require_permission(Permission.MANAGE_MEMBERS, by, project)
         memberships = set(
             Membership.objects.active().filter(project=project).values_list("user", "role")
         )
-        roles = {role for _, role in people if role}
-        reviewed = {role for role in roles if role_needs_review(project, role)}
     inviters: dict[str, dict[int | None, int]] = {address: {} for address in addresses}
     for row in Invitation.objects.unexpired().filter(project=project, email__in=addresses):
         inviters[row.email][row.role_id] = row.invited_by_id
@@ -75,7 +71,7 @@ def plan_people(
             outcome = (
                 Outcome.IS_CALLER if person == by and not is_administrator(by) else Outcome.ASSIGN
             )
-        plan.append(PlannedPerson(person, role, outcome, outcome.writes and role in reviewed))
+        plan.append(PlannedPerson(person, role, outcome))
     return plan
 
 

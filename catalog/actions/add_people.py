@@ -30,7 +30,7 @@ def add_people(
 ) -> AddedPeople:
     """Invite each address, and assign or propose the role of each user. An error undoes all of it."""
     added = AddedPeople()
-    for person, role, outcome, _ in plan_people(project, people, by=by):
+    for person, role, outcome in plan_people(project, people, by=by):
         if not outcome.writes:
             name = person if isinstance(person, str) else person.display_name
             added.messages.append(f"{name} {outcome}.")

@@ -63,6 +63,9 @@ def build_people_preview(
 ) -> Preview:
     """Describe what ``add_people`` will do with the people who were read from the lists."""
     labels = {person: label for row in lists for person, label in row.labels.items() if label}
+    roles = {role for _, role in people if role}
+    reviewed = {role for role in roles if project and role_needs_review(project, role)}
+    note = ". A reviewer must approve the role"
     return Preview(
         title=f"Add people to {project.name}" if project else "Invite people",
         submit_label=submit_label,
@@ -72,10 +75,9 @@ def build_people_preview(
                 person if isinstance(person, str) else f"{person.display_name} ({person.username})",
                 labels.get(person, ""),
                 role.title if role else "None",
-                outcome.capitalize()
-                + (". A reviewer must approve the role first" if needs_review else ""),
+                outcome.capitalize() + (note if outcome.writes and role in reviewed else ""),
             )
-            for person, role, outcome, needs_review in plan_people(project, people, by=by)
+            for person, role, outcome in plan_people(project, people, by=by)
         ],
         ignored=[text for row in lists for text in row.ignored],
         details=project.slug if project else "",

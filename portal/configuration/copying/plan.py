@@ -16,6 +16,7 @@ from catalog.permissions import (
     require_global_permission,
 )
 from integrations.ci_identity.models import Trust
+from integrations.git_providers.registry import detect_git_provider
 from portal.configuration.copying import ci_identity
 from portal.configuration.copying.new_project import NewProject
 from portal.configuration.copying.policy_names import find_policy_warnings
@@ -33,6 +34,8 @@ class CopyPlan:
     template: ProjectTemplate
     trusts: dict[str, list[tuple[Trust, dict[str, str]]]]
     """The source's trusts and the new claims, by slug. A project without any gets a token."""
+    providers: dict[str, str]
+    """The Git provider of each repository URL; empty if it is unknown."""
     warnings: list[str]
 
 
@@ -54,16 +57,24 @@ def plan_copies(
     trusts = [] if use_tokens else trusts
     template = build_template(state, account, by)
     template.left_out[:0] = ci_identity.describe_dropped_claims(trusts)
-    base = (
-        source.repositories.active().order_by("pk").values_list("address", flat=True).first() or ""
-    )
+    repositories = list(source.repositories.active().order_by("pk"))
+    base = repositories[0].address if repositories else ""
     resolved = [_resolve_repository(new, base) for new in projects]
     owner = next(filter(None, map(_get_owner, [base, *(new.repository for new in resolved)])), "")
     slugs = Project.objects.in_bulk([new.slug for new in resolved], field_name="slug")
     accounts = User.objects.in_bulk([new.account for new in resolved], field_name="username")
     environments = [row for row in state.environments if row.retired_at is None]
     warnings = list(find_policy_warnings(source, environments))
-    plan = CopyPlan(source, resolved, environments, template, {}, warnings)
+    known = {urljoin(row.address, "/"): row.forge for row in repositories}
+    urls = [new.repository for new in resolved if "://" in new.repository]
+    providers = {url: known.get(urljoin(url, "/")) or detect_git_provider(url) for url in urls}
+    if hosts := sorted({urlsplit(url).netloc for url in urls if not providers[url]}):
+        warnings.append(
+            f"Repositories on {', '.join(hosts)} are not added, because the Git provider is unknown. "
+            "Commits come from the pipeline anyway. To also show pull requests from GitHub, GitLab or "
+            "Gitea, add the repository in each project's settings."
+        )
+    plan = CopyPlan(source, resolved, environments, template, {}, providers, warnings)
 
     def check(new: NewProject) -> None:
         if new.slug in slugs:

@@ -6,7 +6,6 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from functools import partial
 from typing import Any, Final
-from urllib.parse import urljoin
 from uuid import UUID
 
 from django.db import transaction
@@ -27,7 +26,6 @@ from common.db.nesting import call_nested
 from deployments.lifecycle.setup_protection import find_awaiting_reviewer
 from integrations.ci_identity.pipelines.plan import DEFAULT_BUILD_OUTPUT
 from integrations.git_providers.actions.add_repository import add_repository
-from integrations.git_providers.registry import detect_git_provider
 from portal.configuration.copying import ci_identity
 from portal.configuration.copying.new_project import NewProject
 from portal.configuration.copying.plan import CopyPlan, for_each_project
@@ -85,7 +83,7 @@ class _Copier:
         self.user, self.check_waiters, self.report_only = user, check_waiters, report_only
         self.source, self.template, self.trusts = plan.source, plan.template, plan.trusts
         self.environments = plan.environments
-        self.repositories = list(plan.source.repositories.active().order_by("pk"))
+        self.providers = plan.providers
         self.result = CopyResult(plan.template.left_out, notes=set(plan.warnings))
 
     def create(self, new: NewProject) -> None:
@@ -167,15 +165,8 @@ class _Copier:
                     )
 
     def _add_repository(self, project: Project, url: str) -> None:
-        if "://" not in url:  # none, or only owner/name
-            return
-        known = {urljoin(row.address, "/"): row.forge for row in self.repositories}
-        if forge := known.get(urljoin(url, "/")) or detect_git_provider(url):
+        if forge := self.providers.get(url):
             add_repository(project, address=url, forge=forge, by=self.user)
-            note = "Repositories were added without a token, which private ones need to show pull requests."
-        else:
-            note = (
-                "Repositories of an unknown Git provider were not added. Commits come from the "
-                "pipeline anyway. To also show pull requests, add them in each project's settings."
+            self.result.notes.add(
+                "Repositories were added without a token, which private ones need to show pull requests."
             )
-        self.result.notes.add(note)

@@ -162,6 +162,7 @@ def test_preview_creates_nothing_and_ends_when_the_source_changes(kept_world):
     page = preview(f"Repos:\nBilling\tCore team\t{URL}")
     assert page.context["preview"].rows == [("Billing", "billing", URL, "", "Token")]
     assert [row.text for row in page.context["preview"].ignored] == ["Repos:", "Core team"]
+    assert "git.example.test are not added" in page.text
     factories.member("olga", kept_world.project, "developer")
     assert confirm(page).context["is_outdated"]
     assert not Project.objects.filter(slug="billing").exists()
