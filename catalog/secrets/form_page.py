@@ -10,10 +10,12 @@ from django.http import HttpResponse
 
 from catalog.forms.suggestions import MAX_SUGGESTIONS
 from catalog.models import Project
+from catalog.protection.errors import ApprovalRequired
 from catalog.secrets.fields import CredentialField
 from catalog.secrets.models import ExposedSecret, SecretBinding, SecretSource, StoredSecret
-from catalog.secrets.pasted import PastedSecret, call_with_pasted_secrets
+from catalog.secrets.pasted import PastedSecret, add_pasted_secrets
 from catalog.views.page import FormPage
+from common.db.nesting import call_nested
 
 FormT = TypeVar("FormT", bound=forms.Form)
 
@@ -31,8 +33,12 @@ class CredentialFormPage(FormPage):
         action = partial(super().run_action, fields | names)
         if not pasted:
             return action()
-        project = self.get_secret_project(fields)
-        return call_with_pasted_secrets(action, project, pasted, by=self.caller)
+        with add_pasted_secrets(self.get_secret_project(fields), pasted, by=self.caller):
+            try:
+                return call_nested(action)
+            except ApprovalRequired as required:
+                proposal = required  # committed together with its secrets
+        raise proposal
 
 
 def offer_secrets(form: FormT, projects: Iterable[Project], *sources: SecretSource) -> FormT:

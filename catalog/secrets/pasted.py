@@ -1,23 +1,19 @@
 """Store the values that were pasted into a form, in one transaction with the form's action."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
 from contextvars import ContextVar
 from secrets import token_hex
-from typing import TypeVar
 
 from django.db import transaction
 
 from catalog.errors import InvalidInput
 from catalog.models import Project, User
 from catalog.permissions import Permission, require_permission
-from catalog.protection.errors import ApprovalRequired
 from catalog.secrets.models import StoredSecret
 from catalog.secrets.reference import SecretRef
 from catalog.secrets.stored import encrypt_value, get_url_host, save_value
-from common.db.nesting import call_nested
 from common.http.guard import OutboundRequestBlocked, check_url
-
-T = TypeVar("T")
 
 
 class PastedSecret:
@@ -32,10 +28,11 @@ class PastedSecret:
 _pasted: ContextVar[Mapping[str, PastedSecret]] = ContextVar("pasted_secrets")
 
 
-def call_with_pasted_secrets(
-    action: Callable[[], T], project: Project, pasted: Mapping[str, PastedSecret], *, by: User
-) -> T:
-    """Add the secrets and call an action that refers to them. If it fails, none is stored.
+@contextmanager
+def add_pasted_secrets(
+    project: Project, pasted: Mapping[str, PastedSecret], *, by: User
+) -> Iterator[None]:
+    """Add the secrets for an action that runs in the block. If it raises an error, none is stored.
 
     The names are new, so nothing relies on them yet. The action decides whether using them needs a
     review, and its proposal contains only the names.
@@ -48,7 +45,6 @@ def call_with_pasted_secrets(
         InvalidInput: a value is invalid.
     """
     require_permission(Permission.MANAGE_PROJECT, by, project)
-    result: T | ApprovalRequired
     with transaction.atomic(durable=True):
         rows = {
             secret: StoredSecret.objects.create(
@@ -61,16 +57,11 @@ def call_with_pasted_secrets(
         }
         token = _pasted.set({secret.name: secret for secret in rows})
         try:
-            result = call_nested(action)
-        except ApprovalRequired as required:
-            result = required
+            yield
         finally:
             _pasted.reset(token)
         for secret, row in rows.items():
             save_value(row, row.ciphertext, sorted(secret.hosts), by=by)
-    if isinstance(result, ApprovalRequired):
-        raise result
-    return result
 
 
 def allow_host_if_pasted(stored: StoredSecret, ref: SecretRef, *, field: str) -> None:

@@ -54,6 +54,7 @@ def find_warning_risks(evaluation: ChangeRequestEvaluation) -> Iterator[Risk]:
         ("manifests", Severity.WARNING, _warn_about_diff),
         ("dry_run", Severity.WARNING, _warn_about_dry_run),
         ("downgrade", Severity.SERIOUS, _warn_downgrades),
+        ("built_later", Severity.SERIOUS, _warn_built_later),
         ("removed_quarantine", Severity.SERIOUS, _warn_removed_quarantines),
         ("dry_run", Severity.WARNING, _warn_dry_run_unreachable),
     ):
@@ -154,25 +155,26 @@ def _warn_absent_approvers(evaluation: ChangeRequestEvaluation) -> Iterator[str]
 
 
 def _warn_downgrades(evaluation: ChangeRequestEvaluation) -> Iterator[str]:
-    """Warn about replacing a newer version, or one built later, such as a hotfix of an older line."""
-    undone = [(step, deployed) for step in evaluation.steps for deployed in step.undone]
-    downgrades = [
-        _describe_version_change(step, deployed)
-        for step, deployed in undone
-        if step.is_downgrade_from(deployed)
-    ]
-    built_later = [
-        _describe_version_change(step, deployed)
-        for step, deployed in undone
-        if not step.is_downgrade_from(deployed)
-    ]
-    if downgrades:
-        yield f"This is a downgrade: {', '.join(downgrades)}."
-    if built_later:
+    if changes := _list_undone(evaluation, downgrades=True):
+        yield f"This is a downgrade: {changes}."
+
+
+def _warn_built_later(evaluation: ChangeRequestEvaluation) -> Iterator[str]:
+    """For example a hotfix of an older line, or a version whose label has no order."""
+    if changes := _list_undone(evaluation, downgrades=False):
         yield (
             "The deployed version was built later and may contain fixes that this release "
-            f"lacks: {', '.join(built_later)}."
+            f"lacks: {changes}."
         )
+
+
+def _list_undone(evaluation: ChangeRequestEvaluation, *, downgrades: bool) -> str:
+    return ", ".join(
+        _describe_version_change(step, deployed)
+        for step in evaluation.steps
+        for deployed in step.undone
+        if step.is_downgrade_from(deployed) == downgrades
+    )
 
 
 def _describe_version_change(step: VersionChange, present: DeployedVersion) -> str:

@@ -1,4 +1,4 @@
-"""Tokens are told apart from the names that people give their secrets."""
+"""Tokens are distinguished from the names that people give their secrets."""
 
 import random
 import string

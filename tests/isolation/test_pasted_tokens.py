@@ -312,7 +312,7 @@ def test_stored_token_is_masked_except_in_raw_log_entries(repository, caplog):
     assert TOKEN not in caplog.text + Repository.objects.get().trouble
 
 
-def test_administrators_are_told_once_to_revoke_it(world, repository, lena, client):
+def test_administrators_are_notified_once(world, repository, lena, client):
     queue_all()
     report_exposed_secrets()
     report_exposed_secrets()
