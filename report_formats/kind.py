@@ -208,6 +208,10 @@ class Kind:
         """Return whether a rerun of only some of the report's files can update it."""
         return False
 
+    def without_times(self, report: Parsed) -> Parsed:
+        """Return the report without the times by which ``what_stays`` recognizes parallel jobs."""
+        return report
+
     def is_newer(self, facts: Facts, other: Facts) -> bool:
         """Return whether `facts` has a later date than `other`, which then cannot replace it."""
         return False

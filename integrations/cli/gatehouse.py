@@ -2579,10 +2579,14 @@ def submit_change_request(client: ApiClient, release: int | str, args: argparse.
     return int(created["number"])
 
 
-def print_warnings(client: ApiClient, created: dict[str, Any]) -> None:
-    for risk in created.get("risks", ()):
+def print_serious_risks(client: ApiClient, request: dict[str, Any]) -> None:
+    for risk in request.get("risks", ()):
         if risk["severity"] == "serious":
             client.console.info(f"Risk: {risk['message']}")
+
+
+def print_warnings(client: ApiClient, created: dict[str, Any]) -> None:
+    print_serious_risks(client, created)
     if created.get("goes_back") and (created["kind"], created["state"]) == ("promotion", "blocked"):
         client.console.info(
             "To roll back, add --change-kind rollback, or select Roll back on the environment's page "
@@ -2824,6 +2828,8 @@ def upload_reports(
     groups = list(group_report_files(files))
     if args.replaces and len(groups) > 1:
         raise CommandError(EXIT_USAGE, "--replaces takes one report. Upload the others separately.")
+    withdrawn = {row["id"] for report in existing for row in report.get("replaces", ())}
+    args.replaces = sorted(set(args.replaces) - withdrawn)  # a retried job repeats the option
     for paths in groups:
         contents = [(get_report_path(path), read_bytes(path)) for path in paths]
         reports = find_identical_reports(existing, contents, args)
@@ -3950,6 +3956,8 @@ def deploy_with_clearance(
     if request["state"] == "deployed":
         return skip_deployed_request(client, number, client.get(path))
     args.run = get_run_id(args)  # under nohup, the parent process can change during the wait
+    # A report may have arrived after the approval. Lists do not include risks.
+    print_serious_risks(client, client.get(f"change-requests/{number}/"))
     status = wait_for_clearance(client, number, args)
     if status != EXIT_SUCCESS:
         return status

@@ -221,7 +221,7 @@ def _build_gate_row(result: GateResult, title: str, expression: str, release: Re
         evidence_label=get_kind_title(evidence.kind) if evidence else str(result.item or ""),
         reports=[
             ReportLine(
-                name=report["name"],
+                name=report.get("path") or report["name"],
                 outcome=report["outcome"],
                 summary=report["summary"],
                 url=get_report_url(report["id"], report["artifact_version"], release),

@@ -102,8 +102,8 @@ def _check_credentials(registry: OciRegistry, by: User) -> None:
     if stored is None or not stored.is_active:
         raise InvalidInput.for_field(
             "secret",
-            "The project has no secret with this name. Add the password or token on the project's "
-            "Secrets page, then enter its name here.",
+            "The project has no secret with this name. Paste the password or token into the form, "
+            "or add it on the project's Secrets page first.",
         )
     bind_secret(ref, field="secret", by=by)
     if is_aws_key(registry, read_secret(ref)):

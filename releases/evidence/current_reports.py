@@ -96,6 +96,7 @@ class CurrentReports:
                 "id": row.pk,
                 "artifact_version": row.artifact_version_id,
                 "name": get_report_label(row),
+                **({"path": row.path} if len(_get_rerun_paths(row)) == 1 else {}),
                 "outcome": str(report.outcome),
                 "summary": report.summary,
             }
@@ -243,6 +244,10 @@ def _build_gate_report(row: Evidence, name: str, ran: bytes) -> GateReport:
         signed_by=row.signatures,
         ran=ran,
         id=row.pk,
-        # Evaluations of the past do not load the path, and show no next step.
-        path=vars(row).get("path", "") if row.named_by == ReportNameSource.REPORT else "",
+        paths=_get_rerun_paths(row),
     )
+
+
+def _get_rerun_paths(row: Evidence) -> Sequence[str]:
+    # Evaluations of the past do not load the path, and show no next step.
+    return row.paths if vars(row).get("path") and row.named_by == ReportNameSource.REPORT else ()

@@ -89,10 +89,11 @@ def replace_earlier_reports(
     ids = [report.pk for report in replaced]
     Evidence.objects.filter(pk__in=ids).update(replaced_by=evidence)
     # A failure keeps its path, so that approvers learn when another job's report replaced it.
+    # With several files, that also depends on the cases that it ran.
     kept = [
         row.pk for row in replaced if row.outcome == EvidenceOutcome.FAIL and _stored_run(row).path
     ]
-    ReportRun.objects.filter(pk__in=kept).update(ran=b"")
+    ReportRun.objects.filter(pk__in=kept, evidence__files=[]).update(ran=b"")
     ReportRun.objects.filter(pk__in=set(ids) - set(kept)).delete()
     return replaced
 
@@ -283,7 +284,7 @@ def _find_rerun_reports(
             matches += [report] if _is_named_rerun(report, later, kind) else []
         elif kind.tracks_cases or _is_unnamed_rerun(report, later, kind):
             unnamed.append(report)
-    rerun = list(_trim(unnamed, parsed, kind))
+    rerun = list(_trim(unnamed, later, parsed, kind))
     (replaced if kind.tracks_cases else matches).extend(rerun)
     return [*replaced, *_one_per_check(matches, later)]
 
@@ -362,9 +363,16 @@ def _one_per_check(matches: Iterable[Evidence], later: Evidence) -> Iterator[Evi
         )
 
 
-def _trim(earlier: Sequence[Evidence], parsed: Parsed, kind: Kind) -> Iterator[Evidence]:
+def _trim(
+    earlier: Sequence[Evidence], later: Evidence, parsed: Parsed, kind: Kind
+) -> Iterator[Evidence]:
     """Yield the unnamed reports of which nothing is left; store what is left of the others."""
+    hashes = {file["sha256"] for file in later.files}
     before = [_get_results_with_run(report) for report in earlier]
+    for index, report in enumerate(earlier):
+        # A file that both contain makes a repeated call look like a parallel job.
+        if _have_paths(report, later) and any(file["sha256"] in hashes for file in report.files):
+            before[index] = kind.without_times(before[index])
     for report, previous, remainder in zip(
         earlier, before, kind.what_stays(before, parsed), strict=True
     ):

@@ -10,16 +10,25 @@ from functools import lru_cache
 from typing import Final
 
 _GENERIC_WORDS: Final = frozenset({
-    "artifact", "artifacts", "build", "ci", "coverage", "failed", "failures", "grype", "json", "junit",
-    "out", "output", "plan", "pytest", "report", "reports", "result", "results", "sarif", "sbom", "scan",
-    "scans", "second", "test", "tests", "tmp", "trivy", "unit", "vuln", "vulns", "xml",
+    "artifact", "artifacts", "build", "ci", "coverage", "failed", "failures", "grype", "job",
+    "jobs", "json", "junit", "out", "output", "plan", "pytest", "report", "reports", "result",
+    "results", "sarif", "sbom", "scan", "scans", "second", "test", "tests", "tmp", "trivy", "unit",
+    "vuln", "vulns", "xml",
 })  # fmt: skip
 """Words that no version follows, and that do not name a matrix cell."""
-_TEMPORARY_DIRECTORY: Final = re.compile(
-    r"(?:^|(?<=/))(?:(?:private/)?var/folders/[^/]+/[^/]+/T|_?(?i:te?mp))/(?:([^/]+)/)?"
+_TEMPORARY_ENTRY: Final = re.compile(
+    r"(?<![^/])(?:(?:private/)?var/folders/[^/]+/[^/]+/T|_?(?i:te?mp))/([^/]*)"
 )
-_RANDOM_SUFFIX: Final = re.compile(
-    r"^(?:tmp|pytest-of-).*|(?<![^._-])(?:[0-9a-f]{6}|(?=[^._-]*(?:[a-z0-9][A-Z]|[A-Z]{2}[a-z]|[0-9][a-z]))\w{6,})$"
+_RANDOM_NAME: Final = re.compile(
+    r"""
+    ^tmp\.?\w{6,10}(?!\w) | ^pytest-of-.*
+    | (?<![^._-])(?:
+        [0-9a-f]{6}
+        | (?=\w*[A-Z]\w*[A-Z]|\w+[A-Z])(?=\w*[a-z])(?!\w*[a-z]{4})(?:[^\W_]{2}){3,5}  # mktemp, not camelCase
+        | (?!py)(?=\w*[0-9][a-z])(?!\w*[a-z]{5})[a-z0-9_]{8}  # Python's tempfile
+    )(?![^.])
+    """,
+    re.VERBOSE,
 )
 _DATE: Final = (
     r"(?<![0-9])(?:20[0-9]{2}(?:[-_./]?[0-9]{2}){2}|(?:[0-9]{1,2}[-_.]){2}20[0-9]{2}|20[0-9]{2}(?:-[0-9]{1,2}){2})"
@@ -32,15 +41,15 @@ _RUN_ID: Final = re.compile(
     | {_DATE}
     | (?<![a-z0-9])(?=[a-f]*[0-9])[0-9a-f]{{7,}}(?![a-z0-9])  # a commit or another hash
     | [0-9]{{5,}}
-    | (?<![a-z])(?:(?:runs?|jobs?|pipelines?|builds|attempts?|try|_work)[-_/ ]?|build[-_ ]?)
-      [0-9]+(?!\.?[0-9])
+    | (?<![a-z])(?:runs?|pipelines?|builds|attempts?|try|_work)[-_/ ]?[0-9]+(?!\.?[0-9])
     | [#@][0-9]+(?=/)  # Jenkins workspaces
     | (?<![^/])tmp\.\w{{6,}}(?=/)  # mktemp
     """,
     re.VERBOSE,
 )
-_RUN_NUMBER: Final = re.compile(r"[4-9][0-9]|(?!31[0-9]$)[0-9]{3,4}")
-"""Smaller numbers and 310 to 319 are common versions of Node.js, Java and Python."""
+_VERSION: Final = re.compile(r"[0-3]?[0-9]|64|7[0-4]|8[0-6]|31[0-9]|20[0-3][0-9]|[12][0-9]04")
+"""Numbers that often name a runtime, an architecture, or a release of Windows or Ubuntu."""
+_LONG_NUMBER_DIGITS: Final = 4
 _SHARD: Final = re.compile(
     r"(?<![a-z])(?:shard|split|chunk|part)[-_ ]?[0-9]+(?:[-_]?of[-_]?[0-9]+)?"
 )
@@ -60,14 +69,13 @@ def get_path_key(path: str, *, is_test_run: bool = False) -> PathKey:
         is_test_run: whether to ignore shard numbers, because reruns are compared test by test.
     """
     path = posixpath.normpath(path.replace("\\", "/"))
-    path = _TEMPORARY_DIRECTORY.sub(
-        lambda match: f"{_RANDOM_SUFFIX.sub('', match[1] or '')}/", path
-    )
+    path = _TEMPORARY_ENTRY.sub(lambda match: _RANDOM_NAME.sub("", match[1]), path)
     if is_test_run:
         path = _SHARD.sub("/", path.lower())
     key: list[str] = []
     for word in _WORD.findall(_RUN_ID.sub("/", path.lower())):
-        if not (_RUN_NUMBER.fullmatch(word) and (not key or key[-1] in _GENERIC_WORDS)):
+        may_count_runs = not key or key[-1] in _GENERIC_WORDS or len(word) >= _LONG_NUMBER_DIGITS
+        if not (word.isdigit() and may_count_runs) or _VERSION.fullmatch(word):
             key.append(word)
     return tuple(key)
 

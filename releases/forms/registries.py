@@ -16,4 +16,4 @@ class RegistryForm(forms.Form):
     username = forms.CharField(
         max_length=200, required=False, help_text="Not needed for a public registry."
     )
-    secret = CredentialField(label="Password or token", required=False)
+    secret = CredentialField(label="Password or token", purpose="oci-registry", required=False)

@@ -86,7 +86,7 @@ class GateReport:
     Attributes:
         name: distinguishes it from other reports of its kind; empty if it is the only one.
         ran: the cases that it ran, for kinds that need them to merge reports.
-        path: where a rerun must come from; empty if the report has a name or no path.
+        paths: where a rerun must come from; empty if the report has a name or no path.
         signed_by: the verified signers, as `evidence.signed_by`; never taken from the report's
             content.
     """
@@ -101,7 +101,7 @@ class GateReport:
     signed_by: Sequence[Mapping[str, Json]] = ()
     ran: bytes = b""
     id: int = 0
-    path: str = ""
+    paths: Sequence[str] = ()
 
 
 @dataclass(frozen=True, slots=True)

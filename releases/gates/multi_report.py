@@ -11,6 +11,7 @@ from releases.gates.evaluate import check_report_usable, combine_outcomes, evalu
 from releases.gates.gate import Gate, GateContext, GateItem, GateModelCard, GateOutcome, GateReport
 from releases.states import GateVerdict
 from report_formats.discovery import get_evidence_kind
+from report_formats.kind import list_names
 from report_formats.outcomes import EvidenceOutcome
 from report_formats.port import Parsed
 
@@ -133,13 +134,22 @@ def _explain_paths(reports: Sequence[GateReport]) -> str:
     """Explain how to replace the reports that a later one from another path did not replace."""
     suspects = [report for report in reports if report.outcome != EvidenceOutcome.PASS] or reports
     newest = max(report.id for report in reports)
-    earlier = [report for report in suspects if report.path and report.id != newest][:_MAX_LISTED]
+    earlier = [report for report in suspects if report.paths and report.id != newest][:_MAX_LISTED]
     if not earlier:
         return ""
-    paths = ", ".join(f"{report.path} (report {report.id})" for report in earlier)
+    names = ", ".join(f"report {report.id} ({_describe_paths(report.paths)})" for report in earlier)
+    options = " ".join(f"--replaces {report.id}" for report in earlier)
     return (
-        f"Only a rerun from the same path replaces {paths}. If the check has moved or was removed, "
-        f"run gatehouse report --replaces {earlier[0].id} in CI."
+        f"Only a rerun from the same path replaces {names}. If the check has moved or was removed, "
+        f"run gatehouse report FILE {options} in CI."
+    )
+
+
+def _describe_paths(paths: Sequence[str]) -> str:
+    return (
+        f"upload all of its files in one call{list_names(paths, len(paths))}"
+        if paths[1:]
+        else paths[0]
     )
 
 

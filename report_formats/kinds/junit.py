@@ -183,6 +183,10 @@ class JUnitParser(Kind):
         runs = Counter(test.id for test in tests)
         return all(runs[test.id] == 1 for test in tests if test.verdict.is_failure)
 
+    def without_times(self, report: Parsed) -> Parsed:
+        runs = replace(JUnitRunRecord.deserialize(report.ran), started_at=0, ended_at=0)
+        return replace(report, ran=runs.serialize())
+
     def describe_failure(self, facts: Facts, name: str) -> str:
         """Describe failures and errors together, because the report lists them together."""
         if name not in {"failed", "errors"}:

@@ -50,10 +50,14 @@ def submit_change_request(client: ApiClient, release: int | str, args: argparse.
     return int(created["number"])
 
 
-def print_warnings(client: ApiClient, created: dict[str, Any]) -> None:
-    for risk in created.get("risks", ()):
+def print_serious_risks(client: ApiClient, request: dict[str, Any]) -> None:
+    for risk in request.get("risks", ()):
         if risk["severity"] == "serious":
             client.console.info(f"Risk: {risk['message']}")
+
+
+def print_warnings(client: ApiClient, created: dict[str, Any]) -> None:
+    print_serious_risks(client, created)
     if created.get("goes_back") and (created["kind"], created["state"]) == ("promotion", "blocked"):
         client.console.info(
             "To roll back, add --change-kind rollback, or select Roll back on the environment's page "

@@ -19,6 +19,7 @@ from integrations.cli.src.change_requests import (
     UNFINISHED_STATES,
     export_change_request,
     parse_request_number,
+    print_serious_risks,
 )
 from integrations.cli.src.ci import get_run_id
 from integrations.cli.src.deployment_job import (
@@ -152,6 +153,8 @@ def deploy_with_clearance(
     if request["state"] == "deployed":
         return skip_deployed_request(client, number, client.get(path))
     args.run = get_run_id(args)  # under nohup, the parent process can change during the wait
+    # A report may have arrived after the approval. Lists do not include risks.
+    print_serious_risks(client, client.get(f"change-requests/{number}/"))
     status = wait_for_clearance(client, number, args)
     if status != EXIT_SUCCESS:
         return status

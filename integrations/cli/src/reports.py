@@ -48,6 +48,8 @@ def upload_reports(
     groups = list(group_report_files(files))
     if args.replaces and len(groups) > 1:
         raise CommandError(EXIT_USAGE, "--replaces takes one report. Upload the others separately.")
+    withdrawn = {row["id"] for report in existing for row in report.get("replaces", ())}
+    args.replaces = sorted(set(args.replaces) - withdrawn)  # a retried job repeats the option
     for paths in groups:
         contents = [(get_report_path(path), read_bytes(path)) for path in paths]
         reports = find_identical_reports(existing, contents, args)

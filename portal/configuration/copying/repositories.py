@@ -10,8 +10,10 @@ URL_START: Final = re.compile(r"[a-z+]+://|[\w.-]+@[\w.-]+:|[\w-]+(?:\.[\w-]+)+(
 
 _HOSTS_WITHOUT_GROUPS: Final = {"github.com", "bitbucket.org", "codeberg.org", "gitea.com"}
 _AZURE_SSH_HOSTS: Final = {"ssh.dev.azure.com", "vs-ssh.visualstudio.com"}
-# Azure DevOps, and Bitbucket Server
-_MARKED_PATH: Final = re.compile(r"(?:^|/)(?:_git|(?:projects|users)/[^/]+/repos)/[^/]+")
+# Azure DevOps, CodeCommit and Bitbucket Server
+_MARKED_PATH: Final = re.compile(
+    r"(?:^|/)(?:_git|codecommit/repositories|(?:projects|users)/[^/]+/repos)/[^/]+"
+)
 _OWNER_PAGE: Final = re.compile(r"(?:orgs|groups)/|projects/[A-Z\d_]+$|[^/]+/workspace/")
 _GITLAB_PAGE: Final = re.compile(r"(?:tree|blob|commits?)/|merge_requests\b")
 _PAGE: Final = re.compile(

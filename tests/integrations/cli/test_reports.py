@@ -62,7 +62,8 @@ def test_scans_from_other_paths_count_until_they_are_rerun_or_withdrawn(run, che
     assert count("critical") == 0
 
     send("old.json", scan(critical=1))
-    send("vuln.json", scan(), "--replaces", str(Evidence.objects.latest("pk").pk))
+    for number in [Evidence.objects.latest("pk").pk] * 2:
+        send("vuln.json", scan(), "--replaces", str(number))
     assert count("critical") == 0
 
 

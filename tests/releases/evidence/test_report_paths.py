@@ -9,7 +9,7 @@ import pytest
 from releases.actions.add_evidence import add_evidence
 from releases.evidence.current_reports import get_effective_results
 from releases.evidence.multi_file import ReportFile
-from releases.evidence.replacement import UploadMetadata
+from releases.evidence.replacement import UploadMetadata, may_be_another_job
 from releases.evidence.report_paths import get_path_key
 from releases.models import Evidence
 from tests import factories
@@ -27,8 +27,13 @@ api-8123456789.json                    api-8123456999.json
 scan-9fceb02.json                      scan-1a410ef.json
 /tmp/tmp.Xk3vTq9LbA/scan.json          /tmp/tmp.qwertyuiop/scan.json
 /tmp/tmpa_8z1kqd/py39/junit.xml        /tmp/tmpzzzzzzzz/py39/junit.xml
-/tmp/scan-a8Xk2p/scan.json             /tmp/scan-QQwert/scan.json
-/var/folders/ab/c1/T/tmp.aB3/a.json    /var/folders/zz/d2/T/tmp.Qq9/a.json
+/tmp/scan-a8Xk2p/scan.json             /tmp/scan-QQweRt/scan.json
+/var/folders/ab/c1/T/tmp.aB3xyz/a.json /var/folders/zz/d2/T/tmp.Qq9abc/a.json
+/tmp/tmp.Xk3fPq9ZaB                    /tmp/tmp.aaQwertyui
+/tmp/junit.Xk3fPq.xml                  /tmp/junit.b7RtzA.xml
+/tmp/tmpk3_fp9za.xml                   /tmp/tmpa8qwe1ty.xml
+orders-1041.xml                        orders-1042.xml
+build-41/junit.xml                     build-42/junit.xml
 /ws/pay/junit.xml                      /ws/pay@2/junit.xml
 ci_vm-17_2026-12-30_10_15_00.trx       ci_vm-903_2026-12-31_09_00_00.trx
 0b0e7f1c-1d2e-4f3a-8b4c-5d6e7f8a9b0c/a 9c8b7a6f-5e4d-4c3b-9a2f-1e0d9c8b7a6f/a
@@ -50,6 +55,15 @@ chrome-120/junit.xml                   chrome-121/junit.xml
 2026-12-30/py39/junit.xml              2026-12-31/py312/junit.xml
 ci_vm_2026-12-30_10_15_00_net8.0.trx   ci_vm_2026-12-30_10_15_00_net9.0.trx
 TEST-shop.CartTest-jdk17.xml           TEST-shop.CartTest-jdk21.xml
+build-17/junit.xml                     build-21/junit.xml
+build32/junit.xml                      build64/junit.xml
+junit-2019.xml                         junit-2022.xml
+junit-74.xml                           junit-83.xml
+results/2204/junit.xml                 results/2404/junit.xml
+job-1/trivy.json                       job-2/trivy.json
+/tmp/testDebug/junit.xml               /tmp/testRelease/junit.xml
+/tmp/py39django/junit.xml              /tmp/py312django/junit.xml
+/tmp/vulnScan/trivy.json               /tmp/secretScan/trivy.json
 TEST-Chrome.xml                        TEST-Firefox.xml
 """
 
@@ -62,9 +76,10 @@ def test_only_parts_that_change_with_each_run_are_ignored(table, count, is_test_
         assert len(keys) == count, line
 
 
-def suite(name="Cart", *, fails=False):
+def suite(name="Cart", *, fails=False, minute=None):
     case = f'<testcase classname="{name}" name="adds">{"<failure/>" * fails}</testcase>'
-    return f'<testsuite name="{name}">{case}</testsuite>'
+    times = f' timestamp="2026-12-31T10:{minute}:00" time="5"' if minute else ""
+    return f'<testsuite name="{name}"{times}>{case}</testsuite>'
 
 
 def scan(*, critical=0, misconfigured=False):
@@ -84,12 +99,12 @@ def scan(*, critical=0, misconfigured=False):
 def upload(db):
     version = factories.version(factories.project("payments"), "api")
 
-    def add(files):
+    def add(files, replaces=()):
         first, *others = (
             ReportFile(io.BytesIO(text.encode()), PurePosixPath(path).name)
             for path, text in files.items()
         )
-        metadata = UploadMetadata(path=next(iter(files)), paths=list(files))
+        metadata = UploadMetadata(path=next(iter(files)), paths=list(files), replaces=replaces)
         return add_evidence(
             version,
             stream=first.stream,
@@ -150,3 +165,16 @@ def test_matrix_in_one_report_must_be_rerun_as_a_whole(upload):
     assert count("failed") == 1
     upload({"py312/junit.xml": suite(), "py39/junit.xml": suite()})
     assert count("failed") == 0
+
+
+def test_call_can_be_repeated_after_rerunning_only_the_failed_job(upload):
+    unchanged = {"py312/junit.xml": suite(minute=20)}
+    upload({"py39/junit.xml": suite(fails=True, minute=10), **unchanged})
+    upload({"py39/junit.xml": suite(minute=30), **unchanged})
+    assert (count("failed"), count("passed")) == (0, 2)
+
+
+def test_withdrawing_a_matrix_with_one_of_its_cells_is_no_rerun(upload):
+    matrix = upload({"py39/junit.xml": suite(fails=True), "py312/junit.xml": suite(fails=True)})
+    upload({"py39/junit.xml": suite()}, replaces=[matrix.pk])
+    assert may_be_another_job(*Evidence.objects.order_by("pk"))

@@ -138,7 +138,7 @@ def test_report_of_another_job_does_not_hide_a_failure(project, first, second, r
     assert (bool(data["blocking"]), bool(data["risks"])) == (result == "blocked", False)
     for blocker in data["blocking"]:
         assert "Only a rerun from the same path replaces" in blocker
-        assert "gatehouse report --replaces" in blocker
+        assert "gatehouse report FILE --replaces" in blocker
 
 
 def test_unknown_author_that_the_policy_allows_is_shown_with_the_gates(project):
