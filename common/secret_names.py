@@ -4,8 +4,8 @@ import re
 from typing import Final
 
 TOKEN_AS_NAME_MESSAGE: Final = (
-    "This looks like a token, not like the name of a secret. Store the token as a project secret or "  # noqa: S105 -- a message
-    "in a mounted file, and enter a readable name such as github-token."
+    "This looks like a token, not like the name of a secret. Store the token in a secret or a "  # noqa: S105 -- a message
+    "mounted file, and enter its name, such as github-token."
 )
 KNOWN_TOKEN_FORMATS: Final = re.compile(
     r"-----BEGIN [A-Z ]{0,20}PRIVATE KEY-----"

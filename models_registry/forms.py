@@ -33,9 +33,10 @@ class RegistryForm(forms.Form):
         label="Model name patterns",
         widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
     )
-    credentials = CredentialField(label="Credentials", required=False)
+    credentials = CredentialField(label="Credentials", purpose="model-registry", required=False)
     webhook_secret = CredentialField(
         label="Webhook secret",
+        purpose="model-registry-webhook",
         required=False,
         help_text="Leave empty to disable webhooks and rely on the periodic sync.",
     )
@@ -148,7 +149,9 @@ class TriggerForm(forms.Form):
         widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
     )
     secret = CredentialField(
-        label="Secret", help_text="The token, user:password or signing secret."
+        label="Secret",
+        purpose="retraining",
+        help_text="The token, user:password or signing secret.",
     )
     parameters = forms.CharField(
         required=False,

@@ -89,7 +89,7 @@ class _CredentialWidget(DatalistInput):
         name_id = f"{attrs.get('id', name)}_name"
         textarea = _WriteOnlyTextarea({**_ATTRS, "rows": 2, "placeholder": "Paste a new value"})
         return format_html(
-            '{}{}<label class="gh-help gh-alternative" for="{}">Or use an existing one</label>{}',
+            '{}{}<label class="gh-help gh-alternative" for="{}">Or the name of an existing secret</label>{}',
             textarea.render(f"{name}_value", None, attrs, renderer),
             format_html('<p class="errorlist">{}</p>', "The value was not saved. Paste it again.")
             if entered.value
@@ -98,7 +98,7 @@ class _CredentialWidget(DatalistInput):
             super().render(
                 name,
                 entered.name,
-                {**attrs, "id": name_id, "placeholder": "Secret or file name"},
+                {**attrs, "id": name_id, "placeholder": "Name, not the value"},
                 renderer,
             ),
         )
@@ -109,6 +109,11 @@ class CredentialField(SecretNameField):
 
     widget = _CredentialWidget
 
+    def __init__(self, *, purpose: str = "", **options: Any) -> None:
+        """``purpose`` starts the name of a new secret. It defaults to the label."""
+        super().__init__(**options)
+        self.purpose = purpose
+
     def offer(self, secrets: Iterable[tuple[str, str]]) -> None:
         """Suggest these names, each with a description."""
         self.widget.suggestions = secrets
@@ -117,7 +122,7 @@ class CredentialField(SecretNameField):
         """A new value replaces the current secret."""
         entered = self._interpret(value)
         if entered.value:
-            return PastedSecret(slugify(str(self.label)), entered.value)
+            return PastedSecret(slugify(self.purpose or str(self.label)), entered.value)
         return str(super().clean(entered.name))
 
     def bound_data(self, data: _Input, initial: Any) -> _Input:

@@ -34,10 +34,16 @@ class GateConnectionForm(forms.Form):
         help_text="Terraform only: the environment that its workspaces deploy to.",
     )
     secret = CredentialField(
-        label="Webhook secret", required=False, help_text="Azure DevOps, GitHub and Terraform only."
+        label="Webhook secret",
+        purpose="ci-gate-webhook",
+        required=False,
+        help_text="Azure DevOps, GitHub and Terraform only.",
     )
     credentials = CredentialField(
-        label="API credentials", required=False, help_text="The private key or token."
+        label="API credentials",
+        purpose="ci-gate-api",
+        required=False,
+        help_text="The private key or token.",
     )
 
     def __init__(self, data: Any, *, environments: Iterable[Environment]) -> None:

@@ -14,6 +14,7 @@ class RepositoryForm(forms.Form):
     )
     secret = CredentialField(
         label="Access token",
+        purpose="repository",
         required=False,
         help_text="Not needed for public repositories or with the GitHub App.",
     )

@@ -53,10 +53,7 @@ class SubscriptionForm(forms.Form):
     """A new subscription, with only the fields that its channel uses."""
 
     address = forms.CharField(label="Address", max_length=MAX_ADDRESS_LENGTH, required=False)
-    secret = CredentialField(
-        label="Secret value",
-        help_text="Stored encrypted as a secret of the project that you select below.",
-    )
+    secret = CredentialField()
     options = forms.CharField(
         label="Options", required=False, widget=forms.Textarea(attrs={"rows": 4})
     )
@@ -105,10 +102,13 @@ class SubscriptionForm(forms.Form):
         if "secret" not in used:
             del self.fields["secret"]
             return
+        self.fields["secret"] = CredentialField(
+            label="Webhook URL" if channel.secret_is_url else "Secret value",
+            purpose=channel.name,
+            required="secret" in channel.required_fields,
+            help_text="To store a new value, select its project below.",
+        )
         offer_secrets(self, projects, SecretSource.NOTIFICATIONS)
-        self.fields["secret"].required = "secret" in channel.required_fields
-        if channel.secret_is_url:
-            self.fields["secret"].label = "Webhook URL"
 
     def clean_options(self) -> dict[str, str]:
         """Parse the ``name = value`` lines into a dictionary."""
