@@ -120,7 +120,8 @@ def test_form_does_not_reuse_values_that_the_target_cannot_use(shop, client):
         ("- a", "one YAML mapping"),
         ("a: 1\n---\nb: 2", "one YAML mapping"),
         ("a: !!python/object x", "unsupported tag"),
-        ("a: " + "[" * 5000, "nested more than"),
+        ("a: " + "[" * 500, "nested more than"),
+        ("a: " + "[" * 5000, "maximum nesting depth"),
         ("a: " + "x" * 300_000, "exceed the limit"),
         (
             "a0: &a0 [x]\n"
@@ -138,6 +139,7 @@ def test_form_does_not_reuse_values_that_the_target_cannot_use(shop, client):
         "two documents",
         "tag",
         "deep",
+        "too deep for LibYAML",
         "large",
         "aliases",
         "late merge",
