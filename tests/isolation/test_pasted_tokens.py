@@ -2,6 +2,7 @@
 
 import json
 import logging
+from importlib import import_module
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -14,6 +15,7 @@ from audit.models import Event
 from audit.recording.record import record
 from catalog.actions.decide_config_change import approve_config_change
 from catalog.models import ConfigChange
+from catalog.protection.diff import build_diff
 from catalog.secrets.audit_events import SecretEvent
 from catalog.secrets.encryption import decrypt_secret
 from catalog.secrets.exposed.actions import report_exposed_secrets
@@ -23,11 +25,13 @@ from catalog.secrets.models import ExposedSecret, SecretBinding, StoredSecret
 from common.secret_names import is_secret_field
 from deployments.executors.webhook.delivery import get_signing_key
 from deployments.models import Target
+from integrations.ci_gates.actions.connect import connect_ci_system
 from integrations.git_providers.actions.add_repository import add_repository
 from integrations.git_providers.models import Repository
 from integrations.git_providers.sync import sync_repository
 from portal.runtime.logging import remove_secrets
 from tests import factories
+from tests.catalog.protection.helpers import proposed
 from tests.catalog.secrets.helpers import find_tables_containing
 from tests.integrations.notifications.helpers import queue_all, send_due
 from tests.isolation.crawler import PARAMETER, Visitor, all_routes
@@ -345,3 +349,15 @@ def test_file_with_a_random_name_keeps_working(world, repository, secrets, serve
     client.force_login(world.oskar)
     client.post(f"/exposed-tokens/{ExposedSecret.objects.get().pk}/resolve/?unmask")
     assert TOKEN in client.get(f"/{PROJECT}/repositories/").text
+
+
+@pytest.mark.parametrize("after", [{"credentials": TOKEN}, {"checks": [CHECK]}])
+def test_only_the_migration_reads_proposals(kept_site, after):
+    site = kept_site
+    site.protect()
+    proposed(lambda: connect_ci_system(site.project, **PIPELINE, credentials="key", by=site.admin))
+    ConfigChange.objects.pending().update(diff=build_diff({}, after))
+    report_exposed_secrets()
+    assert not ExposedSecret.objects.exists()
+    import_module("catalog.secrets.migrations.0005_exposed_secrets").find_exposed_names(apps, None)
+    assert ExposedSecret.objects.get(project=site.project).name == TOKEN

@@ -13,13 +13,18 @@ _ACTIONS_WITH_FILES: Final = r"(connect_ci_system|set_target|update_cluster|upda
 _NAME_IN_JSON: Final = re.compile(r'"secret": "([\w.-]{1,100})"')
 
 
-def save_exposed_names(apps: Apps) -> None:
-    """Add an ``ExposedSecret`` for each name and project that has none."""
+def save_exposed_names(apps: Apps, *, in_proposals: bool = False) -> None:
+    """Add an ``ExposedSecret`` for each name and project that has none.
+
+    Args:
+        in_proposals: only for the migration. Later, a user could propose any text to have it masked.
+    """
     model = apps.get_model("secrets", "ExposedSecret")
     known = set(model.objects.values_list("name", "project"))
+    names = [*_list_names(apps), *(_list_proposed_names(apps) if in_proposals else ())]
     rows = (
         model(name=name, project_id=project, host=host or "")
-        for name, project, host in _list_names(apps)
+        for name, project, host in names
         if (name, project) not in known and looks_like_token(name)
     )
     model.objects.bulk_create(rows, ignore_conflicts=True)
@@ -31,7 +36,10 @@ def _list_names(apps: Apps) -> Iterator[tuple[str, int | None, str | None]]:
         yield from apps.get_model("secrets", model).objects.values_list("name", "project", host)
     for names in apps.get_model("audit", "Destination").objects.values_list(*SECRET_FILE_FIELDS):
         yield from ((name, None, "") for name in names)
-    # A proposal that was never applied left no binding.
+
+
+def _list_proposed_names(apps: Apps) -> Iterator[tuple[str, int | None, str | None]]:
+    """A proposal that was never applied left no binding."""
     proposals = apps.get_model("catalog", "ConfigChange").objects.exclude(state="applied")
     proposals = proposals.filter(action__regex=_ACTIONS_WITH_FILES)
     for project, diff in proposals.values_list("project", "diff"):

@@ -7,6 +7,10 @@ from django.db import migrations, models
 from catalog.secrets.exposed.search import save_exposed_names
 
 
+def find_exposed_names(apps, schema_editor):
+    save_exposed_names(apps, in_proposals=True)
+
+
 class Migration(migrations.Migration):
     dependencies = [
         ("audit", "0022_reword_labels"),
@@ -61,5 +65,5 @@ class Migration(migrations.Migration):
                 ],
             },
         ),
-        migrations.RunPython(lambda apps, _: save_exposed_names(apps), migrations.RunPython.noop),
+        migrations.RunPython(find_exposed_names, migrations.RunPython.noop),
     ]
