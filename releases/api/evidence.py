@@ -116,7 +116,9 @@ class AddedEvidenceSerializer(EvidenceSerializer):
     """An uploaded report."""
 
     also = EvidenceSerializer(
-        many=True, help_text="The other kinds of report in the file, if no kind was specified."
+        many=True,
+        required=False,
+        help_text="Present if no kind was specified, and the file has reports of other kinds.",
     )
 
 
@@ -251,7 +253,8 @@ class EvidenceEndpoint(BaseApiView):
             raise
         [added] = _load_report(evidence.pk)
         added.also = [row for other in evidence.also for row in _load_report(other.pk)]
-        return Response(AddedEvidenceSerializer(added).data, status=201)
+        serializer = AddedEvidenceSerializer if added.also else EvidenceSerializer
+        return Response(serializer(added).data, status=201)
 
 
 class VersionEvidenceView(EvidenceEndpoint):

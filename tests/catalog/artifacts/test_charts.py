@@ -80,7 +80,12 @@ def test_a_chart_repository_is_searched_by_digest(project, tmp_path, repository)
 
 @pytest.mark.parametrize(
     ("index", "message"),
-    [(b"a: [", "not valid YAML"), (b"[" * 9999, "nested too deeply"), (b"\xff", "not valid YAML")],
+    [
+        (b"a: [", "not valid YAML"),
+        (b"[" * 500, "nested too deeply"),
+        (b"[" * 9999, "not valid YAML"),
+        (b"\xff", "not valid YAML"),
+    ],
     ids=["truncated", "deep", "binary"],
 )
 def test_a_broken_index_is_explained(project, tmp_path, repository, index, message):
