@@ -115,7 +115,8 @@ def set_up(reader, repository, kubeconfig) -> Orders:
         Open <http://localhost:8123/projects/orders/environments/production/target/>,
         choose `main` in **Cluster**, enter `default` in **Namespace**, and select **Save**.
         Open <http://localhost:8123/projects/orders/repositories/>,
-        enter `{repository.url}` in **Repository URL**, enter `orders-gitea` in **Access token**,
+        enter `{repository.url}` in **Repository URL**,
+        enter `orders-gitea` in **Or the name of an existing secret**,
         choose `Gitea or Forgejo` in **Git provider**, and select **Add repository**. **Connected**
     """)
     for name, role in (("sam", "Security"), ("aud", "Auditor")):

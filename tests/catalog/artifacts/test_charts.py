@@ -86,7 +86,7 @@ def test_a_chart_repository_is_searched_by_digest(project, tmp_path, repository)
         (b"[" * 9999, "not valid YAML"),
         (b"\xff", "not valid YAML"),
     ],
-    ids=["truncated", "deep", "binary"],
+    ids=["truncated", "deep", "too deep for LibYAML", "binary"],
 )
 def test_a_broken_index_is_explained(project, tmp_path, repository, index, message):
     (tmp_path / "index.yaml").write_bytes(index)
