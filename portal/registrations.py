@@ -3,7 +3,7 @@
 from catalog.protection.activity import CREDENTIAL_ACTIVITY, ActivityFinder
 from deployments.models.outcome_hook import OUTCOME_SELECTOR, OutcomeSelector
 from models_registry.inventory.hooks import MODEL_OVERVIEW, OverviewBuilder
-from releases.risks.risk import RISK_COLLECTOR, RiskCollector
+from releases.hooks import RETRAINING_CAUSES, RetrainingCauseFinder
 
 
 @CREDENTIAL_ACTIVITY.register
@@ -20,11 +20,11 @@ def _load_model_overview() -> OverviewBuilder:
     return build_overview
 
 
-@RISK_COLLECTOR.register
-def _load_risk_collector() -> RiskCollector:
-    from portal.change_requests.risks.collect import load_risks
+@RETRAINING_CAUSES.register
+def _load_retraining_causes() -> RetrainingCauseFinder:
+    from integrations.alerts.triggering import describe_triggering_findings
 
-    return load_risks
+    return describe_triggering_findings
 
 
 @OUTCOME_SELECTOR.register

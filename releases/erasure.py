@@ -10,7 +10,6 @@ from audit.reading.descriptions import ERASED_PLACEHOLDER
 from catalog.erasure import get_author_names
 from catalog.models import Bar, User
 from models_registry.models import Finding
-from releases.changes.reevaluation import mark_for_evaluation
 from releases.models import (
     Approval,
     CardReview,
@@ -28,6 +27,7 @@ from releases.models import (
     WaiverRequest,
 )
 from releases.validation.findings import VALIDATOR_FINDING
+from releases.workflow.reason_erasure import erase_in_reasons, replace_name
 
 
 def erase(person: User) -> ErasureResult:
@@ -53,8 +53,7 @@ def erase(person: User) -> ErasureResult:
         "texts about validations and conditions": _erase_in_validations(person),
         "mentions": _erase_in_rules(person)
         + _erase_in_gates(person)
-        + _erase_in_notices(person)
-        + _erase_in_risks(person)
+        + erase_in_reasons(person)
         + _erase_in_unknown_authors(person),
     }
     return ErasureResult(counts)
@@ -143,35 +142,6 @@ def _erase_in_rules(person: User) -> int:
     return mentioned
 
 
-def _erase_in_notices(person: User) -> int:
-    """Erase the name from warnings that start with ``Full Name (username)``."""
-    marker = f" ({person.username}) is involved"
-    requests = list(ChangeRequest.objects.filter(notices__icontains=marker))
-    for change_request in requests:
-        notices = [
-            f"{person.pseudonym} is involved{notice.partition(marker)[2]}"
-            if marker in notice
-            else notice
-            for notice in change_request.notices
-        ]
-        ChangeRequest.objects.filter(pk=change_request.pk).update(notices=notices)
-    return len(requests)
-
-
-def _erase_in_risks(person: User) -> int:
-    """Erase the messages that name or quote the person. The next evaluation writes them again."""
-    names = {person.display_name, person.email} - {""}
-    numbers = []
-    for number, risks in ChangeRequest.objects.exclude(risks=[]).values_list("number", "risks"):
-        if mentions := [risk for risk in risks if any(name in risk["message"] for name in names)]:
-            for risk in mentions:
-                risk["message"] = ERASED_PLACEHOLDER
-            ChangeRequest.objects.filter(pk=number).update(risks=risks)
-            numbers.append(number)
-    mark_for_evaluation(Q(pk__in=numbers))
-    return len(numbers)
-
-
 def _erase_in_unknown_authors(person: User) -> int:
     """Erase identities that were linked to the person after a request had recorded them as unknown."""
     names, count = get_author_names(person), 0
@@ -201,12 +171,12 @@ def _erase_in_gates(person: User) -> int:
     for name in {person.full_name, person.email} - {""}:
         for field in ("detail", "satisfied_by"):
             for result in GateResult.objects.filter(**{f"{field}__icontains": name}):
-                text = getattr(result, field).replace(name, person.pseudonym)
-                GateResult.objects.filter(pk=result.pk).update(**{field: text})
-                mentioned += 1
+                text = replace_name(getattr(result, field), name, person)
+                if text != getattr(result, field):
+                    mentioned += GateResult.objects.filter(pk=result.pk).update(**{field: text})
         requests = ChangeRequest.objects.filter(report_only=True, would_block__icontains=name)
         for number, blockers in requests.values_list("number", "would_block"):
             for blocker in blockers:
-                blocker["message"] = blocker["message"].replace(name, person.pseudonym)
+                blocker["message"] = replace_name(blocker["message"], name, person)
             mentioned += ChangeRequest.objects.filter(pk=number).update(would_block=blockers)
     return mentioned

@@ -53,3 +53,8 @@ MonitoredReportsFinder = Callable[[int, Collection[int]], Sequence[MonitoredRepo
 
 MONITORED_REPORTS: Final = Hook[MonitoredReportsFinder]("monitored reports")
 """Returns what is monitored for an artifact ID in the environments with these IDs."""
+
+RetrainingCauseFinder = Callable[[Collection[int]], Mapping[int, tuple[str, str]]]
+
+RETRAINING_CAUSES: Final = Hook[RetrainingCauseFinder]("retraining causes")
+"""Returns artifact version ID → the message and URL of the finding that led to its training."""

@@ -21,7 +21,7 @@ from releases.actions.auto_promote import auto_promote
 from releases.actions.classify_reports import classify_reports
 from releases.actions.reevaluate import reevaluate as reevaluate_change_request
 from releases.changes.auto_promotion import AUTO_PROMOTE_TASK
-from releases.evaluation.evaluator import MAX_EVALUATION_INTERVAL
+from releases.evaluation.result import MAX_EVALUATION_INTERVAL
 from releases.evidence.index_backfill import backfill_index
 from releases.model_review import status_tags
 from releases.models import AutoPromotion, ChangeRequest, Evidence

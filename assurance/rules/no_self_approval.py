@@ -8,7 +8,7 @@ from typing import Final
 
 from assurance.rules.check import CHANGE_COLUMNS_SQL, ControlCheck
 from catalog.artifacts.author_accounts import DEPENDENCY_BOTS, MERGE_COMMITTERS
-from releases.evaluation.gate_finding import KNOWN_AUTHORS_GATE
+from releases.rules.gates.gate_finding import KNOWN_AUTHORS_GATE
 
 TITLE: Final = "No user approved a change they requested or a release they created"
 

@@ -9,9 +9,9 @@ from django.utils import timezone
 
 from benchmarks.context import BenchmarkContext
 from benchmarks.report import Row
-from releases.contents.authorship import ReleaseAuthors
-from releases.evaluation.gate_results import evaluate_gates
+from releases.context.change import ChangeContext
 from releases.policy.document import Policy
+from releases.rules.gates.policy_gates import evaluate_policy_gates
 from tests.portal.pages.sample_project import POLICY, World
 
 _GATES: Final = 30
@@ -31,8 +31,9 @@ def measure(_context: BenchmarkContext) -> Iterator[Row]:
     items = list(request.release.items.select_related("artifact_version__artifact"))
     durations = []
     for _ in range(21):
+        context = ChangeContext.for_recheck(request, policy, items, at=timezone.now())
         started_at = time.process_time()
-        evaluate_gates(request, policy, items, ReleaseAuthors({}, ()), timezone.now())
+        evaluate_policy_gates(context)
         durations.append((time.process_time() - started_at) * 1000)
     label, duration = f"{_GATES} gates over {_ITEMS} items: CPU time / goal", median(durations)
     yield Row(label, f"{_GOAL_MS} ms", f"{duration:.1f} ms", duration / _GOAL_MS, at_most=1)

@@ -11,10 +11,23 @@ from typing import Final, Self
 
 from catalog.access.delegations import Delegations
 
-# Reasons complete the phrase "you …".
-_IS_DELEGATE: Final = "are a delegate of someone involved in this change"
-_IS_PRINCIPAL: Final = (
-    "delegated a role to the person who requested this change or created its release"
+
+class InvolvementDetail(str):  # noqa: SLOT000 -- it has an attribute
+    """A phrase that completes "you …", with a stable code, like DRF's ``ErrorDetail``."""
+
+    code: str
+
+    def __new__(cls, phrase: str, code: str = "") -> Self:
+        detail = super().__new__(cls, phrase)
+        detail.code = code
+        return detail
+
+
+_IS_DELEGATE: Final = InvolvementDetail(
+    "are a delegate of someone involved in this change", "delegate"
+)
+_IS_PRINCIPAL: Final = InvolvementDetail(
+    "delegated a role to the person who requested this change or created its release", "principal"
 )
 
 

@@ -34,10 +34,3 @@ def format_confirmation_hint(confirmation_ids: Iterable[int]) -> str:
     base_url = settings.PUBLIC_URL.rstrip("/")
     paths = (ConfigChange(pk=pk).get_absolute_url() for pk in sorted(confirmation_ids))
     return f"A second person can confirm it at {' and '.join(base_url + path for path in paths)}"
-
-
-def describe_unconfirmed_credentials(confirmation_ids: Iterable[int]) -> str:
-    """Return the message for a change request that depends on these confirmations; one query."""
-    pending = find_pending_confirmations(confirmation_ids)
-    hint = format_confirmation_hint(pending) if pending else "It can no longer be confirmed."
-    return f"An unconfirmed credential was used for this change, so its issuer counts as involved. {hint}"

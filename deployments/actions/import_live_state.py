@@ -26,7 +26,7 @@ from deployments.targets.importing.readings import (
 )
 from releases.actions.create_release import compute_content_digest, create_release
 from releases.actions.submit import open_change_request
-from releases.evaluation.imported_content import find_exempt_digests
+from releases.history.import_exemptions import find_exempt_digests
 from releases.models import ChangeRequest, HelmValues, Release
 from releases.states import ACTIVE_STATES
 

@@ -15,7 +15,7 @@ from deployments.actions.claim_dry_run import DRY_RUN_LEASE_DURATION
 from deployments.delivery.plan import Delivery
 from deployments.executors.work import sanitize_message
 from releases.changes.locking import lock_change_request
-from releases.evaluation.target_dry_run import DryRun, DryRunResult
+from releases.context.dry_run import DryRun, DryRunResult
 from releases.models import ChangeKind, ChangeRequest, RenderedDiff
 from releases.states import OPEN_STATES
 from releases.workflow.apply_evaluation import apply_evaluation

@@ -4,6 +4,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from releases.blockers import BlockerSource, StartBlocker
+from releases.reasons import Wait
 from releases.states import OPEN_STATES
 
 _OPEN: Final = ", ".join(f"'{state}'" for state in sorted(OPEN_STATES))
@@ -26,17 +27,17 @@ WHERE %(kind)s = 'promotion' AND environment_id = %(environment)s
 def _build_blockers(errors: Sequence[str]) -> Iterator[StartBlocker]:
     for error in sorted(errors):
         if error:
-            yield StartBlocker(
-                name="allowlist_unavailable",
-                message=f"The cluster would reject the images, because its allowlist cannot be "
-                f"updated. {error} This request continues once that is fixed, or enforcement is lowered.",
-            )
+            reason = Wait.ALLOWLIST_UNAVAILABLE(
+                "The cluster would reject the images, because its allowlist cannot be updated. {error}",
+                error=error,
+            ).with_advice("This request continues once that is fixed, or enforcement is lowered.")
         else:
-            yield StartBlocker(
-                name="overdue_break_glass_review",
-                message="The review of a break-glass in this environment is overdue. This request "
-                "continues once an approver completes it on the admission enforcement page.",
+            reason = Wait.OVERDUE_BREAK_GLASS_REVIEW(
+                "The review of a break-glass in this environment is overdue."
+            ).with_advice(
+                "This request continues once an approver completes it on the admission enforcement page."
             )
+        yield StartBlocker(reason)
 
 
 ADMISSION_BLOCKER: Final = BlockerSource(sql=_SQL, build_blockers=_build_blockers)

@@ -10,7 +10,7 @@ from typing import Any, Final
 
 from django.utils.text import Truncator
 
-from releases.evaluation.target_dry_run import WARNING_MARKER
+from releases.context.dry_run import WARNING_MARKER
 
 # Flux and Argo CD come first, because their workloads can carry Helm's marks too.
 _MARKS: Final = (

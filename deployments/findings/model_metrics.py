@@ -7,13 +7,12 @@ from catalog.models import Tier, get_system_user
 from deployments.models import Deployment, DeploymentState
 from models_registry.models import FindingKind, ModelVersion, Severity
 from models_registry.sync.findings import open_model_finding, resolve_model_findings
-from releases.approvals.duties.involvement import get_recorded_involvement
-from releases.contents.authorship import ReleaseAuthors
 from releases.contents.deployed_versions import present_in
-from releases.evaluation.gate_finding import GateFinding
-from releases.evaluation.gate_results import evaluate_gates
-from releases.evaluation.waivers import apply_waivers
+from releases.context.change import ChangeContext
 from releases.policy.baselines.effective import get_evaluated_policy
+from releases.rules.gates.gate_finding import GateFinding
+from releases.rules.gates.policy_gates import evaluate_policy_gates
+from releases.rules.gates.waivers import apply_waivers
 from releases.states import GateVerdict
 
 
@@ -73,16 +72,14 @@ def _find_failures(deployment: Deployment, version: ModelVersion) -> Iterator[Ga
         return
     gates = {gate.name: gate for gate in policy.gates if gate.reads_model_metrics}
     rows = request.release.items.filter(artifact_version=version.artifact_version_id)
-    at, involvement = deployment.started_at, get_recorded_involvement(request)
-    results = evaluate_gates(
+    context = ChangeContext.for_recheck(
         request,
         replace(policy, gates=tuple(gates.values())),
         list(rows.select_related("artifact_version__artifact")),
-        ReleaseAuthors({}, ()),
-        at,
-        involvement,
-        before=deployment.pk,
+        at=deployment.started_at,
     )
-    for result in apply_waivers(results, request, involvement, at, lambda _: ()):
-        if result.gate in gates and not result.is_passing:
+    context.deployment_id = deployment.pk
+    results = evaluate_policy_gates(context)
+    for result in apply_waivers(context, results, context.people.involvement, lambda _: ()):
+        if not result.is_passing:
             yield result

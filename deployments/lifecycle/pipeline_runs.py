@@ -11,6 +11,8 @@ from deployments.models import Deployment, Target
 from deployments.models.target import find_target
 from releases.clearance.queue_order import PIPELINE_EXECUTOR, RUN_WAITING_WINDOW
 from releases.models import ChangeRequest
+from releases.reasons import Effect
+from releases.reasons.stored import replace_reasons
 
 
 def is_deployed_manually(change_request: ChangeRequest) -> bool:
@@ -40,9 +42,10 @@ def assign_to_pipeline_run(change_request: ChangeRequest, account: User | None) 
         return
     change_request.run_cleared_at = timezone.now()
     change_request.run_account = change_request.run_account or account
-    change_request.held_by, change_request.check_again_at = [], None
+    replace_reasons(change_request, Effect.WAIT, ())
+    change_request.check_again_at = None
     change_request.save(
-        update_fields=["run_cleared_at", "run_account", "held_by", "check_again_at"]
+        update_fields=["run_cleared_at", "run_account", "reasons", "held_by", "check_again_at"]
     )
 
 

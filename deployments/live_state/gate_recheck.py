@@ -10,21 +10,18 @@ from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from datetime import datetime
-from functools import partial
 
 from catalog.models import Environment
 from deployments.live_state.deployed_versions import get_deployed_state
 from models_registry.models import Finding
-from releases.approvals.duties.involvement import get_recorded_involvement
-from releases.contents.authorship import ReleaseAuthors
-from releases.evaluation.gate_results import evaluate_gates, evaluate_gates_in_past
-from releases.evaluation.waivers import apply_waivers
+from releases.context.change import ChangeContext
 from releases.models import ChangeRequest
 from releases.policy.baselines.effective import get_evaluated_policy
+from releases.rules.gates.policy_gates import evaluate_policy_gates
+from releases.rules.gates.waivers import apply_waivers
 from releases.states import GateVerdict
 
 _NUMBER = re.compile(r"\d+(?:\.\d+)?")
-_NO_AUTHORS = ReleaseAuthors({}, ())
 
 
 @dataclass(frozen=True)
@@ -88,15 +85,13 @@ def _recheck_request(
     rows = request.release.items.filter(artifact_version__in=versions)
     items = list(rows.select_related("artifact_version__artifact").order_by("id"))
     policy = replace(policy, gates=tuple(gates))
-    involvement = get_recorded_involvement(request)
-    diff = request.dry_run.get("diff")
-    results = evaluate_gates(request, policy, items, _NO_AUTHORS, at, involvement, diff=diff)
-    past = partial(evaluate_gates_in_past, request, policy, items)
+    context = ChangeContext.for_recheck(request, policy, items, at=at)
+    results = evaluate_policy_gates(context)
     previous_outcomes = {
         (stored.name, stored.item_id): stored.outcome for stored in request.gate_results.all()
     }
     titles = {gate.name: gate.title or gate.name for gate in gates}
-    for result in apply_waivers(results, request, involvement, at, past):
+    for result in apply_waivers(context, results, context.people.involvement):
         if not result.is_passing and result.item is not None and result.evidence is not None:
             previous = previous_outcomes.get((result.gate, result.item.pk))
             if request.report_only and previous == GateVerdict.FAIL:

@@ -35,7 +35,8 @@ _NEWEST_WITH_ARTIFACT_SQL: Final = """
         ORDER BY bad.id DESC OFFSET 0
     ) d
     CROSS JOIN LATERAL (
-        SELECT r.version AS release, to_json(v)::text AS version
+        SELECT r.version AS release, to_json(v)::text AS version,
+            v.artifact_id <> ALL(cr.not_applied) AS was_applied, cr.report_only
         FROM releases_changerequest cr
         JOIN releases_release r ON r.id = cr.release_id
         JOIN releases_releaseitem i ON i.release_id = r.id
@@ -56,7 +57,7 @@ _UNKNOWN_SINCE_SQL: Final = _NEWEST_WITH_ARTIFACT_SQL.format(
 
 _DEPLOYED_VERSIONS_SQL: Final = f"""
 SELECT env.id, put.number, put.release, put.finished_at, put.state = 'succeeded', put.version,
-    to_json(a)::text
+    to_json(a)::text, put.was_applied, put.report_only
 FROM unnest(%(environments)s::bigint[]) AS env (id)
 CROSS JOIN unnest(%(artifacts)s::bigint[]) AS wanted_artifact (id)
 JOIN catalog_artifact a ON a.id = wanted_artifact.id
@@ -117,11 +118,13 @@ def present_in(
             number=number,
             since=since,
             is_certain=is_certain,
+            was_applied=was_applied,
+            report_only=report_only,
         )
-        for environment_id, number, release, since, is_certain, version, artifact in fetch_rows(
-            _DEPLOYED_VERSIONS_SQL, params
-        )
-    ]
+        for (
+            environment_id, number, release, since, is_certain, version, artifact, was_applied, report_only
+        ) in fetch_rows(_DEPLOYED_VERSIONS_SQL, params)
+    ]  # fmt: skip
 
 
 def spans_in(

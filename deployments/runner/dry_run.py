@@ -21,7 +21,7 @@ from deployments.runner.image_check import check_images_before_approval
 from deployments.runner.rendering import describe_changes, lock_rendering, render_changes
 from deployments.targets.importing.executor import get_request_executor
 from releases.changes.queue import DRY_RUN_TASK
-from releases.evaluation.target_dry_run import DryRunResult
+from releases.context.dry_run import DryRunResult
 from releases.models import ChangeRequest
 
 UNAVAILABLE_CACHE_SECONDS = 30

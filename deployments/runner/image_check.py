@@ -15,7 +15,7 @@ from common.db.compiled_query import compiled_query
 from common.oci.errors import ContentNotFound, RegistryError, RegistryUnavailable
 from common.oci.references import Reference
 from releases.actions.record_image_check import record_image_check
-from releases.evaluation.target_dry_run import DryRunResult
+from releases.context.dry_run import DryRunResult
 from releases.models import ChangeKind, ChangeRequest
 from releases.states import APPROVED_STATES
 

@@ -4,6 +4,7 @@ from collections.abc import Iterator, Sequence
 from fnmatch import fnmatchcase
 
 from catalog.models import ArtifactKind, ArtifactVersion
+from common.text_lists import join_first
 from deployments.executors.approved_rendering import THIRD_PARTY_FIELD
 from deployments.executors.live_comparison import refers_to
 from deployments.executors.live_workloads import get_full_repository, get_pinned_digest
@@ -13,7 +14,6 @@ from deployments.models import Target
 from deployments.rendering import Manifest
 from deployments.rendering.comparison import printable
 from deployments.rendering.diff import find_images
-from releases.changes.list_rows import join_first
 from releases.models import ChangeRequest
 
 _MAX_LISTED = 5

@@ -20,7 +20,7 @@ from deployments.runner.rendered_images import list_some
 from releases.contents.deployed_versions import present_in
 from releases.contents.values import changes_values
 from releases.contents.version_changes import VersionChange, build_version_changes
-from releases.history.rollbacks import find_restored_request
+from releases.history.rollbacks import find_restored_request, find_source_requests
 from releases.models import ChangeRequest
 
 _Field = tuple[str, ...]
@@ -50,7 +50,7 @@ def find_side_effects(
     present = present_in([environment], [version.artifact_id for version in versions])
     steps = build_version_changes(versions, present)
     changed = [step for step in steps if step.changes_content]
-    restored = find_restored_request(change_request, versions)
+    restored = find_restored_request(change_request, versions, find_source_requests(change_request))
     restored = restored and (change_request.release.restores or restored)
     approved = (
         restored.statement.document.get("diff", {}) if restored and restored.statement else {}

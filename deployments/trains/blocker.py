@@ -12,9 +12,9 @@ from django.utils import timezone
 from deployments.trains.models import TrainMember
 from deployments.trains.states import FAILED_MEMBER_STATES, TrainState
 from releases.blockers import BlockerSource, StartBlocker
+from releases.reasons import Wait
 from releases.states import OPEN_STATES
 
-MESSAGE_PREFIX: Final = "Release train "
 _OPEN: Final = ", ".join(f"'{state}'" for state in sorted(OPEN_STATES))
 _FAILED: Final = ", ".join(f"'{state}'" for state in sorted(FAILED_MEMBER_STATES))
 
@@ -65,8 +65,13 @@ def _build_blocker(member: TrainMember) -> StartBlocker:
             f"deploys this request in stage {position}. It starts after stage {position - 1} is "
             "deployed and has passed its bake time and checks"
         )
-    message = f"{MESSAGE_PREFIX}{train.label} ({train.name}) {status}."
-    return StartBlocker(name="release_train", message=message, until=until)
+    reason = Wait.RELEASE_TRAIN(
+        "Release train {train} ({name}) {status}.",
+        train=train.label,
+        name=train.name,
+        status=status,
+    )
+    return StartBlocker(reason, until)
 
 
 TRAIN_BLOCKER: Final = BlockerSource(sql=_SQL, build_blockers=_build_blockers)

@@ -19,12 +19,13 @@ from deployments.live_state.deployed_versions import get_deployed_states
 from deployments.models import Snapshot
 from deployments.observation.location import NOT_WATCHED_MESSAGE
 from deployments.status.live_status import get_live_status, with_live_status
-from deployments.trains.blocker import MESSAGE_PREFIX
 from deployments.trains.models import ReleaseTrain, TrainMember, TrainStage
 from deployments.trains.states import FAILED_MEMBER_STATES
 from models_registry.models import Finding, FindingState
 from releases.models import Release, ReleaseItem
 from releases.quarantine.lookup import is_quarantined_expression
+from releases.reasons import Effect, Wait
+from releases.reasons.stored import get_reasons
 from releases.states import ChangeRequestState
 from releases.validation.findings import OVERDUE_KINDS
 
@@ -73,7 +74,9 @@ def is_request_blocked(member: TrainMember) -> bool:
     if request.state != ChangeRequestState.SCHEDULED:
         return request.state == ChangeRequestState.BLOCKED
     # While the train holds it too, the end of its other blockers is not recorded.
-    is_held_by_train = any(reason.startswith(MESSAGE_PREFIX) for reason in request.held_by)
+    is_held_by_train = any(
+        row.code == Wait.RELEASE_TRAIN for row in get_reasons(request, Effect.WAIT)
+    )
     return bool(request.held_by) and request.held_until is None and not is_held_by_train
 
 

@@ -4,7 +4,6 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from catalog.zones import format_local_time
-from deployments.trains.blocker import MESSAGE_PREFIX
 from deployments.trains.checks import is_request_blocked
 from deployments.trains.kept_members import is_kept
 from deployments.trains.models import TrainMember
@@ -12,6 +11,8 @@ from deployments.trains.overview import StageOverview, TrainOverview
 from deployments.trains.states import TrainState
 from deployments.trains.styles import is_scheduled
 from releases.changes.list_rows import summarize_blockers
+from releases.reasons import Effect
+from releases.reasons.stored import get_reasons
 from releases.states import ChangeRequestState
 
 _HIDDEN_CAUSE: Final = "The cause is in a project that you cannot view."
@@ -129,6 +130,8 @@ def describe_member(overview: TrainOverview, member: TrainMember) -> str:
     if position := overview.awaited_stages.get(member):
         return f"Can be started after stage {position} is deployed and has passed its bake time."
     if request.state == ChangeRequestState.SCHEDULED:
-        own_prefix = f"{MESSAGE_PREFIX}{overview.train.label} "
-        return " ".join(reason for reason in request.held_by if not reason.startswith(own_prefix))
+        waits = get_reasons(request, Effect.WAIT)
+        return " ".join(
+            row.text for row in waits if row.params.get("train") != overview.train.label
+        )
     return summarize_blockers(request)

@@ -4,6 +4,7 @@ from collections.abc import Iterable
 
 from django.db.models import F
 
+from deployments.findings.display import FindingRow
 from integrations.alerts.models import Signal
 from models_registry.models import Finding
 
@@ -19,3 +20,9 @@ def find_triggering_findings(artifact_version_ids: Iterable[int]) -> dict[int, F
     return {
         vars(alert)["version_id"]: alert.finding for alert in alerts if alert.finding is not None
     }
+
+
+def describe_triggering_findings(artifact_version_ids: Iterable[int]) -> dict[int, tuple[str, str]]:
+    """Return the message and URL of each of those findings."""
+    findings = find_triggering_findings(artifact_version_ids)
+    return {pk: (row.sentence, FindingRow(row).url) for pk, row in findings.items()}

@@ -6,8 +6,8 @@ from urllib.parse import urlsplit
 
 from catalog.models import ArtifactVersion
 from integrations.ci_gates.models import GateRequest
-from releases.contents.claims import find_unseen_claims
 from releases.contents.commits import build_repository_url
+from releases.context.change import ChangeContext
 from releases.models import ChangeRequest
 from releases.policy.baselines.effective import get_evaluated_policy
 from releases.states import APPROVED_STATES, STARTED_STATES
@@ -52,7 +52,7 @@ def _describe_unseen_claim(request: ChangeRequest, matches: Sequence[ArtifactVer
     approvers = {row["username"] for rule in request.rules for row in rule["signed_by"]}
     claims = [
         claim
-        for claim in find_unseen_claims(request.environment_id, matches)
+        for claim in ChangeContext(request).people.get_unseen_claims(matches)
         if approvers <= {claim.person.username}
     ]
     if {claim.version for claim in claims} != set(matches):

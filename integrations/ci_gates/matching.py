@@ -6,9 +6,10 @@ from typing import Any
 from django.db.models import Exists, OuterRef, QuerySet
 
 from common.db.compiled_query import compiled_query, compiled_values
+from common.text_lists import join_with_and
 from integrations.ci_gates.commits import describe_commit_mismatch
 from integrations.ci_gates.models import GateRequest
-from releases.changes.list_rows import join_with_and, summarize_blockers
+from releases.changes.list_rows import summarize_blockers
 from releases.models import ChangeRequest, ReleaseItem
 from releases.states import APPROVED_STATES, FINAL_STATES, STARTED_STATES, ChangeRequestState
 

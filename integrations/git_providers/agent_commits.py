@@ -13,12 +13,12 @@ from integrations.git_providers.base import GitProvider, MergedPullRequest
 from integrations.git_providers.client import AccessDenied, RepositoryClient, ResourceNotFound
 from integrations.git_providers.commit_ranges import COMMIT_ID, find_repository
 from integrations.git_providers.models import Repository
-from releases.contents.agent_commits import ONLY_AGENTS, AgentCommit
+from releases.contents.agent_commits import AgentCommit
 from releases.contents.authorship import match_authors
 from releases.contents.change_history import find_change_history
-from releases.evaluation.gate_finding import KNOWN_AUTHORS_GATE
 from releases.history.promotions import load_version_changes
 from releases.models import ChangeRequest
+from releases.rules.gates.gate_finding import KNOWN_AUTHORS_GATE
 
 RETRY_SECONDS: Final = 15 * 60
 """How long to wait before searching again for a commit whose pull request named no person."""
@@ -57,7 +57,7 @@ def _find_agent_commits(repository: Repository) -> Iterator[AgentCommit]:
     requests = ChangeRequest.objects.open().filter(
         project=repository.project_id,
         gate_results__name=KNOWN_AUTHORS_GATE,
-        gate_results__detail__contains=ONLY_AGENTS,
+        gate_results__params__has_agent_commits=True,
     )
     for request in requests.select_related("release", "environment"):
         repositories = list(repository.project.repositories.active())

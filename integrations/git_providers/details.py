@@ -2,15 +2,26 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
-from django.db.models import Q
+from django.db.models import Q, QuerySet
 
 from catalog.models import ArtifactVersion
+from common.db.compiled_query import compiled_query
 from integrations.git_providers.commit_ranges import ArtifactCommitRange, get_commit_ranges
 from integrations.git_providers.models import Comparison, Repository
 from integrations.git_providers.registry import get_git_providers
-from releases.contents.commits import Commit, Reference, ReleaseCommits
+from releases.contents.commits import Commit, CommitProvider, Reference, ReleaseCommits
+
+
+def get_commit_provider(project_id: int) -> CommitProvider:
+    return partial(add_provider_details, repositories=_load_repositories(project_id))
+
+
+@compiled_query()
+def _load_repositories(project_id: int) -> QuerySet[Repository]:
+    return Repository.objects.active().filter(project=project_id).order_by("pk")
 
 
 def add_provider_details(
@@ -23,6 +34,8 @@ def add_provider_details(
     A comparison lists exactly the new commits, so it takes precedence over the pipeline's
     version-by-version history.
     """
+    if not repositories:
+        return reported
     steps = list(get_commit_ranges(versions, repositories))
     comparisons = _load_comparisons(steps)
     commits = replace(reported)

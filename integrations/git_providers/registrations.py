@@ -1,7 +1,10 @@
 """What this app provides to lower layers. See ``common.hooks``."""
 
+from collections.abc import Callable
+
 from catalog.artifacts.unmatched_authors import PROVIDER_AUTHORS, ProviderAuthorFinder
 from releases.contents.code_reviews import REVIEWED_RANGES, ReviewedRangeLoader
+from releases.contents.commits import COMMIT_PROVIDER, CommitProvider
 
 
 @REVIEWED_RANGES.register
@@ -16,3 +19,10 @@ def _load_provider_authors() -> ProviderAuthorFinder:
     from integrations.git_providers.reviews.stored import find_provider_authors
 
     return find_provider_authors
+
+
+@COMMIT_PROVIDER.register
+def _load_commit_provider() -> Callable[[int], CommitProvider]:
+    from integrations.git_providers.details import get_commit_provider
+
+    return get_commit_provider

@@ -11,7 +11,8 @@ from integrations.outbound.text import build_absolute_url, to_single_line, trunc
 from releases.changes.list_rows import get_change_request_url
 from releases.evaluation.gate_summary import summarize_gates
 from releases.models import ChangeKind, ChangeRequest
-from releases.risks.risk import get_stored_risks
+from releases.reasons import Effect
+from releases.reasons.stored import get_reasons
 from releases.states import OPEN_STATES
 
 MAX_RISKS: Final = 4
@@ -160,7 +161,7 @@ class ChangeRequestNotification(NotificationType):
 
 
 def _list_review_facts(request: ChangeRequest) -> Iterator[tuple[str, str]]:
-    risks = get_stored_risks(request)
+    risks = get_reasons(request, Effect.RISK)
     for risk in risks[:MAX_RISKS]:
         label = "Serious risk" if risk.is_serious else "Risk"
         yield label, truncate_text(to_single_line(risk.message), 400)

@@ -6,6 +6,7 @@ from typing import Final
 
 from integrations.tickets.polling import get_ticket_gate_channels
 from releases.blockers.base import BlockerSource, StartBlocker
+from releases.reasons import Wait
 
 # Rollbacks and emergency changes never wait. A change without a ticket is blocked.
 _PENDING_TICKETS_SQL: Final = """
@@ -25,12 +26,13 @@ def _build_blockers(rows: Sequence[str]) -> Iterator[StartBlocker]:
     """Yield a blocker for each ticket system that has not cleared the change."""
     for row in map(json.loads, rows):
         system = get_ticket_gate_channels()[row["channel"]].system
-        if row["state"]:
-            message = f"Waiting for approval in {system}: {row['ticket']} is {row['state']}."
-        else:
-            message = f"Waiting for approval in {system}, which has not reported a ticket yet."
-        error = f" The last request failed: {row['trouble']}" if row["trouble"] else ""
-        yield StartBlocker(name="undecided_ticket", message=f"{message}{error}")
+        template = (
+            "Waiting for approval in {system}: {ticket} is {state}."
+            if row["state"]
+            else "Waiting for approval in {system}, which has not reported a ticket yet."
+        ) + (" The last request failed: {error}" if row["trouble"] else "")
+        params = {"ticket": row["ticket"], "state": row["state"], "error": row["trouble"]}
+        yield StartBlocker(Wait.UNDECIDED_TICKET(template, system=system, **params))
 
 
 TICKET_APPROVAL_BLOCKER: Final = BlockerSource(

@@ -5,19 +5,9 @@ in mlflow/store/model_registry/sqlalchemy_store.py). A version is therefore iden
 and its model's creation times, its source, its run and the digest of its files.
 """
 
-from collections.abc import Collection
-from typing import Final
-
-from django.db.models import QuerySet
-
-from catalog.models import ArtifactKind, ArtifactVersion
-from common.db.compiled_query import compiled_query
-from models_registry.clients.base import ModelRegistry, NoModelAtSource, RemoteModel
+from models_registry.clients.base import ModelRegistry, RemoteModel
 from models_registry.models import ModelVersion, RegisteredModel
 from models_registry.sync.prompts.edits import describe_prompt_edit
-
-NEW_RELEASE_HINT: Final = "Create a release with a version that exists in the registry."
-_REGISTRY_KINDS: Final = frozenset({ArtifactKind.MODEL, ArtifactKind.PROMPT})
 
 
 def get_current_model_name(client: ModelRegistry, model: RegisteredModel) -> str:
@@ -59,30 +49,6 @@ def describe_version_mismatch(client: ModelRegistry, version: ModelVersion, name
         f"{product} has another version as {version} now: it comes from {remote.source or 'nowhere'}, and "
         f"{version.source or 'one without a source'} was taken in."
     )
-
-
-def get_model_blockers(versions: Collection[ArtifactVersion]) -> list[str]:
-    """Return a message for each model version that must not be deployed. Runs at most one query."""
-    models = [version.pk for version in versions if version.artifact.kind in _REGISTRY_KINDS]
-    if not models:
-        return []
-    return [message for row in _load_versions(models) if (message := _describe_blocker(row))]
-
-
-@compiled_query("model", "model__registry")
-def _load_versions(artifact_versions: list[int]) -> QuerySet[ModelVersion]:
-    return ModelVersion.objects.filter(artifact_version__in=artifact_versions).order_by("pk")
-
-
-def _describe_blocker(row: ModelVersion) -> str:
-    if row.mismatch:
-        return f"{row.mismatch} {NEW_RELEASE_HINT}"
-    if row.gone_at is not None:
-        product = row.model.registry.product.label
-        return f"{row} was deleted in {product} on {row.gone_at:%Y-%m-%d}. {NEW_RELEASE_HINT}"
-    if NoModelAtSource.MESSAGE in row.digest_sentence:
-        return f"{row}: {NoModelAtSource.MESSAGE} {NoModelAtSource.HINT}"
-    return ""
 
 
 def is_same_model(model: RegisteredModel, remote: RemoteModel) -> bool:

@@ -6,7 +6,6 @@ from rest_framework.response import Response
 from catalog.api.endpoint import BaseApiView
 from catalog.api.openapi import api_operation
 from catalog.errors import NotFound
-from portal.change_requests.comparisons import compare_with_champions
 from portal.change_requests.detail import ChangeRequestDetail
 from releases.api.comparisons import ComparisonSerializer, serialize_comparison
 
@@ -31,6 +30,6 @@ class ChangeRequestComparisonsView(BaseApiView):
         return Response(
             [
                 serialize_comparison(comparison, name)
-                for comparison in compare_with_champions(detail)
+                for comparison in detail.context.models.comparisons
             ]
         )

@@ -2,7 +2,6 @@
 
 from collections.abc import Callable
 from dataclasses import replace
-from functools import cache
 from typing import Any, Final
 from zlib import crc32
 
@@ -13,8 +12,6 @@ from django.utils.text import Truncator
 
 from catalog.permissions import Permission
 from deployments.forms import ReportResultForm
-from portal.change_requests.blockers import link_confirmation
-from portal.change_requests.comparisons import build_comparison_panels
 from portal.change_requests.contents import build_contents, get_ticket_url
 from portal.change_requests.decision import build_decision_panel
 from portal.change_requests.detail import ChangeRequestDetail
@@ -36,10 +33,8 @@ from portal.change_requests.progress import (
 )
 from portal.change_requests.prompts import build_prompt_changes
 from portal.change_requests.request_fields import format_request_fields
-from portal.change_requests.risks.collect import collect_risks
 from portal.change_requests.statement import format_statement_fields, format_statement_json
 from portal.change_requests.tabs import OVERVIEW, PageTabs
-from portal.change_requests.vulnerabilities import summarize_vulnerabilities
 from releases.actions.override import get_self_override_error
 from releases.calendar.environment_calendar import load_request_calendar
 from releases.calendar.permissions import get_calendar_access
@@ -49,12 +44,11 @@ from releases.evaluation.gate_summary import summarize_gates
 from releases.forms.calendar import OverrideForm
 from releases.forms.changes import CommentForm, ReviewForm, WithdrawForm
 from releases.models import ChangeRequest
-from releases.risks.risk import Risk, get_other_notices, get_stored_risks
-from releases.risks.warnings import AUTO_ROLLBACK_NOTICE
+from releases.reasons import Effect, Notice
+from releases.reasons.stored import get_reasons, render_notices
 from releases.states import (
     APPROVED_STATES,
     NOT_APPLICABLE,
-    OPEN_STATES,
     REEVALUATED_STATES,
     STARTED_STATES,
     TRANSITIONS,
@@ -87,9 +81,7 @@ def build_page_context(detail: ChangeRequestDetail, tabs: PageTabs) -> dict[str,
 def build_live_context(detail: ChangeRequestDetail, tabs: PageTabs) -> dict[str, Any]:
     """Return the context of the sections that polling updates."""
     request, step = detail.change_request, get_next_step(detail)
-    comparisons = cache(lambda: build_comparison_panels(detail))
-    is_open = request.state in OPEN_STATES
-    risks = collect_risks(detail, get_stored_risks(request), comparisons() if is_open else ())
+    risks = detail.risks
     decision = build_decision_panel(detail, has_risks=bool(risks))
     decision.risks_url = tabs.resolve(decision.risks_url)
     return {
@@ -102,8 +94,8 @@ def build_live_context(detail: ChangeRequestDetail, tabs: PageTabs) -> dict[str,
         "requested_by_kind": get_avatar_kind(request.requested_by),
         "next": step,
         "blockers": [link for link in step.blockers if not link.is_gate],
-        "risks": [_link_risk(risk, tabs) for risk in risks],
-        "comparisons": comparisons,
+        "risks": [replace(risk, url=tabs.resolve(risk.url)) for risk in risks],
+        "comparisons": lambda: detail.context.models.comparison_panels,
         "decision": decision,
         "next_request": SimpleLazyObject(
             lambda: find_next_request(detail.viewer, besides=request.number)
@@ -120,17 +112,11 @@ def build_live_context(detail: ChangeRequestDetail, tabs: PageTabs) -> dict[str,
     }
 
 
-def _link_risk(risk: Risk, tabs: PageTabs) -> Risk:
-    if risk.code == "unconfirmed_credential" and (link := link_confirmation(risk.message)):
-        return replace(risk, message=link.message, url=link.url, label=link.label)
-    return replace(risk, url=tabs.resolve(risk.url))
-
-
 def _build_status_context(detail: ChangeRequestDetail) -> dict[str, Any]:
     request = detail.change_request
-    notices = [] if request.is_final else get_other_notices(request)
+    notices = get_reasons(request, Effect.APPROVAL, Effect.NOTICE)
     return {
-        "notices": [notice for notice in notices if notice != AUTO_ROLLBACK_NOTICE],
+        "notices": render_notices([row for row in notices if row.code != Notice.AUTO_ROLLBACK]),
         "steps": build_step_rows(detail),
         "deployment": detail.deployment,
         "open_conditions": [row for row in detail.conditions if row.is_open],
@@ -188,15 +174,20 @@ def _build_changes_tab(detail: ChangeRequestDetail) -> dict[str, Any]:
         "prompts": build_prompt_changes(detail),
         "bundle": describe_bundle(item.artifact_version for item in detail.items),
         "manifest_diff": build_manifest_diff(detail.change_request),
-        "rollback_notice": AUTO_ROLLBACK_NOTICE
-        if AUTO_ROLLBACK_NOTICE in detail.change_request.notices
-        else "",
+        "rollback_notice": next(
+            (
+                row.text
+                for row in get_reasons(detail.change_request, Effect.NOTICE)
+                if row.code == Notice.AUTO_ROLLBACK
+            ),
+            "",
+        ),
     }
 
 
 def _build_evidence_tab(detail: ChangeRequestDetail) -> dict[str, Any]:
     return {
-        "flaws": summarize_vulnerabilities(detail),
+        "flaws": detail.vulnerabilities,
         "items": [item.artifact_version for item in detail.items],
         "statement_fields": format_statement_fields(detail),
         "statement_json": format_statement_json(detail),

@@ -12,18 +12,19 @@ from django.urls import reverse
 
 from catalog.permissions import Permission
 from catalog.zones import format_local_time
+from common.text_lists import join_with_and as listed_in_words
 from deployments.executors.registry import get_executor_by_kind
 from deployments.models import DeploymentState
 from portal.change_requests.detail import ChangeRequestDetail
 from portal.change_requests.gates_and_approvals import ApprovalRow, build_approval_row
 from portal.change_requests.options import get_waiver_request_rows
 from releases.changes.list_rows import get_approvable_rules, is_listed
-from releases.changes.list_rows import join_with_and as listed_in_words
 from releases.clearance.queue_order import PIPELINE_EXECUTOR
-from releases.evaluation.approval_progress import SHARED_DELEGATE_APPROVAL_MESSAGE
 from releases.forms.changes import DecisionForm, RejectForm
 from releases.forms.validations import ApprovalForm
 from releases.models import ApprovalDecision, ChangeRequest, Statement
+from releases.reasons import Effect, Ineligibility
+from releases.reasons.stored import get_reasons
 from releases.states import (
     APPROVED_STATES,
     FINAL_STATES,
@@ -239,7 +240,8 @@ def _explain_cannot_approve(detail: ChangeRequestDetail) -> tuple[str, str]:
             f"Your {noun} stays valid unless the approval statement changes.",
         )
     if reason := _get_exclusion_reason(detail):
-        if reason == SHARED_DELEGATE_APPROVAL_MESSAGE:
+        codes = {row.user_ids: row.code for row in get_reasons(request, Effect.INELIGIBLE)}
+        if codes.get((detail.viewer.pk,)) == Ineligibility.COUNTED_ONCE:
             return "Another approver is required", f"You {reason}."
         return (
             "You cannot approve this request",

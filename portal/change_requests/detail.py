@@ -1,8 +1,7 @@
 """Load the data of the change request page in a constant number of queries."""
 
-from collections.abc import Mapping
 from dataclasses import dataclass
-from functools import cached_property
+from functools import cached_property, partial
 from typing import Any
 
 from audit.models import Event
@@ -19,16 +18,17 @@ from deployments.models import Deployment, DeploymentState, DeploymentStep, Step
 from integrations.git_providers.details import add_provider_details
 from models_registry.models.alias import UNFINISHED_STATES, AliasOrder
 from portal.change_requests.query import ChangeRequestData, load_change_request_data
-from releases.contents.commits import ReleaseCommits, get_commits_between
-from releases.contents.included_versions import NON_CUMULATIVE_KINDS
-from releases.evidence.current_reports import get_merged_reports
+from releases.contents.commits import ReleaseCommits
+from releases.context.change import ChangeContext
 from releases.models import Approval, ChangeRequest, Condition, GateResult, ReleaseItem
 from releases.policy.baselines.effective import get_evaluated_policy
 from releases.policy.document import Policy
+from releases.reasons import Effect, Reason
+from releases.reasons.stored import get_reasons
+from releases.rules.risks.stage import add_live_risks
+from releases.rules.vulnerabilities import VulnerabilitySummary, summarize_vulnerabilities
 from releases.states import ACTIVE_STATES, OPEN_STATES
 from releases.validation.conditions import find_open_conditions
-from report_formats.discovery import get_scanner_kinds
-from report_formats.port import Parsed
 
 
 @dataclass
@@ -70,25 +70,37 @@ class ChangeRequestDetail:
         return self.data.items
 
     @cached_property
-    def commits(self) -> ReleaseCommits:
-        """The commits between the deployed versions and the release.
-
-        Runs up to four queries, and two more if a Git provider is connected.
-        """
-        deployed_ids = {
-            name: deployed.version_id for name, deployed in self.deployed_state.by_artifact.items()
+    def context(self) -> ChangeContext:
+        """The context of the rules, with the facts that the page has loaded already."""
+        context, data = ChangeContext(self.change_request), self.data
+        running = self.deployed_state.by_artifact
+        artifacts = [item.artifact_version.artifact for item in data.items]
+        context.items, context.policy, context.comments = data.items, self.policy, data.comments
+        context.applied_ids = {
+            row.pk: running[row.name].version_id for row in artifacts if row.name in running
         }
-        version_pairs = [
-            (item.artifact_version, deployed_ids.get(item.artifact_version.artifact.name))
-            for item in self.items
-            if item.artifact_version.artifact.kind not in NON_CUMULATIVE_KINDS
-        ]
-        commits = get_commits_between(version_pairs, self.change_request.environment_id)
-        return (
-            add_provider_details(commits, version_pairs, self.data.repositories)
-            if self.data.repositories
-            else commits
-        )
+        context.deployment_id, context.version_graph = self._succeeded_deployment_id, None
+        context.commit_provider = partial(add_provider_details, repositories=data.repositories)
+        context.past.overtaken_by = data.overtaken_by
+        context.reports.severe_findings = data.severe_findings
+        return context
+
+    @cached_property
+    def risks(self) -> list[Reason]:
+        """The risks, worst first. Once the request starts, they no longer change."""
+        stored = get_reasons(self.change_request, Effect.RISK)
+        if self.change_request.state not in OPEN_STATES:
+            return stored
+        self.context.open_conditions = [row for row in self.conditions if row.is_open]
+        return add_live_risks(self.context, stored, self.gates)
+
+    @property
+    def vulnerabilities(self) -> VulnerabilitySummary:
+        return summarize_vulnerabilities(self.context, self.gates)
+
+    @property
+    def commits(self) -> ReleaseCommits:
+        return self.context.commits
 
     @property
     def gates(self) -> list[GateResult]:
@@ -153,11 +165,16 @@ class ChangeRequestDetail:
     @cached_property
     def deployed_state(self) -> DeployedState:
         """The environment's current state or, if this request is deployed, the state before it."""
+        return get_deployed_state(
+            self.change_request.environment_id, before=self._succeeded_deployment_id
+        )
+
+    @property
+    def _succeeded_deployment_id(self) -> int | None:
         deployment = self.deployment
-        before = (
+        return (
             deployment.pk if deployment and deployment.state == DeploymentState.SUCCEEDED else None
         )
-        return get_deployed_state(self.change_request.environment_id, before=before)
 
     @property
     def unknown_states(self) -> list[UnknownDeploymentState]:
@@ -188,23 +205,6 @@ class ChangeRequestDetail:
     def policy(self) -> Policy | None:
         """The policy that the change request was last evaluated against."""
         return get_evaluated_policy(self.change_request)
-
-    @cached_property
-    def reports(self) -> Mapping[tuple[int, str], Parsed]:
-        """Metrics, scans and VEX documents of the release's versions and the deployed ones.
-
-        Keyed by version ID and evidence kind. Runs one query.
-        """
-        running = self.deployed_state.by_artifact
-        ids = {item.artifact_version_id for item in self.items}
-        ids |= {
-            running[item.artifact_version.artifact.name].version_id
-            for item in self.items
-            if item.artifact_version.artifact.name in running
-        }
-        kinds = {"metrics", *(kind.kind for kind in get_scanner_kinds())}
-        vex_kinds = {gate.excused_by for gate in self.policy.gates} if self.policy else set()
-        return get_merged_reports(ids, kinds.union(filter(None, vex_kinds)))
 
     @cached_property
     def rules(self) -> list[dict[str, Any]]:

@@ -146,8 +146,8 @@ def _build_metric_rows(
     detail: ChangeRequestDetail, version: ArtifactVersion, old: DeployedVersion | None
 ) -> Iterator[DiffRow]:
     """Yield the metrics that differ from those of the deployed version."""
-    new = detail.reports.get((version.pk, "metrics"))
-    current = detail.reports.get((old.version_id, "metrics")) if old else None
+    new = detail.context.reports.merged.get((version.pk, "metrics"))
+    current = detail.context.reports.merged.get((old.version_id, "metrics")) if old else None
     if new is None or current is None:
         return
     before, after = _format_facts(current.facts), _format_facts(new.facts)

@@ -14,10 +14,10 @@ from portal.change_requests.detail import ChangeRequestDetail
 from portal.change_requests.gate_metrics import GateMetric, split_metrics
 from portal.change_requests.tabs import PageTabs
 from releases.changes.list_rows import describe_second_person
-from releases.evaluation.gate_finding import KNOWN_AUTHORS_GATE
 from releases.evidence.display import get_kind_title
 from releases.models import Approval, ApprovalDecision, GateResult, Release, Waiver
 from releases.policy.document import Policy
+from releases.rules.gates.gate_finding import KNOWN_AUTHORS_GATE
 from releases.states import GateVerdict
 
 _VERDICT_ORDER: Final = {
@@ -108,7 +108,7 @@ def get_gate_rows(detail: ChangeRequestDetail, tabs: PageTabs) -> list[GateRow]:
             has_unknown or is_code_review(result, detail)
         ):
             continue
-        link = link_gate(result, result.satisfied_by, detail)
+        link = link_gate(result, detail)
         if link.url != "#gates-title":
             rows[index] = replace(
                 rows[index],

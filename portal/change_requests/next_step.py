@@ -18,7 +18,7 @@ from portal.change_requests.decision import can_submit_result
 from portal.change_requests.detail import ChangeRequestDetail
 from releases.changes.list_rows import describe_needed_approval, get_change_request_url, is_listed
 from releases.clearance.queue_order import find_request_ahead_in_queue
-from releases.evaluation.target_dry_run import DryRunResult
+from releases.context.dry_run import DryRunResult
 from releases.models import ChangeKind
 from releases.states import RETRY_HINT, ChangeRequestState
 

@@ -8,8 +8,8 @@ from django.urls import reverse
 
 from catalog.permissions import Permission
 from portal.change_requests.detail import ChangeRequestDetail
-from releases.evaluation.waivers import NON_WAIVABLE_GATES
 from releases.models import WaiverRequest, WaiverRequestState
+from releases.rules.gates.waivers import NON_WAIVABLE_GATES
 from releases.states import REEVALUATED_STATES, ChangeRequestState, GateVerdict
 
 

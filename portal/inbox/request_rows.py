@@ -21,7 +21,7 @@ from releases.changes.list_rows import (
     is_listed,
     load_summaries_by_number,
 )
-from releases.risks.risk import Risk
+from releases.reasons.legacy import read_legacy_risk
 from releases.states import NOT_APPLICABLE, GateVerdict
 
 _DETAILS_SQL: Final = f"""json_build_object(
@@ -92,7 +92,7 @@ def _build_row(section: InboxSection, request: RequestSummary, note: str, user: 
         when=request.requested_at,
         reason=request.reason,
         ask=section.describe(request, note, user),
-        risk=Risk(**request.details["risk"]) if request.details["risk"] else None,
+        risk=read_legacy_risk(request.details["risk"]) if request.details["risk"] else None,
         badges=tuple(_get_badges(section, request)),
         gates=_summarize_gates(request.details["gates"]),
         approvals=f"{required - missing} of {required}"

@@ -4,7 +4,7 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from catalog.templatetags.status_styles import StatusStyle
-from releases.risks.risk import Risk
+from releases.reasons import Reason
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,7 +31,7 @@ class InboxRow:
     environment: str = ""
     reason: str = ""
     ask: str = ""
-    risk: Risk | None = None
+    risk: Reason | None = None
     badges: tuple[StatusStyle, ...] = ()
     gates: StatusStyle | None = None
     approvals: str = ""

@@ -15,7 +15,6 @@ from releases.forms.changes import DryRunForm
 from releases.forms.warnings import SHOWN_WARNINGS_FIELD
 from releases.simulation.dry_run import simulate_change_request
 from releases.views.change_requests import NewChangeRequest
-from releases.workflow.apply_evaluation import build_gate_results
 
 
 class DryRunPage(ProjectPage):
@@ -63,14 +62,13 @@ class DryRunPage(ProjectPage):
         next_opening = evaluation.start.next_opening
         form_url = reverse("releases:new-change-request", args=[self.project.slug])
         kind = f"&kind={data['kind']}" if data["kind"] else ""
-        gate_blockers = {finding.blocker for finding in evaluation.gates}
         return {
             **super().get_context(),
             "release": release,
             "environment": environment,
             "found": evaluation,
-            "blockers": [text for text in evaluation.blocking if text not in gate_blockers],
-            "gates": build_gate_rows(build_gate_results(evaluation), evaluation.policy, release),
+            "blockers": [row.text for row in evaluation.blockers if "gate" not in row.params],
+            "gates": build_gate_rows(evaluation.gate_results, evaluation.policy, release),
             "rules": build_rule_rows(serialize_rule_progress(evaluation), {}),
             "begins": f"Deployment could start on {next_opening:%Y-%m-%d %H:%M} UTC."
             if next_opening

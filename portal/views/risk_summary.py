@@ -2,11 +2,7 @@
 
 from typing import Any, Final
 
-from portal.change_requests.comparisons import build_comparison_panels
-from portal.change_requests.risks.collect import collect_risks
-from portal.change_requests.vulnerabilities import summarize_vulnerabilities
 from portal.views.change_requests import ChangeRequestPage
-from releases.risks.risk import get_stored_risks
 
 MAX_LISTED_VULNERABILITIES: Final = 5
 
@@ -18,12 +14,10 @@ class RiskSummaryFragment(ChangeRequestPage):
 
     def get_context(self) -> dict[str, Any]:
         detail = self.load_detail()
-        stored = get_stored_risks(detail.change_request)
-        risks = collect_risks(detail, stored, build_comparison_panels(detail))
-        shown = [risk.message for risk in risks]
-        scans = summarize_vulnerabilities(detail)
+        risks, scans = detail.risks, detail.vulnerabilities
+        named = {name for risk in risks for name in risk.params.get("named_ids", ())}
         rows = [*scans.new, *scans.others]
-        unnamed = [row for row in rows if not any(f"{row.flaw.id} in " in text for text in shown)]
+        unnamed = [row for row in rows if row.flaw.id not in named]
         return {
             "risks": risks,
             "scans": scans,

@@ -5,19 +5,17 @@ from typing import Any
 
 from django.conf import settings
 from django.db import transaction
-from django.db.models import QuerySet
-from django.utils import timezone
 
 from audit.recording.record import record
 from catalog.accounts.authentication_methods import describe_method
 from catalog.errors import DomainError
 from catalog.models import User
 from catalog.permissions import Permission, require_permission
-from common.db.compiled_query import compiled_values
 from common.governance import Safeguard, governed
 from releases.approvals.duties.token_issuers import has_issued_build_token
 from releases.audit_events import ReleaseEvent
 from releases.changes.locking import lock_change_request
+from releases.context.change import ChangeContext
 from releases.errors import (
     AlreadyDecided,
     IllegalTransition,
@@ -25,12 +23,10 @@ from releases.errors import (
     ReauthenticationRequired,
     SelfApproval,
 )
-from releases.evaluation.approval_progress import (
-    SHARED_DELEGATE_APPROVAL_MESSAGE,
-    find_users_covered_by_delegation,
-)
-from releases.evaluation.evaluator import ChangeRequestEvaluation, evaluate
+from releases.evaluation.evaluator import evaluate
+from releases.evaluation.result import ChangeRequestEvaluation
 from releases.models import Approval, ApprovalDecision, ChangeRequest, Statement
+from releases.rules.approvals.explanations import COUNTED_ONCE
 from releases.states import ChangeRequestState
 from releases.validation.conditions import NewCondition, add_conditions
 from releases.workflow.apply_evaluation import apply_evaluation
@@ -120,14 +116,12 @@ def _decide(
     change_request = lock_change_request(number)
     require_permission(Permission.APPROVE_CHANGE, by, change_request.environment)
     comment = clean_comment(comment)
-    evaluation = evaluate(change_request, at=timezone.now())
+    evaluation = evaluate(ChangeContext(change_request))
     is_approval = decision == ApprovalDecision.APPROVED
     (check_can_approve if is_approval else _check_can_confirm)(change_request, evaluation, by=by)
-    _check_not_already_approved(change_request, by=by)
-    if by.pk in find_users_covered_by_delegation(evaluation):
-        raise AlreadyDecided(
-            f"You {SHARED_DELEGATE_APPROVAL_MESSAGE}. {change_request.label} needs another approver."
-        )
+    _check_not_already_decided(evaluation.context, by=by)
+    if by.pk in evaluation.review.get_counted_once():
+        raise AlreadyDecided(f"You {COUNTED_ONCE}. {change_request.label} needs another approver.")
     check_statement_is_current(change_request, statement_digest, evaluation)
     statement = _get_pending_statement(change_request)
     _check_reauthentication(change_request, evaluation, reauthentication)
@@ -142,7 +136,7 @@ def _decide(
         comment=comment,
         reauthentication=reauthentication,
     )
-    has_issued = has_issued_build_token(by, evaluation.history.versions)
+    has_issued = has_issued_build_token(by, evaluation.context.history.versions)
     # Omit these fields when they are empty, so that other entries keep their format.
     optional: dict[str, Any] = {"reauthentication": reauthentication, "issued_ci_token": has_issued}
     record(
@@ -226,15 +220,12 @@ def _describe_approver(roles: list[str], method: str) -> str:
     return as_roles + (f" after re-authenticating with {describe_method(method)}" if method else "")
 
 
-def _check_not_already_approved(change_request: ChangeRequest, *, by: User) -> None:
-    for (decision,) in _load_decisions(change_request.pk, by.pk):
-        raise AlreadyDecided(f"You have already {decision} {change_request.label}.")
-
-
-@compiled_values
-def _load_decisions(number: int, person: int) -> QuerySet[Approval, Any]:
-    decisions = Approval.objects.filter(change_request=number, person=person, voided_at=None)
-    return decisions.values_list("decision").order_by()
+def _check_not_already_decided(context: ChangeContext, *, by: User) -> None:
+    request = context.change_request
+    is_rejected = request.state == ChangeRequestState.REJECTED
+    for row in request.approvals.filter(voided_at=None) if is_rejected else context.decisions:
+        if row.person_id == by.pk:
+            raise AlreadyDecided(f"You have already {row.decision} {request.label}.")
 
 
 def _get_pending_statement(change_request: ChangeRequest) -> Statement:

@@ -14,9 +14,10 @@ from common.governance import Safeguard, governed
 from releases.actions.submit_automatically import RequestCause, open_automatic_request
 from releases.audit_events import ReleaseEvent
 from releases.changes.auto_promotion import get_following_environment
-from releases.contents.default_reason import build_default_reason
+from releases.context.change import ChangeContext
 from releases.models import AutoPromotion, ChangeRequest
 from releases.states import ChangeRequestState
+from releases.workflow.default_reason import build_default_reason
 
 
 @governed(Safeguard.AUTHOR_RESPONSIBLE)
@@ -34,8 +35,10 @@ def auto_promote(promotion_id: int) -> ChangeRequest | None:
         return None
     source, environment = promotion.source, lock_row(promotion.environment)
     promotion.handled_at = timezone.now()
+    release = source.release.base or source.release
+    draft = ChangeRequest(project=source.project, environment=environment, release=release)
     reason = (
-        f"{build_default_reason(source.release.base or source.release, environment).rstrip('.')}. "
+        f"{build_default_reason(ChangeContext(draft)).rstrip('.')}. "
         f"Promoted automatically after {source.label} was deployed to {source.environment.name}."
     )
     try:

@@ -13,7 +13,7 @@ from common.governance import Safeguard, governed
 from releases.audit_events import ReleaseEvent
 from releases.changes.locking import lock_change_request
 from releases.models import ChangeRequest, Comment, CommentKind
-from releases.risks.storage import refresh_related_risks, store_risks
+from releases.workflow.risks import refresh_comment_risks, refresh_related_risks
 
 _EVENTS = {
     CommentKind.COMMENT: ReleaseEvent.COMMENTED,
@@ -83,7 +83,7 @@ def add_comment(
     if parent is not None and parent.is_unresolved and _is_resolved_by(parent, by):
         Comment.objects.filter(pk=parent.pk).update(settled_at=timezone.now())
     if new_comment.is_unresolved or parent is not None:
-        store_risks(change_request)
+        refresh_comment_risks(change_request)
         refresh_related_risks(change_request)
     return new_comment
 

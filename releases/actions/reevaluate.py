@@ -12,7 +12,7 @@ from releases.audit_events import ReleaseEvent
 from releases.changes.locking import lock_change_request
 from releases.clearance.tracking import refresh_clearance
 from releases.contents.values import changes_values
-from releases.evaluation.evaluator import ChangeRequestEvaluation
+from releases.evaluation.result import ChangeRequestEvaluation
 from releases.history.superseding import find_superseding_request
 from releases.models import ChangeKind, ChangeRequest
 from releases.policy.baselines.effective import get_effective_policy

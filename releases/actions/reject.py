@@ -9,8 +9,10 @@ from catalog.permissions import Permission, require_permission
 from common.governance import Safeguard, governed
 from releases.audit_events import ReleaseEvent
 from releases.changes.locking import lock_change_request
+from releases.context.change import ChangeContext
 from releases.errors import IllegalTransition, NotAnApprover
-from releases.evaluation.evaluator import ChangeRequestEvaluation, evaluate
+from releases.evaluation.evaluator import evaluate
+from releases.evaluation.result import ChangeRequestEvaluation
 from releases.models import Approval, ApprovalDecision, ChangeRequest
 from releases.states import ChangeRequestTransition
 from releases.workflow.decisions import (
@@ -46,7 +48,7 @@ def _reject(number: int, *, statement_digest: str, comment: str, by: User) -> Ch
     if not comment:
         raise InvalidInput.for_field("comment", "Enter a reason for the rejection.")
     change_request.next_state(ChangeRequestTransition.REJECT)
-    evaluation = evaluate(change_request, at=timezone.now())
+    evaluation = evaluate(ChangeContext(change_request))
     _check_can_reject(evaluation, by=by)
     check_statement_is_current(change_request, statement_digest, evaluation)
     if change_request.statement is None:
@@ -66,7 +68,7 @@ def _reject(number: int, *, statement_digest: str, comment: str, by: User) -> Ch
         decision=ApprovalDecision.REJECTED,
         comment=comment,
     )
-    change_request.rejected_commits = list(evaluation.history.commits)
+    change_request.rejected_commits = list(evaluation.context.history.commits)
     apply_transition(
         change_request,
         ChangeRequestTransition.REJECT,

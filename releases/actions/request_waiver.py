@@ -1,7 +1,6 @@
 """Ask the users who may waive a gate to do so."""
 
 from django.db import transaction
-from django.utils import timezone
 
 from audit.recording.record import record
 from catalog.db.validation import check_reason
@@ -16,8 +15,9 @@ from releases.approvals.waiver_reviewers import (
 )
 from releases.audit_events import ReleaseEvent
 from releases.changes.locking import lock_change_request
+from releases.context.change import ChangeContext
 from releases.evaluation.evaluator import evaluate
-from releases.evaluation.waivers import include_model_owners
+from releases.evaluation.model_owners import include_model_owners
 from releases.models import WaiverRequest
 from releases.states import REEVALUATED_STATES
 from releases.workflow.apply_evaluation import apply_evaluation
@@ -45,7 +45,7 @@ def request_waiver(number: int, *, gate: str, reason: str, by: User) -> WaiverRe
             f"Cannot request a waiver for {change_request.label} because it has already started "
             "or ended."
         )
-    evaluation = evaluate(change_request, at=timezone.now())
+    evaluation = evaluate(ChangeContext(change_request))
     findings = get_blocking_findings(evaluation, gate, None)
     if all(finding.is_passing for finding in findings):
         raise InvalidInput.for_field("gate", f"The gate {gate} is already waived.")

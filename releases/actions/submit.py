@@ -10,7 +10,7 @@ from django.utils import timezone
 from audit.recording.record import record
 from catalog.db.validation import check_fields
 from catalog.errors import AlreadyExists, InvalidInput
-from catalog.models import ArtifactKind, ArtifactVersion, Environment, User
+from catalog.models import ArtifactKind, Environment, User
 from catalog.permissions import Permission, require_permission
 from common.db.compiled_query import compiled_query
 from common.governance import Safeguard, governed
@@ -21,20 +21,33 @@ from releases.audit_events import ReleaseEvent
 from releases.calendar.start_times import get_request_expiry, resolve_start_time
 from releases.changes.lock_waiters import mark_as_urgent
 from releases.changes.locking import lock_change_request
-from releases.contents.default_reason import build_default_reason
 from releases.contents.not_applied import may_apply_more
 from releases.contents.values import changes_values, store_values
 from releases.contents.version_changes import VersionChange
-from releases.history import check_rollback, find_rollback_values, has_failed_since_last_success
+from releases.context.change import ChangeContext, load_release_items
+from releases.evaluation.evaluator import evaluate
+from releases.history import find_rollback_values, has_failed_since_last_success
 from releases.history.model_additions import find_additions
 from releases.history.promotions import load_version_changes
 from releases.history.rollback_plans import RollbackPlan
-from releases.models import AutoPromotion, ChangeKind, ChangeRequest, HelmValues, Release
-from releases.policy.baselines.effective import get_effective_policy
+from releases.models import (
+    AutoPromotion,
+    ChangeKind,
+    ChangeRequest,
+    HelmValues,
+    Release,
+    ReleaseItem,
+)
 from releases.policy.document import Policy
-from releases.quarantine.lookup import check_not_quarantined, load_release_versions
+from releases.quarantine.lookup import (
+    check_not_quarantined,
+    load_release_versions,
+    reject_quarantined,
+)
+from releases.rules.blockers.rollbacks import check_rollback
 from releases.states import ACTIVE_STATES, ChangeRequestState, ChangeRequestTransition
 from releases.workflow.apply_evaluation import apply_evaluation
+from releases.workflow.default_reason import build_default_reason
 from releases.workflow.transitions import apply_transition
 
 
@@ -102,25 +115,27 @@ def open_change_request(  # noqa: PLR0913 -- the origins of a request
     require_permission(Permission.SUBMIT_CHANGE, by, locked)
     fields["not_before"] = resolve_start_time(locked, fields.get("not_before"), when)
     is_exact = fields.get("kind") == ChangeKind.ROLLBACK or imported is not None
-    release, versions = _resolve_release(
+    release, items = _resolve_release(
         release, locked, is_exact=is_exact, has_values=values is not None
     )
     change_request = _build_change_request(release, locked, fields)
     change_request.imported = imported
+    context = ChangeContext(change_request)
+    context.items = items
     if "reason" not in fields:
-        change_request.reason = build_default_reason(release, locked, change_request.kind)
+        change_request.reason = build_default_reason(context)
     if change_request.kind == ChangeKind.ROLLBACK:
         values = _get_rollback_values(change_request, values, keep=keep_values or bool(takes_back))
     if values is not None:
         change_request.helm_values = store_values(locked.pk, values)
-    policy = get_effective_policy(locked).policy
-    _validate_request(change_request, versions, policy)
+    policy = context.active_policies.policy
+    _validate_request(context, policy)
     _supersede_blocked_promotion(change_request, by=by)
     _check_no_duplicate(change_request, takes_back)
     if values is not None and imported is None and change_request.kind != ChangeKind.ROLLBACK:
         _check_values_not_deployed(change_request)
     if not change_request.is_report_only:
-        check_not_quarantined(release, versions)
+        reject_quarantined(context.quarantines)
     change_request.takes_back = takes_back
     change_request.requested_by, change_request.caused_by = by, sorted(caused_by)
     change_request.confirmation_ids = sorted(set(by.confirmation_ids))
@@ -146,33 +161,35 @@ def open_change_request(  # noqa: PLR0913 -- the origins of a request
         content_digest=release.content_digest,
         environment=locked.name,
     )
-    evaluation = apply_evaluation(change_request, by=by, why="it was submitted")
+    context.at = timezone.now()
+    apply_evaluation(change_request, by=by, why="it was submitted", evaluation=evaluate(context))
     _supersede_outdated_additions(change_request, by=by)
-    _refresh_model_metrics(evaluation.steps)
+    _refresh_model_metrics(context.steps)
     return change_request
 
 
 def _resolve_release(
     release: Release | RollbackPlan, environment: Environment, *, is_exact: bool, has_values: bool
-) -> tuple[Release, list[ArtifactVersion]]:
-    """Return the release to request and its versions. Earlier additions give way to current ones."""
+) -> tuple[Release, list[ReleaseItem]]:
+    """Return the release to request and its items. Earlier additions give way to current ones."""
     if isinstance(release, RollbackPlan):
         release = get_or_compose_rollback(release, environment)
     if release.project_id != environment.project_id:
         raise InvalidInput.for_field("release", "The release belongs to another project.")
     if is_exact or release.restores_id:
-        return release, load_release_versions(release.pk)
+        return release, load_release_items(release)
     if release.base_id:
         check_not_quarantined(release, load_release_versions(release.pk))
     base = release.base or release
-    versions = load_release_versions(base.pk)
+    items = load_release_items(base)
+    versions = [item.artifact_version for item in items]
     additions = find_additions(versions, environment, has_values=has_values)
     if not additions:
-        return base, versions
+        return base, items
     if release == base and not has_values:
         _check_models_not_deployed(base, environment)
     composed = compose_model_release(base, versions, additions, environment)
-    return composed, load_release_versions(composed.pk)
+    return composed, load_release_items(composed)
 
 
 def _check_models_not_deployed(base: Release, environment: Environment) -> None:
@@ -272,10 +289,8 @@ def _get_rollback_values(
     return rows.get(digest=digest).content if digest else {}
 
 
-def _validate_request(
-    change_request: ChangeRequest, versions: Sequence[ArtifactVersion], policy: Policy | None
-) -> None:
-    environment = change_request.environment
+def _validate_request(context: ChangeContext, policy: Policy | None) -> None:
+    change_request, environment = context.change_request, context.environment
     check_fields(change_request, *ChangeRequest.REQUESTER_FIELDS)
     is_emergency = change_request.kind == ChangeKind.EMERGENCY
     if is_emergency and policy and policy.emergency.needs_incident and not change_request.incident:
@@ -284,8 +299,7 @@ def _validate_request(
             f"The policy of {environment.name} requires an incident for emergency changes. Enter "
             "its ID or URL.",
         )
-    is_rollback = change_request.kind == ChangeKind.ROLLBACK
-    if is_rollback and (problems := check_rollback(change_request, versions)):
+    if problems := [reason.text for reason in check_rollback(context)]:
         raise InvalidInput.for_field("release", " ".join(problems))
 
 

@@ -16,12 +16,15 @@ from common.governance import Safeguard, governed
 from releases.audit_events import ReleaseEvent
 from releases.changes.locking import lock_change_request
 from releases.changes.reevaluation import mark_for_evaluation
+from releases.context.change import ChangeContext
 from releases.errors import SelfApproval
-from releases.evaluation.evaluator import ChangeRequestEvaluation, evaluate
-from releases.evaluation.gate_finding import GateFinding
-from releases.evaluation.waivers import NON_WAIVABLE_GATES, build_waiver_scope, include_model_owners
+from releases.evaluation.evaluator import evaluate
+from releases.evaluation.model_owners import include_model_owners
+from releases.evaluation.result import ChangeRequestEvaluation
 from releases.models import ChangeRequest, Waiver, WaiverRequest, WaiverRequestState
 from releases.policy.baselines.scope import require_baseline_gate_permission
+from releases.rules.gates.gate_finding import GateFinding
+from releases.rules.gates.waivers import NON_WAIVABLE_GATES, build_waiver_scope
 from releases.states import REEVALUATED_STATES, GateVerdict
 from releases.workflow.apply_evaluation import apply_evaluation
 from releases.workflow.decisions import check_statement_is_current
@@ -80,7 +83,7 @@ def waive_gate(
             f"Cannot waive a gate on {change_request.label} because it has already started or "
             "ended. Waivers must be added before deployment starts."
         )
-    evaluation = evaluate(change_request, at=now)
+    evaluation = evaluate(ChangeContext(change_request, at=now))
     findings = get_blocking_findings(evaluation, gate, artifact_version)
     finding = findings[0]
     require_baseline_gate_permission(gate, by)

@@ -9,7 +9,7 @@ from catalog.api.model_fields import build_request_fields, build_response_fields
 from catalog.api.strict import MAX_ID, StrictCharField, StrictChoiceField, StrictSerializer
 from releases.api.condition_serializers import build_conditions_field
 from releases.calendar.start_times import NEXT_CHANGE_WINDOW
-from releases.evaluation.target_dry_run import DryRunResult
+from releases.context.dry_run import DryRunResult
 from releases.models import ChangeKind, ChangeRequest, CommentKind, ReviewOutcome
 from releases.models.change_request import ApprovalDecision
 from releases.states import ChangeRequestState, GateVerdict
@@ -254,6 +254,13 @@ class RuleSerializer(serializers.Serializer[Any]):
         required=False,
         help_text="Whether an unknown author makes the change need two people. This and the following "
         "fields are present only if it does, or if an author may approve.",
+    )
+    reviews_given = serializers.IntegerField(
+        required=False,
+        help_text="How many people have approved or confirmed. Show it instead of `given`.",
+    )
+    reviews_required = serializers.IntegerField(
+        required=False, help_text="The fewest people who must do so. Show it instead of `required`."
     )
     unreviewed_authors = UserReadSerializer(
         many=True, required=False, help_text="Approvers whose own commits still need someone else."

@@ -8,7 +8,7 @@ from catalog.api.openapi import api_operation
 from catalog.errors import InvalidState, NotFound
 from releases.api.change_requests import ChangeRequestEndpoint
 from releases.contents.diffs import load_diff
-from releases.evaluation.target_dry_run import needs_diff
+from releases.context.dry_run import needs_diff
 from releases.models import ChangeRequest
 
 

@@ -23,7 +23,6 @@ from releases.api.change_requests import get_release_by_reference
 from releases.evaluation.approval_progress import serialize_rule_progress
 from releases.models import ChangeKind
 from releases.simulation.dry_run import simulate_change_request
-from releases.workflow.apply_evaluation import build_gate_results
 
 
 class CheckSerializer(StrictSerializer):
@@ -89,7 +88,7 @@ class DryRunView(BaseApiView):
         )
         kind = params.get("kind", ChangeKind.PROMOTION)
         evaluation = simulate_change_request(content, environment, kind=kind, by=self.caller)
-        results = build_gate_results(evaluation)
+        results = evaluation.gate_results
         users = User.objects.filter(pk__in={pk for gate in results for pk in gate.manual_uploaders})
         uploaders = {
             user.pk: {"username": user.username, "name": user.display_name} for user in users

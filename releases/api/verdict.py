@@ -18,7 +18,7 @@ from common.long_polls.hold import Hold
 from releases.api.change_request_queries import RequestStatusRow, fetch_request_status
 from releases.changes.list_rows import describe_second_person
 from releases.clearance.queue_order import describe_request_ahead_in_queue
-from releases.evaluation.target_dry_run import describe_outage
+from releases.rules.blockers.target import explain_outage
 from releases.states import FINAL_STATES, RETRY_HINT, ChangeRequestState
 
 MAX_WAIT_SECONDS: Final = 55.0
@@ -209,9 +209,9 @@ def _iter_reasons(state: ChangeRequestState, status: RequestStatusRow) -> Iterat
         case _State.SCHEDULED | _State.DEPLOYING if _decode_json(status.held_by):
             yield from _decode_json(status.held_by)
         case _State.QUEUED if status.blocked_by:
-            yield describe_request_ahead_in_queue(status.blocked_by)
+            yield describe_request_ahead_in_queue(status.blocked_by).text
         case _State.CHECKING | _State.QUEUED if status.outage:
-            yield describe_outage(status.outage)
+            yield explain_outage(status.outage).text
         case _State.REJECTED if status.rejection:
             name, comment = status.rejection
             yield f"Rejected by {name}: {comment}"

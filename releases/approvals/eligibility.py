@@ -9,44 +9,25 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from itertools import combinations
-from typing import Any, NamedTuple, TypeAlias
 
-from django.contrib.postgres.expressions import ArraySubquery
-from django.db.models import Exists, OuterRef, QuerySet
 from django.utils import timezone
 
 from catalog.access.delegations import Delegations, load_delegations
 from catalog.models import (
-    Absence,
     Environment,
-    EnvironmentUserObjectPermission,
-    Membership,
-    Team,
-    UserKind,
 )
-from catalog.models.user import get_display_name
-from catalog.permissions import Permission
-from common.db.compiled_query import compiled_query, compiled_values
 from releases.approvals.duties.involvement import ChangeInvolvement
+from releases.approvals.members import (
+    AbsenceSpan,
+    Approver,
+    EnvironmentMembers,
+    RoleGrant,
+    load_members,
+)
 from releases.models import Approval
 from releases.policy.document import ApprovalRule, Policy
 from releases.policy.quorum import QuorumRule
 from releases.policy.review import ReviewProgress
-
-AbsenceSpan: TypeAlias = tuple[datetime, datetime]
-"""The start and end of an absence."""
-
-
-class Approver(NamedTuple):
-    username: str
-    display_name: str
-
-
-class _Membership(NamedTuple):
-    user_id: int | None
-    role: str
-    may_approve: bool
-    team_members: list[int]
 
 
 @dataclass(frozen=True)
@@ -104,26 +85,22 @@ class EligibleApprovers:
 
 
 def find_approvers(
-    environment: Environment,
+    members: EnvironmentMembers,
     rules: Sequence[ApprovalRule],
     involvement: ChangeInvolvement,
     approvals: Sequence[Approval],
     at: datetime,
 ) -> EligibleApprovers:
-    """Return who may approve the change now; a constant number of queries.
+    """Return who may approve the change now.
 
     Args:
         approvals: the current approvals. For their people the delegations at the time
             of their approval apply, so an approval outlasts the absence it was given in.
     """
-    permitted = {
-        pk: Approver(username, get_display_name(username, *names))
-        for pk, username, *names in _load_permitted_users(environment.pk, timezone.now())
-    }
+    permitted, memberships, teams, away = members
     delegations = involvement.delegations
     times = dict.fromkeys([*permitted, *involvement.direct], at)
     times |= {approval.person_id: approval.given_at for approval in approvals}
-    memberships = _get_own_memberships(environment, delegations)
     roles = _get_roles_by_user(memberships.values())
     represents: dict[int, set[int]] = defaultdict(set)
     for person, time in times.items():
@@ -138,7 +115,6 @@ def find_approvers(
         for approval in approvals
         if approval.person_id in represents and approval.person.is_active
     }
-    teams = _get_team_members({slug for rule in rules for slug in rule.teams})
     excluded = involvement.without_cross_reviewers()
     return EligibleApprovers(
         people=people,
@@ -159,7 +135,7 @@ def find_approvers(
             for author in sorted(involvement.cross_reviewers)
         },
         roles={person: tuple(sorted(slugs)) for person, slugs in roles.items()},
-        away=_get_absences(people),
+        away={person: spans for person, spans in away.items() if person in people},
         count_once=_find_delegation_pairs(
             {person: times[person] for person in people}, delegations
         ),
@@ -169,57 +145,11 @@ def find_approvers(
 def find_rule_members(environment: Environment, rules: Sequence[ApprovalRule]) -> EligibleApprovers:
     """Return the users who match the rules in the environment, independently of any change."""
     no_involvement = ChangeInvolvement(delegations=load_delegations(environment.project_id))
-    return find_approvers(environment, rules, no_involvement, (), timezone.now())
+    members = load_members(environment, rules, no_involvement.delegations)
+    return find_approvers(members, rules, no_involvement, (), timezone.now())
 
 
-@compiled_values
-def _load_permitted_users(environment_id: int, now: datetime) -> QuerySet[Any, Any]:
-    grants: QuerySet[Any] = EnvironmentUserObjectPermission.objects.filter(
-        content_object_id=environment_id, user__kind=UserKind.PERSON
-    ).with_permission("approve_change", now)
-    return grants.values_list(
-        "user", "user__username", "user__full_name", "user__first_name", "user__last_name"
-    )
-
-
-@compiled_values
-def _load_memberships(project_id: int, environment_id: int, now: datetime) -> QuerySet[Any, Any]:
-    limits = Membership.environments.through.objects.filter(membership=OuterRef("pk"))
-    members = Team.members.through.objects.filter(team=OuterRef("team")).values("user")
-    memberships = Membership.objects.active(now).filter(
-        ~Exists(limits) | Exists(limits.filter(environment=environment_id)), project=project_id
-    )
-    return memberships.values_list(
-        "pk", "user", "role__slug", "role__permissions", ArraySubquery(members)
-    )
-
-
-@compiled_values
-def _load_team_members(slugs: list[str]) -> QuerySet[Any, Any]:
-    return Team.members.through.objects.filter(team__slug__in=slugs).values_list(
-        "team__slug", "user"
-    )
-
-
-@compiled_query()
-def _load_absences(people: list[int], now: datetime) -> QuerySet[Absence]:
-    return Absence.objects.current_or_upcoming(now).filter(person__in=people)
-
-
-def _get_own_memberships(
-    environment: Environment, delegations: Delegations
-) -> dict[int, _Membership]:
-    """Return the active memberships that cover the environment, without delegated ones, by id."""
-    delegated = {row.membership for row in delegations.rows}
-    memberships = _load_memberships(environment.project_id, environment.pk, timezone.now())
-    return {
-        pk: _Membership(user, role, Permission.APPROVE_CHANGE.codename in permissions, members)
-        for pk, user, role, permissions, members in memberships
-        if pk not in delegated
-    }
-
-
-def _get_roles_by_user(memberships: Iterable[_Membership]) -> dict[int, set[str]]:
+def _get_roles_by_user(memberships: Iterable[RoleGrant]) -> dict[int, set[str]]:
     """Return user ID → roles, granted directly or through a team."""
     roles: dict[int, set[str]] = defaultdict(set)
     for membership in memberships:
@@ -241,21 +171,6 @@ def _find_delegation_pairs(
     return frozenset(
         pair for group in acting_for.values() for pair in combinations(sorted(group), 2)
     )
-
-
-def _get_absences(people: Iterable[int]) -> dict[int, list[AbsenceSpan]]:
-    """Return the users' current and future absences; one query."""
-    away: dict[int, list[AbsenceSpan]] = defaultdict(list)
-    for row in _load_absences(list(people), timezone.now()):
-        away[row.person_id].append((row.starts_at, row.ends_at))
-    return away
-
-
-def _get_team_members(slugs: set[str]) -> dict[str, set[int]]:
-    teams: dict[str, set[int]] = defaultdict(set)
-    for slug, user_id in _load_team_members(list(slugs)) if slugs else ():
-        teams[slug].add(user_id)
-    return teams
 
 
 def _find_matching_users(

@@ -5,12 +5,13 @@ from typing import Final
 
 from audit.integrity.restores import RESTORE_BLOCKER_SQL
 from releases.blockers.base import BlockerSource, StartBlocker
+from releases.reasons import Wait
 
 
 def _build_blockers(sentences: Sequence[str]) -> Iterator[StartBlocker]:
     """Block every request until a user has confirmed the live state."""
     for sentence in sentences:
-        yield StartBlocker(name="after_a_restore", message=sentence)
+        yield StartBlocker(Wait.UNCONFIRMED_RESTORE("{problem}", problem=sentence))
 
 
 DATABASE_RESTORE_BLOCKER: Final = BlockerSource(

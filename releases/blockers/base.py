@@ -3,22 +3,32 @@
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Any
+from typing import Any, Final
+
+from releases.reasons import Reason, Wait
+
+_AUDIT_NAMES: Final[dict[str, str]] = {
+    Wait.UNCONFIRMED_RESTORE: "after_a_restore",
+    Wait.REGISTRY_UNAVAILABLE: "silent_registry",
+    Wait.LOCKED: "lock",
+}
 
 
-@dataclass(frozen=True, kw_only=True)
+@dataclass(frozen=True)
 class StartBlocker:
-    """One reason why a change request cannot start.
+    """One reason why a change request cannot start, and when it ends without anyone's action."""
 
-    Attributes:
-        name: the blocker's identifier in the audit log.
-        message: the reason and how it ends.
-        until: when it ends automatically; None if a user must end it.
-    """
-
-    name: str
-    message: str
+    reason: Reason
     until: datetime | None = None
+
+    @property
+    def name(self) -> str:
+        """Its released identifier in the audit log."""
+        return _AUDIT_NAMES.get(self.reason.code, self.reason.code)
+
+    @property
+    def message(self) -> str:
+        return self.reason.text
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -4,6 +4,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from releases.blockers.base import BlockerSource, StartBlocker
+from releases.reasons import Wait
 
 # Rollbacks and emergency changes do not wait for a registry that gives no answer. Only the dry runs
 # of open requests repeat the check, so it cannot block a request that has started or has no target.
@@ -25,7 +26,7 @@ ORDER BY i.id
 def _build_blockers(messages: Sequence[str]) -> Iterator[StartBlocker]:
     for message in messages:
         yield StartBlocker(
-            name="missing_image", message=f"{message} The check is repeated automatically."
+            Wait.MISSING_IMAGE("{problem} The check is repeated automatically.", problem=message)
         )
 
 

@@ -6,6 +6,7 @@ from typing import Final
 
 from releases.blockers.base import BlockerSource, StartBlocker
 from releases.models import Review
+from releases.reasons import Wait
 
 # Rollbacks and emergency changes are not blocked.
 _SQL: Final = """
@@ -16,14 +17,13 @@ WHERE %(kind)s = 'promotion' AND cr.project_id = %(project)s AND v.reviewed_at I
 
 def _build_blockers(review_ids: Sequence[int]) -> Iterator[StartBlocker]:
     for review in Review.objects.filter(pk__in=review_ids).order_by("due_at"):
-        yield StartBlocker(
-            name="overdue_review",
-            message=(
-                f"The review of the emergency change CR-{review.change_request_id} was due by "
-                f"{review.due_at.astimezone(UTC):%Y-%m-%dT%H:%M:%SZ}. This request continues once "
-                "the review is completed."
-            ),
+        reason = Wait.OVERDUE_REVIEW(
+            "The review of the emergency change CR-{change_request} was due by {due}. This request continues "
+            "once the review is completed.",
+            change_request=review.change_request_id,
+            due=f"{review.due_at.astimezone(UTC):%Y-%m-%dT%H:%M:%SZ}",
         )
+        yield StartBlocker(reason)
 
 
 OVERDUE_REVIEW_BLOCKER: Final = BlockerSource(sql=_SQL, build_blockers=_build_blockers)

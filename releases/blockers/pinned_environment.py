@@ -5,6 +5,7 @@ from typing import Final
 
 from releases.blockers.base import BlockerSource, StartBlocker
 from releases.models import Pin
+from releases.reasons import Wait
 
 _SQL: Final = """
 SELECT id FROM releases_pin
@@ -16,13 +17,13 @@ def _build_blockers(pin_ids: Sequence[int]) -> Iterator[StartBlocker]:
     queryset = Pin.objects.filter(pk__in=pin_ids)
     for pin in queryset.select_related("environment", "change_request__release"):
         rollback = pin.change_request
-        yield StartBlocker(
-            name="pinned",
-            message=(
-                f"{pin.environment} is pinned because {rollback.label} rolled it back to "
-                f"{rollback.release}. A user with deploy permission must unpin it."
-            ),
+        reason = Wait.PINNED(
+            "{environment} is pinned because CR-{change_request} rolled it back to {release}.",
+            environment=pin.environment,
+            change_request=rollback.number,
+            release=rollback.release,
         )
+        yield StartBlocker(reason.with_advice("A user with deploy permission must unpin it."))
 
 
 PINNED_ENVIRONMENT_BLOCKER: Final = BlockerSource(sql=_SQL, build_blockers=_build_blockers)

@@ -5,14 +5,14 @@ from datetime import UTC, datetime
 from typing import Final
 
 from releases.blockers.base import BlockerSource, StartBlocker
+from releases.reasons import Wait
 
 
 def _build_blockers(times: Sequence[datetime]) -> Iterator[StartBlocker]:
     for starts_at in times:
+        time = f"{starts_at.astimezone(UTC):%Y-%m-%dT%H:%M:%SZ}"
         yield StartBlocker(
-            name="scheduled_time",
-            message=f"Scheduled to start at {starts_at.astimezone(UTC):%Y-%m-%dT%H:%M:%SZ}.",
-            until=starts_at,
+            Wait.SCHEDULED_TIME("Scheduled to start at {until}.", until=time), starts_at
         )
 
 

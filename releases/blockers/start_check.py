@@ -12,6 +12,7 @@ from releases.blockers import StartBlocker, find_start_blockers
 from releases.blockers.calendar import find_calendar_blockers
 from releases.calendar.environment_calendar import EnvironmentCalendar, load_request_calendar
 from releases.models import ChangeRequest
+from releases.reasons import Reason
 
 
 @dataclass(frozen=True)
@@ -29,11 +30,16 @@ class DeploymentStartCheck:
 
     @property
     def reasons(self) -> list[str]:
-        """A message for each current blocker, and for the calendar restrictions that follow them."""
+        """The released text of each of the ``waits``."""
+        return [reason.text for reason in self.waits]
+
+    @property
+    def waits(self) -> list[Reason]:
+        """The current blockers, and the calendar restrictions that follow them."""
         following = (
             find_calendar_blockers(self.calendar, self._unblocked_at) if self._unblocked_at else ()
         )
-        return [blocker.message for blocker in (*self.holds, *following)]
+        return [blocker.reason for blocker in (*self.holds, *following)]
 
     @cached_property
     def next_opening(self) -> datetime | None:

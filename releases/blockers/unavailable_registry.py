@@ -5,6 +5,7 @@ from typing import Final
 
 from models_registry.models import ModelVersion
 from releases.blockers.base import BlockerSource, StartBlocker
+from releases.reasons import Wait
 
 # Disabled registries are not checked.
 _SQL: Final = """
@@ -22,14 +23,13 @@ WHERE i.release_id = %(release)s
 def _build_blockers(version_ids: Sequence[int]) -> Iterator[StartBlocker]:
     versions = ModelVersion.objects.filter(pk__in=version_ids).select_related("model__registry")
     for version in versions.order_by("pk"):
-        yield StartBlocker(
-            name="silent_registry",
-            message=(
-                f"The model registry {version.model.registry.name} is not responding, so "
-                f"Gatehouse cannot confirm that {version} is still the approved version. The "
-                "check is retried automatically."
-            ),
+        reason = Wait.REGISTRY_UNAVAILABLE(
+            "The model registry {registry} is not responding, so Gatehouse cannot confirm that {version} is "
+            "still the approved version. The check is retried automatically.",
+            registry=version.model.registry.name,
+            version=version,
         )
+        yield StartBlocker(reason)
 
 
 UNAVAILABLE_REGISTRY_BLOCKER: Final = BlockerSource(

@@ -15,6 +15,7 @@ from django.urls import reverse
 from catalog.models import User
 from catalog.models.user import UserKind
 from common.db.raw_sql import fetch_rows
+from common.text_lists import join_first, join_with_and
 from releases.changes.overtaking import OVERTAKEN_BY_SQL
 from releases.models import ChangeRequest
 from releases.states import ChangeRequestState
@@ -229,15 +230,3 @@ def summarize_blockers(change_request: ChangeRequest | RequestSummary) -> str:
     if change_request.state == ChangeRequestState.SCHEDULED and change_request.held_until:
         return f"Starts on {change_request.held_until:%Y-%m-%d %H:%M} UTC at the earliest."
     return ""
-
-
-def join_with_and(names: list[str]) -> str:
-    """Return ``A``, ``A and B`` or ``A, B and C``."""
-    *first, last = names or [""]
-    return f"{', '.join(first)} and {last}" if first else last
-
-
-def join_first(names: Sequence[str], limit: int = 5) -> str:
-    """Return the first names, as in ``A, B and 3 more``."""
-    more = [f"{len(names) - limit} more"] if len(names) > limit else []
-    return join_with_and([*names[:limit], *more])

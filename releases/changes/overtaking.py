@@ -2,6 +2,8 @@
 
 from typing import Final
 
+from common.db.raw_sql import fetch_rows
+
 OVERTAKEN_BY_SQL: Final = """CASE WHEN cr.kind = 'promotion'
     AND cr.state IN ('checking', 'blocked', 'awaiting_approval', 'approved', 'scheduled', 'queued')
 THEN coalesce(
@@ -33,3 +35,9 @@ That request has deployed a newer version of one of its artifacts, or has a late
 further along: approved while ``cr`` is not, deploying, or deployed since ``cr`` was submitted.
 ``OFFSET 0`` makes PostgreSQL stop at the newest match, instead of comparing every later version.
 """
+
+_QUERY: Final = f"SELECT {OVERTAKEN_BY_SQL} FROM releases_changerequest cr WHERE cr.number = %s"  # noqa: S608 -- a constant
+
+
+def find_overtaking_request(number: int) -> int | None:
+    return next((row[0] for row in fetch_rows(_QUERY, [number])), None)

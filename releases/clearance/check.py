@@ -6,14 +6,17 @@ from datetime import datetime
 
 from django.utils import timezone
 
-from releases.changes.list_rows import join_with_and
+from common.text_lists import join_with_and
 from releases.clearance.queue_order import (
     describe_request_ahead_in_queue,
     find_request_ahead_in_queue,
 )
-from releases.evaluation.evaluator import ChangeRequestEvaluation, evaluate
+from releases.context.change import ChangeContext
+from releases.evaluation.evaluator import evaluate
+from releases.evaluation.result import ChangeRequestEvaluation
 from releases.history.superseding import find_superseding_request
 from releases.models import ChangeRequest
+from releases.reasons import ApprovalNeed, Reason, Wait
 from releases.states import FINAL_STATES, OPEN_STATES, STARTED_STATES, ChangeRequestState
 
 
@@ -22,13 +25,13 @@ class Clearance:
     """The result of one check.
 
     Attributes:
-        reasons: why the request may not be deployed now; empty if it may.
+        causes: why the request may not be deployed now; empty if it may.
         blocked_by: number of the change request that goes first in the environment.
         is_final: waiting will not help; a new change request is needed.
         evaluation: the policy evaluation behind the result, if one was needed.
     """
 
-    reasons: tuple[str, ...]
+    causes: tuple[Reason, ...]
     blocked_by: int | None = None
     is_final: bool = False
     evaluation: ChangeRequestEvaluation | None = None
@@ -37,7 +40,12 @@ class Clearance:
     @property
     def granted(self) -> bool:
         """Whether the request may be deployed now."""
-        return not self.reasons
+        return not self.causes
+
+    @property
+    def reasons(self) -> tuple[str, ...]:
+        """The released text of each cause."""
+        return tuple(cause.text for cause in self.causes)
 
 
 def check_clearance(change_request: ChangeRequest, *, is_retry: bool = False) -> Clearance:
@@ -53,7 +61,9 @@ def check_clearance(change_request: ChangeRequest, *, is_retry: bool = False) ->
     state, label = ChangeRequestState(change_request.state), change_request.label
     now = timezone.now()
     if state in FINAL_STATES and not (is_retry and _is_current(change_request)):
-        ended = f"{label} is {state.label.lower()}. Submit a new change request."
+        ended = Wait.REQUEST_ENDED(
+            "{request} is {state}.", request=label, state=state.label.lower()
+        ).with_advice()
         return Clearance((ended,), is_final=True)
     if change_request.is_report_only:
         return _check_report_only(change_request, now)
@@ -63,22 +73,27 @@ def check_clearance(change_request: ChangeRequest, *, is_retry: bool = False) ->
 def _check_enforced(change_request: ChangeRequest, now: datetime) -> Clearance:
     state, label = change_request.state, change_request.label
     if state in OPEN_STATES and change_request.expires_at and change_request.expires_at <= now:
-        return Clearance((f"{label} has expired. Submit a new change request.",), is_final=True)
+        ended = Wait.REQUEST_ENDED("{request} has expired.", request=label).with_advice()
+        return Clearance((ended,), is_final=True)
     if state in OPEN_STATES and (newer := find_superseding_request(change_request)):
-        return Clearance((f"{label} is superseded by {newer}.",), is_final=True)
-
-    evaluation = evaluate(change_request, at=now)
-    reasons = [*evaluation.blocking, *evaluation.start.reasons]
-    if state in STARTED_STATES and not evaluation.quorum.met:
-        lost = (
-            f"The approvals of {label} are no longer valid, and it cannot be approved again because its "
-            "deployment has started. Mark the deployment as failed and submit a new change request."
+        ended = Wait.REQUEST_ENDED(
+            "{request} is superseded by {newer}.", request=label, newer=newer
         )
+        return Clearance((ended,), is_final=True)
+
+    evaluation = evaluate(ChangeContext(change_request, at=now))
+    reasons = [*evaluation.blockers, *evaluation.start.waits]
+    if state in STARTED_STATES and not evaluation.quorum.met:
+        lost = Wait.APPROVALS_LOST(
+            "The approvals of {request} are no longer valid, and it cannot be approved again because its "
+            "deployment has started.",
+            request=label,
+        ).with_advice()
         return Clearance((*reasons, lost), is_final=True, evaluation=evaluation)
     if state in OPEN_STATES:
         reasons += _describe_missing_approvals(evaluation)
         if not reasons and state != ChangeRequestState.QUEUED:
-            reasons.append(f"{label} is being evaluated.")
+            reasons.append(Wait.EVALUATING("{request} is being evaluated.", request=label))
     blocker = find_request_ahead_in_queue(change_request, at=now)
     if blocker is not None:
         reasons.append(describe_request_ahead_in_queue(blocker))
@@ -89,13 +104,18 @@ def _check_report_only(change_request: ChangeRequest, now: datetime) -> Clearanc
     """Only a deployment in progress delays it. The evaluation is for the record."""
     environment = change_request.environment
     if not environment.report_only:
-        ended = f"The policy of {environment.name} is now enforced. Submit a new change request."
+        ended = Wait.REQUEST_ENDED(
+            "The policy of {environment} is now enforced.", environment=environment.name
+        ).with_advice()
         return Clearance((ended,), is_final=True)
     started = environment.change_requests.filter(state__in=STARTED_STATES)
     blocker = started.exclude(pk=change_request.pk).values_list("pk", flat=True).first()
     reasons = (describe_request_ahead_in_queue(blocker),) if blocker else ()
     return Clearance(
-        reasons, blocked_by=blocker, evaluation=evaluate(change_request, at=now), report_only=True
+        reasons,
+        blocked_by=blocker,
+        evaluation=evaluate(ChangeContext(change_request, at=now)),
+        report_only=True,
     )
 
 
@@ -104,7 +124,9 @@ def _is_current(change_request: ChangeRequest) -> bool:
     return change_request.pk in current.values_list("pk", flat=True)
 
 
-def _describe_missing_approvals(evaluation: ChangeRequestEvaluation) -> Iterator[str]:
-    if not evaluation.quorum.met and not evaluation.blocking:
+def _describe_missing_approvals(evaluation: ChangeRequestEvaluation) -> Iterator[Reason]:
+    if not evaluation.quorum.met and not evaluation.blockers:
         missing = [rule.name for rule in evaluation.quorum.rules if rule.missing]
-        yield f"Approvals are missing for {join_with_and(missing)}."
+        yield ApprovalNeed.MISSING_APPROVALS(
+            "Approvals are missing for {rules}.", rules=join_with_and(missing)
+        )

@@ -6,6 +6,7 @@ from typing import Final
 from common.db.raw_sql import fetch_rows
 from releases.models import ChangeRequest
 from releases.models.change_request import QUEUE_RANK
+from releases.reasons import Reason, Wait
 
 _OWN_RANK: Final = QUEUE_RANK.format(kind="cr.kind")
 _OTHER_RANK: Final = QUEUE_RANK.format(kind="other.kind")
@@ -55,6 +56,8 @@ def find_request_ahead_in_queue(change_request: ChangeRequest, *, at: datetime) 
     return rows[0][0] if rows else None
 
 
-def describe_request_ahead_in_queue(number: int) -> str:
+def describe_request_ahead_in_queue(number: int) -> Reason:
     """Return the reason shown for a request that waits for its turn."""
-    return f"CR-{number} is ahead in this environment's queue."
+    return Wait.QUEUED_BEHIND(
+        "CR-{change_request} is ahead in this environment's queue.", change_request=number
+    )

@@ -6,16 +6,17 @@ request's page read them; nothing is ever deployed because of them.
 
 from releases.clearance.check import Clearance, check_clearance
 from releases.models import ChangeRequest
+from releases.reasons import Effect
+from releases.reasons.stored import replace_reasons
 from releases.states import ChangeRequestState
 
 
 def store_clearance(change_request: ChangeRequest, clearance: Clearance) -> None:
     """Store the result on a locked request, with the time at which to check again."""
-    change_request.held_by = list(clearance.reasons)
-    if evaluation := clearance.evaluation:
-        times = (evaluation.next_check_at, evaluation.start.next_check_at)
-        change_request.check_again_at = min(time for time in times if time is not None)
-    change_request.save(update_fields=["held_by", "check_again_at"])
+    replace_reasons(change_request, Effect.WAIT, clearance.causes)
+    if clearance.evaluation:
+        change_request.check_again_at = clearance.evaluation.next_check_at
+    change_request.save(update_fields=["reasons", "held_by", "check_again_at"])
 
 
 def refresh_clearance(change_request: ChangeRequest) -> None:

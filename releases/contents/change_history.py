@@ -9,13 +9,12 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import TypeAlias
 
-from django.db.models import prefetch_related_objects
-
 from catalog.artifacts.authors import BEFORE_STARTING_COMMIT_KEY, MLFLOW, has_own_name
 from catalog.artifacts.commits import get_commit_people
 from catalog.artifacts.identity import SameContent, find_same_content, shares_digest
 from catalog.models import ArtifactKind, ArtifactVersion, Environment
 from catalog.models.artifact import NULL_COMMIT
+from releases.contents.earlier_requests import EarlierRequests
 from releases.contents.included_versions import (
     NON_CUMULATIVE_KINDS,
     IncludedVersion,
@@ -58,16 +57,18 @@ class ChangeHistory:
     Attributes:
         versions: the versions that it adds or includes.
         commits: ID → title of the commits that it adds.
-        notes: messages that approvers must see.
+        claimed_starts: the versions whose commits are counted from one that is only said to run.
     """
 
     credits: Sequence[AuthorCredit]
     versions: Sequence[ArtifactVersion]
     commits: Mapping[str, str]
-    notes: Sequence[str] = ()
+    claimed_starts: Sequence[IncludedVersion] = ()
 
 
-def find_change_history(environment_id: int, steps: Sequence[VersionChange]) -> ChangeHistory:
+def find_change_history(
+    environment_id: int, steps: Sequence[VersionChange], requests: EarlierRequests | None = None
+) -> ChangeHistory:
     """Return the versions, commits and authors that the release adds to the environment.
 
     The number of queries does not depend on the number of items, versions or commits.
@@ -98,10 +99,11 @@ def find_change_history(environment_id: int, steps: Sequence[VersionChange]) -> 
     for row in sorted(included.values(), key=lambda row: not row.node.is_claim):
         commits |= {commit["id"]: commit["title"] for commit in row.commits}
 
-    approved = find_approved_artifacts(environment_id, changed)
+    requests = requests or EarlierRequests(environment_id)
+    approved = find_approved_artifacts(requests, changed)
     returning = approved | {row.node.artifact_id for row in included.values() if row.is_deployed}
     disputed = find_disputed_artifacts(
-        environment_id, [step for step in changed if step.to.artifact_id in returning]
+        requests, [step for step in changed if step.to.artifact_id in returning]
     )
     approved -= disputed
     # An ancestor adds no commit, but can bring back one that approvers saw only together with its revert.
@@ -137,19 +139,13 @@ def find_change_history(environment_id: int, steps: Sequence[VersionChange]) -> 
         _merge_credits(credited, {step.to.pk for step in changed}, versions),
         list(versions.values()),
         commits,
-        _describe_running_commits([row for row in unapproved if row.names_running_commit]),
+        [row for row in unapproved if row.names_running_commit],
     )
 
 
 def _find_redeployment_history(steps: Sequence[VersionChange]) -> ChangeHistory:
     """Repeating a report-only deployment is its first approval, so its authors count."""
-    numbers = {request.pk for request in find_repeated_report_only(steps)}
-    versions = {
-        row.version.pk: row.version
-        for step in steps
-        for row in step.present
-        if row.number in numbers
-    }
+    versions = {row.version.pk: row.version for row in find_repeated_report_only(steps)}
     return ChangeHistory(list(get_credits(versions.values())), list(versions.values()), {})
 
 
@@ -277,21 +273,6 @@ def _merge_credits(
         )
         for group in skipped.values()
     ]
-
-
-def _describe_running_commits(rows: Sequence[IncludedVersion]) -> list[str]:
-    prefetch_related_objects([row.version for row in rows], "registered_by")
-    return [_describe_running_commit(row) for row in rows]
-
-
-def _describe_running_commit(row: IncludedVersion) -> str:
-    version, commit = row.version, row.node.base[:8]
-    if row.node.rests_on_claim:
-        claim = f"{version} counts its commits from {commit}, the commit of a manually registered version"
-    else:
-        registrar = version.registered_by.username
-        claim = f"{registrar} registered {version} with the claim that commit {commit} already runs"
-    return f"{claim}. Gatehouse has not verified this, and earlier commits and their authors may be missing."
 
 
 def get_credits(versions: Iterable[ArtifactVersion]) -> list[AuthorCredit]:

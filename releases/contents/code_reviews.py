@@ -26,7 +26,7 @@ class ReviewProblem(TextChoices):
     BOT_REVIEW = "bot_review", "The reviewer is a bot."
     SELF_REVIEW = (
         "self_review",
-        "The reviewer wrote or directed the change, or shares a delegation with an author.",
+        "The reviewer is an author or an author's delegate, or has delegated a role to an author.",
     )
     NO_WRITE_ACCESS = "no_write_access", "The reviewer has no write access to the repository."
     UNKNOWN_REVIEWER = "unknown_reviewer", "The reviewer is not linked to an active Gatehouse user."
@@ -47,7 +47,10 @@ class ReviewProblem(TextChoices):
         "report_only_base",
         "The current version was deployed in report-only mode, so it may include unreviewed commits.",
     )
-    NO_COMMITS = "no_commits", "No new commit explains the changed content."
+    NO_COMMITS = (
+        "no_commits",
+        "The build differs from the deployed one but adds no commit, so it is older or a rebuild.",
+    )
     DIVERGED = "diverged", "The branch does not continue from the deployed commit."
     TRUNCATED = "truncated", "The list of commits or files is incomplete."
     PROVIDER_ERROR = (
@@ -56,6 +59,14 @@ class ReviewProblem(TextChoices):
     )
     PENDING = "pending", "The reviews have not been read yet."
 
+
+RECORDED_LABELS: Final = {
+    ReviewProblem.SELF_REVIEW: (
+        "The reviewer wrote or directed the change, or shares a delegation with an author."
+    ),
+    ReviewProblem.NO_COMMITS: "No new commit explains the changed content.",
+}
+"""Audit events keep their released wording."""
 
 FAILURES: Final = frozenset({
     ReviewProblem.DIRECT_PUSH, ReviewProblem.CONTENT_DIFFERS, ReviewProblem.NOT_APPROVED,

@@ -1,12 +1,13 @@
 """The commits between the versions deployed in an environment and those in a release."""
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Final
 from urllib.parse import quote, urlsplit
 
 from catalog.models import ArtifactVersion
+from common.hooks import Hook
 from releases.contents.included_versions import IncludedVersion, compare_versions
 from releases.contents.version_graph import VersionGraph, walk
 
@@ -116,12 +117,23 @@ class ReleaseCommits:
         return sorted(self.paths.items())
 
 
+CommitProvider = Callable[
+    [ReleaseCommits, Sequence[tuple[ArtifactVersion, int | None]]], ReleaseCommits
+]
+
+COMMIT_PROVIDER: Final = Hook[Callable[[int], CommitProvider]]("commit provider")
+"""Returns, for a project's ID, the function that adds what its Git providers know about the commits."""
+
+
 def get_commits_between(
-    steps: Iterable[tuple[ArtifactVersion, int | None]], environment_id: int | None = None
+    steps: Iterable[tuple[ArtifactVersion, int | None]],
+    environment_id: int | None = None,
+    graph: VersionGraph | None = None,
 ) -> ReleaseCommits:
     """Return the commits for pairs of (new version, ID of the deployed version); at most four queries."""
     pairs = [(version, deployed_id) for version, deployed_id in steps if version.pk != deployed_id]
-    graph = VersionGraph(pairs)
+    if graph is None or not graph.covers(pairs):
+        graph = VersionGraph(pairs)
     commits = ReleaseCommits()
     forward = []
     for version, deployed_id in pairs:

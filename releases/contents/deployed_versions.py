@@ -22,6 +22,9 @@ class DeployedVersion:
     since: datetime | None
     is_certain: bool = True
     """False if the deployment ended in an unknown state, so this or the previous version may be live."""
+    was_applied: bool = True
+    """False for a file that was approved, but that the target does not apply."""
+    report_only: bool = False
 
 
 @dataclass(frozen=True, kw_only=True)

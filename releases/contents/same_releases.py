@@ -22,6 +22,10 @@ class OverlappingRelease(NamedTuple):
     others: frozenset[int]
     """The IDs of its versions with other digests."""
 
+    def is_same(self, versions: Collection[ArtifactVersion]) -> bool:
+        """Return whether it has exactly the digests of the given versions."""
+        return len(self.shared) == len(versions) and not self.others
+
 
 def find_overlapping_releases(
     versions: Collection[ArtifactVersion], required: Collection[ArtifactVersion]
@@ -63,7 +67,7 @@ def find_same_releases(versions: Collection[ArtifactVersion]) -> list[Release]:
     return [
         found.release
         for found in find_overlapping_releases(versions, newest)
-        if len(found.shared) == len(versions) and not found.others
+        if found.is_same(versions)
     ]
 
 

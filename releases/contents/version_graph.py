@@ -3,16 +3,16 @@
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
-from functools import cache, cached_property, reduce
-from operator import or_
 from typing import Any
 
-from django.db.models import Case, Q, QuerySet, TextField, When
+from django.db.models import Case, QuerySet, TextField, When
 from django.db.models.fields.json import KeyTextTransform, KeyTransform
 from django.db.models.functions import Coalesce
+from django.utils.functional import cached_property
 
 from catalog.models import ArtifactVersion, CommitList
 from catalog.models.artifact import NULL_COMMIT, REPORTED_BY_CI
+from common.db.compiled_query import compiled_query, compiled_values
 
 
 @dataclass(eq=False, slots=True)
@@ -87,18 +87,26 @@ class VersionGraph:
         """
         pairs = [(row, pk) for row, pk in self._pairs if pk and pk < row.pk and row.authors_since]
         if len(pairs) == len(self._pairs):
-            recent = (Q(artifact=row.artifact_id, pk__gte=pk) for row, pk in pairs)
-            nodes = self._load_nodes(reduce(or_, recent, Q(pk__in=())))
+            oldest: dict[int, int] = {}
+            for row, pk in pairs:
+                oldest[row.artifact_id] = min(pk, oldest.get(row.artifact_id, pk))
+            nodes = self._load_nodes(oldest)
             if all(
                 not nodes[pk].is_claim
                 and nodes[pk] in walk([nodes[row.pk]], VersionNode.get_known_parents)
                 for row, pk in pairs
             ):
                 return nodes
-        return self._load_nodes(Q(artifact__in={row.artifact_id for row, _ in self._pairs}))
+        return self._load_nodes({row.artifact_id: 0 for row, _ in self._pairs})
 
-    def _load_nodes(self, condition: Q) -> dict[int, VersionNode]:
-        nodes = {row[0]: VersionNode(*row) for row in _select_node_fields().filter(condition)}
+    def covers(self, pairs: Iterable[tuple[ArtifactVersion, int | None]]) -> bool:
+        """Return whether it has the versions for comparing these pairs."""
+        return set(pairs) <= set(self._pairs)
+
+    def _load_nodes(self, oldest: Mapping[int, int]) -> dict[int, VersionNode]:
+        """Load each artifact's versions, from the one with the given ID."""
+        rows = _load_node_fields(list(oldest), min(oldest.values())) if oldest else ()
+        nodes = {row[0]: VersionNode(*row) for row in rows if row[0] >= oldest[row[1]]}
         linkers: dict[int, _Linker] = defaultdict(_Linker)
         for node in nodes.values():
             linkers[node.artifact_id].add(node)
@@ -123,8 +131,7 @@ class VersionGraph:
     def load_versions(self, nodes: Iterable[VersionNode]) -> None:
         """Add the versions to ``versions``, with their commits; at most one query."""
         if missing := {node.pk for node in nodes} - self.versions.keys():
-            rows = ArtifactVersion.objects.select_related("artifact", "commit_list")
-            self.versions |= rows.in_bulk(missing)
+            self.versions |= {row.pk: row for row in _load_versions(sorted(missing))}
 
     def get_commits(self, node: VersionNode) -> Sequence[Mapping[str, Any]]:
         """Return the listed commits of a version, which must be loaded if it has a list."""
@@ -141,12 +148,17 @@ class VersionGraph:
         return getattr(self.versions[node.pk], "commit_list", None) if node.has_list else None
 
 
-@cache
-def _select_node_fields() -> "QuerySet[ArtifactVersion, Any]":
-    """Select the fields of ``VersionNode``. Resolving these expressions takes longer than the query."""
+@compiled_query("artifact", "commit_list")
+def _load_versions(ids: list[int]) -> QuerySet[ArtifactVersion]:
+    return ArtifactVersion.objects.filter(pk__in=ids).order_by()
+
+
+@compiled_values
+def _load_node_fields(artifacts: list[int], first_id: int) -> "QuerySet[ArtifactVersion, Any]":
+    """Select the fields of ``VersionNode``."""
     oldest = KeyTextTransform("id", KeyTransform("-1", "commit_list__commits"))
     versions = ArtifactVersion.objects.annotate(base=Coalesce("registered_since", "authors_since"))
-    return versions.order_by("pk").values_list(
+    return versions.filter(artifact__in=artifacts, pk__gte=first_id).order_by("pk").values_list(
         "pk", "artifact", "digest", "commit", "authors_since", "base", "starting_commit",
         Case(When(REPORTED_BY_CI, then=False), default=True),
         Case(When(commit_list__isnull=False, then=True), default=False),

@@ -1,27 +1,12 @@
 """The progress of the approval rules, serialized for the API and pages."""
 
 from collections.abc import Mapping, Sequence
-from typing import Any, Final
+from typing import Any
 
-from releases.approvals.eligibility import Approver
-from releases.evaluation.evaluator import ChangeRequestEvaluation
-from releases.policy.quorum import get_delegation_partners
+from releases.approvals.members import Approver
+from releases.evaluation.result import ChangeRequestEvaluation
 from releases.policy.review import ReviewProgress
-
-SHARED_DELEGATE_APPROVAL_MESSAGE: Final = (
-    "would share one approval with a user who has already approved, because of a delegation"
-)
-
-
-def find_users_covered_by_delegation(evaluation: ChangeRequestEvaluation) -> set[int]:
-    """Return the people whose approval would add nothing to that of their delegate or principal."""
-    review = evaluation.review
-    partners = {
-        partner
-        for person in review.reviewers
-        for partner in get_delegation_partners(person, review.rules)
-    }
-    return partners and partners - review.reviewers - review.get_needed_people()
+from releases.rules.approvals.explanations import get_exclusions
 
 
 def serialize_rule_progress(evaluation: ChangeRequestEvaluation) -> list[dict[str, Any]]:
@@ -35,12 +20,7 @@ def serialize_rule_progress(evaluation: ChangeRequestEvaluation) -> list[dict[st
     titles = {rule.name: rule.title or rule.name for rule in evaluation.policy.approvals}
     approver_ids = {approval.person_id for approval in evaluation.approvals}
     people = evaluation.approvers.people
-    excluded = {
-        **dict.fromkeys(
-            find_users_covered_by_delegation(evaluation), SHARED_DELEGATE_APPROVAL_MESSAGE
-        ),
-        **evaluation.approvers.excluded,
-    }
+    excluded = get_exclusions(evaluation.approvers, evaluation.review)
     rules, unreviewed = [], evaluation.review.get_unreviewed_authors()
     for progress in evaluation.quorum.rules:
         holders = sorted(
@@ -66,6 +46,7 @@ def serialize_rule_progress(evaluation: ChangeRequestEvaluation) -> list[dict[st
                 ],
                 **_serialize_second_person(
                     evaluation.review,
+                    progress.name,
                     people,
                     holders,
                     unreviewed.get(progress.name, ()) if progress.missing else (),
@@ -77,6 +58,7 @@ def serialize_rule_progress(evaluation: ChangeRequestEvaluation) -> list[dict[st
 
 def _serialize_second_person(
     review: ReviewProgress,
+    rule: str,
     people: Mapping[int, Approver],
     holders: Sequence[int],
     unreviewed: Sequence[int],
@@ -92,6 +74,8 @@ def _serialize_second_person(
         "can_complete": [pk for pk in waiting if review.with_reviewers({pk}).quorum.met],
     }
     return {
+        "reviews_given": review.counts[rule][0],
+        "reviews_required": review.counts[rule][1],
         "needs_two_people": review.needs_two_people,
         **{name: [_serialize_user(people[pk]) for pk in ids] for name, ids in groups.items()},
     }

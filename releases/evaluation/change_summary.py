@@ -6,9 +6,9 @@ from typing import Any, Final
 
 from catalog.models import ArtifactKind, ArtifactVersion
 from common.ticket_keys import find_ticket_keys
-from releases.evaluation.evaluator import ChangeRequestEvaluation
-from releases.evaluation.failed_reports import FailedReport, Replacement
-from releases.evaluation.gate_finding import GateFinding
+from releases.evaluation.result import ChangeRequestEvaluation
+from releases.rules.failed_reports import FailedReport, find_failed_reports
+from releases.rules.gates.gate_finding import GateFinding
 from releases.states import GateVerdict, TestingStatus
 from report_formats.discovery import get_test_kinds
 from report_formats.outcomes import EvidenceOutcome
@@ -21,15 +21,18 @@ SUPPORTING_KINDS: Final = (ArtifactKind.CHART, ArtifactKind.DATASET)
 
 def summarize_change(evaluation: ChangeRequestEvaluation) -> dict[str, Any]:
     """Return the value of ``ChangeRequest.summary``."""
-    commits = evaluation.history.commits
+    commits = evaluation.context.history.commits
     return {
         "commits": list(islice(commits, MAX_COMMITS)),
         "commit_count": len(commits),
         "tickets": find_ticket_keys("\n".join(commits.values()))[:MAX_TICKETS],
         "authors": sorted(
-            {*evaluation.authors.known, *(evaluation.code_review or {}).get("authors", ())}
+            {
+                *evaluation.context.people.authors.known,
+                *(evaluation.gate_check.code_review or {}).get("authors", ()),
+            }
         ),
-        "has_former_authors": evaluation.authors.has_former_authors,
+        "has_former_authors": evaluation.context.people.authors.has_former_authors,
     }
 
 
@@ -40,12 +43,18 @@ def get_test_status(evaluation: ChangeRequestEvaluation) -> TestingStatus:
     gates = {gate.name: gate for gate in policy_gates if gate.compare or gate.evidence in kinds}
     results = [row for row in evaluation.gates if row.gate in gates and row.outcome.applicable]
     verdicts = {row.outcome.outcome for row in results}
-    failures = [row for row in evaluation.failed_reports if row.report.kind in kinds]
+    failures = [
+        row
+        for row in find_failed_reports(evaluation.context, evaluation.gates)
+        if row.report.kind in kinds
+    ]
     if GateVerdict.FAIL in verdicts or any(map(_is_unexcused, failures)):
         return TestingStatus.FAILED
     if GateVerdict.WAIVED in verdicts:
         return TestingStatus.WAIVED
-    passed = [row for row in results if _has_passed(row, is_rollback=bool(evaluation.restored))]
+    passed = [
+        row for row in results if _has_passed(row, is_rollback=bool(evaluation.context.restored))
+    ]
     is_tested = all(
         any(row.covers(version, gates[row.gate]) for row in passed)
         for version in _get_subjects(evaluation)
@@ -58,12 +67,8 @@ def get_test_status(evaluation: ChangeRequestEvaluation) -> TestingStatus:
 
 def _is_unexcused(failure: FailedReport) -> bool:
     """A model's evaluation passes at the policy's threshold. A test suite has no such threshold."""
-    verdicts = {gate.outcome.outcome for gate in failure.gates}
-    meets_threshold = verdicts == {GateVerdict.PASS} and failure.report.kind != "junit"
-    is_rerun = failure.replacement == Replacement.OTHER_PATH
-    return failure.is_changed and not (
-        is_rerun or meets_threshold or GateVerdict.WAIVED in verdicts
-    )
+    meets_threshold = failure.verdicts == {GateVerdict.PASS} and failure.report.kind != "junit"
+    return not meets_threshold and failure.still_counts(unless={GateVerdict.WAIVED})
 
 
 def _has_passed(result: GateFinding, *, is_rollback: bool) -> bool:
@@ -75,5 +80,7 @@ def _has_passed(result: GateFinding, *, is_rollback: bool) -> bool:
 
 
 def _get_subjects(evaluation: ChangeRequestEvaluation) -> Sequence[ArtifactVersion]:
-    steps = [row for row in evaluation.steps if row.to.artifact.kind not in SUPPORTING_KINDS]
-    return [step.to for step in steps or evaluation.steps if step.changes_content]
+    steps = [
+        row for row in evaluation.context.steps if row.to.artifact.kind not in SUPPORTING_KINDS
+    ]
+    return [step.to for step in steps or evaluation.context.steps if step.changes_content]

@@ -4,8 +4,8 @@ from collections import Counter
 from collections.abc import Iterable
 from typing import Final
 
-from releases.evaluation.imported_content import EXEMPT_PREFIX
 from releases.models import GateResult
+from releases.rules.gates.imported_content import EXEMPT_PREFIX
 from releases.states import NOT_APPLICABLE, GateVerdict
 
 _EXEMPT: Final = "exempt"
@@ -18,12 +18,16 @@ _LABELS: Final = {
 
 def summarize_gates(results: Iterable[GateResult]) -> str:
     """Return a text such as "2 of 2 passed, 1 not applicable"."""
-    counts = Counter(
-        _EXEMPT if result.detail.startswith(EXEMPT_PREFIX) else result.status for result in results
-    )
+    counts = Counter(_EXEMPT if _is_exempt(result) else result.status for result in results)
     total = counts.total() - counts[NOT_APPLICABLE]
     if counts[_EXEMPT]:
         return f"{counts[_EXEMPT]} of {total} not checked"
     parts = [f"{counts[GateVerdict.PASS]} of {total} passed"] if total else []
     parts += [f"{counts[status]} {label}" for status, label in _LABELS.items() if counts[status]]
     return ", ".join(parts)
+
+
+def _is_exempt(result: GateResult) -> bool:
+    if result.params is None:  # stored by 0.5.0 or earlier
+        return result.detail.startswith(EXEMPT_PREFIX)
+    return "is_exempt" in result.params

@@ -7,18 +7,20 @@ enter for quarantines, freezes and locks, which can be erased.
 from collections.abc import Iterator
 from typing import Final
 
-from releases.contents.code_reviews import ReviewProblem
-from releases.evaluation.evaluator import ASSIGN_ROLE_HINT, ChangeRequestEvaluation
-from releases.quarantine.lookup import get_active_quarantines
+from releases.evaluation.result import ChangeRequestEvaluation
+from releases.reasons import Blocker, Wait
+from releases.rules.failed_reports import find_failed_reports
 from report_formats.kinds.skipped_reports import SkippedReports
 
-_APPROVAL_BLOCKERS: Final = frozenset({"undecided_ticket"})
-_START_CAUSES: Final = {
-    "after_a_restore": "Unconfirmed restore",
-    "closed_window": "Outside change window",
-    "pinned": "Pin",
-    "silent_registry": "Unavailable registry",
+_CAUSES: Final[dict[str, str]] = {
+    Blocker.QUARANTINED: "Quarantine",
+    Blocker.TOO_FEW_APPROVERS: "Too few approvers",
+    Wait.CLOSED_WINDOW: "Outside change window",
+    Wait.LOCKED: "Lock",
+    Wait.PINNED: "Pin",
+    Wait.REGISTRY_UNAVAILABLE: "Unavailable registry",
 }
+"""Audit events have these names. That of any other wait is its code in words."""
 
 
 def find_would_block(evaluation: ChangeRequestEvaluation) -> list[dict[str, str]]:
@@ -30,27 +32,30 @@ def find_would_block(evaluation: ChangeRequestEvaluation) -> list[dict[str, str]
 
 
 def _find_request_blockers(evaluation: ChangeRequestEvaluation) -> Iterator[tuple[str, str]]:
-    for match in get_active_quarantines(evaluation.bars):
-        yield "Quarantine", f"{match.log_message}."
+    others = [reason for reason in evaluation.blockers if "gate" not in reason.params]
+    for reason in others:
+        if reason.code == Blocker.QUARANTINED:
+            yield _CAUSES[reason.code], reason.audit_text
     for finding in evaluation.gates:
         if not finding.is_passing:
-            is_review = finding.outcome.message.endswith(ReviewProblem.PENDING.label)
-            unread = "Reviews" if is_review else "Metrics"
+            unread = "Reviews" if "review_problem" in finding.params else "Metrics"
             cause = f"{unread} not read yet" if finding.is_pending else f"Gate: {finding.gate}"
-            yield cause, finding.blocker
-    for message in evaluation.obstacles:
-        if evaluation.policy_version is None:
-            yield "No active policy", message
-        else:
-            yield "Too few approvers" if ASSIGN_ROLE_HINT in message else "Other", message
+            yield cause, finding.blocker.text
+    has_policy = evaluation.context.effective.version is not None
+    for reason in others:
+        if reason.code != Blocker.QUARANTINED:
+            yield (
+                _CAUSES.get(reason.code, "Other") if has_policy else "No active policy",
+                reason.text,
+            )
 
 
 def _find_pipeline_blockers(evaluation: ChangeRequestEvaluation) -> Iterator[tuple[str, str]]:
-    for blocker in evaluation.start.holds:
-        if blocker.name not in _APPROVAL_BLOCKERS:
-            cause = _START_CAUSES.get(blocker.name) or blocker.name.replace("_", " ").capitalize()
-            yield cause, blocker.message.partition(": ")[0].rstrip(".") + "."
-    for failure in evaluation.failed_reports:
+    for reason in (blocker.reason for blocker in evaluation.start.holds):
+        if reason.code != Wait.UNDECIDED_TICKET:  # an approval
+            cause = _CAUSES.get(reason.code) or reason.code.replace("_", " ").capitalize()
+            yield cause, reason.audit_text or reason.text
+    for failure in find_failed_reports(evaluation.context, evaluation.gates):
         if failure.report.kind == SkippedReports.kind and failure.is_changed:
             yield (
                 "Unreadable report",

@@ -5,6 +5,7 @@ They can fail a gate, but never pass one.
 
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Set as AbstractSet
 
 from django.db.models import Exists, OuterRef, Q, prefetch_related_objects
 
@@ -22,15 +23,18 @@ RelatedReports = Mapping[tuple[int, str], Sequence[CurrentReports]]
 
 
 def load_related_reports(
-    release_id: int, items: Sequence[ReleaseItem], kinds: Collection[str], own: ReportsByItem
+    release_id: int,
+    copies: AbstractSet[int],
+    items: Sequence[ReleaseItem],
+    kinds: Collection[str],
+    own: ReportsByItem,
 ) -> RelatedReports:
-    """Return the related reports that have not been rerun. Runs one query if there are none.
+    """Return the related reports that have not been rerun. Runs no query if there are none.
 
     Args:
+        copies: the IDs of the releases with the same digests.
         own: the reports about the versions and their release.
     """
-    if not kinds:
-        return {}
     versions = [item.artifact_version for item in items]
     same = find_same_content(versions)
     aliases = {
@@ -42,12 +46,11 @@ def load_related_reports(
         }
         for version in versions
     }
-    copies = {row.pk for row in find_same_releases(versions)} - {release_id}
     source_copies = {
         pk: {row.pk for row in find_same_releases(load_release_versions(pk))} if pk else set()
         for pk in {item.source_id for item in items}
     }
-    releases = copies.union(*source_copies.values())
+    releases = set(copies - {release_id}).union(*source_copies.values())
     if not releases and not any(aliases.values()):
         return {}
     condition = Q(release__in=releases) | Q(artifact_version__in=set().union(*aliases.values()))

@@ -4,11 +4,10 @@ Rollbacks, standard changes and automatic reactions are classified here. Version
 the kind that a requester claims play no part.
 """
 
-from releases.history.outcomes import PastDeploymentOutcome, VersionOutcomes
+from releases.history.outcomes import VersionOutcomes
 from releases.history.timeline import (
     DeployedChange,
     DeploymentHistory,
-    check_rollback,
     find_rollback_values,
     has_failed_since_last_success,
 )
@@ -16,9 +15,7 @@ from releases.history.timeline import (
 __all__ = [
     "DeployedChange",
     "DeploymentHistory",
-    "PastDeploymentOutcome",
     "VersionOutcomes",
-    "check_rollback",
     "find_rollback_values",
     "has_failed_since_last_success",
 ]

@@ -7,9 +7,11 @@ from django.db.models import Count
 
 from catalog.models import Environment
 from releases.contents.deployed_versions import present_in
+from releases.contents.earlier_requests import EarlierRequests
 from releases.contents.version_changes import VersionChange, build_version_changes
 from releases.history.outcomes import VersionOutcomes
 from releases.models import ChangeRequest, Release
+from releases.quarantine.lookup import load_release_versions
 from releases.states import ChangeRequestState
 
 
@@ -22,7 +24,7 @@ class PromotionConflict(NamedTuple):
 
 def load_version_changes(release: Release, environment: Environment) -> list[VersionChange]:
     """Return the changes that the release would make, without artifacts that are already deployed."""
-    versions = list(release.artifact_versions.select_related("artifact"))
+    versions = load_release_versions(release.pk)
     present = present_in([environment.pk], [version.artifact_id for version in versions])
     changes = build_version_changes(versions, present)
     return [change for change in changes if change.changes_content]
@@ -32,7 +34,7 @@ def find_promotion_conflict(
     changes: Sequence[VersionChange], environment: Environment
 ) -> PromotionConflict | None:
     """Return a newer deployment, or an earlier outcome of the same digests under any label."""
-    history = VersionOutcomes(environment.pk, [change.to for change in changes])
+    history = VersionOutcomes(EarlierRequests(environment.pk), [change.to for change in changes])
     for change in changes:
         for outcome in (history.of(change.to) or history.of_other_settings(change.to))[:1]:
             state = ChangeRequestState(outcome.state).label.lower()

@@ -7,7 +7,7 @@ from datetime import datetime
 from itertools import takewhile
 
 from catalog.models import ArtifactVersion
-from releases.changes.list_rows import join_first
+from common.text_lists import join_first
 from releases.history.timeline import VALUES, DeployedChange, DeployedItem, DeploymentHistory, State
 from releases.models import Release
 

@@ -13,7 +13,9 @@ from releases.models import ChangeKind, ChangeRequest, ReleaseItem
 
 
 def find_restored_request(
-    change_request: ChangeRequest, versions: Sequence[ArtifactVersion]
+    change_request: ChangeRequest,
+    versions: Sequence[ArtifactVersion],
+    by_source: Mapping[int, ChangeRequest],
 ) -> ChangeRequest | None:
     """Return the latest request that deployed what a rollback would: the same digests and locations.
 
@@ -22,11 +24,13 @@ def find_restored_request(
 
     For a release that was composed for a rollback, this is the request of the source that gives the
     fewest exemptions: an unapproved one, or else the oldest.
+
+    Args:
+        by_source: the result of ``find_source_requests``.
     """
     if change_request.kind != ChangeKind.ROLLBACK:
         return None
     if change_request.release.restores_id:
-        by_source = find_source_requests(change_request)
         sources = by_source.values()
         if len(sources) < len(change_request.release.sources):
             return None

@@ -18,9 +18,6 @@ from django.db.models.functions import Coalesce, NullIf
 
 from catalog.models import ArtifactVersion, Environment
 from models_registry.models import AliasOrder, Finding
-from releases.contents.deployed_versions import present_in
-from releases.contents.skipped_artifacts import find_skipped_artifacts
-from releases.contents.version_changes import build_version_changes
 from releases.hooks import TARGET_NOT_APPLIED
 from releases.models import ChangeKind, ChangeRequest, Release
 from releases.states import ChangeRequestState
@@ -325,65 +322,7 @@ def find_rollback_values(release: Release, environment: Environment) -> str | No
     return next((state.digests.get(VALUES) for state in states), composed)
 
 
-def check_rollback(change_request: ChangeRequest, versions: Sequence[ArtifactVersion]) -> list[str]:
-    """Return why the request is not a rollback; empty if it is one.
-
-    A rollback returns to an earlier good state. It may restore the content that is deployed now only if
-    something else may be running.
-    """
-    release, environment = change_request.release, change_request.environment
-    digests = {version.artifact_id: version.digest for version in versions}
-    timeline = DeploymentHistory.load(environment.pk, [VALUES, *digests])
-    earlier = timeline.deployments_of(release)
-    earlier_values = [deployment.digests.get(VALUES, "") for deployment in earlier]
-    if release.restores and release.composed_for_id == environment.pk:
-        earlier_values.append(timeline.values_after(release.restores) or "")
-    if not earlier_values:
-        rule = f"A rollback must target a release that was verified in {environment.name} before"
-        return [f"{rule}, and {release.version} never was."]
-    if earlier and earlier[-1].not_applied:
-        skipped = find_skipped_artifacts(change_request, versions) & {*earlier[-1].not_applied}
-        digests = {pk: digest for pk, digest in digests.items() if pk not in skipped}
-    if (values := timeline.current_digest(VALUES)) is not None:
-        own = change_request.helm_values
-        digests[VALUES] = own.digest if own else values
-    if not timeline.changes(digests) and not _may_have_diverged(environment):
-        return [_explain_unchanged_digests(release, environment, versions)]
-    undone = timeline.undone(digests)
-    names = {version.artifact_id: f"{version} was" for version in versions}
-    problems = [
-        f"A rollback must return to an earlier good state of {environment.name}, but "
-        f"{names.get(pk, 'its Helm values were')} rolled back by {change.label}. To deploy it again, "
-        "submit a promotion or an emergency change."
-        for pk, change in undone.items()
-    ]
-    if not problems and timeline.changes(digests) and digests.get(VALUES, "") not in earlier_values:
-        reason = (
-            f"Release {release.version} was never verified in {environment.name} with these Helm "
-            "values. Submit the rollback again."
-        )
-        return [reason]
-    return problems
-
-
-def _explain_unchanged_digests(
-    release: Release, environment: Environment, versions: Sequence[ArtifactVersion]
-) -> str:
-    present = present_in([environment.pk], [version.artifact_id for version in versions])
-    for step in build_version_changes(versions, present):
-        if step.is_relocated:
-            return (
-                f"A rollback must return to an earlier digest, but {step.to} has the digest of "
-                f"{step.present[0].version.version}, which runs in {environment.name}, and nothing ensures "
-                "that its URI has the same content. To deploy it, submit a promotion or an emergency change."
-            )
-    return (
-        f"Release {release.version} is already deployed in {environment.name}, and no drift or failed "
-        "deployment is recorded since. To deploy it again, submit a promotion or an emergency change."
-    )
-
-
-def _may_have_diverged(environment: Environment) -> bool:
+def may_have_diverged(environment: Environment) -> bool:
     """Return whether there is an open finding, or the last deployment did not succeed."""
     if (
         Finding.objects.unsettled()

@@ -156,6 +156,10 @@ class ChangeRequest(Confirmable):
     statement = models.ForeignKey(
         "Statement", models.PROTECT, null=True, blank=True, related_name="+"
     )
+    reasons = models.JSONField(
+        default=list, db_default=models.Value([], models.JSONField()), editable=False
+    )
+    """Use ``releases.reasons.stored``, which also renders the released text fields from them."""
     blocking = models.JSONField(default=list)
     """Messages for the current blockers."""
     blocking_wording = models.PositiveSmallIntegerField(default=0, db_default=0, editable=False)
@@ -174,7 +178,7 @@ class ChangeRequest(Confirmable):
     notices = models.JSONField(default=list)
     """Non-blocking warnings for approvers. A deployed request has one only if it was partly rolled back."""
     risks = models.JSONField(default=list, db_default=models.Value([], models.JSONField()))
-    """The risks at the last evaluation, worst first; see ``releases.risks``."""
+    """The risks at the last evaluation, worst first; see ``releases.rules.risks``."""
     rejected_commits = ArrayField(
         models.CharField(max_length=64), null=True, blank=True, editable=False
     )
@@ -422,6 +426,8 @@ class GateResult(models.Model):
         db_default=models.Value([], ArrayField(models.BigIntegerField())),
     )
     """Ids of the people who manually uploaded its evidence."""
+    params = models.JSONField(null=True, blank=True)
+    """What code needs to know about the message, such as `is_exempt`. Null before 0.6.0."""
     evaluated_at = models.DateTimeField()
 
     uploader_names: "tuple[str, ...] | list[str]" = ()

@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from releases.changes.list_rows import join_with_and
+from common.text_lists import join_with_and
 from releases.models import ChangeKind, PolicyActivation
 from releases.policy.baselines.effective import EffectivePolicy
 from releases.policy.document import ApprovalRule, Policy

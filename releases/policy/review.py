@@ -19,6 +19,7 @@ from releases.policy.quorum import (
     QuorumRule,
     check_quorum_feasibility,
     find_needed_approvers,
+    get_delegation_partners,
     solve_quorum,
 )
 
@@ -112,6 +113,48 @@ class ReviewProgress:
         if not self.with_reviewers(self._everyone - self.confirmers).quorum.met:
             needed |= self.get_useful_confirmers()
         return frozenset(needed)
+
+    @cached_property
+    def counts(self) -> dict[str, tuple[int, int]]:
+        """Rule name → the people who have reviewed, and the fewest that must. Every surface shows these."""
+        best = self
+        authors = {person for group in self.authors.values() for person in group}
+        while self.needs_more_than_count and not best.quorum.met:
+            if not (people := best.get_needed_people() - best.reviewers):
+                break
+            best = best.with_reviewers(
+                {min(people, key=lambda pk: (pk in self.confirmers, pk in authors, pk))}
+            )
+        return {
+            now.name: (
+                given,
+                max(given + now.missing, needed + then.missing) if now.missing else given,
+            )
+            for now, then, given, needed in zip(
+                self.quorum.rules,
+                best.quorum.rules,
+                self.reviewer_counts,
+                best.reviewer_counts,
+                strict=True,
+            )
+        }
+
+    @property
+    def reviewer_counts(self) -> list[int]:
+        confirmed = self.confirmers & self.reviewers
+        return [
+            max(progress.given, len(progress.signed_by) + len(confirmed & rule.eligible))
+            for rule, progress in zip(self.rules, self.quorum.rules, strict=True)
+        ]
+
+    def get_counted_once(self) -> set[int]:
+        """Return the people whose approval would add nothing to that of their delegate or principal."""
+        partners = {
+            partner
+            for person in self.reviewers
+            for partner in get_delegation_partners(person, self.rules)
+        }
+        return partners and partners - self.reviewers - self.get_needed_people()
 
     def check_feasibility(self, absent: AbstractSet[int] = frozenset()) -> QuorumFeasibility:
         """Check whether the change would be approved if everyone else approved or confirmed it."""

@@ -3,7 +3,7 @@
 from collections.abc import Collection
 
 from catalog.models import Artifact, ArtifactVersion, Project
-from releases.changes.list_rows import join_first
+from common.text_lists import join_first
 from releases.policy.document import Policy
 
 

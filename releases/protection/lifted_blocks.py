@@ -15,8 +15,8 @@ from catalog.models import ArtifactVersion, Environment, User
 from catalog.permissions import Permission
 from catalog.protection.review import require_second_approver
 from models_registry.inventory.models import InventoryModel
+from models_registry.inventory.tiers import find_risk_tiers
 from releases.approvals.duties.involvement import find_model_authors
-from releases.evaluation.model_inventory import apply_model_tiers
 from releases.models import (
     BlockKind,
     ChangeRequest,
@@ -85,10 +85,11 @@ def find_unreviewed_environments(block: LiftedBlock, *, by: User) -> list[Enviro
     protected = Environment.objects.in_use().protected().filter(project=block.project)
     environments = list(protected.select_related("project"))
     policies = get_effective_policies(environments)
+    tiers = set(find_risk_tiers(versions).values()) - {""}
     return [
         environment
         for environment in environments
-        if (policy := apply_model_tiers(policies[environment.pk], versions)[0].policy)
+        if (policy := policies[environment.pk].for_model_tiers(tiers).policy)
         and not policy.approvals
     ]
 

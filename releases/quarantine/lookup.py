@@ -3,7 +3,6 @@
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from itertools import chain
-from typing import Final
 
 from django.db.models import (
     BooleanField,
@@ -30,8 +29,6 @@ from releases.contents.same_releases import find_same_releases
 from releases.errors import Quarantined
 from releases.models import Release, ReleaseItem
 
-IS_QUARANTINED: Final = "is quarantined"
-
 
 @dataclass(frozen=True)
 class QuarantineMatch:
@@ -47,7 +44,7 @@ class QuarantineMatch:
         """The message without user-entered text, for the audit log."""
         is_foreign = self.bar.project_id != self.project_id
         known_as = "" if self._has_same_label or is_foreign else f", as {self.bar.label}"
-        return f"{self.what} {IS_QUARANTINED}{known_as}"
+        return f"{self.what} is quarantined{known_as}"
 
     @property
     def sentence(self) -> str:
@@ -150,12 +147,17 @@ def get_active_quarantines(bars: Sequence[QuarantineMatch]) -> list[QuarantineMa
 
 
 def check_not_quarantined(release: Release, versions: Sequence[ArtifactVersion]) -> None:
-    """Reject a release with quarantined content.
+    """Reject a release with quarantined content; see ``reject_quarantined``."""
+    reject_quarantined(find_release_quarantines(release, versions))
+
+
+def reject_quarantined(matches: Sequence[QuarantineMatch]) -> None:
+    """Reject content with an active quarantine.
 
     Raises:
         Quarantined: names the content and the reason.
     """
-    active = get_active_quarantines(find_release_quarantines(release, versions))
+    active = get_active_quarantines(matches)
     if active:
         raise Quarantined(
             " ".join(match.sentence for match in active),

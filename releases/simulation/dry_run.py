@@ -8,7 +8,9 @@ from django.utils import timezone
 from catalog.models import Environment, User
 from catalog.permissions import check_not_archived_or_retired
 from releases.actions.create_release import compute_content_digest, get_release_versions
-from releases.evaluation.evaluator import ChangeRequestEvaluation, evaluate
+from releases.context.change import ChangeContext, load_release_items
+from releases.evaluation.evaluator import evaluate
+from releases.evaluation.result import ChangeRequestEvaluation
 from releases.history.model_additions import find_additions
 from releases.models import ChangeKind, ChangeRequest, HelmValues, Release, ReleaseItem
 from releases.states import ChangeRequestState
@@ -41,7 +43,7 @@ def simulate_change_request(
     now = timezone.now()
     if isinstance(content, Release):
         release = content if kind == ChangeKind.ROLLBACK else content.base or content
-        items = list(release.items.select_related("artifact_version__artifact").order_by("id"))
+        items = load_release_items(release)
     else:
         versions = get_release_versions(environment.project, content)
         release = Release(
@@ -68,7 +70,9 @@ def simulate_change_request(
         state=ChangeRequestState.SUBMITTED,
         state_since=now,
     )
-    return evaluate(request, at=now, items=items)
+    context = ChangeContext(request, at=now)
+    context.items = items
+    return evaluate(context)
 
 
 def _complete_release(

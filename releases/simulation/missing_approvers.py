@@ -1,10 +1,10 @@
 """Find out before submission whether a change request would be blocked because nobody could approve it."""
 
-from django.utils import timezone
-
 from catalog.models import Environment, User
-from releases.evaluation.evaluator import ASSIGN_ROLE_HINT, evaluate
+from releases.context.change import ChangeContext
+from releases.evaluation.evaluator import evaluate
 from releases.models import ChangeKind, ChangeRequest, Release
+from releases.reasons import Blocker
 from releases.simulation.dry_run import simulate_change_request
 
 
@@ -22,7 +22,7 @@ def describe_missing_approvers(
     """
     requests = ChangeRequest.objects.open().filter(release=release, environment=environment)
     if existing := requests.filter(kind=kind).first():
-        evaluation = evaluate(existing, at=timezone.now())
+        evaluation = evaluate(ChangeContext(existing))
     else:
         evaluation = simulate_change_request(
             release, environment, kind=kind, has_values=has_values, by=by
@@ -30,4 +30,5 @@ def describe_missing_approvers(
     result = evaluation.review.check_feasibility()
     if result:
         return ""
-    return f"{environment.project.name} {release} to {environment.name}: {result.message} {ASSIGN_ROLE_HINT}"
+    advice = Blocker.TOO_FEW_APPROVERS.next_step
+    return f"{environment.project.name} {release} to {environment.name}: {result.message} {advice}"

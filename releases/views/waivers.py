@@ -20,6 +20,7 @@ from releases.actions.confirm_waiver import confirm_waiver
 from releases.actions.reevaluate import reevaluate
 from releases.actions.revoke_waiver import revoke_waiver
 from releases.actions.waive import get_waivable_gates, waive_gate
+from releases.context.change import ChangeContext
 from releases.errors import StaleStatement
 from releases.evaluation.evaluator import evaluate
 from releases.forms.waivers import RevokeWaiverForm, WaiveGateForm, get_gate_choices
@@ -163,7 +164,7 @@ class WaiveGate(ChangeRequestFormPage):
         request = self.change_request
         if request.state not in REEVALUATED_STATES:
             return []
-        results = evaluate(request, at=timezone.now()).gates
+        results = evaluate(ChangeContext(request)).gates
         pending = WaiverRequest.objects.pending().filter(change_request=request)
         requests = {each.gate: each for each in pending.select_related("requested_by")}
         policy, gates = get_evaluated_policy(request), []

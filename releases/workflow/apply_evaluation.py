@@ -8,7 +8,6 @@ from collections.abc import Sequence
 from typing import Any, Final
 
 from django.db.models import QuerySet, prefetch_related_objects
-from django.utils import timezone
 
 from audit.recording.data_subjects import PersonalText
 from audit.recording.record import record
@@ -20,24 +19,27 @@ from releases.audit_events import ReleaseEvent
 from releases.blockers.start_check import DeploymentStartCheck
 from releases.changes.queue import enqueue_deployment, enqueue_dry_run
 from releases.contents.version_changes import serialize_for_display
+from releases.context.change import ChangeContext
 from releases.evaluation.approval_progress import serialize_rule_progress
 from releases.evaluation.change_summary import get_test_status, summarize_change
-from releases.evaluation.evaluator import ChangeRequestEvaluation, evaluate
+from releases.evaluation.evaluator import evaluate
+from releases.evaluation.result import ChangeRequestEvaluation
 from releases.evaluation.would_block import find_would_block
 from releases.models import Approval, ChangeRequest, GateResult, Statement
-from releases.risks.storage import store_risks
-from releases.risks.warnings import collect_warnings
+from releases.reasons import Effect
+from releases.reasons.stored import REASON_FIELDS, get_reasons, set_reasons
 from releases.states import APPROVED_STATES, ChangeRequestState, ChangeRequestTransition
 from releases.workflow.contributors import sync_contributors
+from releases.workflow.risks import store_risks
 from releases.workflow.transitions import apply_transition
 
-WORDING_VERSION = 5
+WORDING_VERSION = 6
 """Increase it when blocker messages are reworded, so that an upgrade does not report them as new."""
 
 _EVALUATION_FIELDS = [
-    "blocking", "blocking_wording", "rules", "waiting_for", "running", "notices", "dry_run", "dry_run_due_at",
-    "held_by", "held_until", "check_again_at", "unknown_authors", "would_block",
-    "code_review", "summary", "tests", "delivery",
+    *REASON_FIELDS, "blocking_wording", "rules", "waiting_for", "running", "dry_run", "dry_run_due_at",
+    "held_until", "check_again_at", "unknown_authors", "would_block", "code_review", "summary", "tests",
+    "delivery",
 ]  # fmt: skip
 """The fields that may change while the state, the statement and the policy stay the same."""
 
@@ -62,8 +64,9 @@ def apply_evaluation(
         evaluation: an evaluation made since the row was locked, to avoid repeating it.
     """
     # An approval or a clearance check passes its own evaluation, and changes no risk.
-    may_change_risks = evaluation is None
-    evaluation = evaluation or evaluate(change_request, at=timezone.now())
+    may_change_risks = evaluation is None or change_request.blocking_wording != WORDING_VERSION
+    evaluation = evaluation or evaluate(ChangeContext(change_request))
+    evaluation.context.check_is_current()
     changes = _describe_statement_changes(change_request, evaluation)
     _invalidate_approvals(change_request, evaluation, changes, by=by)
     is_current = _is_state_current(change_request, evaluation)
@@ -93,7 +96,8 @@ def apply_evaluation(
         # trigger that requires an audit event.
         change_request.save(update_fields=_EVALUATION_FIELDS)
     if may_change_risks or not is_current:
-        store_risks(change_request, evaluation)
+        store_risks(change_request, evaluation.find_risks())
+    evaluation.context.expire()
     return evaluation
 
 
@@ -108,7 +112,7 @@ def _is_state_current(change_request: ChangeRequest, evaluation: ChangeRequestEv
         case ChangeRequestState.BLOCKED:
             return is_same_statement and _has_same_blockers(change_request, evaluation.blocking)
         case ChangeRequestState.AWAITING_APPROVAL:
-            return is_same_statement and not evaluation.blocking
+            return is_same_statement and not evaluation.blockers
         case state if state in APPROVED_STATES:
             return is_same_statement and (change_request.report_only or evaluation.is_approved)
         case _:
@@ -166,45 +170,48 @@ def _store_evaluation(
     change_request: ChangeRequest, evaluation: ChangeRequestEvaluation, *, reads_reports: bool
 ) -> None:
     """Store the gate results, statement, rule progress and needed approvers for pages and clients."""
+    context = evaluation.context
     _store_gate_results(change_request, evaluation)
     sync_contributors(change_request, evaluation)
     if change_request.statement is None or change_request.statement.digest != evaluation.digest:
         change_request.statement = _get_or_create_statement(change_request, evaluation)
-    change_request.policy_version = evaluation.policy_version
-    change_request.blocking = evaluation.blocking
-    change_request.blocking_wording = WORDING_VERSION
+    change_request.policy_version = context.effective.version
     change_request.rules = serialize_rule_progress(evaluation)
-    change_request.waiting_for = evaluation.get_needed_approvers()
     change_request.unknown_authors = (
-        [] if evaluation.restored else list(evaluation.authors.unmatched)
+        [] if context.restored else list(context.people.authors.unmatched)
     )
     change_request.summary = summarize_change(evaluation)
     if reads_reports:
         change_request.tests = get_test_status(evaluation)
-    change_request.code_review = evaluation.code_review
-    change_request.running = serialize_for_display(evaluation.steps)
-    change_request.notices = collect_warnings(evaluation, change_request.expires_at)
-    change_request.held_by = evaluation.start.reasons
-    change_request.held_until = evaluation.start.next_opening
-    _store_report_only(change_request, evaluation)
+    change_request.code_review = evaluation.gate_check.code_review
+    change_request.running = serialize_for_display(context.steps)
+    _store_reasons(change_request, evaluation)
     _store_dry_run(change_request, evaluation)
-    ends = [evaluation.next_check_at, evaluation.start.next_check_at, change_request.expires_at]
-    change_request.check_again_at = min(end for end in ends if end is not None)
+    change_request.check_again_at = min(
+        filter(None, [evaluation.next_check_at, change_request.expires_at])
+    )
 
 
-def _store_report_only(change_request: ChangeRequest, evaluation: ChangeRequestEvaluation) -> None:
+def _store_reasons(change_request: ChangeRequest, evaluation: ChangeRequestEvaluation) -> None:
     """A report-only request waits for nothing. Its blockers are only recorded."""
-    change_request.report_only, change_request.would_block = change_request.is_report_only, []
+    reasons = [*evaluation.get_reasons(), *get_reasons(change_request, Effect.RISK)]
+    change_request.report_only = change_request.is_report_only
     if change_request.report_only:
+        reasons = [reason for reason in reasons if reason.effect in {Effect.RISK, Effect.NOTICE}]
         change_request.would_block = find_would_block(evaluation)
-        change_request.blocking, change_request.waiting_for = [], []
-        change_request.held_by, change_request.held_until = [], None
+        change_request.waiting_for, change_request.held_until = [], None
+    else:
+        change_request.would_block = []
+        change_request.waiting_for = evaluation.get_needed_approvers()
+        change_request.held_until = evaluation.start.next_opening
+    set_reasons(change_request, reasons)
+    change_request.blocking_wording = WORDING_VERSION
 
 
 def _store_gate_results(change_request: ChangeRequest, evaluation: ChangeRequestEvaluation) -> None:
     """Replace the stored results, or only update their time if nothing else has changed."""
-    stored = _load_gate_results(change_request.pk)
-    results = build_gate_results(evaluation, change_request)
+    stored = [] if evaluation.context.is_new else _load_gate_results(change_request.pk)
+    results = evaluation.gate_results
     if list(map(_get_content, stored)) == list(map(_get_content, results)):
         run_prepared_statement(_TOUCH_RESULTS_SQL, [evaluation.at, change_request.pk])
         return
@@ -229,7 +236,9 @@ def _get_content(result: GateResult) -> list[Any]:
 def _get_or_create_statement(
     change_request: ChangeRequest, evaluation: ChangeRequestEvaluation
 ) -> Statement:
-    for earlier in _load_statement(change_request.pk, evaluation.digest):
+    for earlier in (
+        () if evaluation.context.is_new else _load_statement(change_request.pk, evaluation.digest)
+    ):
         return earlier
     document = dict(evaluation.document)
     return Statement.objects.create(
@@ -242,35 +251,12 @@ def _load_statement(number: int, digest: str) -> QuerySet[Statement]:
     return Statement.objects.filter(change_request=number, digest=digest)
 
 
-def build_gate_results(
-    evaluation: ChangeRequestEvaluation, change_request: ChangeRequest | None = None
-) -> list[GateResult]:
-    return [
-        GateResult(
-            change_request=change_request,
-            position=position,
-            name=finding.gate,
-            item=finding.item,
-            outcome=finding.outcome.outcome,
-            applicable=finding.outcome.applicable,
-            detail=finding.outcome.description,
-            satisfied_by=finding.outcome.satisfied_by,
-            evidence=finding.evidence,
-            reports=[*finding.reports.summarize(), *finding.vex_reports.summarize_vex()],
-            waiver=finding.waiver,
-            manual_uploaders=sorted(finding.uploaders),
-            evaluated_at=evaluation.at,
-        )
-        for position, finding in enumerate(evaluation.gates)
-    ]
-
-
 def _record_downgrade(
     change_request: ChangeRequest, evaluation: ChangeRequestEvaluation, *, by: User
 ) -> None:
     newer = [
         str(deployed.version)
-        for step in evaluation.steps
+        for step in evaluation.context.steps
         for deployed in step.present
         if step.is_downgrade_from(deployed)
     ]
@@ -286,7 +272,8 @@ def _record_downgrade(
 
 def _store_dry_run(change_request: ChangeRequest, evaluation: ChangeRequestEvaluation) -> None:
     """Enqueue a dry run if there was none yet, or the target has changed."""
-    dry_run = evaluation.dry_run.serialize() if evaluation.dry_run else {}
+    result = evaluation.context.target.dry_run
+    dry_run = result.serialize() if result else {}
     if dry_run == change_request.dry_run:
         return
     change_request.dry_run, change_request.delivery = dry_run, None
@@ -313,13 +300,13 @@ def _advance(
     if evaluation.is_pending:
         change_request.save()
         return
-    if evaluation.blocking:
+    if evaluation.blockers:
         apply_transition(
             change_request,
             ChangeRequestTransition.BLOCK,
             ReleaseEvent.BLOCKED,
             by=by,
-            why=evaluation.blocking_log_message[:2000],
+            why=" ".join(row.audit_text or row.text for row in evaluation.blockers)[:2000],
             statement_digest=digest,
         )
         return

@@ -3,7 +3,7 @@
 from typing import Final
 
 from common.db.prepared_statements import run_prepared_statement
-from releases.evaluation.evaluator import ChangeRequestEvaluation
+from releases.evaluation.result import ChangeRequestEvaluation
 from releases.models import ChangeRequest
 
 _SYNC_SQL: Final = """
@@ -22,12 +22,12 @@ RETURNING person_id
 
 def sync_contributors(change_request: ChangeRequest, evaluation: ChangeRequestEvaluation) -> None:
     """Update the contributors in the caller's transaction; one query."""
-    people = sorted(evaluation.contributors)
+    people = sorted(evaluation.count.contributors)
     run_prepared_statement(
         _SYNC_SQL,
         {
             "number": change_request.pk,
             "people": people,
-            "authors": [pk for pk in people if evaluation.contributors[pk]],
+            "authors": [pk for pk in people if evaluation.count.contributors[pk]],
         },
     )

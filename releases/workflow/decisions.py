@@ -10,7 +10,7 @@ from releases.approvals.statement import describe_statement_changes
 from releases.audit_events import ReleaseEvent
 from releases.changes.queue import enqueue_reevaluation
 from releases.errors import NotAnApprover, ReauthenticationRequired, SelfApproval, StaleStatement
-from releases.evaluation.evaluator import ChangeRequestEvaluation
+from releases.evaluation.result import ChangeRequestEvaluation
 from releases.models import ChangeRequest, Statement
 
 MAX_COMMENT_LENGTH = 4000

@@ -15,22 +15,16 @@ from catalog.models import User
 from releases.approvals.emergency_reviews import open_emergency_review
 from releases.audit_events import ReleaseEvent
 from releases.changes.pinning import pin_environment
+from releases.contents.earlier_requests import ADVERSE_OUTCOME_STATES
 from releases.contents.values import changes_values
-from releases.history.outcomes import ADVERSE_OUTCOME_STATES
 from releases.models import ChangeKind, ChangeRequest
-from releases.risks.storage import refresh_related_risks
+from releases.reasons import Effect
+from releases.reasons.stored import REASON_FIELDS, get_reasons, set_reasons
 from releases.states import FINAL_STATES, ChangeRequestTransition
+from releases.workflow.risks import refresh_related_risks
 from releases.workflow.shipped import trace_shipped_artifacts
 
-_CLEARED_FIELDS: Final = (
-    "blocking",
-    "waiting_for",
-    "notices",
-    "risks",
-    "held_by",
-    "held_until",
-    "check_again_at",
-)
+_CLEARED_FIELDS: Final = (*REASON_FIELDS, "waiting_for", "held_until", "check_again_at")
 
 
 def apply_transition(
@@ -56,12 +50,12 @@ def apply_transition(
     change_request.state = change_request.next_state(transition)
     change_request.state_since = timezone.now()
     if change_request.state in FINAL_STATES:
-        change_request.blocking = []
+        is_reviewed_later = change_request.kind == ChangeKind.EMERGENCY
+        set_reasons(
+            change_request, get_reasons(change_request, Effect.RISK) if is_reviewed_later else ()
+        )
         change_request.waiting_for = []
         change_request.notices = []
-        if change_request.kind != ChangeKind.EMERGENCY:  # its reviewer still needs them
-            change_request.risks = []
-        change_request.held_by = []
         change_request.held_until = None
         change_request.check_again_at = None
     if change_request.state in ADVERSE_OUTCOME_STATES:

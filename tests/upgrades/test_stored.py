@@ -39,6 +39,7 @@ from portal.celery import app as celery
 from releases.actions.reevaluate import reevaluate
 from releases.actions.review_emergency import review_emergency
 from releases.actions.unpin import unpin_environment
+from releases.context.change import ChangeContext
 from releases.evaluation.evaluator import evaluate
 from releases.evidence.storage import open_evidence_file
 from releases.models import ChangeRequest, Evidence, GateResult, LiftedBlock, Review
@@ -189,7 +190,7 @@ def test_pending_approvals_stay_valid_after_upgrade(upgraded):
     for request in ChangeRequest.objects.exclude(statement=None):
         if request.state not in {"awaiting_approval", "blocked", "scheduled"}:
             continue
-        evaluation = evaluate(request, at=timezone.now())
+        evaluation = evaluate(ChangeContext(request))
         signed = request.approvals.filter(voided_at=None)
         assert {approval.pk for approval in evaluation.approvals} == {
             approval.pk for approval in signed

@@ -27,8 +27,8 @@ from assurance.rules.environment_filter import (
 )
 from deployments.audit_events import DeploymentEvent
 from deployments.live_state.verification import MODEL_VERIFICATION_SQL
-from releases.evaluation.gate_finding import KNOWN_AUTHORS_GATE
 from releases.models.evidence import build_labels_sql
+from releases.rules.gates.gate_finding import KNOWN_AUTHORS_GATE
 from releases.states import GateVerdict
 from report_formats.kinds.skipped_reports import SkippedReports
 

@@ -8,12 +8,12 @@ from typing import Final
 
 from assurance.packs.lists.releases import DISPLAY_NAME_SQL
 from deployments.findings.kinds import gate_regression
-from releases.evaluation.gate_finding import KNOWN_AUTHORS_GATE
 from releases.models.review_sql import (
     build_authors_sql,
     build_reviewed_sql,
     build_validation_state_sql,
 )
+from releases.rules.gates.gate_finding import KNOWN_AUTHORS_GATE
 
 RECORD_IDS_SQL: Final = """SELECT id FROM model_inventory_inventorymodel
 WHERE coalesce(merged_into_id, id) = (

@@ -15,20 +15,17 @@ from catalog.accounts.reauthentication import get_reauthentication_method
 from catalog.models import User
 from catalog.views.page import FormPage
 from catalog.views.suspended_forms import suspend_form
+from common.text_lists import join_with_and
 from deployments.trains.actions.approve_members import ApprovalResult, approve_members
 from deployments.trains.forms import ApproveMembersForm
 from deployments.trains.models import TrainMember
 from deployments.trains.views.trains import BaseTrainPage
-from releases.changes.list_rows import (
-    get_approvable_rules,
-    is_listed,
-    join_with_and,
-    summarize_blockers,
-)
+from releases.changes.list_rows import get_approvable_rules, is_listed, summarize_blockers
 from releases.errors import ReauthenticationRequired
 from releases.evaluation.gate_summary import summarize_gates
 from releases.models import ChangeRequest, GateResult, ReleaseItem
-from releases.risks.risk import Risk, get_other_notices, get_stored_risks
+from releases.reasons import Effect, Reason
+from releases.reasons.stored import get_reasons, render_notices
 from releases.states import ChangeRequestState, GateVerdict
 from releases.workflow.decisions import describe_decision_error
 
@@ -56,8 +53,8 @@ class MemberReview(NamedTuple):
     """The warnings that not every member has, and the restrictions that will delay it."""
 
     @property
-    def risks(self) -> list[Risk]:
-        return get_stored_risks(self.member.change_request)
+    def risks(self) -> list[Reason]:
+        return get_reasons(self.member.change_request, Effect.RISK)
 
     @property
     def has_serious_risk(self) -> bool:
@@ -145,7 +142,9 @@ def _find_shared_notices(requests: list[ChangeRequest]) -> list[str]:
     if not requests[1:]:
         return []
     return [
-        text for text in get_other_notices(requests[0]) if all(text in r.notices for r in requests)
+        text
+        for text in render_notices(get_reasons(requests[0]))
+        if all(text in r.notices for r in requests)
     ]
 
 
@@ -164,7 +163,7 @@ def _build_review(member: TrainMember, user: User, shared_notices: list[str]) ->
     else:
         note = _explain_not_approvable(request, user)
     changes, summary = _compare_versions(request), summarize_gates(gates)
-    notices = [text for text in get_other_notices(request) if text not in shared_notices]
+    notices = [text for text in render_notices(get_reasons(request)) if text not in shared_notices]
     notices += request.held_by if request.held_until != request.not_before else []
     return MemberReview(member, changes, summary, notable, can_approve, note, notices)
 

@@ -5,16 +5,17 @@ model trainers, people whose manually uploaded evidence a gate reads, and issuer
 that did any of this. The people who caused an automatic request count as its requesters.
 """
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass, replace
 from datetime import datetime
-from typing import Final, Self
+from typing import Any, Final, Self, TypeAlias
 
+from django.db.models import QuerySet
 from django.utils import timezone
 
 from catalog.access.delegations import load_delegations
-from catalog.access.involvement import Involvement
+from catalog.access.involvement import Involvement, InvolvementDetail
 from catalog.access.issuers import find_issuers
 from catalog.artifacts.identity import find_earlier_registrations
 from catalog.models import (
@@ -25,17 +26,29 @@ from catalog.models import (
     UserKind,
 )
 from catalog.permissions import Permission
+from common.db.compiled_query import compiled_values
 from models_registry.models import RetrainingRequest
 from releases.changes.auto_promotion import get_auto_promotion
 from releases.contents.authorship import ReleaseAuthors, match_authors
 from releases.contents.change_history import get_credits
 from releases.errors import SelfApproval
-from releases.models import ChangeKind, ChangeRequest, ReleaseItem
+from releases.models import ChangeKind, ChangeRequest
+from releases.reasons import Ineligibility
 
-# Reasons complete the phrase "you …".
-_UPLOADED: Final = "manually uploaded evidence that a gate reads"
-_PROMOTED: Final = "requested the change that this one promotes automatically"
-_ISSUED: Final = "issued an unconfirmed credential that was used for this change"
+IssuerFinder: TypeAlias = Callable[[Iterable[int]], Mapping[int, int]]
+
+_REQUESTED: Final = InvolvementDetail("requested this change", Ineligibility.REQUESTER)
+_CAUSED: Final = InvolvementDetail("caused this automatic request", Ineligibility.REQUESTER)
+_UPLOADED: Final = InvolvementDetail(
+    "manually uploaded evidence that a gate reads", Ineligibility.UPLOADER
+)
+_PROMOTED: Final = InvolvementDetail(
+    "requested the change that this one promotes automatically", Ineligibility.REQUESTER
+)
+_ISSUED: Final = InvolvementDetail(
+    "issued an unconfirmed credential that was used for this change",
+    Ineligibility.CREDENTIAL_ISSUER,
+)
 
 
 @dataclass(frozen=True)
@@ -65,7 +78,8 @@ class ChangeInvolvement(Involvement):
     def with_pull_request_authors(self, people: AbstractSet[int], *, cross_review: bool) -> Self:
         """Add authors whom only the Git provider knows, for example because a squash dropped them."""
         added = dict.fromkeys(
-            people - self.direct.keys(), "worked on a pull request in this release"
+            people - self.direct.keys(),
+            InvolvementDetail("worked on a pull request in this release", Ineligibility.AUTHOR),
         )
         reviewers = self.cross_reviewers.union(added if cross_review else ())
         return replace(self, direct={**self.direct, **added}, cross_reviewers=reviewers)
@@ -95,6 +109,7 @@ def find_involvement(
     authors: ReleaseAuthors,
     earlier_approvers: AbstractSet[int] = frozenset(),
     *,
+    get_issuers: IssuerFinder,
     cross_review: bool = False,
 ) -> ChangeInvolvement:
     """Return who is involved, except uploaders: those are known once the gates have been evaluated.
@@ -107,19 +122,26 @@ def find_involvement(
     """
     release = change_request.release
     writers = {
-        person: f"{contribution} in this release"
+        person: InvolvementDetail(f"{contribution} in this release", Ineligibility.AUTHOR)
         for person, contribution in {**authors.known, **authors.other_roles}.items()
         if person not in earlier_approvers or person in authors.legacy_known
     }
     # Released verifiers reject an approval by the registrar of any model in the release.
     models = [version for version in versions if version.artifact.kind == ArtifactKind.MODEL]
-    requesters = _find_requesters(change_request)
+    requesters = _find_requesters(change_request, get_issuers)
     confirmations = [pk for row in (release, *release.sources) for pk in row.confirmation_ids]
     others = {
         **{person: why for person, why in writers.items() if person in authors.other_roles},
-        **_find_registrars([*added, *models], confirmations),
-        **{source.sealed_by_id: f"created release {source}" for source in release.sources},
-        release.sealed_by_id: "created this release",
+        **_find_registrars([*added, *models], confirmations, get_issuers),
+        **{
+            source.sealed_by_id: InvolvementDetail(
+                f"created release {source}", Ineligibility.RELEASE_CREATOR
+            )
+            for source in release.sources
+        },
+        release.sealed_by_id: InvolvementDetail(
+            "created this release", Ineligibility.RELEASE_CREATOR
+        ),
         **requesters,
     }
     return ChangeInvolvement(
@@ -133,16 +155,12 @@ def find_involvement(
 def limit_to_requesters(
     involvement: ChangeInvolvement,
     change_request: ChangeRequest,
-    versions: Sequence[ArtifactVersion],
+    relabeled: Sequence[ArtifactVersion],
+    get_issuers: IssuerFinder,
 ) -> ChangeInvolvement:
-    """Return who may not approve a rollback: its requesters, and whoever gave its content a new label."""
-    requesters = _find_requesters(change_request)
-    deployed = change_request.environment.change_requests.exclude(deployed_at=None)
-    items = ReleaseItem.objects.filter(
-        release__in=deployed.values("release"), artifact_version__in=versions
-    )
-    ran = set(items.values_list("artifact_version", flat=True))
-    registrars = _find_registrars([version for version in versions if version.pk not in ran])
+    """Return only the requesters, and the registrars of the ``relabeled`` versions."""
+    requesters = _find_requesters(change_request, get_issuers)
+    registrars = _find_registrars(relabeled, (), get_issuers)
     acts = [(person, at) for person, at in involvement.acts if person in requesters]
     return replace(
         involvement, direct=registrars | requesters, acts=acts, cross_reviewers=frozenset()
@@ -206,13 +224,15 @@ def require_independent_verifier(change_request: ChangeRequest, user: User) -> N
         )
 
 
-def _find_requesters(change_request: ChangeRequest) -> dict[int, str]:
+def _find_requesters(
+    change_request: ChangeRequest, get_issuers: IssuerFinder = find_issuers
+) -> dict[int, str]:
     promotion = get_auto_promotion(change_request)
     return {
-        **dict.fromkeys(change_request.caused_by, "caused this automatic request"),
+        **dict.fromkeys(change_request.caused_by, _CAUSED),
         **({promotion.initiator_id: _PROMOTED} if promotion else {}),
-        **dict.fromkeys(find_issuers(change_request.confirmation_ids).values(), _ISSUED),
-        change_request.requested_by_id: "requested this change",
+        **dict.fromkeys(get_issuers(change_request.confirmation_ids).values(), _ISSUED),
+        change_request.requested_by_id: _REQUESTED,
     }
 
 
@@ -231,19 +251,28 @@ def _get_acts(
 
 
 def _find_registrars(
-    versions: Sequence[ArtifactVersion], confirmation_ids: Iterable[int] = ()
+    versions: Sequence[ArtifactVersion],
+    confirmation_ids: Iterable[int] = (),
+    get_issuers: IssuerFinder = find_issuers,
 ) -> dict[int, str]:
     """Return who registered these versions or ordered their training, and who issued their credentials."""
-    found = {}
+    found: dict[int, str] = {}
     confirmations = [*confirmation_ids, *(pk for row in versions for pk in row.confirmation_ids)]
     if models := {row.pk: row for row in versions if row.artifact.kind == ArtifactKind.MODEL}:
-        orders = RetrainingRequest.objects.filter(version__artifact_version__in=models)
-        for person, version_id, ids in orders.values_list(
-            "requested_by", "version__artifact_version", "confirmation_ids"
-        ):
+        for person, version_id, ids in _load_training_requests(list(models)):
             confirmations += ids
-            found[person] = f"requested the training of {models[version_id]}"
+            found[person] = InvolvementDetail(
+                f"requested the training of {models[version_id]}", Ineligibility.REGISTRAR
+            )
     for version in reversed(versions):
         kind = version.artifact.get_kind_display().lower()
-        found[version.registered_by_id] = f"registered the {kind} {version}"
-    return dict.fromkeys(find_issuers(confirmations).values(), _ISSUED) | found
+        found[version.registered_by_id] = InvolvementDetail(
+            f"registered the {kind} {version}", Ineligibility.REGISTRAR
+        )
+    return dict.fromkeys(get_issuers(confirmations).values(), _ISSUED) | found
+
+
+@compiled_values
+def _load_training_requests(versions: list[int]) -> QuerySet[RetrainingRequest, Any]:
+    requests = RetrainingRequest.objects.filter(version__artifact_version__in=versions)
+    return requests.values_list("requested_by", "version__artifact_version", "confirmation_ids")

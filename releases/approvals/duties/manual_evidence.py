@@ -1,14 +1,10 @@
 """Manual evidence: reports that a person uploaded, directly or with an unconfirmed credential."""
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from typing import Any, Final
+from typing import Final
 
-from django.db.models import QuerySet
-
-from catalog.access.issuers import find_issuers, format_confirmation_hint
-from catalog.models import User, UserKind
-from common.db.compiled_query import compiled_values
+from catalog.access.issuers import format_confirmation_hint
 from releases.approvals.duties.involvement import ChangeInvolvement
 from releases.evidence.current_reports import CurrentReports, get_report_label
 from releases.gates import GateItem, GateOutcome, GateReport
@@ -23,28 +19,10 @@ IGNORED_VEX_MESSAGE: Final = (
     "VEX statements uploaded by someone involved in this change were ignored."
 )
 
+CONFIRM_OR_UPLOAD_HINT: Final = (
+    "Upload it again with a confirmed credential, or have this one confirmed."
+)
 _MAX_NAMED: Final = 5
-
-
-def find_manual_uploaders(reports: Collection[Evidence]) -> dict[int, frozenset[int]]:
-    """Return report ID → the people responsible for it, for the manual reports; at most two queries."""
-    if not reports:
-        return {}
-    accounts = {report.added_by_id for report in reports}
-    people = {pk for (pk,) in _load_people(list(accounts))}
-    issuers = find_issuers(pk for report in reports for pk in report.confirmation_ids)
-    uploaders = {
-        report.pk: frozenset(people & {report.added_by_id}).union(
-            issuers[pk] for pk in report.confirmation_ids if pk in issuers
-        )
-        for report in reports
-    }
-    return {pk: users for pk, users in uploaders.items() if users}
-
-
-@compiled_values
-def _load_people(accounts: list[int]) -> QuerySet[User, Any]:
-    return User.objects.filter(pk__in=accounts, kind=UserKind.PERSON).values_list("pk").order_by()
 
 
 def block_manual_evidence(
@@ -68,10 +46,7 @@ def block_manual_evidence(
         how = f"as {names} with an unconfirmed credential"
         remedy = "Upload it again with a confirmed credential."
         if confirmations <= pending:
-            remedy = (
-                "Upload it again with a confirmed credential, or have this one confirmed. "
-                f"{format_confirmation_hint(confirmations)}"
-            )
+            remedy = f"{CONFIRM_OR_UPLOAD_HINT} {format_confirmation_hint(confirmations)}"
     problem = (
         f"This gate requires evidence from CI, but the {format_report_name(manual[0].kind)} for {item} "
         f"was uploaded {how}."

@@ -4,7 +4,7 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
-from catalog.models import ArtifactKind, ArtifactVersion
+from catalog.models import ArtifactVersion
 from models_registry.models import ModelVersion
 from releases.gates.comparison import (
     ComparisonInputs,
@@ -18,11 +18,9 @@ from releases.gates.reproducibility import evaluate_reproducibility
 from releases.model_review.comparison.champion import (
     ChampionModelVersion,
     ChampionVersionMap,
-    load_champions,
 )
-from releases.model_review.comparison.version_data import ModelVersionData, load_version_data
-from releases.models import ChangeKind, ChangeRequest, Evidence, ReleaseItem
-from releases.policy.document import Policy
+from releases.model_review.comparison.version_data import ModelVersionData
+from releases.models import ChangeKind, ChangeRequest, Evidence
 
 
 @dataclass(frozen=True)
@@ -166,36 +164,6 @@ def _get_reports(data: ModelVersionData, kind: str) -> Sequence[Evidence]:
 
 def _get_report_digests(data: ModelVersionData, kind: str) -> list[str]:
     return [f"sha256:{report.sha256}" for report in _get_reports(data, kind)]
-
-
-def build_comparison_evaluator(
-    change_request: ChangeRequest,
-    policy: Policy,
-    items: Sequence[ReleaseItem],
-    at: datetime,
-    before: int | None = None,
-) -> ComparisonEvaluator | None:
-    """Return an evaluator, or None if the policy has no such gates. Runs three queries in total.
-
-    Args:
-        before: a deployment, to use the champions from before it.
-    """
-    versions = [item.artifact_version for item in items]
-    has_models = any(version.artifact.kind == ArtifactKind.MODEL for version in versions)
-    if not any(
-        gate.compare or gate.reproducibility or (has_models and gate.reads_model_metrics)
-        for gate in policy.gates
-    ):
-        return None
-    champions = load_champions(
-        [change_request.environment_id],
-        {version.artifact_id for version in versions},
-        before=before,
-    )
-    champion_versions = [champion.version for champion in champions.values()]
-    kinds = {gate.evidence for gate in policy.gates if gate.compare and gate.evidence}
-    data = load_version_data([*versions, *champion_versions], at=at, kinds=kinds)
-    return ComparisonEvaluator(change_request, champions, data)
 
 
 def to_gate_item(version: ArtifactVersion) -> GateItem:

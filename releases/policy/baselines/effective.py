@@ -21,6 +21,7 @@ from releases.policy.document.combine import (
     prefix_with_baseline_name,
 )
 from releases.policy.standard_change_result import StandardChangeResult
+from releases.reasons import ApprovalNeed, Reason
 
 
 @dataclass(frozen=True)
@@ -103,26 +104,26 @@ class EffectivePolicy:
             remaining.append(rules)
             if result is not None and (rules or not self.baselines):
                 against += [
-                    f"Baseline {name}: {reason}" if name else reason for reason in result.against
+                    _attribute_to_baseline(row, name) if name else row for row in result.reasons
                 ]
             elif rules:
                 source = f"The baseline {name}" if name else "The environment's policy"
-                against.append(f"{source} requires approval for every change.")
+                against.append(
+                    ApprovalNeed.ALWAYS_REVIEWED(
+                        "{source} requires approval for every change.", source=source
+                    )
+                )
         if not against and not any(result.is_standard for result in results.values()):
-            against = [reason for result in results.values() for reason in result.against]
+            against = [reason for result in results.values() for reason in result.reasons]
         return (
             replace(policy, approvals=combine_rules(remaining)),
-            replace(next(iter(results.values())), against=tuple(against)),
+            replace(next(iter(results.values())), reasons=tuple(against)),
         )
 
-    def find_unmet_requirements(self, environment: Environment) -> list[str]:
-        """Return a message for each baseline whose requirement the environment itself does not meet."""
-        return [
-            f"The baseline {name} requires a protected environment, but {environment.name} is not "
-            "protected. Turn on protection in the environment's settings."
-            for name in self.protection_required_by
-            if not environment.protected
-        ]
+
+def _attribute_to_baseline(reason: Reason, name: str) -> Reason:
+    template = "Baseline {baseline}: " + reason.template
+    return replace(reason, template=template, params={**reason.params, "baseline": name})
 
 
 def get_effective_policy(environment: Environment) -> EffectivePolicy:

@@ -5,7 +5,6 @@ import json
 import pytest
 from django.core.files.uploadedfile import SimpleUploadedFile
 from django.db import transaction
-from django.utils import timezone
 
 from audit.models import Event
 from audit.recording.record import record
@@ -16,6 +15,7 @@ from models_registry.inventory.models import InventoryModel
 from releases.actions.approve import approve
 from releases.actions.reevaluate import reevaluate
 from releases.actions.validator_findings import raise_finding
+from releases.context.change import ChangeContext
 from releases.evaluation.evaluator import evaluate
 from releases.gates.gate import GateArtifactSelector
 from releases.models import ChangeRequest
@@ -172,11 +172,11 @@ def test_rename_does_not_make_a_standard_change(bank):
         standard={"risk_tiers": ["high"], "touches": {"artifacts": [NAME, "Sandbox *"]}},
     )
     request = bank.submit(2)
-    assert "do not cover" not in str(evaluate(request, at=timezone.now()).standard)
+    assert "do not cover" not in str(evaluate(ChangeContext(request)).standard)
     bank.anna.rename(NAME, "Sandbox model")
     bank.lab.sync()
     assert "do not cover" in str(
-        evaluate(ChangeRequest.objects.get(pk=request.pk), at=timezone.now()).standard
+        evaluate(ChangeContext(ChangeRequest.objects.get(pk=request.pk))).standard
     )
 
 

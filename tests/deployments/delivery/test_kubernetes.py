@@ -16,6 +16,7 @@ from integrations.notifications.kinds import deployed
 from models_registry.models import ModelVersion
 from releases.changes.list_rows import get_change_request_url
 from releases.contents.deployed_versions import present_in
+from releases.context.change import ChangeContext
 from releases.evaluation.evaluator import evaluate
 from releases.history import DeploymentHistory
 from tests import factories
@@ -239,11 +240,11 @@ def test_model_that_never_ran_gets_no_rollback_exemptions_once_bound(service, sc
     service.deploy(scenario.version(), service.model(2))
     request = roll_back(scenario.staging, reason="Errors", by=factories.person("priya"))
     request = scenario.complete_dry_run(request.number)
-    assert evaluate(request, at=timezone.now()).restored is not None
+    assert evaluate(ChangeContext(request)).restored is not None
 
     service.bind()
 
-    assert evaluate(request, at=timezone.now()).restored is None
+    assert evaluate(ChangeContext(request)).restored is None
 
 
 def test_alert_about_a_workload_is_about_its_last_change(service, scenario):

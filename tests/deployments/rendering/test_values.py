@@ -50,7 +50,7 @@ def test_standard_change_cannot_change_values(shop, client):
     same = shop.ask(shop.ground.sealed(shop.ground.version()), values="replicas: 2  # as before")
     other = shop.ask(shop.ground.sealed(shop.ground.version()), values={"replicas": 3})
     assert (same.state, other.state) == ("queued", "awaiting_approval")
-    assert "This is not a standard change. It changes the Helm values." in other.notices
+    assert "This change needs approval. It changes the Helm values." in other.notices
     client.force_login(factories.admin())
     form = {"release": same.release_id, "environment": same.environment_id, "values": "a: 1"}
     found = client.post("/projects/payments/check/", form).context["found"]

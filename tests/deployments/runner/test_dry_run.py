@@ -16,7 +16,7 @@ from releases.actions.approve import approve
 from releases.actions.submit import submit
 from releases.api import verdict
 from releases.changes.queue import DRY_RUN_TASK
-from releases.evaluation.target_dry_run import DryRunResult
+from releases.context.dry_run import DryRunResult
 from releases.models import ChangeRequest
 from releases.tasks import reevaluate
 from tests import factories

@@ -3,8 +3,7 @@
 import functools
 import sys
 
-from django.utils import timezone
-
+from releases.context.change import ChangeContext
 from releases.evaluation.evaluator import evaluate
 
 
@@ -29,4 +28,4 @@ def shows_responsibility(*names: str):
 
 def is_excluded(user, request) -> bool:
     """Return whether the user is excluded from approving the request."""
-    return user.pk in evaluate(request, at=timezone.now()).approvers.excluded
+    return user.pk in evaluate(ChangeContext(request)).approvers.excluded

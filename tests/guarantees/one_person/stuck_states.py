@@ -18,11 +18,8 @@ from releases.actions.override import override_restrictions
 from releases.actions.reject import reject
 from releases.actions.remove_quarantine import remove_quarantine
 from releases.actions.submit import submit
-from releases.actions.validator_findings import (
-    VALIDATOR_FINDING,
-    raise_finding,
-    resolve_validator_finding,
-)
+from releases.actions.validator_findings import raise_finding, resolve_validator_finding
+from releases.validation.findings import VALIDATOR_FINDING
 from tests.guarantees.one_person.case import Case
 from tests.guarantees.one_person.workers import reevaluate_requests, run_workers
 from tests.guarantees.one_person.world import Build, Site, World

@@ -35,10 +35,8 @@ def test_each_write_does_its_work_once(world):
     def check(name):
         with capture_tasks() as tasks, CaptureQueriesContext(connection) as queries:
             yield
-        # Only an evaluation reads the approvals with their statement's digest.
-        evaluations = sum(
-            '"releases_statement"."digest" AS "statement_digest"' in row["sql"] for row in queries
-        )
+        # Only an evaluation reads the lifted blocks.
+        evaluations = sum('FROM "releases_liftedblock"' in row["sql"] for row in queries)
         expected_evaluations, most_queries, expected_tasks = EXPECTED[name]
         assert evaluations == expected_evaluations, name
         assert len(queries) <= most_queries, name

@@ -1,7 +1,6 @@
 """Policies that depend on a model's tier, and retirement."""
 
 import pytest
-from django.utils import timezone
 
 from catalog.actions.decide_config_change import approve_config_change
 from catalog.errors import NotPermitted
@@ -12,6 +11,7 @@ from releases.actions.activate_baseline import activate_baseline
 from releases.actions.create_policy import create_policy
 from releases.actions.publish_policy import publish_policy
 from releases.actions.save_policy_version import save_policy_version
+from releases.context.change import ChangeContext
 from releases.evaluation.evaluator import evaluate
 from releases.policy.document import Policy
 from releases.simulation.policy_replay import replay_policy
@@ -51,7 +51,7 @@ def test_raised_tier_adds_a_rule_and_invalidates_approvals(
     with django_capture_on_commit_callbacks() as tasks:
         save(project, risk_tier="critical")
     assert "releases.reevaluate_project" in [task.args[0] for task in tasks]
-    assert not evaluate(request, at=timezone.now()).is_approved
+    assert not evaluate(ChangeContext(request)).is_approved
 
     assert refreshed(request).state == "awaiting_approval"
     assert rule_names(request) == ["security", "risk"]

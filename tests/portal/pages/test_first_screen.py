@@ -16,7 +16,7 @@ from deployments.findings.kinds.gate_regression import KIND as GATE_REGRESSION
 from deployments.findings.transitions import open_finding
 from models_registry.models import Finding
 from releases.models import GateResult
-from releases.risks.warnings import AUTO_ROLLBACK_NOTICE
+from releases.rules.notices import AUTO_ROLLBACK_NOTICE
 from tests import factories
 
 

@@ -10,10 +10,10 @@ from django.urls import reverse
 from django.utils import timezone
 
 from portal.change_requests.detail import ChangeRequestDetail
-from portal.change_requests.vulnerabilities import summarize_vulnerabilities
 from releases.actions.add_evidence import add_evidence
 from releases.actions.waive import waive_gate
 from releases.models import Evidence
+from releases.rules.vulnerabilities import summarize_vulnerabilities
 
 
 def add_scan(world, version, *findings):
@@ -55,12 +55,12 @@ def test_new_vulnerabilities_are_listed_by_severity(world, as_):
     add_scan(world, first, EXISTING, FIXED)
     add_scan(world, second, LOW, EXISTING, CRITICAL)
     before = world.request(world.release(first))
-    summary = summarize_vulnerabilities(ChangeRequestDetail.load(before.number, world.tom))
+    summary = ChangeRequestDetail.load(before.number, world.tom).vulnerabilities
     assert [row.flaw.id for row in summary.new] == [EXISTING[0], FIXED[0]]
     assert not summary.has_comparison
     world.deployed(before)
     request = world.request(world.release(second))
-    summary = summarize_vulnerabilities(ChangeRequestDetail.load(request.number, world.tom))
+    summary = ChangeRequestDetail.load(request.number, world.tom).vulnerabilities
     assert [row.flaw.id for row in summary.new] == [CRITICAL[0], LOW[0]]
     assert (summary.existing_count, summary.fixed_count) == (1, 1)
     text = get_page(as_("tom"), request)
@@ -79,7 +79,7 @@ def test_unscanned_version_is_not_shown_as_clean(world, as_):
     add_scan(world, first, EXISTING)
     world.deployed(world.request(world.release(first)))
     request = world.request(world.release(world.version()))
-    summary = summarize_vulnerabilities(ChangeRequestDetail.load(request.number, world.tom))
+    summary = ChangeRequestDetail.load(request.number, world.tom).vulnerabilities
     assert (summary.unscanned, summary.fixed_count, summary.has_comparison) == (
         ["payments-api (Vulnerabilities)"],
         0,
@@ -118,7 +118,7 @@ def test_suppressed_vulnerabilities_are_listed_last_with_the_vex_author(world, a
     )  # this policy ignores VEX statements
     world.policy("lenient", gates=[{"name": "flaws", **gate, "excused_by": "vex"}])
     request = world.request(world.release(version))
-    summary = summarize_vulnerabilities(ChangeRequestDetail.load(request.number, world.tom))
+    summary = ChangeRequestDetail.load(request.number, world.tom).vulnerabilities
     assert [row.flaw.id for row in summary.new] == [LOW[0], CRITICAL[0]]
     assert [row.flaw.id for row in summary.unsuppressed] == [LOW[0]]
     assert "Suppressed by Sofia Marino: component not present." in get_page(as_("tom"), request)

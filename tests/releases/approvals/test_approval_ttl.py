@@ -8,6 +8,7 @@ from django.utils import timezone
 from audit.models import Event
 from releases.actions.approve import approve
 from releases.actions.reevaluate import reevaluate
+from releases.context.change import ChangeContext
 from releases.evaluation.evaluator import evaluate
 
 pytestmark = pytest.mark.core
@@ -25,8 +26,8 @@ def approved_request(scene, *names):
 def test_approval_counts_until_it_expires(scene):
     request = approved_request(scene, "tom")
     now = timezone.now()
-    assert len(evaluate(request, at=now + timedelta(hours=47)).approvals) == 1
-    assert evaluate(request, at=now + timedelta(hours=49)).approvals == ()
+    assert len(evaluate(ChangeContext(request, at=now + timedelta(hours=47))).approvals) == 1
+    assert evaluate(ChangeContext(request, at=now + timedelta(hours=49))).approvals == ()
 
 
 def test_queued_request_awaits_approval_again_when_approvals_expire(scene, monkeypatch):

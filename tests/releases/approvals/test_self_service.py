@@ -23,6 +23,7 @@ from releases.actions.submit import submit
 from releases.actions.unlock_environment import unlock_environment
 from releases.actions.validator_findings import raise_finding, resolve_validator_finding
 from releases.actions.withdraw import withdraw
+from releases.context.change import ChangeContext
 from releases.erasure import erase
 from releases.errors import SelfApproval
 from releases.evaluation.evaluator import evaluate
@@ -91,7 +92,7 @@ def test_person_who_lifted_block_cannot_approve_later_request(site):
     remove_quarantine(ban, reason="Mine.", by=site.priya)
     request = site.submit(release=release)
     assert get_acts(request) == [f"removed the quarantine of release {release.version}."]
-    assert site.priya.pk in evaluate(request, at=timezone.now()).involvement.direct
+    assert site.priya.pk in evaluate(ChangeContext(request)).involvement.direct
     with pytest.raises(SelfApproval, match="lifted a block"):
         site.approve(request, by=site.priya)
 

@@ -11,6 +11,7 @@ from releases.actions.approve import approve
 from releases.actions.reevaluate import reevaluate
 from releases.blockers import BlockerSource, StartBlocker
 from releases.blockers.start_check import check_deployment_start
+from releases.reasons import Effect, Reason
 from tests.releases.scenario import in_an_hour
 
 pytestmark = pytest.mark.core
@@ -35,7 +36,7 @@ def approved_request(scene, **options):
 
 
 def make_blocker(until=None, message="Database maintenance is in progress."):
-    return StartBlocker(name="a_test", message=message, until=until)
+    return StartBlocker(Reason("a_test", Effect.WAIT, message), until)
 
 
 def test_unscheduled_request_can_start_now(scene):

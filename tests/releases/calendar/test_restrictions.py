@@ -22,7 +22,7 @@ from releases.actions.unlock_environment import unlock_environment
 from releases.actions.update_period import update_calendar_period
 from releases.calendar.permissions import get_calendar_access
 from releases.errors import AlreadyLocked, NothingToOverride, NotLocked, PeriodAlreadyRemoved
-from releases.evaluation.evaluator import MAX_EVALUATION_INTERVAL
+from releases.evaluation.result import MAX_EVALUATION_INTERVAL
 from releases.models import ChangeRequest, Override
 from releases.tasks import sweep
 from tests import factories

@@ -5,10 +5,10 @@ import zipfile
 
 import pytest
 from django.urls import reverse
-from django.utils import timezone
 
 from releases.actions.add_evidence import add_evidence
 from releases.actions.add_mixed_reports import add_mixed_reports
+from releases.context.change import ChangeContext
 from releases.evaluation.evaluator import evaluate
 from releases.evidence.multi_file import ReportFile
 from report_formats.kinds.document import detect_document_format
@@ -50,7 +50,7 @@ def test_gate_requires_a_document_by_name(scene):
     request = scene.request(scene.release(version))
 
     def passes():
-        return evaluate(request, at=timezone.now()).gates[0].is_passing
+        return evaluate(ChangeContext(request)).gates[0].is_passing
 
     def upload(*names):
         files = [ReportFile(io.BytesIO(PDF + name.encode()), name) for name in names]

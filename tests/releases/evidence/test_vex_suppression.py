@@ -9,6 +9,7 @@ import pytest
 from catalog.errors import NotPermitted
 from releases.actions.add_evidence import add_evidence
 from releases.actions.reevaluate import reevaluate
+from releases.context.change import ChangeContext
 from releases.evaluation.evaluator import evaluate
 from releases.gates.gate import GateItem, GateReport
 from releases.gates.vex import get_vex_statements, purl_matches, suppress_findings
@@ -196,7 +197,7 @@ def test_ci_cannot_upload_vex_and_gate_links_the_document(scene):
     change_request = scene.request(scene.release(version))
 
     def evaluate_scan_gate():
-        results = evaluate(change_request, at=datetime.now(UTC)).gates
+        results = evaluate(ChangeContext(change_request, at=datetime.now(UTC))).gates
         return next(result for result in results if result.gate == "flaws")
 
     assert evaluate_scan_gate().outcome.outcome is GateVerdict.FAIL

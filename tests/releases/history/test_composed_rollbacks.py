@@ -15,6 +15,7 @@ from releases.actions.add_evidence import add_evidence
 from releases.actions.add_quarantine import add_quarantine
 from releases.actions.reevaluate import reevaluate
 from releases.actions.waive import waive_gate
+from releases.context.change import ChangeContext
 from releases.errors import Quarantined, SelfApproval
 from releases.evaluation.evaluator import evaluate
 from releases.models import Release
@@ -218,7 +219,7 @@ def test_team_of_two_rolls_back_releases_that_each_of_them_created(db):
     team.ship(team.request(team.build("ann"), team.build("ann", artifact="worker")))
     request = roll_back(team.production, reason="Errors.", by=team.ann)
     assert len(request.release.sources) == 2
-    assert "created release" in evaluate(request, at=timezone.now()).involvement.direct[team.ben.pk]
+    assert "created release" in evaluate(ChangeContext(request)).involvement.direct[team.ben.pk]
     with pytest.raises(SelfApproval):
         team.approve(request, team.ann)
     team.ship(request)

@@ -3,7 +3,6 @@
 import io
 
 import pytest
-from django.utils import timezone
 
 from catalog.artifacts.identity import may_share_location, parse_location
 from catalog.errors import Conflict, InvalidInput
@@ -13,6 +12,7 @@ from releases.actions.add_evidence import add_evidence
 from releases.actions.add_quarantine import add_quarantine
 from releases.actions.reject import reject
 from releases.actions.waive import waive_gate
+from releases.context.change import ChangeContext
 from releases.errors import Quarantined
 from releases.evaluation.evaluator import evaluate
 from tests import factories
@@ -138,11 +138,11 @@ def test_release_report_follows_the_digests_until_ci_reruns_it(ground, upload, a
     request = ground.asked(copy)
     assert "same content as release" in request.blocking[0]
     upload(request.release, "smoke")
-    assert evaluate(request, at=timezone.now()).blocking
+    assert evaluate(ChangeContext(request)).blocking
     upload(request.release, "integration", by=factories.admin())
-    assert "same content as release" in evaluate(request, at=timezone.now()).blocking[0]
+    assert "same content as release" in evaluate(ChangeContext(request)).blocking[0]
     upload(request.release, "integration")
-    assert not evaluate(request, at=timezone.now()).blocking
+    assert not evaluate(ChangeContext(request)).blocking
     assert ground.asked(copy).state == "queued"
 
 
@@ -167,9 +167,9 @@ def test_version_report_fails_but_never_passes_an_alias(ground, upload, alias):
     request = ground.asked(copy)
     assert request.state == "blocked"
     upload(copy, "unit")
-    assert not evaluate(request, at=timezone.now()).blocking
+    assert not evaluate(ChangeContext(request)).blocking
     upload(version, "contract", failed=1)
-    assert f"same content as {version}" in evaluate(request, at=timezone.now()).blocking[0]
+    assert f"same content as {version}" in evaluate(ChangeContext(request)).blocking[0]
 
 
 @pytest.mark.parametrize("artifact", ["payments-api", "renamed"])
@@ -177,7 +177,7 @@ def test_digest_keeps_its_earlier_authors(ground, artifact):
     dana = factories.person("dana")
     version = ground.version(authors=[{"email": dana.email}])
     request = ground.asked(relabel(ground, version, "2.0.0", artifact, authors_since="0" * 40))
-    assert dana.pk in evaluate(request, at=timezone.now()).involvement.direct
+    assert dana.pk in evaluate(ChangeContext(request)).involvement.direct
 
 
 @pytest.mark.parametrize("kind", ["rollback", "emergency"])
@@ -211,7 +211,7 @@ def test_hosted_model_keeps_its_tier_and_retirement_under_other_settings(ground)
     save_inventory_record(
         ground.project, "assistant", {"lifecycle": "retired"}, by=factories.admin()
     )
-    assert "assistant is retired" in evaluate(request, at=timezone.now()).blocking[0]
+    assert "assistant is retired" in evaluate(ChangeContext(request)).blocking[0]
     assert ground.asked(hosted(ground, "third", "1.0.0", provider="other")).state == "queued"
 
 
@@ -233,7 +233,7 @@ def test_release_quarantine_follows_the_digests(ground):
     version = ground.version()
     request = ground.asked(relabel(ground, version, "2.0.0", "renamed"))
     add_quarantine(ground.sealed(version), reason="Broken.", by=factories.admin())
-    assert "is quarantined" in evaluate(request, at=timezone.now()).blocking[0]
+    assert "is quarantined" in evaluate(ChangeContext(request)).blocking[0]
 
 
 @pytest.mark.parametrize("everywhere", [False, True])
@@ -383,12 +383,12 @@ def test_new_label_of_the_deployed_digest_hides_no_skipped_author(ground, deploy
     ground.version(authors=[{"email": dana.email}])
     deploy(relabel(ground, running, "1.0.100"))
     request = ground.asked(ground.version(version="1.1.0"))
-    assert dana.pk in evaluate(request, at=timezone.now()).involvement.direct
+    assert dana.pk in evaluate(ChangeContext(request)).involvement.direct
 
 
 def test_person_cannot_name_the_unknown_author_with_a_new_label(ground):
     unknown = ground.version(authors=[])
     authors = [{"email": factories.person("tom").email}]
     request = ground.asked(relabel(ground, unknown, "1.0.0", "renamed", authors=authors))
-    [message] = evaluate(request, at=timezone.now()).authors.unknown
+    [message] = evaluate(ChangeContext(request)).authors.unknown
     assert "lists no author" in message

@@ -14,6 +14,7 @@ from catalog.errors import InvalidInput, InvalidState, NotPermitted
 from releases.actions.import_card import import_model_card
 from releases.actions.review_card import review_model_card
 from releases.actions.save_card import save_model_card
+from releases.context.change import ChangeContext
 from releases.errors import CardChanged, SelfReview
 from releases.evaluation.evaluator import evaluate
 from releases.model_review.cards.card_state import load_card_states
@@ -393,7 +394,7 @@ def card_gate(cards):
         request = cards.scene.request(cards.scene.release(version, tested=False))
         return next(
             finding
-            for finding in evaluate(request, at=at or timezone.now()).gates
+            for finding in evaluate(ChangeContext(request, at=at or timezone.now())).gates
             if finding.gate == "card"
         )
 

@@ -9,6 +9,7 @@ from django.utils import timezone
 
 from deployments.models import Deployment, DeploymentState
 from models_registry.actions.create_registry import RegistrySpec, create_registry
+from models_registry.display.metric_names import get_metric_direction
 from models_registry.models import DigestBasis, Intake, ModelVersion, RegisteredModel, Registry
 from releases.actions.reevaluate import reevaluate
 from releases.gates.measurements import MetricMeasurement
@@ -17,7 +18,6 @@ from releases.model_review.comparison.comparison import (
     MetricChange,
     MetricComparisonRow,
     compare_versions,
-    get_metric_direction,
 )
 from releases.model_review.comparison.pages import compare_in_environment
 from releases.model_review.comparison.panel import build_comparison_panel

@@ -44,7 +44,7 @@ def test_clean_release_has_no_risk(project):
     assert project.get_risks(request) == {}
     page = project.read_overview(request)
     assert "Risks" not in page
-    assert "This is not a standard change." in page
+    assert "This change needs approval." in page
 
 
 def test_only_changed_items_are_listed_as_unchecked(project):

@@ -4,7 +4,7 @@ import pytest
 from django.urls import reverse
 from django.utils import timezone
 
-from portal.change_requests.risks.models import describe_input_change
+from releases.rules.risks.models import describe_input_change
 from tests.releases.model_review.test_comparison import add_registry_record, mark_deployed
 from tests.releases.validation.helpers import condition, create_record, validate
 

@@ -16,6 +16,7 @@ from models_registry.models import Finding
 from releases.actions.approve import approve
 from releases.actions.close_condition import close_condition
 from releases.actions.withdraw import withdraw
+from releases.context.change import ChangeContext
 from releases.errors import SelfApproval
 from releases.evaluation.evaluator import evaluate
 from releases.models import Condition
@@ -99,7 +100,7 @@ def test_expired_validation_does_not_block_a_rollback(cards, record, version, sk
     deploy(cards, request_change(cards, cards.version()))
     skip_days(2)
     rollback = cards.scene.request(first.release, kind="rollback", by=cards.admin)
-    assert evaluate(rollback, at=timezone.now()).gates[0].outcome.outcome == "warn"
+    assert evaluate(ChangeContext(rollback)).gates[0].outcome.outcome == "warn"
 
 
 def test_approval_condition_on_software_becomes_a_finding(cards, skip_days, client):

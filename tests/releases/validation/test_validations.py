@@ -16,6 +16,7 @@ from catalog.models import Absence, Deputy, Membership
 from releases.actions.close_condition import close_condition
 from releases.actions.validator_findings import raise_finding, resolve_validator_finding
 from releases.actions.waive import waive_gate
+from releases.context.change import ChangeContext
 from releases.erasure import erase
 from releases.errors import SelfApproval
 from releases.evaluation.evaluator import evaluate
@@ -59,7 +60,7 @@ def change(cards, version, record):
 
 
 def gate_of(request):
-    return evaluate(request, at=timezone.now()).gates[0]
+    return evaluate(ChangeContext(request)).gates[0]
 
 
 def test_owner_trainer_and_their_delegates_cannot_validate(cards, record):

@@ -18,6 +18,7 @@ from integrations.git_providers.models import MergeRecord, Repository, ReviewLoo
 from integrations.git_providers.notifier_job import JOB
 from integrations.git_providers.sync import sync_repository
 from releases.actions.waive import waive_gate
+from releases.context.change import ChangeContext
 from releases.evaluation.evaluator import evaluate
 from releases.models import ChangeRequest
 from releases.simulation.dry_run import simulate_change_request
@@ -31,7 +32,7 @@ from tests.releases.approvals.duties.helpers import delegate
 def test_reviewed_change_deploys_and_two_people_roll_it_back(team, git):
     request = team.request(team.register(git.merge()))
     assert request.state == "checking"
-    assert not evaluate(request, at=timezone.now() + timedelta(minutes=3)).is_pending
+    assert not evaluate(ChangeContext(request, at=timezone.now() + timedelta(minutes=3))).is_pending
     sync_repository(team.repository.pk)
     request.refresh_from_db()
     assert request.check_again_at <= timezone.now()
@@ -236,7 +237,7 @@ def test_query_count_does_not_grow_with_pull_requests(team, git):
     for size in (1, 3):
         request = team.check([git.merge() for _ in range(size)][-1])
         with CaptureQueriesContext(connection) as queries:
-            evaluate(request, at=timezone.now())
+            evaluate(ChangeContext(request))
         counts.append(len(queries))
     assert counts[0] == counts[1]
 

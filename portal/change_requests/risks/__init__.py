@@ -1,1 +1,0 @@
-"""The risks of a change request. ``collect.collect_risks`` is the one list."""

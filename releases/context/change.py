@@ -1,0 +1,307 @@
+"""``ChangeContext``: everything that the rules may know about one change request."""
+
+from datetime import datetime
+from typing import Self
+
+from django.db import connection
+from django.db.models import F, QuerySet
+from django.utils import timezone
+
+from catalog.artifacts.identity import SameContent, find_same_content, prefetch_same_content
+from catalog.models import ArtifactVersion
+from common.db.compiled_query import compiled_query
+from releases.approvals.duties.involvement import get_recorded_involvement
+from releases.blockers.start_check import DeploymentStartCheck, check_deployment_start
+from releases.contents.change_history import ChangeHistory, find_change_history
+from releases.contents.commits import (
+    COMMIT_PROVIDER,
+    CommitProvider,
+    ReleaseCommits,
+    get_commits_between,
+)
+from releases.contents.deployed_versions import DeployedVersion, present_in
+from releases.contents.included_versions import NON_CUMULATIVE_KINDS
+from releases.contents.same_releases import OverlappingRelease, find_overlapping_releases
+from releases.contents.values import changes_values
+from releases.contents.version_changes import VersionChange, build_version_changes
+from releases.contents.version_graph import VersionGraph
+from releases.context.fact import ExpiredContextError, fact
+from releases.context.gates import GateFacts
+from releases.context.models import ModelFacts
+from releases.context.past import PastFacts
+from releases.context.people import PeopleFacts
+from releases.context.reports import ReportFacts
+from releases.context.target import TargetFacts
+from releases.history.rollbacks import find_restored_request
+from releases.models import (
+    Approval,
+    ApprovalDecision,
+    ChangeKind,
+    ChangeRequest,
+    Comment,
+    Condition,
+    HelmValues,
+    Release,
+    ReleaseItem,
+    Statement,
+)
+from releases.policy.baselines.effective import EffectivePolicy, get_effective_policy
+from releases.policy.document import Policy
+from releases.quarantine.lookup import QuarantineMatch, find_release_quarantines
+from releases.states import ChangeRequestState
+from releases.validation.conditions import find_open_conditions
+
+
+class ChangeContext:
+    """The facts of a change request at one time. Each is loaded when it is first read, and only once.
+
+    Create one for each action, after taking the lock. It expires when that transaction ends, or when
+    ``apply_evaluation`` has stored its result. After any other write, create a new one.
+    """
+
+    def __init__(self, change_request: ChangeRequest, *, at: datetime | None = None) -> None:
+        self.change_request = change_request
+        self.at = at or timezone.now()
+        self.project = change_request.project
+        self.environment = change_request.environment
+        self.release = change_request.release
+        self.is_new = change_request.state == ChangeRequestState.SUBMITTED
+        """Whether it has never been evaluated, and so has no results, approvals or comments."""
+        self.deployment_id: int | None = None
+        """For a deployed request, set this to compare its models with those that it replaced."""
+        self.people = PeopleFacts(self)
+        self.reports = ReportFacts(self)
+        self.gates = GateFacts(self)
+        self.past = PastFacts(self)
+        self.models = ModelFacts(self)
+        self.target = TargetFacts(self)
+        self._transactions: list[object] | None = list(connection.atomic_blocks)
+
+    @classmethod
+    def for_recheck(
+        cls, request: ChangeRequest, policy: Policy, items: list[ReleaseItem], *, at: datetime
+    ) -> Self:
+        """Return a context for evaluating some gates of a deployed request again, on some of its items."""
+        context = cls(request, at=at)
+        context.policy, context.items = policy, items
+        context.deployed, context.restored = [], None
+        context.people.involvement = get_recorded_involvement(request)
+        context.target.gate_diff = request.dry_run.get("diff")
+        return context
+
+    def expire(self) -> None:
+        """Refuse to load more facts, because they would not match those that are loaded."""
+        self._transactions = None
+
+    def check_is_current(self) -> None:
+        """Raise ``ExpiredContextError`` if the context has expired."""
+        opened = self._transactions
+        if opened is None or (opened and connection.atomic_blocks[: len(opened)] != opened):
+            raise ExpiredContextError(
+                f"The context of {self.change_request.label} has expired. Create a new one."
+            )
+
+    # The release
+
+    @fact
+    def items(self) -> list[ReleaseItem]:
+        return load_release_items(self.release)
+
+    @fact
+    def versions(self) -> list[ArtifactVersion]:
+        return [item.artifact_version for item in self.items]
+
+    @fact
+    def sources(self) -> list[Release]:
+        """The source releases, if Gatehouse composed the release."""
+        return self.release.sources
+
+    @fact
+    def same_content(self) -> SameContent:
+        """The other labels and names of the requested and the deployed content."""
+        prefetch_same_content([*self.versions, *(row.version for row in self.deployed)])
+        return find_same_content(self.versions)
+
+    @fact
+    def overlapping_releases(self) -> list[OverlappingRelease]:
+        """The releases with a changed digest or, without a change, with the newest one."""
+        newest = sorted(self.versions, key=lambda version: version.pk)[-1:]
+        return find_overlapping_releases(self.versions, self.changed or newest)
+
+    @fact
+    def same_release_ids(self) -> set[int]:
+        """The releases with exactly these digests, including this one."""
+        return {row.release.pk for row in self.overlapping_releases if row.is_same(self.versions)}
+
+    @fact
+    def quarantines(self) -> list[QuarantineMatch]:
+        """The quarantines on the release's content, including removed ones."""
+        return find_release_quarantines(self.release, self._identified_versions)
+
+    @property
+    def _identified_versions(self) -> list[ArtifactVersion]:
+        """The versions, once ``find_same_content`` needs no query for them."""
+        return [version for version in self.versions if version.pk in self.same_content]
+
+    # The policy
+
+    @fact
+    def active_policies(self) -> EffectivePolicy:
+        return get_effective_policy(self.environment)
+
+    @fact
+    def effective(self) -> EffectivePolicy:
+        """The active policies, with the approval rules for the risk tiers of the release's models."""
+        active = self.active_policies
+        if active.policy is None or not active.policy.reads_model_tiers:
+            return active
+        return active.for_model_tiers(self.model_tiers.values())
+
+    @fact
+    def model_tiers(self) -> dict[str, str]:
+        """The risk tiers by model name, if a policy depends on them."""
+        policy = self.active_policies.policy
+        tiers = self.models.risk_tiers if policy and policy.reads_model_tiers else {}
+        return {row.artifact.name: tiers[row.pk] for row in self.versions if tiers.get(row.pk)}
+
+    @fact
+    def kind(self) -> str:
+        """The kind whose rules apply. A rollback whose content never ran here is a promotion."""
+        kind = self.change_request.kind
+        return ChangeKind.PROMOTION if kind == ChangeKind.ROLLBACK and not self.restored else kind
+
+    @fact
+    def policy(self) -> Policy | None:
+        """The combined policy for this kind of change, before any exemption."""
+        return self.effective.policy and self.effective.policy.for_change_kind(self.kind)
+
+    # What it changes
+
+    @fact
+    def deployed(self) -> list[DeployedVersion]:
+        return present_in([self.environment.pk], [row.artifact_id for row in self.versions])
+
+    @fact
+    def applied_ids(self) -> dict[int, int]:
+        """Artifact ID → the ID of the version that the target has applied."""
+        rows = (row.version for row in self.deployed if row.is_certain and row.was_applied)
+        return {version.artifact_id: version.pk for version in rows}
+
+    @fact
+    def steps(self) -> list[VersionChange]:
+        """The deployed and the requested version of each artifact."""
+        return build_version_changes(self._identified_versions, self.deployed)
+
+    @fact
+    def changed(self) -> list[ArtifactVersion]:
+        """The versions whose content is not known to be deployed."""
+        return [step.to for step in self.steps if step.changes_content]
+
+    @fact
+    def helm_values(self) -> HelmValues | None:
+        return self.change_request.helm_values
+
+    @fact
+    def changes_values(self) -> bool:
+        return changes_values(self.change_request)
+
+    @fact
+    def restored(self) -> ChangeRequest | None:
+        """The request that a rollback returns to."""
+        return find_restored_request(
+            self.change_request, self._identified_versions, self.past.source_requests
+        )
+
+    @property
+    def restored_unapproved(self) -> ChangeRequest | None:
+        """The same, if an enforced rollback returns to a report-only deployment."""
+        restored, is_enforced = self.restored, not self.change_request.is_report_only
+        return restored if restored and restored.report_only and is_enforced else None
+
+    @fact
+    def history(self) -> ChangeHistory:
+        """The versions, commits and authors that the change adds."""
+        return find_change_history(self.environment.pk, self.steps, self.past.requests)
+
+    @fact
+    def version_graph(self) -> VersionGraph | None:
+        return next((step.graph for step in self.steps), None)
+
+    @fact
+    def reported_commits(self) -> ReleaseCommits:
+        """The added and removed commits, according to CI."""
+        return get_commits_between(self._commit_ranges, self.environment.pk, self.version_graph)
+
+    @fact
+    def commit_provider(self) -> CommitProvider:
+        return COMMIT_PROVIDER.load()(self.project.pk)
+
+    @fact
+    def commits(self) -> ReleaseCommits:
+        """The same, corrected by the project's Git providers."""
+        return self.commit_provider(self.reported_commits, self._commit_ranges)
+
+    @property
+    def _commit_ranges(self) -> list[tuple[ArtifactVersion, int | None]]:
+        return [
+            (version, self.applied_ids.get(version.artifact_id))
+            for version in self.versions
+            if version.artifact.kind not in NON_CUMULATIVE_KINDS
+        ]
+
+    # Its review and start
+
+    @fact
+    def decisions(self) -> list[Approval]:
+        """The approvals and confirmations that have not been invalidated."""
+        return [] if self.is_new else _load_decisions(self.change_request.pk)
+
+    @fact
+    def approved_statement(self) -> Statement | None:
+        """The current statement, if it has approvals."""
+        return self.change_request.statement if self.decisions else None
+
+    @fact
+    def comments(self) -> list[Comment]:
+        return [] if self.is_new else _load_comments(self.change_request.pk)
+
+    @fact
+    def open_conditions(self) -> list[Condition]:
+        """The open conditions of this and other requests for its artifacts, and of their validations."""
+        return _load_conditions([version.artifact_id for version in self.versions])
+
+    @fact
+    def start(self) -> DeploymentStartCheck:
+        """Whether the deployment may start now, regardless of gates and approvals."""
+        return check_deployment_start(self.change_request, at=self.at)
+
+
+def load_release_items(release: Release) -> list[ReleaseItem]:
+    """Return the release's items with their versions and artifacts."""
+    items = _load_items(release.pk)
+    for item in items:
+        item.release = release
+    return items
+
+
+@compiled_query("artifact_version", "artifact_version__artifact")
+def _load_items(release_id: int) -> QuerySet[ReleaseItem]:
+    return ReleaseItem.objects.filter(release=release_id).order_by("id")
+
+
+@compiled_query("person")
+def _load_decisions(number: int) -> QuerySet[Approval]:
+    decisions = Approval.objects.filter(change_request=number, voided_at=None)
+    return decisions.exclude(decision=ApprovalDecision.REJECTED).annotate(
+        statement_digest=F("statement__digest")
+    )
+
+
+@compiled_query("written_by")
+def _load_comments(number: int) -> QuerySet[Comment]:
+    return Comment.objects.filter(change_request=number).order_by("pk")
+
+
+@compiled_query("change_request")
+def _load_conditions(artifacts: list[int]) -> QuerySet[Condition]:
+    return find_open_conditions(artifacts)

@@ -1,0 +1,1 @@
+"""The queries behind the larger facts. Only the context calls them."""

@@ -1,0 +1,143 @@
+"""How a release ran in the environments that its policy names as prerequisites."""
+
+from collections.abc import Iterable, Sequence
+from datetime import datetime
+from functools import reduce
+from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
+
+from django.db.models import Case, Q, QuerySet, When
+
+from catalog.models import ArtifactVersion
+from common.db.compiled_query import compiled_values
+from releases.contents.deployed_versions import DeployedTimeSpan, spans_in
+from releases.contents.locations import find_relocated_labels
+from releases.contents.same_releases import find_relocated_releases
+from releases.contents.skipped_artifacts import find_skipped_artifacts
+from releases.hooks import WAS_VERIFIED
+from releases.models import ChangeRequest, Release
+from releases.policy.document.document import PromotionRequirement
+
+if TYPE_CHECKING:
+    from releases.context.change import ChangeContext
+
+TimeSpan: TypeAlias = tuple[datetime, datetime]
+
+
+class PriorRun(NamedTuple):
+    """A release in one environment.
+
+    Attributes:
+        since: the last deployment that counts; None if there is none.
+        times: when all of its artifacts were live, if a soak time is required.
+        not_applied: the versions that a deployment left out, although this environment will apply them.
+        excused: those that this environment will not apply either, and that need no verification.
+    """
+
+    since: datetime | None = None
+    times: Sequence[TimeSpan] = ()
+    is_verified: bool = False
+    was_report_only: bool = False
+    not_applied: Sequence[str] = ()
+    excused: Sequence[str] = ()
+
+
+class _Deployment(NamedTuple):
+    release_id: int
+    environment: str
+    former_names: Sequence[str]
+    environment_id: int
+    at: datetime
+    was_verified: bool
+    report_only: bool
+    not_applied: Sequence[int]
+
+    @property
+    def names(self) -> tuple[str, ...]:
+        return (self.environment, *self.former_names)
+
+
+def load_prior_runs(
+    context: "ChangeContext", release: Release, versions: Sequence[ArtifactVersion]
+) -> list[dict[str, PriorRun]]:
+    """Return, for each promotion requirement of the policy, the runs by environment name."""
+    rows = [
+        _Deployment(*row) for row in _load_deployments(release.project_id, release.content_digest)
+    ]
+    rows = [row for row in rows if not context.gates.required_environments.isdisjoint(row.names)]
+    relocated = find_relocated_releases(release.pk, versions, {row.release_id for row in rows})
+    rows = [row for row in rows if row.release_id not in relocated]
+    requirements = context.policy.promotion_requirements if context.policy else ()
+    return [_build_runs(context, requirement, rows, versions) for requirement in requirements]
+
+
+def _build_runs(
+    context: "ChangeContext",
+    requirement: PromotionRequirement,
+    deployments: Sequence[_Deployment],
+    versions: Sequence[ArtifactVersion],
+) -> dict[str, PriorRun]:
+    request = context.change_request
+    rows = [row for row in deployments if set(row.names) & set(requirement.verified_in)]
+    ignored = [row for row in rows if row.report_only and not request.is_report_only]
+    rows = [row for row in rows if row not in ignored]
+    if skipped := {pk for row in rows for pk in row.not_applied}:
+        skipped &= find_skipped_artifacts(request, versions)
+    needed = [version for version in versions if version.artifact_id not in skipped]
+    excused = [str(version) for version in versions if version not in needed]
+    missing = {
+        name: [str(version) for version in needed if version.artifact_id in row.not_applied]
+        for row in rows
+        for name in row.names
+    }
+    artifacts = {version.artifact_id for version in needed}
+    rows = [row for row in rows if artifacts.isdisjoint(row.not_applied)]
+    versions = needed or versions
+    environments = list({row.environment_id for row in rows})
+    spans = spans_in(environments, versions) if requirement.soak_hours else []
+    is_ambiguous = bool(spans and find_relocated_labels(request.environment_id, versions))
+    runs = {}
+    for name in requirement.verified_in:
+        last = next((row for row in reversed(rows) if name in row.names), None)
+        own = [row for row in rows if last and row.environment_id == last.environment_id]
+        own_spans = [row for row in spans if last and row.environment_id == last.environment_id]
+        times = _find_common_spans(own_spans, versions, context.at)
+        was_report_only = any(name in row.names for row in ignored)
+        # The spans are those of the digests, at any location and in any mode.
+        if own and (is_ambiguous or was_report_only):
+            times = _overlaps(times, [(own[0].at, context.at)])
+        is_verified = bool(needed) and any(row.was_verified for row in own)
+        since = last.at if last else None
+        runs[name] = PriorRun(
+            since, times, is_verified, was_report_only, missing.get(name, ()), excused
+        )
+    return runs
+
+
+@compiled_values
+def _load_deployments(project_id: int, content_digest: str) -> QuerySet[Any, Any]:
+    same = Release.objects.filter(project=project_id, content_digest=content_digest)
+    completed = Release.objects.filter(base__in=same)
+    requests = ChangeRequest.objects.fully_deployed().filter(
+        release__in=same.order_by().values("pk").union(completed.order_by().values("pk"))
+    )
+    requests = requests.alias(is_same=Q(release__content_digest=content_digest))
+    own = Case(When(is_same=True, then="release"), default="release__base")
+    return requests.annotate(own=own).order_by("deployed_at").values_list(
+        "own", "environment__name", "environment__former_names", "environment_id", "deployed_at",
+        WAS_VERIFIED.load()(), "report_only", "not_applied",
+    )  # fmt: skip
+
+
+def _find_common_spans(
+    spans: Iterable[DeployedTimeSpan], versions: Iterable[ArtifactVersion], at: datetime
+) -> list[TimeSpan]:
+    """Return the spans during which all artifacts of the release were live, oldest first."""
+    times: dict[int, list[TimeSpan]] = {version.artifact_id: [] for version in versions}
+    for span in spans:
+        times[span.artifact_id].append((span.began, span.ended or at))
+    return reduce(_overlaps, times.values())
+
+
+def _overlaps(spans: list[TimeSpan], others: list[TimeSpan]) -> list[TimeSpan]:
+    both = [(max(span[0], other[0]), min(span[1], other[1])) for span in spans for other in others]
+    return [(begin, end) for begin, end in both if begin < end]

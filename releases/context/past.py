@@ -1,0 +1,158 @@
+"""What happened to a change request's content before, mostly in its environment."""
+
+from collections.abc import Collection, Iterable, Sequence
+
+from django.db.models import QuerySet, prefetch_related_objects
+
+from catalog.artifacts.identity import SameContent, find_fact_sources
+from catalog.models import ArtifactVersion
+from common.db.compiled_query import compiled_query
+from releases.changes.overtaking import find_overtaking_request
+from releases.contents.earlier_requests import EarlierRequest, EarlierRequests
+from releases.contents.included_versions import NON_CUMULATIVE_KINDS, IncludedVersion
+from releases.context.fact import FactGroup, fact
+from releases.context.loaders.held_back_versions import HeldBackVersion, load_held_back_versions
+from releases.context.loaders.lifted_blocks import (
+    SettlementTimes,
+    load_lifted_blocks,
+    load_settlement_times,
+)
+from releases.context.loaders.refusals import Refusal, find_builds, load_refusals
+from releases.context.loaders.regrouped_releases import RegroupedReleases, load_regrouped_releases
+from releases.history.outcomes import VersionOutcomes
+from releases.history.rollbacks import find_source_requests
+from releases.history.timeline import VALUES, DeploymentHistory, may_have_diverged
+from releases.models import (
+    Approval,
+    ApprovalDecision,
+    ChangeRequest,
+    Comment,
+    CommentKind,
+    LiftedBlock,
+)
+
+
+class PastFacts(FactGroup):
+    """``ChangeContext.past``."""
+
+    @fact
+    def requests(self) -> EarlierRequests:
+        """The loader that the other facts share. Rules use ``get_requests``."""
+        return EarlierRequests(self._change.environment.pk)
+
+    def get_requests(self, versions: Iterable[ArtifactVersion]) -> list[EarlierRequest]:
+        """Return the environment's requests for the versions, including this one, newest first."""
+        return self.requests.of(versions)
+
+    def get_accepted(self, versions: Collection[ArtifactVersion]) -> set[ArtifactVersion]:
+        """Return those that were approved here before. Another label of a digest is another claim."""
+        rows = self.requests.of(versions)
+        return {row.version for row in rows if row.version and row.was_approved()}
+
+    @fact
+    def outcomes(self) -> VersionOutcomes:
+        """The outcomes of the changed versions or, without a change, of all."""
+        return VersionOutcomes(self.requests, self._change.changed or self._change.versions)
+
+    @fact
+    def fact_sources(self) -> SameContent:
+        """The other versions whose rejections and objections apply to each version."""
+        return find_fact_sources([step.to for step in self._change.steps])
+
+    @fact
+    def requests_with_values(self) -> list[EarlierRequest]:
+        values_id = self._change.change_request.helm_values_id
+        return self.requests.with_values(values_id) if values_id else []
+
+    @fact
+    def other_builds(self) -> dict[ArtifactVersion, list[ArtifactVersion]]:
+        """The builds of each changed version's commit. A model depends on more than its commit."""
+        changed = self._change.changed
+        return find_builds(
+            [row for row in changed if row.artifact.kind not in NON_CUMULATIVE_KINDS]
+        )
+
+    def get_objections(self, numbers: Collection[int]) -> tuple[list[Approval], list[Comment]]:
+        """Return the rejections of these requests, and their unresolved requests for changes."""
+        if not numbers:
+            return [], []
+        return _load_rejections(list(numbers)), _load_objections(list(numbers))
+
+    @fact
+    def refusals(self) -> list[Refusal]:
+        """The rejected and quarantined builds with one of the change's commits."""
+        return load_refusals(self._change)
+
+    @fact
+    def regrouped_releases(self) -> RegroupedReleases | None:
+        return load_regrouped_releases(self._change)
+
+    @fact
+    def held_back_locations(self) -> list[HeldBackVersion]:
+        return load_held_back_versions(self._change.change_request, self._change.changed)
+
+    @fact
+    def claimed_starts(self) -> Sequence[IncludedVersion]:
+        """``ChangeHistory.claimed_starts``, with the accounts that registered them."""
+        rows = self._change.history.claimed_starts
+        prefetch_related_objects([row.version for row in rows], "registered_by")
+        return rows
+
+    @fact
+    def lifted_blocks(self) -> list[LiftedBlock]:
+        return list(load_lifted_blocks(self._change))
+
+    def get_settlement_times(self, blocks: Sequence[LiftedBlock]) -> SettlementTimes:
+        return load_settlement_times(self._change, blocks) if blocks else {}
+
+    @fact
+    def deployments(self) -> DeploymentHistory:
+        """The environment's successful deployments."""
+        return DeploymentHistory.load(self._change.environment.pk)
+
+    @fact
+    def deployments_of_items(self) -> DeploymentHistory:
+        """Only those of the release's artifacts and of Helm values, which decide about a rollback."""
+        artifacts = [version.artifact_id for version in self._change.versions]
+        return DeploymentHistory.load(self._change.environment.pk, [VALUES, *artifacts])
+
+    @fact
+    def may_have_diverged(self) -> bool:
+        return may_have_diverged(self._change.environment)
+
+    @fact
+    def restore_point(self) -> ChangeRequest | None:
+        """The request whose state the release restores, if it was composed for a rollback here."""
+        release = self._change.release
+        return release.restores if release.composed_for_id == self._change.environment.pk else None
+
+    @fact
+    def source_requests(self) -> dict[int, ChangeRequest]:
+        """For a composed rollback, the request that deployed each source release, by the release's ID."""
+        return find_source_requests(self._change.change_request)
+
+    @fact
+    def imported_digests(self) -> set[str]:
+        """The digests that an import of the live state has exempted."""
+        imports = ChangeRequest.objects.filter(
+            environment=self._change.environment, imported__isnull=False, deployed_at__isnull=False
+        )
+        lists = imports.values_list("imported__exempt", flat=True)
+        return {digest for digests in lists for digest in digests or ()}
+
+    @fact
+    def overtaken_by(self) -> int | None:
+        """The newer request that is ahead. It depends on this one's saved state."""
+        return find_overtaking_request(self._change.change_request.pk)
+
+
+@compiled_query("person")
+def _load_rejections(numbers: list[int]) -> QuerySet[Approval]:
+    return Approval.objects.filter(change_request__in=numbers, decision=ApprovalDecision.REJECTED)
+
+
+@compiled_query("written_by")
+def _load_objections(numbers: list[int]) -> QuerySet[Comment]:
+    return Comment.objects.filter(
+        change_request__in=numbers, kind=CommentKind.CHANGES_ASKED, settled_at=None
+    ).order_by("pk")

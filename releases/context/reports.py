@@ -1,0 +1,207 @@
+"""The reports about a change request's content, whether or not a gate reads them."""
+
+from collections.abc import Collection, Mapping, Sequence
+from itertools import chain
+from typing import Any, Final, NamedTuple
+
+import orjson
+from django.db.models import Case, Exists, OuterRef, Q, QuerySet, TextField, When
+from django.db.models.functions import Cast
+
+from catalog.artifacts.identity import shares_digest
+from catalog.models import ArtifactVersion
+from common.db.compiled_query import compiled_query, compiled_values
+from releases.context.fact import FactGroup, fact
+from releases.evidence.current_reports import get_merged_reports
+from releases.models import ChangeRequest, Evidence
+from releases.models.evidence import is_about_content
+from releases.models.inventory import INDEXED_KINDS, ReportFinding
+from report_formats.discovery import get_evidence_kind, get_scanner_kinds, get_uploadable_kinds
+from report_formats.kind import ScanFinding
+from report_formats.outcomes import EvidenceOutcome
+from report_formats.port import Parsed
+
+FAILED_OUTCOMES: Final = (EvidenceOutcome.FAIL, EvidenceOutcome.ERROR)
+
+
+SEVERE: Final = ("critical", "high")
+"""The severities that are named whether they are new or not."""
+
+
+class SubjectReports(NamedTuple):
+    """The current and replaced reports about an item or, without a version, about a release."""
+
+    version: ArtifactVersion | None
+    is_changed: bool
+    reports: Sequence[Evidence]
+
+
+class UploadCircumstances(NamedTuple):
+    """How a manual report arrived."""
+
+    report_id: int
+    digest: str | None
+    has_replaced: bool
+    is_late: bool
+    """Whether its content had been requested in the environment already."""
+
+
+class ReportFacts(FactGroup):
+    """``ChangeContext.reports``."""
+
+    @fact
+    def adverse(self) -> list[SubjectReports]:
+        """The reports of each kind with a failure or an adverse fact, under any label or name."""
+        kinds = {
+            kind
+            for kind, outcome, facts in self._summaries
+            if outcome in FAILED_OUTCOMES
+            or (facts and _has_adverse_fact(kind, orjson.loads(facts)))
+        }
+        if not kinds:
+            return []
+        change, rows = self._change, _load_reports(*self._subjects, sorted(kinds))
+        changed = change.changed or change.versions
+        # One source release's report is no rerun of another's.
+        by_source = {
+            source.pk: [row for row in rows if row.release_id == source.pk]
+            for source in change.sources
+        }
+        of_release = [row for row in rows if row.release_id and row.release_id not in by_source]
+        return [
+            *(
+                SubjectReports(
+                    version,
+                    version in changed,
+                    [row for row in rows if row.artifact_version_id in ids],
+                )
+                for version, ids in self._labels.items()
+            ),
+            *(
+                SubjectReports(None, is_changed=True, reports=own)
+                for own in (of_release, *by_source.values())
+            ),
+        ]
+
+    @fact
+    def merged(self) -> Mapping[tuple[int, str], Parsed]:
+        """The metrics, scans and VEX documents of the requested and deployed versions, by ID and kind."""
+        change = self._change
+        ids = {*(version.pk for version in change.versions), *change.applied_ids.values()}
+        vex = (gate.excused_by for gate in change.gates.definitions if gate.excused_by)
+        return get_merged_reports(
+            ids, {"metrics", *vex, *(row.kind for row in get_scanner_kinds())}
+        )
+
+    @fact
+    def severe_findings(self) -> list[tuple[int, ScanFinding]]:
+        """The inventory's critical and high findings, each with its version's ID."""
+        if not any(kind in INDEXED_KINDS for kind, *_ in self._summaries):
+            return []
+        versions = self._change.versions
+        rows = _load_severe_findings([row.pk for row in versions], self._change.release.pk)
+        return [
+            (version.pk, ScanFinding(*row))
+            for artifact_id, *row in rows
+            for version in versions
+            if artifact_id in {None, version.artifact_id}
+        ]
+
+    def get_upload_circumstances(self, report_ids: Collection[int]) -> list[UploadCircumstances]:
+        digests = [version.digest for version in self._change.versions]
+        rows = _load_circumstances(list(report_ids), self._change.environment.pk, digests)
+        return [UploadCircumstances(*row) for row in rows]
+
+    @fact
+    def _labels(self) -> dict[ArtifactVersion, set[int]]:
+        same = self._change.same_content
+        return {
+            row: {other.pk for other in (row, *same[row.pk]) if shares_digest(row, other)}
+            for row in (step.to for step in self._change.steps)
+        }
+
+    @property
+    def _subjects(self) -> tuple[list[int], list[int]]:
+        releases = [*self._change.same_release_ids, *(row.pk for row in self._change.sources)]
+        return list(chain(*self._labels.values())), releases
+
+    @fact
+    def _summaries(self) -> list[tuple[Any, ...]]:
+        """The kind and outcome of every report, and its facts as JSON if they can be adverse."""
+        kinds = [kind.kind for kind in get_uploadable_kinds() if kind.adverse_facts]
+        return _load_summaries(*self._subjects, kinds)
+
+
+def _has_adverse_fact(kind: str, facts: Mapping[str, Any]) -> bool:
+    return any(row.describe(facts) for row in get_evidence_kind(kind).adverse_facts)
+
+
+def _select_reports(versions: list[int], releases: list[int]) -> QuerySet[Evidence]:
+    reports = Evidence.objects.without_monitoring()
+    return reports.filter(Q(artifact_version__in=versions) | Q(release__in=releases))
+
+
+@compiled_values
+def _load_summaries(
+    versions: list[int], releases: list[int], kinds: list[str]
+) -> QuerySet[Any, Any]:
+    facts = Case(When(has_facts=True, then=Cast("facts", TextField())))
+    reports = (
+        _select_reports(versions, releases).alias(has_facts=Q(kind__in=kinds)).annotate(text=facts)
+    )
+    return reports.order_by().values_list("kind", "outcome", "text")
+
+
+@compiled_query(
+    "run",
+    "added_by",
+    "release",
+    "release__project",
+    "artifact_version",
+    "artifact_version__artifact",
+)
+def _load_reports(versions: list[int], releases: list[int], kinds: list[str]) -> QuerySet[Evidence]:
+    return _select_reports(versions, releases).filter(kind__in=kinds).order_by("pk")
+
+
+@compiled_values
+def _load_severe_findings(versions: list[int], release_id: int) -> QuerySet[Any, Any]:
+    reports = Evidence.objects.current().filter(
+        Q(is_about_content(versions)) | Q(release=release_id)
+    )
+    findings = ReportFinding.objects.filter(
+        evidence__in=reports.values("pk"), severity__in=SEVERE, is_ignored=False
+    )
+    return findings.order_by("pk").values_list(
+        "evidence__artifact_version__artifact", "vulnerability__reported_id", "severity",
+        "reported_name", "version",
+    )  # fmt: skip
+
+
+@compiled_values
+def _load_circumstances(
+    ids: list[int], environment_id: int, digests: list[str]
+) -> QuerySet[Any, Any]:
+    requests = ChangeRequest.objects.filter(
+        environment=environment_id,
+        release__artifact_versions__digest__in=digests,
+        requested_at__lt=OuterRef("added_at"),
+        deployed_at=None,
+    )
+    # An item's report is not late because another item, such as an unchanged chart, was requested before.
+    for_item = requests.filter(
+        release__artifact_versions__digest=OuterRef("artifact_version__digest")
+    )
+    reports = Evidence.objects.filter(pk__in=ids).alias(
+        is_item=Q(artifact_version__digest__in=digests)
+    )
+    reports = reports.annotate(
+        has_replaced=Exists(Evidence.objects.filter(replaced_by=OuterRef("pk"))),
+        is_late=Case(
+            When(is_item=True, then=Exists(for_item)),
+            default=Exists(requests),
+        ),
+    )
+    return reports.order_by("pk").values_list(
+        "pk", "artifact_version__digest", "has_replaced", "is_late"
+    )

@@ -1,0 +1,76 @@
+"""What the environment's deployment target says about a change request."""
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from releases.contents.diffs import load_diff
+from releases.contents.locations import VersionPair, find_relocated_labels
+from releases.contents.skipped_artifacts import find_skipped_artifacts
+from releases.context.dry_run import DryRun, get_target_dry_run, needs_diff
+from releases.context.fact import FactGroup, fact
+from releases.history.model_additions import select_additions
+from releases.history.timeline import DeployedItem
+from releases.hooks import STATEMENT_TARGET, TARGET_NOT_APPLIED, TARGET_OBSTACLES
+
+
+class TargetFacts(FactGroup):
+    """``ChangeContext.target``."""
+
+    @fact
+    def description(self) -> dict[str, Any]:
+        """The target's part of the approval statement."""
+        return STATEMENT_TARGET.load()(self._change.environment)
+
+    @fact
+    def _check(self) -> tuple[Sequence[str], bool]:
+        if self._change.change_request.imported:
+            return (), True  # nothing is applied; the dry run compares the live state
+        return TARGET_OBSTACLES.load()(self._change.versions, self._change.environment)
+
+    @property
+    def obstacles(self) -> Sequence[str]:
+        """Why the executor cannot deploy the versions."""
+        return self._check[0]
+
+    @fact
+    def dry_run(self) -> DryRun | None:
+        """The dry run, possibly pending; None if it is unsupported or not needed."""
+        request = self._change.change_request
+        return get_target_dry_run(request, self.description) if self._check[1] else None
+
+    @fact
+    def gate_diff(self) -> Mapping[str, Any] | None:
+        """The rendered diff, empty while there is none yet; None if the target renders nothing."""
+        if not needs_diff(self._change.change_request, self.description):
+            return None
+        return self.dry_run.diff if self.dry_run else {}
+
+    @fact
+    def changed_value_keys(self) -> list[str]:
+        diff = load_diff(self._change.change_request)
+        return diff["changed_values"] if diff else []
+
+    @fact
+    def not_applied(self) -> Mapping[int, str]:
+        """Artifact ID → why the target will not apply it."""
+        change = self._change
+        delivery = change.change_request.delivery
+        return TARGET_NOT_APPLIED.load()(change.versions, change.environment, delivery)
+
+    @fact
+    def skipped_artifacts(self) -> set[int]:
+        """Those of them on which the last dry run and the target's settings agree."""
+        return find_skipped_artifacts(self._change.change_request, self._change.versions)
+
+    @fact
+    def needed_additions(self) -> list[DeployedItem]:
+        """The deployed chart and images that a release of only models needs."""
+        return select_additions(
+            self.description, lambda: self._change.past.deployments, has_values=True
+        )
+
+    @fact
+    def relocated_labels(self) -> list[VersionPair]:
+        """The versions, each with the labels of its digest that may deploy other content."""
+        change = self._change
+        return find_relocated_labels(change.environment.pk, [step.to for step in change.steps])

@@ -1,0 +1,232 @@
+"""The codes of risks."""
+
+from typing import Final
+
+from releases.reasons.reason import Actor, Effect, ReasonCode
+
+_READ_REPORT: Final = (Actor.APPROVER, "Read the report before you approve.")
+_READ_SCANS: Final = (Actor.APPROVER, "Review the vulnerabilities before you approve.")
+_READ_EARLIER: Final = (Actor.APPROVER, "Check that the earlier problem is resolved.")
+_READ_COMMITS: Final = (Actor.APPROVER, "Check the commits and their authors.")
+_READ_DIFF: Final = (Actor.APPROVER, "Read the diff before you approve.")
+_READ_MODEL: Final = (Actor.APPROVER, "Read the model's page before you approve.")
+_CHECK_VERSIONS: Final = (Actor.APPROVER, "Check that these are the intended versions.")
+_COMPARE: Final = (Actor.APPROVER, "Read the model comparison before you approve.")
+
+
+class Risk(ReasonCode):
+    """Approvers should weigh it, whatever the policy requires. It does not block the request."""
+
+    FAILED_REPORT = (
+        "failed_report",
+        "A report failed, although no gate blocks the request for it.",
+        *_READ_REPORT,
+    )
+    ADVERSE_FACT = (
+        "adverse_fact",
+        "A report did not fail, but has a problem, such as a plan that deletes resources.",
+        *_READ_REPORT,
+    )
+    UNCHECKED_ITEM = (
+        "unchecked_item",
+        "No gate checked a report about a changed item.",
+        Actor.PROJECT_MANAGER,
+        "Add a gate for the item to the policy.",
+    )
+    GATE_WARNING = (
+        "gate_warning",
+        "A gate has a warning.",
+        Actor.APPROVER,
+        "Review what the gate found before you approve.",
+    )
+    WAIVED_GATE = (
+        "waived_gate",
+        "A gate is waived.",
+        Actor.APPROVER,
+        "Read the waiver. Your approval accepts it.",
+    )
+    MANUAL_EVIDENCE = (
+        "manual_evidence",
+        "A gate read a report that a person uploaded.",
+        *_READ_REPORT,
+    )
+    VULNERABILITY = "vulnerability", "A scan found vulnerabilities.", *_READ_SCANS
+    SUPPRESSED_VULNERABILITY = (
+        "suppressed_vulnerability",
+        "A VEX statement or waiver covers a critical or high vulnerability.",
+        *_READ_SCANS,
+    )
+    MISSING_SCAN = (
+        "missing_scan",
+        "A scan is missing, or may not cover packages.",
+        Actor.REQUESTER,
+        "Upload the scan.",
+    )
+    EARLIER_REJECTION = (
+        "earlier_rejection",
+        "The same content was rejected in this environment.",
+        *_READ_EARLIER,
+    )
+    REFUSED_COMMIT = (
+        "refused_commit",
+        "It includes a commit that was rejected or quarantined in another build.",
+        *_READ_EARLIER,
+    )
+    FAILED_ATTEMPT = (
+        "failed_attempt",
+        "An earlier deployment of the content failed or was rolled back.",
+        *_READ_EARLIER,
+    )
+    REGROUPED_RELEASE = (
+        "regrouped_release",
+        "It would run all of a quarantined or failed release.",
+        *_READ_EARLIER,
+    )
+    REMOVED_QUARANTINE = "removed_quarantine", "The content was quarantined before.", *_READ_EARLIER
+    OPEN_OBJECTION = (
+        "open_objection",
+        "Someone requested changes, here or in an earlier request.",
+        Actor.REQUESTER,
+        "Address the comment, and ask its author to reply.",
+    )
+    OPEN_QUESTION = (
+        "open_question",
+        "A question is unanswered.",
+        Actor.REQUESTER,
+        "Answer it, or remind the person who was asked.",
+    )
+    OPEN_CONDITION = (
+        "open_condition",
+        "A condition of an approval or validation is open.",
+        Actor.APPROVER,
+        "Close the condition once it is met.",
+    )
+    SELF_SERVICE = (
+        "self_service",
+        "Someone involved lifted a block or a restriction.",
+        Actor.APPROVER,
+        "Check that lifting it was justified.",
+    )
+    UNCONFIRMED_CREDENTIAL = (
+        "unconfirmed_credential",
+        "A credential was used that no second person has confirmed.",
+        Actor.PROJECT_MANAGER,
+        "Confirm the credential, or replace it.",
+    )
+    MANUAL_VERSION = (
+        "manual_version",
+        "A person registered a version, so its content and authors are a claim.",
+        *_READ_COMMITS,
+    )
+    CLAIMED_HISTORY = (
+        "claimed_history",
+        "The commit list starts at a commit that is only said to run.",
+        *_READ_COMMITS,
+    )
+    ONLY_BOTS = (
+        "only_bots",
+        "No person is among the authors of this change. Only service accounts wrote it.",
+        *_READ_COMMITS,
+    )
+    UNPROVEN_LOCATION = (
+        "unproven_location",
+        "Nothing ensures that a URI has the content of its digest.",
+        Actor.APPROVER,
+        "Check the content at the URI.",
+    )
+    DOWNGRADE = "downgrade", "It replaces a newer version.", *_CHECK_VERSIONS
+    BUILT_LATER = "built_later", "It replaces a version that was built later.", *_CHECK_VERSIONS
+    REMOVED_COMMITS = "removed_commits", "It removes deployed commits.", *_CHECK_VERSIONS
+    OVERTAKEN = (
+        "overtaken",
+        "A request for a newer release is ahead of it.",
+        Actor.REQUESTER,
+        "Withdraw this request if the newer one replaces it.",
+    )
+    PARTIAL_ROLLBACK = (
+        "partial_rollback",
+        "The rollback undoes only a part of a change.",
+        *_CHECK_VERSIONS,
+    )
+    SKIPPED_VERSIONS = (
+        "skipped_versions",
+        "The rollback goes back past earlier good versions.",
+        *_CHECK_VERSIONS,
+    )
+    NOT_APPLIED = (
+        "not_applied",
+        "The target will not apply an item.",
+        Actor.PROJECT_MANAGER,
+        "Add the item to the deployment target.",
+    )
+    MODEL_REFERENCE = (
+        "model_reference",
+        "A workload may not load the approved model.",
+        Actor.PROJECT_MANAGER,
+        "Check the model's binding on the deployment target.",
+    )
+    HELM_VALUES = "helm_values", "It changes Helm values.", *_READ_DIFF
+    SIDE_EFFECT = "side_effect", "It changes more than the versions of its artifacts.", *_READ_DIFF
+    DELETED_OBJECTS = "deleted_objects", "It deletes objects from the cluster.", *_READ_DIFF
+    MANIFESTS = (
+        "manifests",
+        "The manifests have hooks, permission changes or warnings.",
+        *_READ_DIFF,
+    )
+    DRY_RUN = (
+        "dry_run",
+        "The dry run has a warning, or could not reach the target.",
+        Actor.APPROVER,
+        "Read the dry run's result.",
+    )
+    WORSE_MODEL = "worse_model", "The model is worse than the deployed one.", *_COMPARE
+    UNFAIR_MODEL = "unfair_model", "The model misses the four-fifths rule.", *_COMPARE
+    DIFFERENT_DATA = (
+        "different_data",
+        "The model and the deployed one were measured on different datasets.",
+        Actor.REQUESTER,
+        "Evaluate both on the same dataset.",
+    )
+    CHANGED_COMPARISON = (
+        "changed_comparison",
+        "The comparison no longer uses production monitoring reports.",
+        *_COMPARE,
+    )
+    REPLACED_METRIC = (
+        "replaced_metric",
+        "A metric replaced an earlier value with which a gate fails.",
+        *_READ_MODEL,
+    )
+    UNKNOWN_METRICS = (
+        "unknown_metrics",
+        "The model's latest metrics could not be read.",
+        *_READ_MODEL,
+    )
+    METRIC_WARNING = "metric_warning", "The model's metrics have a warning.", *_READ_MODEL
+    INPUT_SCHEMA = (
+        "input_schema",
+        "The model's inputs changed.",
+        Actor.APPROVER,
+        "Check that its callers send the new inputs.",
+    )
+    UNCOMMITTED_CODE = (
+        "uncommitted_code",
+        "The model was trained with uncommitted code changes.",
+        *_READ_MODEL,
+    )
+    REJECTED_MODEL = "rejected_model", "A validator rejected the model.", *_READ_MODEL
+    LOWERED_TIER = (
+        "lowered_tier",
+        "The model's risk tier was lowered since its last deployment here.",
+        *_READ_MODEL,
+    )
+    RETRAINED = (
+        "retrained",
+        "The model was retrained because of a finding.",
+        Actor.APPROVER,
+        "Check that the new version resolves the finding.",
+    )
+
+    @property
+    def effect(self) -> Effect:
+        return Effect.RISK

@@ -1,0 +1,160 @@
+"""One reason, and the base class of reason codes."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
+from enum import StrEnum
+from string import Formatter
+from typing import Any, Final, Self
+
+from django.template.defaultfilters import pluralize
+
+from common.text_lists import join_first
+
+
+class Effect(StrEnum):
+    """What a reason means for the change."""
+
+    BLOCK = "block"
+    WAIT = "wait"
+    APPROVAL = "approval"
+    RISK = "risk"
+    INELIGIBLE = "ineligible"
+    NOTICE = "notice"
+
+
+class Severity(StrEnum):
+    """Train review does not preselect a request with a serious risk."""
+
+    SERIOUS = "serious"
+    WARNING = "warning"
+
+
+class Actor(StrEnum):
+    """Who can take the next step."""
+
+    NOBODY = ""
+    REQUESTER = "The requester"
+    APPROVER = "An approver"
+    DEPLOYER = "A user who can deploy"
+    PROJECT_MANAGER = "A user who manages the project"
+    CALENDAR_MANAGER = "A user who manages the calendar"
+    ADMINISTRATOR = "An administrator"
+
+
+CODES: Final[dict[str, "ReasonCode"]] = {}
+
+
+class ReasonCode(StrEnum):
+    """A stable code, with its meaning, who can act and the usual next step. Call it to build a reason."""
+
+    meaning: str
+    actor: Actor
+    next_step: str
+
+    def __new__(
+        cls, code: str, meaning: str, actor: Actor = Actor.NOBODY, next_step: str = ""
+    ) -> Self:
+        if code in CODES:
+            raise ValueError(f"The reason code {code} is defined twice.")
+        member = CODES[code] = str.__new__(cls, code)
+        member._value_ = code
+        member.meaning, member.actor, member.next_step = meaning, actor, next_step
+        return member
+
+    @property
+    def effect(self) -> Effect:
+        """The usual effect. A rule may give a reason another one."""
+        raise NotImplementedError
+
+    def __call__(self, template: str = "", /, **params: object) -> "Reason":
+        """Return a reason. The template defaults to the meaning, and must be a literal.
+
+        ``{names}`` shows the first items of a list, and ``{count:plural}`` or ``{count:plural y,ies}``
+        a suffix.
+        """
+        values = {name: _to_json(value) for name, value in params.items()}
+        return Reason(self.value, self.effect, template or self.meaning, values)
+
+
+@dataclass(frozen=True)
+class Reason:
+    """A fact about a change request, and what it means for it.
+
+    Attributes:
+        params: the template's values, and IDs for clients. Personal data goes only in ``users``,
+            ``username`` and ``quote``, which erasure replaces, or in the ``detail`` of a gate.
+        user_ids: the people whom it names or quotes, in the order of ``params["users"]``.
+        advice: a next step for this case, instead of the code's.
+        is_live: whether it is a risk that the request's page looks for on each load.
+        audit_text: the wording for the audit log, if ``text`` is not that. It is not stored.
+    """
+
+    code: str
+    effect: str
+    template: str
+    params: Mapping[str, Any] = field(default_factory=dict, hash=False)
+    user_ids: tuple[int, ...] = ()
+    advice: str = ""
+    severity: str = Severity.WARNING
+    url: str = ""
+    label: str = ""
+    is_live: bool = False
+    audit_text: str = field(default="", compare=False)
+
+    @property
+    def message(self) -> str:
+        return _FORMATTER.vformat(self.template, (), self.params)
+
+    @property
+    def next_step(self) -> str:
+        """Empty if nobody can act. A later version may have stored a code that this one lacks."""
+        return self.advice or (CODES[self.code].next_step if self.code in CODES else "")
+
+    @property
+    def actor(self) -> Actor:
+        return CODES[self.code].actor if self.code in CODES else Actor.NOBODY
+
+    @property
+    def text(self) -> str:
+        """The entry in released text fields, such as ``blocking``, and in approval statements."""
+        build = self.params.get("build_url")
+        return " ".join(filter(None, (self.message, self.advice, build and f"Build: {build}")))
+
+    @property
+    def is_serious(self) -> bool:
+        return self.severity == Severity.SERIOUS
+
+    def with_advice(self, advice: str | None = None) -> Self:
+        """Make a next step part of ``text``; by default, the code's."""
+        return replace(self, advice=self.next_step if advice is None else advice)
+
+    def with_link(self, url: str, label: str) -> Self:
+        return replace(self, url=url, label=label)
+
+    def with_users(self, names: Mapping[int, str]) -> Self:
+        """Name people, given by ID, as ``{users}``."""
+        params = {**self.params, "users": list(names.values())}
+        return replace(self, params=params, user_ids=tuple(names))
+
+    def with_effect(self, effect: Effect) -> Self:
+        return replace(self, effect=effect)
+
+    def serious(self, *, when: bool = True) -> Self:
+        return replace(self, severity=Severity.SERIOUS) if when else self
+
+
+class _MessageFormatter(Formatter):
+    def format_field(self, value: Any, format_spec: str) -> Any:
+        name, _, suffixes = format_spec.partition(" ")
+        if name == "plural":
+            return pluralize(value, suffixes or "s")
+        return join_first(value) if isinstance(value, list) else format(value, format_spec)
+
+
+_FORMATTER: Final = _MessageFormatter()
+
+
+def _to_json(value: object) -> Any:
+    if isinstance(value, list | tuple):
+        return [_to_json(item) for item in value]
+    return value if value is None or isinstance(value, int) else str(value)

@@ -1,0 +1,92 @@
+"""The reasons on a change request's row, and the released text fields that are rendered from them."""
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import fields
+from typing import Any, Final
+
+from releases.models import ChangeRequest
+from releases.reasons import ApprovalNeed, Effect, Reason, Risk
+from releases.reasons.legacy import read_legacy_reasons
+
+REASON_FIELDS: Final = ("reasons", "blocking", "held_by", "risks", "notices")
+
+FIRST_WORDING_WITH_REASONS: Final = 6
+"""A row with a lower ``blocking_wording`` was last evaluated by 0.5.0 or earlier, and has only text."""
+
+_RISKS_IN_NOTICES: Final = frozenset({
+    Risk.SELF_SERVICE, Risk.UNCONFIRMED_CREDENTIAL, Risk.ONLY_BOTS, Risk.WAIVED_GATE, Risk.DELETED_OBJECTS,
+    Risk.MANIFESTS, Risk.DRY_RUN, Risk.DOWNGRADE, Risk.BUILT_LATER, Risk.REMOVED_QUARANTINE,
+})  # fmt: skip
+"""Clients from before ``risks`` existed read these in ``notices``."""
+
+_DEFAULTS: Final = {
+    field.name: field.default for field in fields(Reason) if field.name != "audit_text"
+}
+
+
+def get_reasons(request: ChangeRequest, *effects: Effect) -> list[Reason]:
+    """Return the reasons at the last evaluation: those with these effects, or all. Risks are worst first."""
+    if request.blocking_wording < FIRST_WORDING_WITH_REASONS:
+        return [row for row in read_legacy_reasons(request) if not effects or row.effect in effects]
+    rows = [row for row in request.reasons if not effects or row["effect"] in effects]
+    if request.is_final:  # 0.5.0 does not clear this field when it ends a request
+        rows = [row for row in rows if row["effect"] == Effect.RISK and request.risks]
+    return [parse_reason(row) for row in rows]
+
+
+def set_reasons(request: ChangeRequest, reasons: Sequence[Reason]) -> None:
+    """Set the ``REASON_FIELDS``, without saving."""
+    request.reasons = [_serialize(reason) for reason in reasons]
+    request.blocking = [reason.text for reason in reasons if reason.effect == Effect.BLOCK]
+    request.held_by = [reason.text for reason in reasons if reason.effect == Effect.WAIT]
+    risks = [reason for reason in reasons if reason.effect == Effect.RISK]
+    request.risks = [_serialize_risk(risk) for risk in risks]
+    if not request.is_final:
+        request.notices = [
+            *(risk.text for risk in risks if risk.code in _RISKS_IN_NOTICES),
+            *render_notices(reasons),
+        ]
+
+
+def replace_reasons(request: ChangeRequest, effect: Effect, reasons: Iterable[Reason]) -> None:
+    """Replace the reasons with one effect, without saving."""
+    others = [reason for reason in get_reasons(request) if reason.effect != effect]
+    set_reasons(request, [*others, *(reason.with_effect(effect) for reason in reasons)])
+
+
+def render_notices(reasons: Sequence[Reason]) -> list[str]:
+    """Return why the change needs approval, as one message, and the notices."""
+    needs = " ".join(
+        reason.text
+        for reason in reasons
+        if reason.effect == Effect.APPROVAL and reason.code != ApprovalNeed.MISSING_APPROVALS
+    )
+    notices = [reason.text for reason in reasons if reason.effect == Effect.NOTICE]
+    return [f"This change needs approval. {needs}", *notices] if needs else notices
+
+
+def parse_reason(row: Mapping[str, Any]) -> Reason:
+    """Return the reason of a stored entry. Keys from later versions are ignored."""
+    known = {name: value for name, value in row.items() if name in _DEFAULTS}
+    return Reason(**known | {"user_ids": tuple(row.get("user_ids", ()))})
+
+
+def _serialize(reason: Reason) -> dict[str, Any]:
+    values = vars(reason)
+    return {
+        name: list(values[name]) if name == "user_ids" else values[name]
+        for name, default in _DEFAULTS.items()
+        if values[name] and values[name] != default
+    }
+
+
+def _serialize_risk(risk: Reason) -> dict[str, Any]:
+    """Version 0.5.0 rejects any other key."""
+    return {
+        "code": risk.code,
+        "message": risk.text,
+        "url": risk.url,
+        "label": risk.label,
+        "severity": risk.severity,
+        "is_evaluated": not risk.is_live,
+    }

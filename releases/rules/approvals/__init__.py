@@ -1,0 +1,1 @@
+"""Which approval rules apply to a change request, and how far they are met."""

@@ -1,0 +1,71 @@
+"""Find the approvals and confirmations of a change request that still count."""
+
+from collections.abc import Mapping, Sequence
+from datetime import datetime, timedelta
+from typing import NamedTuple
+
+from releases.approvals.eligibility import EligibleApprovers, find_approvers
+from releases.context.change import ChangeContext
+from releases.models import Approval, ApprovalDecision
+from releases.policy.document import Policy
+from releases.policy.review import ReviewProgress
+from releases.rules.approvals.requirement import ApprovalRequirement
+from releases.rules.gates.stage import GateCheck
+
+
+class ApprovalCount(NamedTuple):
+    """Who may approve, and who has."""
+
+    approvers: EligibleApprovers | None
+    review: ReviewProgress
+    valid: Sequence[Approval]
+    """The approvals and confirmations of this exact statement by users who are still eligible."""
+    contributors: Mapping[int, bool]
+    """The involved accounts, without their delegates → whether they may approve under cross review."""
+
+
+def count_approvals(
+    context: ChangeContext, gates: GateCheck, requirement: ApprovalRequirement, digest: str
+) -> ApprovalCount:
+    """The authors of a rollback's content may approve it, unless something is held against it."""
+    people, policy = context.people, requirement.policy
+    is_plain_rollback = context.restored and not (
+        requirement.objections or context.restored_unapproved
+    )
+    excluded = people.rollback_involvement if is_plain_rollback else requirement.involvement
+    contributors = {
+        pk: pk in excluded.cross_reviewers
+        for pk in (*excluded.direct, *(() if is_plain_rollback else people.authors.known))
+    }
+    if policy is None or context.policy is None:
+        return ApprovalCount(None, ReviewProgress(), (), contributors)
+    current = _get_current_decisions(context.decisions, digest, policy, context.at)
+    rules = policy.approvals or context.policy.approvals  # they may still reject an exempt change
+    approvers = find_approvers(people.get_members(rules), rules, excluded, current, context.at)
+    review = approvers.start_review(policy, needs_two_people=gates.needs_two_people)
+    valid = [
+        row
+        for row in current
+        if any(row.person_id in rule.eligible for rule in review.rules)
+        and (row.person_id in review.confirmers) == (row.decision == ApprovalDecision.CONFIRMED)
+    ]
+    review = review.with_reviewers({row.person_id for row in valid})
+    return ApprovalCount(approvers, review, valid, contributors)
+
+
+def _get_current_decisions(
+    approvals: Sequence[Approval], digest: str, policy: Policy, at: datetime
+) -> list[Approval]:
+    """Return the decisions on this statement that are unexpired and re-authenticated as required.
+
+    A process of an earlier release may have stored an approval without checking re-authentication.
+    """
+    requirement = policy.reauthentication
+    oldest = at - timedelta(hours=policy.approval_ttl_hours) if policy.approval_ttl_hours else None
+    return [
+        approval
+        for approval in approvals
+        if vars(approval)["statement_digest"] == digest
+        and (oldest is None or approval.given_at > oldest)
+        and (requirement is None or requirement.accepts(approval.reauthentication))
+    ]

@@ -1,0 +1,52 @@
+"""The approvals that a change request still lacks, and who cannot give them."""
+
+from collections.abc import Iterable, Iterator
+from typing import Final
+
+from catalog.access.involvement import InvolvementDetail
+from releases.approvals.eligibility import EligibleApprovers
+from releases.policy.review import ReviewProgress
+from releases.reasons import ApprovalNeed, Ineligibility, Reason
+from releases.reasons.reason import CODES
+
+COUNTED_ONCE: Final = InvolvementDetail(
+    "would count as the same person as a user who has already approved, because of a delegation",
+    Ineligibility.COUNTED_ONCE,
+)
+
+
+def get_exclusions(approvers: EligibleApprovers, review: ReviewProgress) -> dict[int, str]:
+    """Return user ID → why they cannot approve, as a phrase that completes "you …"."""
+    return {**dict.fromkeys(review.get_counted_once(), COUNTED_ONCE), **approvers.excluded}
+
+
+def find_missing_approvals(
+    approvers: EligibleApprovers, review: ReviewProgress
+) -> Iterator[Reason]:
+    """Yield each unmet rule, with the people who are asked for it."""
+    needed = review.get_needed_people()
+    for rule, progress in zip(review.rules, review.quorum.rules, strict=True):
+        if progress.missing:
+            given, required = review.counts[rule.name]
+            yield ApprovalNeed.MISSING_APPROVALS(
+                "{title}: {given} of {required} approvals.",
+                rule=rule.name,
+                title=rule.title or rule.name,
+                given=given,
+                required=required,
+            ).with_users(_get_names(approvers, needed & rule.eligible))
+
+
+def find_ineligible_users(approvers: EligibleApprovers, review: ReviewProgress) -> Iterator[Reason]:
+    """Yield the users whom a rule includes, but who cannot approve."""
+    members = {pk for rule in review.rules for pk in approvers.holders[rule.name]}
+    for pk, why in sorted(get_exclusions(approvers, review).items()):
+        if pk in members and isinstance(why, InvolvementDetail):
+            code = CODES[why.code]
+            reason = code("{users} cannot approve. {cause}", cause=code.meaning)
+            yield reason.with_users(_get_names(approvers, [pk]))
+
+
+def _get_names(approvers: EligibleApprovers, ids: Iterable[int]) -> dict[int, str]:
+    names = sorted((approvers.people[pk].display_name, pk) for pk in ids)
+    return {pk: name for name, pk in names}

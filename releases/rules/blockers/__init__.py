@@ -1,0 +1,1 @@
+"""What stops a change request. ``stage`` lists the rules."""

@@ -1,0 +1,43 @@
+"""Only a rollback may change what Gatehouse added to a release."""
+
+from collections.abc import Iterator
+
+from django.urls import reverse
+
+from releases.context.change import ChangeContext
+from releases.models import ChangeKind
+from releases.reasons import Blocker, Reason
+
+
+def check_composed_release(context: ChangeContext) -> Iterator[Reason]:
+    release, environment = context.release, context.environment
+    if release.composed_for_id is None:
+        return
+    if release.composed_for_id != environment.pk:
+        yield Blocker.COMPOSED_RELEASE(
+            "Gatehouse composed release {release} for another environment.", release=release
+        ).with_advice(f"Create a release with the versions that {environment.name} needs.")
+    elif context.change_request.kind != ChangeKind.ROLLBACK:
+        added = {
+            row.artifact_version_id for row in context.items if row.source_id != release.base_id
+        }
+        if release.base_id:
+            yield from _check_additions(context, added)
+        elif added - {row.version_id for row in context.past.deployments.current_items.values()}:
+            yield Blocker.COMPOSED_RELEASE(
+                "Release {release} restores an earlier state.", release=release
+            ).with_advice()
+
+
+def _check_additions(context: ChangeContext, added: set[int]) -> Iterator[Reason]:
+    needed = context.target.needed_additions
+    if added == {item.version_id for item in needed}:
+        return
+    newer = sorted(f"{item.name} {item.label}" for item in needed if item.version_id not in added)
+    reason = Blocker.OUTDATED_ADDITIONS(
+        "This request would undo the deployment of {versions} to {environment}.",
+        versions=", ".join(newer) or "another release",
+        environment=context.environment.name,
+    ).with_advice(f"Submit {context.sources[0]} again to deploy it with the deployed versions.")
+    page = reverse("releases:new-change-request", args=[context.project.slug])
+    yield reason.with_link(f"{page}?again={context.change_request.number}", "Submit again")

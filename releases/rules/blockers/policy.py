@@ -1,0 +1,65 @@
+"""A missing policy, and a policy that the environment or its members cannot satisfy."""
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from django.urls import reverse
+
+from releases.context.change import ChangeContext
+from releases.policy.review import ReviewProgress
+from releases.reasons import Blocker, Effect, Reason
+from releases.rules.credentials import find_unconfirmed_credentials
+from releases.rules.gates.gate_finding import GateFinding
+
+_SAME_PERSON_HINT: Final = (
+    "Or withdraw it, and let one person or CI register, release and request it."
+)
+
+_FIRST_RELEASE_HINT: Final = (
+    "A first release includes the whole history. If the service already runs, register a new version with "
+    "--since and the tag or commit that runs today."
+)
+
+
+def check_policy(
+    context: ChangeContext, gates: Sequence[GateFinding], review: ReviewProgress
+) -> Iterator[Reason]:
+    if context.effective.version is None:
+        name = context.environment.name
+        yield Blocker.NO_POLICY(
+            "{environment} has no active policy.", environment=name
+        ).with_advice()
+    elif not (feasibility := review.check_feasibility()):
+        has_whole_history = any(
+            not step.present and step.to.starting_commit for step in context.steps
+        )
+        hints = [
+            Blocker.TOO_FEW_APPROVERS.next_step,
+            _SAME_PERSON_HINT if len(review.confirmers) > 1 else "",
+            _FIRST_RELEASE_HINT if has_whole_history else "",
+        ]
+        reason = Blocker.TOO_FEW_APPROVERS("{problem}", problem=feasibility.message)
+        url = reverse("catalog:project-members", args=[context.project.slug])
+        yield reason.with_advice(" ".join(filter(None, hints))).with_link(url, "View members")
+        for cause in find_unconfirmed_credentials(context, gates):
+            yield cause.with_effect(Effect.BLOCK)
+
+
+def check_protection(context: ChangeContext) -> Iterator[Reason]:
+    for name in () if context.environment.protected else context.effective.protection_required_by:
+        yield Blocker.PROTECTION_REQUIRED(
+            "The baseline {baseline} requires a protected environment, but {environment} is not protected.",
+            baseline=name,
+            environment=context.environment.name,
+        ).with_advice()
+
+
+def check_import(context: ChangeContext, review: ReviewProgress) -> Iterator[Reason]:
+    """Block an import that would change a protected environment's bindings without a second person."""
+    is_unreviewed = context.policy is not None and not review.rules
+    if context.change_request.imported and context.environment.protected and is_unreviewed:
+        yield Blocker.IMPORT_WITHOUT_APPROVER(
+            "{environment} is protected, so an import needs an approval, but its policy has no approval "
+            "rule.",
+            environment=context.environment.name,
+        ).with_advice("Activate a policy with one.")

@@ -1,0 +1,129 @@
+"""The failed reports about a release's content, whether or not a gate reads them."""
+
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from enum import StrEnum
+
+from catalog.models import ArtifactVersion
+from releases.context.change import ChangeContext
+from releases.context.reports import FAILED_OUTCOMES
+from releases.evidence.current_reports import get_effective_results
+from releases.evidence.related_reports import exclude_rerun_reports
+from releases.evidence.replacement import may_be_another_job
+from releases.gates.explanations import describe_by_kind
+from releases.models import Evidence
+from releases.rules.gates.gate_finding import GateFinding
+from releases.states import GateVerdict
+from report_formats.discovery import get_evidence_kind
+
+
+class Replacement(StrEnum):
+    """What replaced a failed report, if that does not prove that the failure was fixed."""
+
+    MANUAL = "a manual upload"
+    OTHER_PATH = "a file from another path"
+
+
+@dataclass(frozen=True)
+class FailedReport:
+    """A failure that no rerun has ended.
+
+    Attributes:
+        version: the item with the report's content; None for a report about the release.
+        is_changed: false if the item is deployed already and only accompanies the change.
+        gates: the results of the gates that read it.
+    """
+
+    report: Evidence
+    version: ArtifactVersion | None
+    is_changed: bool
+    gates: Sequence[GateFinding]
+    replacement: Replacement | None
+
+    @property
+    def is_own(self) -> bool:
+        """Whether it is a current report of the item itself."""
+        return not self.replacement and self.report.about == self.version
+
+    @property
+    def verdicts(self) -> set[GateVerdict]:
+        return {gate.outcome.outcome for gate in self.gates}
+
+    def still_counts(self, *, unless: Collection[GateVerdict]) -> bool:
+        """Return whether it weighs against the change: it is about changed content, and was not rerun.
+
+        Args:
+            unless: the verdicts with which a gate that reads it settles it.
+        """
+        is_rerun = self.replacement == Replacement.OTHER_PATH
+        return self.is_changed and not is_rerun and self.verdicts.isdisjoint(unless)
+
+    @property
+    def title(self) -> str:
+        """A name without any text from the report, for approval statements."""
+        subject = self.report.artifact_version or f"release {self.report.release}"
+        if self.version and self.version != subject:
+            subject = f"{subject} (the same content as {self.version})"
+        return f"Failed {get_evidence_kind(self.report.kind).report} for {subject}"
+
+    @property
+    def message(self) -> str:
+        if self.replacement:
+            return f"{self.title}, replaced by {self.replacement}: {self.report.summary}"
+        kind, results = self.report.kind, get_effective_results(self.report)
+        failures = (
+            describe_by_kind(kind, results.facts, "failed") if results.facts.get("failed") else ""
+        )
+        unread = "" if self.gates else ", which no gate reads"
+        return f"{self.title}{unread}: {(failures or results.summary).rstrip('.')}."
+
+
+def find_failed_reports(
+    context: ChangeContext, gates: Sequence[GateFinding]
+) -> Iterator[FailedReport]:
+    """Yield the failures under any label, name or kind of the content."""
+    for version, is_changed, reports in context.reports.adverse:
+        for report, replacement in _find_failures(reports):
+            readers = [row for row in gates if report in (*row.sources, *row.reports.rows)]
+            yield FailedReport(report, version, is_changed, readers, replacement)
+
+
+def _find_failures(reports: Sequence[Evidence]) -> Iterator[tuple[Evidence, Replacement | None]]:
+    """Yield the failures that neither CI nor their own uploader has rerun."""
+    by_id = {row.pk: row for row in reports}
+    current = [row for row in reports if row.replaced_by_id is None]
+    for row in exclude_rerun_reports(current, []):
+        if get_effective_results(row).outcome in FAILED_OUTCOMES:
+            yield row, None
+        elif row.outcome in FAILED_OUTCOMES:  # the tests that failed ran again
+            later = [other for other in current if other.pk > row.pk and other.kind == row.kind]
+            manual = [other for other in later if _overrides(other, row)]
+            yield from _check_replacement(row, manual or later)
+    for row in reports:
+        if row.replaced_by_id and get_effective_results(row).outcome in FAILED_OUTCOMES:
+            yield from check_successors(row, by_id)
+
+
+def check_successors(
+    report: Evidence, by_id: Mapping[int, Evidence]
+) -> Iterator[tuple[Evidence, Replacement]]:
+    """Yield a replaced report unless one of its successors is a true rerun."""
+    chain = [report]
+    while successor := by_id.get(chain[-1].replaced_by_id or 0):
+        chain.append(successor)
+    yield from _check_replacement(report, chain[1:])
+
+
+def _check_replacement(
+    report: Evidence, later: Sequence[Evidence]
+) -> Iterator[tuple[Evidence, Replacement]]:
+    reruns = [row for row in later if not _overrides(row, report)]
+    if later and not reruns:
+        yield report, Replacement.MANUAL
+    elif reruns and all(may_be_another_job(report, row) for row in reruns):
+        yield report, Replacement.OTHER_PATH
+
+
+def _overrides(later: Evidence, report: Evidence) -> bool:
+    is_own_rerun = report.is_manual and later.added_by_id == report.added_by_id
+    return later.is_manual and not is_own_rerun

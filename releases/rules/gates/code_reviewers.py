@@ -1,0 +1,72 @@
+"""Decide whose pull request reviews count, by matching authors and reviewers to users."""
+
+from collections.abc import Mapping, Sequence
+from datetime import datetime
+
+from catalog.access.delegations import Delegations
+from catalog.access.involvement import Involvement
+from catalog.artifacts.author_accounts import get_identity_keys, needs_account
+from catalog.artifacts.coding_agents import is_coding_agent
+from catalog.models import User
+from releases.contents.change_history import AuthorCredit
+from releases.contents.code_reviews import Merge, ReviewProblem
+from releases.context.loaders.code_reviews import ReviewAccounts, get_merge_authors
+
+
+class ReviewerMatcher:
+    """Judges the merges of one change."""
+
+    def __init__(
+        self, accounts: ReviewAccounts, credited: Sequence[AuthorCredit], delegations: Delegations
+    ) -> None:
+        self._accounts, self._approvers = accounts
+        self._credited, self._delegations = credited, delegations
+
+    def find_reviewers(self, merge: Merge) -> set[int] | ReviewProblem:
+        """Return the IDs of the users whose approval counts, or why there are none."""
+        if merge.problem:
+            return ReviewProblem(merge.problem)
+        authors = get_merge_authors(merge, self._credited)
+        results = [self._match_review(review, authors) for review in merge.reviews]
+        reviewers = {result.pk for result in results if isinstance(result, User)}
+        if not reviewers:
+            problems = [result for result in results if isinstance(result, ReviewProblem)]
+            return min(
+                problems,
+                key=lambda row: row != ReviewProblem.UNKNOWN_REVIEWER,
+                default=ReviewProblem.NOT_APPROVED,
+            )
+        # An unknown author could be the reviewer's second account.
+        if any(needs_account(author) and not self._get_users(author) for author in authors):
+            return ReviewProblem.UNKNOWN_AUTHOR
+        has_person = any(user.is_person for author in authors for user in self._get_users(author))
+        if any(map(is_coding_agent, authors)) and not has_person:
+            return ReviewProblem.UNKNOWN_DIRECTOR
+        return reviewers
+
+    def find_authors(self, merge: Merge) -> set[int]:
+        """Return the IDs of the people who opened, wrote, pushed or directed a pull request."""
+        return {user.pk for row in merge.authors for user in self._get_users(row) if user.is_person}
+
+    def _match_review(
+        self, review: Mapping[str, str], authors: Sequence[Mapping[str, str]]
+    ) -> User | ReviewProblem:
+        if review["problem"]:
+            return ReviewProblem(review["problem"])
+        user = next(iter(self._get_users(review)), None)
+        if user is None or not user.is_active:
+            return ReviewProblem.UNKNOWN_REVIEWER
+        if not user.is_person:
+            return ReviewProblem.BOT_REVIEW
+        at = datetime.fromisoformat(review["at"])
+        writers = {row.pk: "wrote it" for author in authors for row in self._get_users(author)}
+        if Involvement(writers, self._delegations, [(pk, at) for pk in writers]).reason(
+            user.pk, at
+        ):
+            return ReviewProblem.SELF_REVIEW
+        if self._approvers is not None and user.pk not in self._approvers:
+            return ReviewProblem.NOT_AN_APPROVER
+        return user
+
+    def _get_users(self, person: Mapping[str, str]) -> list[User]:
+        return [self._accounts[key] for key in get_identity_keys(person) if key in self._accounts]

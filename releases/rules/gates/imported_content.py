@@ -1,0 +1,73 @@
+"""How gates apply to content that already ran when an environment's live state was first imported.
+
+Such content usually has no reports and no recorded authors. Where there is nothing to evaluate, a gate
+warns instead of blocking, and the approvers of the import accept that. The exemption continues while the
+content stays deployed, and for a rollback to it. A report that exists is always evaluated, and the gates
+of a baseline policy need a waiver.
+"""
+
+from collections.abc import Sequence
+from typing import Final
+
+from releases.context.change import ChangeContext
+from releases.gates import GateOutcome
+from releases.policy.document import Policy
+from releases.policy.document.combine import is_baseline_name
+from releases.rules.gates.gate_finding import KNOWN_AUTHORS_GATE, GateFinding
+from releases.rules.gates.manifest_gates import reads_manifest_diff
+from releases.states import GateVerdict
+
+EXEMPT_PREFIX: Final = "Not checked, because it already ran before the first import."
+
+
+def exempt_imported_content(
+    context: ChangeContext, policy: Policy, findings: Sequence[GateFinding]
+) -> list[GateFinding]:
+    """Turn the exempt findings into warnings."""
+    change_request, steps = context.change_request, context.steps
+    is_rollback = context.restored is not None
+    promotion_gates = policy.promotion_gate_names
+    is_in_place = bool(change_request.imported) or is_rollback
+    candidates = [
+        finding
+        for finding in findings
+        if not finding.is_passing
+        and not is_baseline_name(finding.gate)
+        and (
+            finding.has_no_report
+            or finding.gate == KNOWN_AUTHORS_GATE
+            or (is_in_place and finding.gate in promotion_gates)
+        )
+    ]
+    if not candidates:
+        return list(findings)
+    kept = {step.to.digest for step in steps if is_rollback or not step.changes_content}
+    exempt = kept and kept & context.past.imported_digests
+    own = set((change_request.imported or {}).get("exempt", ()))
+    accepted = exempt | own if policy.approvals else exempt  # someone has to accept them
+
+    diff_gates = {gate.name for gate in policy.gates if reads_manifest_diff(gate)}
+
+    def is_exempt(finding: GateFinding) -> bool:
+        if finding.gate in diff_gates:  # the same images can come with any later configuration
+            return bool(policy.approvals) and all(step.to.digest in own for step in steps)
+        if finding.item is not None:
+            return finding.item.artifact_version.digest in accepted
+        if finding.gate != KNOWN_AUTHORS_GATE:
+            return all(step.to.digest in accepted for step in steps)
+        others = [step for step in steps if step.to.authors or step.to.digest not in exempt | own]
+        if len(others) == len(steps):
+            return False
+        return not context.people.get_authors_of(others).unknown
+
+    return [
+        _to_warning(finding) if finding in candidates and is_exempt(finding) else finding
+        for finding in findings
+    ]
+
+
+def _to_warning(finding: GateFinding) -> GateFinding:
+    message = f"{EXEMPT_PREFIX} {finding.outcome.description}"
+    return finding._replace(outcome=GateOutcome(GateVerdict.WARN, message)).with_params(
+        is_exempt=True
+    )

@@ -1,0 +1,79 @@
+"""The built-in gate for unknown authors."""
+
+from collections.abc import Sequence
+
+from releases.contents.authorship import ReleaseAuthors
+from releases.context.change import ChangeContext
+from releases.gates import GateOutcome
+from releases.models import Statement
+from releases.policy.document import Policy, UnknownAuthorsAction
+from releases.reasons import Blocker
+from releases.rules.gates.gate_finding import KNOWN_AUTHORS_GATE, GateFinding
+from releases.states import GateVerdict
+
+
+def check_known_authors(context: ChangeContext, policy: Policy) -> GateFinding:
+    """Return the result before exemptions. ``resolve_unknown_authors`` completes it."""
+    authors = _get_authors(context)
+    outcome = _get_outcome(policy, authors)
+    finding = GateFinding(KNOWN_AUTHORS_GATE, None, outcome, None, code=Blocker.UNKNOWN_AUTHOR)
+    return finding.with_params(has_agent_commits=True) if authors.agent_commits else finding
+
+
+def resolve_unknown_authors(
+    context: ChangeContext, policy: Policy, findings: Sequence[GateFinding]
+) -> tuple[list[GateFinding], bool]:
+    """Return the findings, and whether an unknown author makes the change need two people."""
+    authors, approved = _get_authors(context), context.approved_statement
+    [finding] = (row for row in findings if row.gate == KNOWN_AUTHORS_GATE)
+    outcome, needs_two_people = finding.outcome, False
+    if context.restored and not finding.is_passing:
+        outcome = GateOutcome.not_applicable("This content ran in this environment before.")
+    elif not finding.is_passing and policy.unknown_authors is UnknownAuthorsAction.SECOND_APPROVER:
+        message = f"Some authors are unknown: {_list_unknown(authors)}. Two people must review the change."
+        outcome, needs_two_people = GateOutcome(GateVerdict.WARN, message), True
+    if outcome.outcome == GateVerdict.PASS and approved and _has_warning(approved):
+        # The verdict is part of the statement, and good news must not invalidate an approval.
+        message = f"An author was unknown at the first approval. {outcome.message}"
+        outcome = GateOutcome(GateVerdict.WARN, message)
+    return [
+        row._replace(outcome=outcome) if row is finding else row for row in findings
+    ], needs_two_people
+
+
+def _get_authors(context: ChangeContext) -> ReleaseAuthors:
+    people = context.people
+    return people.authors if people.legacy_approvers is None else people.authors.as_legacy()
+
+
+def _get_outcome(policy: Policy, authors: ReleaseAuthors) -> GateOutcome:
+    if not authors.unknown and not authors.known:
+        return GateOutcome.not_applicable("This change adds no commit by a person.")
+    if not authors.unknown:
+        since = " since the repository's starting commit" if authors.has_former_authors else ""
+        return GateOutcome(GateVerdict.PASS, f"Every commit author{since} has a Gatehouse account.")
+    if policy.unknown_authors is UnknownAuthorsAction.ALLOW:
+        return GateOutcome(
+            GateVerdict.WARN,
+            f"Some authors are unknown: {_list_unknown(authors)}. The policy allows unknown authors.",
+        )
+    return GateOutcome(
+        GateVerdict.FAIL,
+        f"Separation of duties cannot be enforced while an author is unknown: {_list_unknown(authors)}.",
+        "Add the person who directed the agent as an author on the version's page."
+        if len(authors.agent_commits) == len(authors.unknown)
+        else "Add the missing authors on the version's page, and add their email addresses or "
+        "usernames to their accounts. Add a bot's address to a service account.",
+    )
+
+
+def _list_unknown(authors: ReleaseAuthors) -> str:
+    more = len(authors.unknown[5:])
+    return "; ".join(authors.unknown[:5]) + (f"; and {more} more" if more else "")
+
+
+def _has_warning(statement: Statement) -> bool:
+    return any(
+        (gate["gate"], gate["outcome"]) == (KNOWN_AUTHORS_GATE, GateVerdict.WARN)
+        for gate in statement.document["gates"]
+    )

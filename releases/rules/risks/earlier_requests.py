@@ -1,0 +1,100 @@
+"""Rejections, objections and failed attempts of a request's content or Helm values in its environment.
+
+They follow the content through other labels, builds, releases and kinds of change, until it is deployed.
+"""
+
+from collections.abc import Iterable, Iterator
+from functools import partial
+from itertools import chain
+from typing import Final
+
+from django.utils.text import Truncator
+
+from releases.changes.list_rows import get_change_request_url
+from releases.contents.earlier_requests import ADVERSE_OUTCOME_STATES, EarlierRequest
+from releases.context.change import ChangeContext
+from releases.reasons import Reason, Risk
+from releases.states import FINAL_STATES, ChangeRequestState
+
+MAX_QUOTE_LENGTH: Final = 200
+
+
+def find_in_earlier_requests(context: ChangeContext) -> Iterator[Reason]:
+    """Yield the risks, newest first."""
+    subjects: dict[int, str] = {}
+    states: dict[int, str] = {}
+    for row, name in _find_requests(context):
+        subjects[row.number] = name if subjects.get(row.number, name) == name else "this change"
+        states[row.number] = row.state
+    rejections, comments = context.past.get_objections(subjects)
+    quotes = [(row.change_request_id, row.person, row.comment, True) for row in rejections]
+    latest = {(row.change_request_id, row.written_by): row.text for row in comments}
+    quotes += [(number, user, text, False) for (number, user), text in latest.items()]
+    for number, user, text, is_rejection in sorted(quotes, key=lambda row: -row[0]):
+        quote = Truncator(" ".join(text.split())).chars(MAX_QUOTE_LENGTH)
+        params = {"subject": subjects[number], "change_request": number, "quote": quote}
+        if is_rejection:
+            risk = Risk.EARLIER_REJECTION(
+                "{users} rejected {subject} in CR-{change_request}: “{quote}”", **params
+            )
+        else:
+            risk = Risk.OPEN_OBJECTION(
+                "{users} requested changes to {subject} in CR-{change_request}: “{quote}”", **params
+            )
+        yield _link(risk.with_users({user.pk: user.display_name}))
+    unsuccessful = set(ADVERSE_OUTCOME_STATES) - {ChangeRequestState.REJECTED}
+    if failed := sorted(
+        (pk for pk, state in states.items() if state in unsuccessful), reverse=True
+    ):
+        risk = Risk.FAILED_ATTEMPT(
+            "An earlier deployment of {subject} went wrong: {attempts}.",
+            subject=subjects[failed[0]],
+            attempts=[f"CR-{pk} ({states[pk].replace('_', ' ')})" for pk in failed],
+            change_request=failed[0],
+        )
+        yield _link(risk)
+
+
+def _link(risk: Reason) -> Reason:
+    number = risk.params["change_request"]
+    return risk.with_link(get_change_request_url(number), f"View CR-{number}").serious()
+
+
+def _find_requests(context: ChangeContext) -> Iterator[tuple[EarlierRequest, str]]:
+    """Yield the other requests for the same change, each with the name of what they share."""
+    past = context.past
+    unsettled = partial(_since_last_success, besides=context.change_request.pk)
+    content = {
+        row: [row, *past.fact_sources[row.pk]] for row in context.changed or context.versions
+    }
+    requests = past.get_requests(chain(*content.values(), *past.other_builds.values()))
+    if context.changes_values:
+        yield from ((row, "these Helm values") for row in unsettled(past.requests_with_values))
+    elif not context.changed:  # it deploys the running release again
+        same = [row for row in requests if row.content_digest == context.release.content_digest]
+        yield from ((row, "this release") for row in unsettled(same))
+    for version in context.changed:
+        # Deploying another build ends nothing that was held against this one.
+        same = past.get_requests(content[version])
+        builds = past.get_requests([*content[version], *past.other_builds.get(version, ())])
+        for row in (*unsettled(same), *unsettled(builds)):
+            if not row.was_running():
+                is_same = row.version in content[version]
+                yield (
+                    row,
+                    str(version) if is_same else f"another build of commit {version.commit[:8]}",
+                )
+
+
+def _since_last_success(
+    requests: Iterable[EarlierRequest], *, besides: int
+) -> list[EarlierRequest]:
+    """Return the requests that are open, or ended after the last deployment that was not rolled back."""
+    rows = [row for row in requests if row.number != besides]
+    successes = (row.state_since for row in rows if row.state == ChangeRequestState.DEPLOYED)
+    last = max(successes, default=None)
+    return [
+        row
+        for row in rows
+        if last is None or row.state not in FINAL_STATES or row.state_since > last
+    ]

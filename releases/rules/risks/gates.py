@@ -1,0 +1,143 @@
+"""The risks in what gates let through, or did not check."""
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from itertools import islice
+from typing import Final
+
+from catalog.models import ArtifactKind, ArtifactVersion
+from releases.context.change import ChangeContext
+from releases.gates.comparison import format_decimal
+from releases.models import Evidence
+from releases.reasons import Reason, Risk
+from releases.rules.failed_reports import find_failed_reports
+from releases.rules.gates.gate_finding import KNOWN_AUTHORS_GATE, GateFinding
+from releases.rules.gates.manifest_gates import reads_manifest_diff
+from releases.states import GateVerdict
+from report_formats.discovery import get_evidence_kind
+from report_formats.outcomes import EvidenceOutcome
+
+MAX_FAILED_REPORTS: Final = 5
+MAX_REPLACED_METRICS: Final = 10
+
+
+def find_unblocked_failures(
+    context: ChangeContext, gates: Sequence[GateFinding]
+) -> Iterator[Reason]:
+    """A gate that reads a failed report and still passes must not hide it."""
+    risks = []
+    for failure in find_failed_reports(context, gates):
+        report, verdicts = failure.report, failure.verdicts
+        # The findings of an item's own scan are risks by name, with their own severity.
+        is_named = failure.is_own and _has_only_findings(report)
+        if GateVerdict.FAIL in verdicts or (verdicts and is_named):
+            continue
+        is_minor = is_named or verdicts == {GateVerdict.PASS} or not failure.still_counts(unless=())
+        risk = Risk.FAILED_REPORT("{detail}", detail=failure.message, report=report.pk)
+        risks.append(
+            risk.with_link(report.get_absolute_url(), "View report").serious(when=not is_minor)
+        )
+    risks.sort(key=lambda risk: not risk.is_serious)
+    yield from risks[:MAX_FAILED_REPORTS]
+    if count := len(risks[MAX_FAILED_REPORTS:]):
+        more = Risk.FAILED_REPORT("{count} more report{count:plural} failed.", count=count)
+        yield more.with_link("#cr-reports", "View reports")
+
+
+def _has_only_findings(report: Evidence) -> bool:
+    """A scan also fails if it finds secrets or does not finish."""
+    is_scan = get_evidence_kind(report.kind).names_flaws
+    return is_scan and report.outcome == EvidenceOutcome.FAIL and not report.facts.get("secrets")
+
+
+def find_replaced_metrics(gates: Sequence[GateFinding]) -> list[Reason]:
+    risks = (
+        Risk.REPLACED_METRIC(
+            "{version}: {metric} is {value}, replacing {earlier}, with which the gate {gate} fails.",
+            version=champion or gate.item.artifact_version,
+            metric=row.label,
+            value=format_decimal(row.value),
+            earlier=format_decimal(earlier),
+            gate=gate.gate,
+        ).serious()
+        for gate in gates
+        for row, earlier, champion in gate.replaced_failures
+        if gate.item and row.value is not None
+    )
+    return list(islice(risks, MAX_REPLACED_METRICS))
+
+
+def find_unchecked_items(
+    context: ChangeContext, findings: Sequence[GateFinding]
+) -> Iterator[Reason]:
+    gates = {gate.name: gate for gate in context.gates.definitions if gate.reads_reports}
+    results = [row for row in findings if row.gate in gates and row.outcome.applicable]
+
+    def is_checked(version: ArtifactVersion) -> bool:
+        return any(
+            result.covers(version, gates[result.gate])
+            for result in results
+            if version.artifact.kind == ArtifactKind.CHART
+            or not reads_manifest_diff(gates[result.gate])
+        )
+
+    if versions := [version for version in context.changed if not is_checked(version)]:
+        yield Risk.UNCHECKED_ITEM("No gate checked a report about {versions}.", versions=versions)
+
+
+def find_waived_gates(context: ChangeContext, gates: Sequence[GateFinding]) -> Iterator[Reason]:
+    """Approvers implicitly accept waived gate failures, so list them."""
+    for finding in gates:
+        if finding.waiver is not None:
+            ends, starts = finding.waiver.expires_at, context.start.next_opening
+            template = "".join([
+                "The gate {gate} for {version}" if finding.item else "The gate {gate}",
+                " is waived until {until}",
+                ", which is before this change can start" if starts and ends <= starts else "",
+                ". Its result: {detail}",
+            ])  # fmt: skip
+            yield Risk.WAIVED_GATE(
+                template,
+                gate=finding.gate,
+                version=finding.item and finding.item.artifact_version,
+                until=f"{ends:%Y-%m-%d %H:%M} UTC",
+                detail=finding.outcome.description,
+                waiver=finding.waiver.pk,
+            ).serious()
+
+
+def find_gate_warnings(gates: Sequence[GateFinding]) -> Iterator[Reason]:
+    """Yield the first warning of each gate. Unknown authors that the policy allows are ordinary."""
+    warnings = defaultdict(list)
+    for finding in gates:
+        if finding.outcome.outcome == GateVerdict.WARN and finding.gate != KNOWN_AUTHORS_GATE:
+            warnings[finding.gate].append(finding)
+    for name, (first, *others) in warnings.items():
+        template = "The gate {gate} has a warning. {detail}"
+        template += " It also warns about {others} more item{others:plural}." if others else ""
+        urls = first.params.get("pull_requests", ())
+        risk = Risk.GATE_WARNING(
+            template,
+            gate=name,
+            detail=first.outcome.description,
+            others=len(others),
+            pull_requests=urls,
+        )
+        yield risk.with_advice(first.outcome.satisfied_by).with_link("#gates-title", "View gates")
+
+
+def find_manual_evidence(context: ChangeContext, gates: Sequence[GateFinding]) -> Iterator[Reason]:
+    """Passed gates are collapsed, which would otherwise hide who supplied their evidence."""
+    uploaders: set[int] = set()
+    issuers: set[int] = set()
+    for gate in gates:
+        direct = {report.added_by_id for report in gate.sources}
+        uploaders |= gate.uploaders & direct
+        issuers |= gate.uploaders - direct
+    if uploaders:
+        risk = Risk.MANUAL_EVIDENCE("Gates read evidence that {users} uploaded manually.")
+        yield risk.with_users(context.people.get_names(uploaders))
+    if issuers:
+        yield Risk.UNCONFIRMED_CREDENTIAL(
+            "Gates read evidence from an unconfirmed credential that {users} issued."
+        ).with_users(context.people.get_names(issuers))

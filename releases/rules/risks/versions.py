@@ -1,0 +1,85 @@
+"""The risks in which versions replace which."""
+
+from collections.abc import Iterator
+
+from django.urls import reverse
+
+from releases.changes.list_rows import get_change_request_url
+from releases.contents.deployed_versions import DeployedVersion
+from releases.contents.version_changes import VersionChange
+from releases.context.change import ChangeContext
+from releases.models import ChangeKind
+from releases.reasons import Reason, Risk
+
+
+def find_partial_rollback(context: ChangeContext) -> Iterator[Reason]:
+    if context.change_request.kind != ChangeKind.ROLLBACK:
+        return
+    history, environment = context.past.deployments, context.environment.name
+    digests = {version.artifact_id: version.digest for version in context.versions}
+    for item in history.left_behind(digests, restorable=False):
+        yield Risk.PARTIAL_ROLLBACK(
+            "{artifact} stays at {version}, because it has no earlier version to restore.",
+            artifact=item.name,
+            version=item.label,
+        )
+    if skipped := history.find_skipped(digests):
+        yield Risk.SKIPPED_VERSIONS("This rollback goes back past {versions}.", versions=skipped)
+    if items := history.left_behind(digests):
+        risk = Risk.PARTIAL_ROLLBACK(
+            "This rollback undoes only a part of a change, and keeps {versions}. To restore everything, "
+            "select Roll back on the environment's page, or run gatehouse rollback.",
+            versions=", ".join(sorted(f"{item.name} {item.label}" for item in items)),
+        )
+        url = reverse("deployments:environment", args=[context.project.slug, environment])
+        yield risk.with_link(url, f"View {environment}").serious()
+
+
+def find_downgrades(context: ChangeContext) -> Iterator[Reason]:
+    if changes := _list_undone(context, downgrades=True):
+        yield Risk.DOWNGRADE("This is a downgrade: {changes}.", changes=changes).serious()
+    # For example a hotfix of an older line, or a version whose label has no order.
+    if changes := _list_undone(context, downgrades=False):
+        yield Risk.BUILT_LATER(
+            "The deployed version was built later and may contain fixes that this release lacks: {changes}.",
+            changes=changes,
+        ).serious()
+
+
+def _list_undone(context: ChangeContext, *, downgrades: bool) -> str:
+    return ", ".join(
+        _describe_version_change(step, deployed)
+        for step in context.steps
+        for deployed in step.undone
+        if step.is_downgrade_from(deployed) == downgrades
+    )
+
+
+def _describe_version_change(step: VersionChange, present: DeployedVersion) -> str:
+    note = "" if present.is_certain else " (deployment unconfirmed)"
+    return f"{present.version}{note} → {step.to.version}"
+
+
+def find_removed_quarantines(context: ChangeContext) -> Iterator[Reason]:
+    for match in context.quarantines:
+        if removed_at := match.bar.lifted_at:
+            yield Risk.REMOVED_QUARANTINE(
+                "{subject} was quarantined from {since} to {until}. See the Quarantine page for the reasons.",
+                subject=match.what,
+                since=match.bar.barred_at.date(),
+                until=removed_at.date(),
+            ).serious()
+
+
+def find_overtaking(context: ChangeContext) -> Iterator[Reason]:
+    if number := context.past.overtaken_by:
+        yield Risk.OVERTAKEN(
+            "Overtaken: CR-{change_request} has a newer release and is ahead of this request.",
+            change_request=number,
+        ).with_link(get_change_request_url(number), f"View CR-{number}")
+
+
+def find_removed_commits(context: ChangeContext) -> Iterator[Reason]:
+    if context.applied_ids and (count := len(context.commits.taken_back)):
+        risk = Risk.REMOVED_COMMITS("Removes {count} deployed commit{count:plural}.", count=count)
+        yield risk.with_link("#cr-commits", "View commits")

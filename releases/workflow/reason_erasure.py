@@ -1,0 +1,69 @@
+"""Erase a user's name and words from stored reasons."""
+
+import re
+from dataclasses import replace
+from typing import Final
+
+from django.db.models import Q
+
+from audit.reading.descriptions import ERASED_PLACEHOLDER
+from catalog.models import User
+from releases.changes.reevaluation import mark_for_evaluation
+from releases.models import ChangeRequest
+from releases.reasons import Reason, Risk
+from releases.reasons.stored import REASON_FIELDS, get_reasons, set_reasons
+from releases.states import ACTIVE_STATES
+
+_LEGACY_PERSONAL_RISKS: Final = frozenset({
+    Risk.EARLIER_REJECTION, Risk.OPEN_OBJECTION, Risk.SELF_SERVICE, Risk.MANUAL_VERSION, Risk.MANUAL_EVIDENCE,
+    Risk.UNCONFIRMED_CREDENTIAL, Risk.CLAIMED_HISTORY,
+})  # fmt: skip
+"""Version 0.5.0 stored these with names and quotes, and without user IDs."""
+
+
+def erase_in_reasons(person: User) -> int:
+    """Return the number of requests that mentioned the person."""
+    requests = ChangeRequest.objects.filter(Q(state__in=ACTIVE_STATES) | ~Q(risks=[]))
+    requests = requests.only("state", "blocking_wording", *REASON_FIELDS)
+    numbers = [row.pk for row in requests.iterator() if _erase_in_request(row, person)]
+    for request in requests.filter(pk__in=numbers).order_by("pk").select_for_update():
+        _erase_in_request(request, person)
+        fields = {name: getattr(request, name) for name in REASON_FIELDS}
+        ChangeRequest.objects.filter(pk=request.pk).update(**fields)
+    mark_for_evaluation(Q(pk__in=numbers))
+    return len(numbers)
+
+
+def replace_name(text: str, name: str, person: User) -> str:
+    """Replace a name or address in text from outside, such as a report, unless it is part of a word."""
+    return re.sub(rf"(?<![\w.@-]){re.escape(name)}(?![\w@-])", person.pseudonym, text)
+
+
+def _erase_in_request(request: ChangeRequest, person: User) -> bool:
+    reasons = get_reasons(request)
+    erased = [_erase(reason, person) for reason in reasons]
+    if erased != reasons:
+        set_reasons(request, erased)
+    return erased != reasons
+
+
+def _erase(reason: Reason, person: User) -> Reason:
+    params = dict(reason.params)
+    if person.pk in reason.user_ids:
+        replacements = {"username": person.pseudonym, "quote": ERASED_PLACEHOLDER}
+        params |= {name: value for name, value in replacements.items() if name in params}
+        if "users" in params:
+            users = zip(reason.user_ids, params["users"], strict=True)
+            params["users"] = [person.pseudonym if pk == person.pk else name for pk, name in users]
+    if text := params.get("detail"):
+        names = {person.full_name, person.email} - {""}
+        if reason.code in _LEGACY_PERSONAL_RISKS or f" ({person.username}) is involved" in text:
+            names |= {person.display_name, person.username}
+        for name in sorted(names, key=len, reverse=True):
+            params["detail"] = replace_name(params["detail"], name, person)
+        if params["detail"] != text and reason.code in {
+            Risk.EARLIER_REJECTION,
+            Risk.OPEN_OBJECTION,
+        }:
+            params["detail"] = ERASED_PLACEHOLDER
+    return replace(reason, params=params)
