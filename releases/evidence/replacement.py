@@ -223,9 +223,22 @@ def may_be_another_job(earlier: Evidence, later: Evidence) -> bool:
     repeated = before & now
     if kind.tracks_cases and (words := get_retry_words(_path(later))) is not None:
         repeated |= {key for key in before if words.issubset(key)}
-    return repeated != before and not (
-        repeated and kind.can_rerun_in_part(_get_results_with_run(earlier))
-    )
+    # File names alone do not tell modules apart.
+    lacks_files = not have_paths and _have_paths(earlier) and len(later.files) < len(earlier.files)
+    if repeated == before and not lacks_files:
+        return False
+    return not (repeated and _is_partial_rerun(earlier, later, kind))
+
+
+def _is_partial_rerun(earlier: Evidence, later: Evidence, kind: Kind) -> bool:
+    """A current report keeps the failures that did not run again, but a withdrawn one loses them."""
+    results = _get_results_with_run(earlier)
+    if not kind.can_rerun_in_part(results):
+        return False
+    if earlier.replaced_by_id is None:
+        return True
+    [left] = kind.what_stays([kind.without_times(results)], _get_results_with_run(later))
+    return left is None or left.outcome != EvidenceOutcome.FAIL
 
 
 def _get_withdrawn(

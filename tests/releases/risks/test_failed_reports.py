@@ -6,6 +6,7 @@ import pytest
 
 from catalog.models import ArtifactKind
 from releases.actions.add_evidence import add_evidence
+from releases.evidence.multi_file import ReportFile
 from releases.evidence.replacement import UploadMetadata
 from releases.policy_presets import get_policy_presets
 from tests import factories
@@ -139,6 +140,46 @@ def test_report_of_another_job_does_not_hide_a_failure(project, first, second, r
     for blocker in data["blocking"]:
         assert "Only a rerun from the same path replaces" in blocker
         assert "gatehouse report FILE --replaces" in blocker
+
+
+def upload_modules(project, version, *modules, failing="", replaces=()):
+    first, *others = (
+        io.BytesIO(
+            f'<testsuite name="{name}"><testcase classname="{name}" name="starts"/>'
+            f'<testcase classname="{name}" name="adds">{"<failure/>" * (name == failing)}</testcase>'
+            "</testsuite>".encode()
+        )
+        for name in modules
+    )
+    paths = [f"{name}/junit.xml" for name in modules]
+    return add_evidence(
+        version,
+        stream=first,
+        file_name="junit.xml",
+        others=[ReportFile(stream, "junit.xml") for stream in others],
+        upload=UploadMetadata(paths[0], paths, replaces=replaces),
+        by=project.ci,
+    )
+
+
+@pytest.mark.parametrize(("module", "is_risk"), [("core", True), ("web", False)])
+def test_withdrawing_the_failure_of_another_module_is_a_risk(project, module, is_risk):
+    version = project.build(report=None)
+    build = upload_modules(project, version, "core", "web", failing="web")
+    request = project.request(version)
+    for replaces in ([build.pk], [], []):
+        upload_modules(project, version, module, replaces=replaces)
+        assert ("failed_report" in project.get_risks(request)) == is_risk
+    upload_modules(project, version, "core", "web")
+    assert project.get_risks(request) == {}
+
+
+def test_rerunning_modules_one_by_one_is_no_risk(project):
+    version = project.build(report=None)
+    upload_modules(project, version, "core", "web", failing="web")
+    for module in ("core", "web", "web"):
+        upload_modules(project, version, module)
+    assert project.get_risks(project.request(version)) == {}
 
 
 def test_unknown_author_that_the_policy_allows_is_shown_with_the_gates(project):
