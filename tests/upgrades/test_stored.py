@@ -39,10 +39,9 @@ from portal.celery import app as celery
 from releases.actions.reevaluate import reevaluate
 from releases.actions.review_emergency import review_emergency
 from releases.actions.unpin import unpin_environment
-from releases.context.change import ChangeContext
-from releases.evaluation.evaluator import evaluate
 from releases.evidence.storage import open_evidence_file
 from releases.models import ChangeRequest, Evidence, GateResult, LiftedBlock, Review
+from releases.states import OPEN_STATES
 from tests.deployments.delivery.scenario import observe
 from tests.e2e.api_client import ApiClient
 from tests.support.api_clients import create_api_client
@@ -186,18 +185,30 @@ def test_log_continues_with_stored_keys_and_signer_state(seal):
 
 
 def test_pending_approvals_stay_valid_after_upgrade(upgraded):
-    approval_count = 0
-    for request in ChangeRequest.objects.exclude(statement=None):
-        if request.state not in {"awaiting_approval", "blocked", "scheduled"}:
-            continue
-        evaluation = evaluate(ChangeContext(request))
-        signed = request.approvals.filter(voided_at=None)
-        assert {approval.pk for approval in evaluation.approvals} == {
-            approval.pk for approval in signed
-        }, request
-        assert evaluation.digest == request.statement.digest, request
-        approval_count += len(signed)
-    assert approval_count > 5
+    def snapshot(number):
+        request = ChangeRequest.objects.get(pk=number)
+        decision = {
+            "state": request.state,
+            "digest": request.statement.digest,
+            "approvals": set(request.approvals.filter(voided_at=None).values_list("pk", flat=True)),
+        }
+        if upgraded.version in {"5b7fbe4", "fa761d8", "99c30c40", "b2e28b56"}:
+            return decision  # the rules for who may approve have changed since these releases
+        return decision | {
+            "waiting_for": set(request.waiting_for),
+            "eligible": {
+                (rule["name"], user["username"])
+                for rule in request.rules
+                for user in rule["eligible"]
+            },
+        }
+
+    requests = ChangeRequest.objects.filter(state__in=OPEN_STATES).exclude(statement=None)
+    before = {request.pk: snapshot(request.pk) for request in requests}
+    assert sum(len(stored["approvals"]) for stored in before.values()) > 5
+    for number, stored in before.items():
+        reevaluate(number, by=User.objects.get(username="admin"))
+        assert snapshot(number) == stored, number
 
 
 @pytest.mark.parametrize("stored", ["fa761d8", "99c30c40", "b2e28b56", "cf89bf17"], indirect=True)
