@@ -60,7 +60,7 @@ def _approve(change: ConfigChange, comment: str, by: User) -> ConfigChange:
     if any(not group.contains(by) for group in find_missing_groups(change)):
         return _approve_partly(change, comment.strip(), by)
     try:
-        replay_action(change)
+        change.result_id = replay_action(change)
     except NotPermitted:
         reason = "The proposer no longer has permission to make this change."
     except (ConfigChangeOutdated, Conflict, InvalidInput, NotFound):

@@ -118,6 +118,8 @@ class ConfigChange(models.Model):
         settings.AUTH_USER_MODEL, models.PROTECT, null=True, related_name="+"
     )
     decided_at = models.DateTimeField(null=True)
+    result_id = models.BigIntegerField(null=True, db_default=None)
+    """The ID of the row that the action returned, if any. Null if 0.5.0 or earlier applied it."""
     comment = models.TextField(blank=True, max_length=2000)
     """The reviewer's comment, or the reason why the change is outdated."""
 

@@ -172,8 +172,10 @@ def save_proposal(change: ConfigChange, environments: list[Environment]) -> Conf
 
 
 @transaction.atomic
-def replay_action(change: ConfigChange) -> None:
+def replay_action(change: ConfigChange) -> int | None:
     """Run the stored call as its proposer, with all of the action's checks. Changes nothing on failure.
+
+    Returns the ID of the row that the action returned, if any.
 
     Raises:
         ConfigChangeOutdated: the action would now do something other than what the diff shows.
@@ -191,8 +193,10 @@ def replay_action(change: ConfigChange) -> None:
     try:
         # The reviewer's IP address and token must not be attributed to the proposer.
         with use_request_origin(RequestOrigin(origin.channel, origin.request_id)):
-            action(*args, **kwargs, by=change.proposed_by)
+            result = action(*args, **kwargs, by=change.proposed_by)
     finally:
         _replay.reset(token)
     if not replay.matched:
         raise ConfigChangeOutdated(_STATE_CHANGED)
+    pk = getattr(result, "pk", None)
+    return pk if isinstance(pk, int) else None

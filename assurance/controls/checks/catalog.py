@@ -52,7 +52,9 @@ FROM roles r WHERE r.ended_at IS NOT NULL AND {IN_PERIOD_SQL.format("r.ended_at"
 """
 
 _ROLE_APPROVED_SQL: Final = build_second_person_sql(
-    summary="'Grant the role ' || r.role || ' in '",
+    action="give_membership",
+    row_id="r.id",
+    legacy_summary="'Grant the role ' || r.role || ' in '",
     project_id="r.project_id",
     user_id="r.created_by_id",
     at="r.created_at",

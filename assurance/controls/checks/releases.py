@@ -53,7 +53,9 @@ _WITHOUT_WORDING: Final = (
 )
 
 _ACTIVATION_APPROVED_SQL: Final = build_second_person_sql(
-    summary="'Activate the policy ' || a.policy || ' in '",
+    action="activate_policy",
+    row_id="a.id",
+    legacy_summary="'Activate the policy ' || a.policy || ' in '",
     project_id="a.project_id",
     user_id="a.activated_by_id",
     at="a.activated_at",

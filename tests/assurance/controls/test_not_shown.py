@@ -140,7 +140,15 @@ def test_report_only_mode_shows_neither_reviews_nor_policies():
     assert count("outcomes-recorded") == (1, 0, 0)
 
 
-def test_own_role_and_policy_pass_if_a_second_person_approved():
+@pytest.mark.parametrize(
+    ("stored", "passes"),
+    [
+        pytest.param({"summary": "Reworded"}, True, id="any summary"),
+        pytest.param({"result_id": None}, True, id="applied by 0.5.0"),
+        pytest.param({"result_id": 0}, False, id="another row"),
+    ],
+)
+def test_own_role_and_policy_pass_if_a_second_person_approved(stored, passes):
     team = Team(roles=[("cai", "project-admin"), ("cai", "release-manager")])
     active, admin = team.request(team.build("ben")).policy_version, team.admin
     draft = save_policy_version(active.policy, document=active.document | {"gates": []}, by=admin)
@@ -154,6 +162,8 @@ def test_own_role_and_policy_pass_if_a_second_person_approved():
     for name, error in (("roles-given-by-others", role), ("policies-activated-by-others", policy)):
         approve_config_change(error.value.config_change, by=team.cai)
         assert count(name, since=since) == (1, 0, 0)
+        team.project.config_changes.filter(pk=error.value.config_change.pk).update(**stored)
+        assert (count(name, since=since) == (1, 0, 0)) == passes
 
 
 def test_records_count_while_they_are_in_effect():
