@@ -87,17 +87,11 @@ class _AccountAccess:
     @property
     def rules(self) -> list[str]:
         """The titles of this environment's approval rules that the account can satisfy."""
-        suffix = f" in {self.place.environment.name}"
-        counted = {
-            rule_label
-            for right in self.rights
-            for rule_label in right.counts_for
-            if rule_label.endswith(suffix)
-        }
+        counted = [entry for right in self.rights for entry in right.approval_rules]
         return [
             rule.title or rule.name
             for rule in self.place.rules
-            if f"{rule.title or rule.name}{suffix}" in counted
+            if (rule, self.place.environment.name) in counted
         ]
 
     def get_grant_keys(self, *verbs: str) -> frozenset[str]:

@@ -125,7 +125,7 @@ class AccessGrant:
         environments: The environments in which environment-level permissions apply.
         until: The expiry time.
         given_by: The name of the user who created the membership, if any.
-        counts_for: The approval rules the holder can satisfy, such as ``Security in production``.
+        approval_rules: The rules that the holder can satisfy, each with its environment's name.
         last_used: When one of the permissions was last used, in this project or globally.
     """
 
@@ -140,8 +140,13 @@ class AccessGrant:
     until: datetime | None = None
     given_at: datetime | None = None
     given_by: str = ""
-    counts_for: tuple[str, ...] = ()
+    approval_rules: tuple[tuple[ApprovalRule, str], ...] = ()
     last_used: datetime | None = None
+
+    @property
+    def counts_for(self) -> tuple[str, ...]:
+        """The labels of the approval rules, such as ``Security in production``."""
+        return tuple(f"{rule.title or rule.name} in {name}" for rule, name in self.approval_rules)
 
     @property
     def key(self) -> str:
@@ -269,7 +274,7 @@ def _build_membership_grant(
         until=membership.expires_at,
         given_at=membership.created_at,
         given_by=membership.created_by.display_name,
-        counts_for=tuple(_get_eligible_rules(membership, account, verbs, in_scope)),
+        approval_rules=tuple(_get_eligible_rules(membership, account, verbs, in_scope)),
     )
 
 
@@ -278,7 +283,7 @@ def _get_eligible_rules(
     account: User,
     verbs: frozenset[str],
     in_scope: Sequence[EnvironmentRules],
-) -> Iterator[str]:
+) -> Iterator[tuple[ApprovalRule, str]]:
     if Permission.APPROVE_CHANGE.codename not in verbs or not account.is_person:
         return
     team = membership.team.slug if membership.team else None
@@ -289,7 +294,7 @@ def _get_eligible_rules(
                 or team in rule.teams
                 or account.username in rule.users
             ):
-                yield f"{rule.title or rule.name} in {place.environment.name}"
+                yield rule, place.environment.name
 
 
 def _get_global_grants(places: Sequence[EnvironmentRules]) -> Iterator[AccessGrant]:

@@ -291,12 +291,11 @@ def _build_environment_row(
 ) -> dict[str, Any]:
     """Return the users of one environment by approval rule and by permission."""
     grants = [right for right in rights if place.environment.name in right.environments]
-    suffix = f" in {place.environment.name}"
     rules = []
     for rule in place.rules:
         title = rule.title or rule.name
         names = _get_account_names(
-            right for right in grants if f"{title}{suffix}" in right.counts_for
+            right for right in grants if (rule, place.environment.name) in right.approval_rules
         )
         rules.append({"title": f"Approvers of {title} ({rule.required} required)", "names": names})
     verbs = [

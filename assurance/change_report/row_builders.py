@@ -151,16 +151,14 @@ def _get_independence(
 
 
 def _build_outside_change(key: int, at: datetime, record: Record, people: People) -> ReportRow:
-    status = (
-        "Superseded"
-        if record["comment"] == SUPERSEDED_MESSAGE
-        else FindingState(record["state"]).label
-    )
+    is_superseded = record["comment"] == SUPERSEDED_MESSAGE
+    is_resolved = record["state"] == FindingState.SETTLED and not is_superseded
+    status = "Superseded" if is_superseded else FindingState(record["state"]).label
     resolution, comment = "Not resolved.", ""
     if record["settled_at"]:
         time = datetime.fromisoformat(record["settled_at"]).astimezone(UTC)
         # The watcher resolves its findings itself, so a person on one has accepted its risk.
-        was_accepted = status == "Resolved" and record["settled_by_id"] and not record["model_id"]
+        was_accepted = is_resolved and record["settled_by_id"] and not record["model_id"]
         history = ", after its risk was accepted" if was_accepted else ""
         resolution, comment = f"{status} on {time:%Y-%m-%d %H:%M} UTC{history}.", record["comment"]
     exception = ChangeException(
