@@ -67,11 +67,14 @@ def wait_for_admission(work: Work) -> None:
         return
     first = work.steps[0]
     if not (reason := request_admission(work.deployment.environment_id)):
-        if first.sentence.startswith(_WAITING):
+        if first.record.get("awaits_admission"):
             work.say(first, "")
+            work.remember(first, awaits_admission=False)
         return
     if work.is_past_deadline:
         raise PermanentError(f"The deployment timed out before it changed anything. {reason}")
+    if not first.record.get("awaits_admission"):
+        work.remember(first, awaits_admission=True)
     work.suspend(first, reason, interval=poll_interval(timezone.now() - work.deployment.started_at))
 
 

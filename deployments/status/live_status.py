@@ -65,12 +65,14 @@ class LiveStatus:
 
     Attributes:
         why_not: the reason why the live state is unknown. Empty if it is known.
+        is_watchable: whether the environment has a target that Gatehouse can watch.
         findings: the open and accepted findings, most severe first.
         last_deployment: ``number``, ``state`` and ``reason`` of the last finished deployment.
         pinned_by: the number of the rollback that pinned the environment.
     """
 
     why_not: str
+    is_watchable: bool
     findings: Sequence[Mapping[str, Any]]
     last_deployment: Mapping[str, Any] | None
     pinned_by: int | None
@@ -90,6 +92,7 @@ def get_live_status(environment: Environment) -> LiveStatus:
         why_not=_explain_missing_observation(environment, status)
         if is_watchable
         else NOT_WATCHED_MESSAGE,
+        is_watchable=is_watchable,
         findings=status["findings"],
         last_deployment=status["last_deployment"],
         pinned_by=status["pinned_by"],

@@ -8,7 +8,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from datetime import datetime
 from typing import Final
 
-from django.db.models import Q
+from django.db.models import Exists, OuterRef, Q
 
 from catalog.models import Environment
 from deployments.findings.display import get_finding_title
@@ -17,7 +17,6 @@ from deployments.findings.kinds.shared_destination import KIND as SHARED_DESTINA
 from deployments.findings.kinds.unbound_workload import KIND as UNBOUND_WORKLOAD
 from deployments.live_state.deployed_versions import get_deployed_states
 from deployments.models import Snapshot
-from deployments.observation.location import NOT_WATCHED_MESSAGE
 from deployments.status.live_status import get_live_status, with_live_status
 from deployments.trains.models import ReleaseTrain, TrainMember, TrainStage
 from deployments.trains.states import FAILED_MEMBER_STATES
@@ -31,10 +30,14 @@ from releases.validation.findings import OVERDUE_KINDS
 
 Problem = tuple[TrainMember, str]
 
-_OPEN_FINDING_PREFIX: Final = "The environment has an open finding:"
 _FINDINGS: Final = Finding.objects.filter(model=None).exclude(
     Q(kind__in=[UNBOUND_WORKLOAD.name, SHARED_DESTINATION.name, *OVERDUE_KINDS])
     | Q(state=FindingState.ACCEPTED)
+)
+_OPEN_FINDINGS: Final = _FINDINGS.filter(state=FindingState.OPEN).exclude(kind=GATE_REGRESSION.name)
+"""Without gate regressions: an old one is about the version that the member has replaced."""
+HAS_OPEN_FINDING: Final = Exists(
+    _OPEN_FINDINGS.filter(environment=OuterRef("change_request__environment"))
 )
 
 
@@ -60,9 +63,13 @@ def find_unknowns(members: Sequence[TrainMember]) -> dict[TrainMember, str]:
 
 
 def is_blocked(stage: TrainStage, members: Iterable[TrainMember]) -> bool:
-    """Return whether the stage cannot pass until someone acts, other than by approving or deploying."""
+    """Return whether the stage cannot pass until someone acts, other than by approving or deploying.
+
+    The members need ``HAS_OPEN_FINDING`` as the annotation ``has_open_finding``.
+    """
     return any(
-        _has_open_finding(member) or (member.stage_id == stage.pk and is_request_blocked(member))
+        (member.problem and vars(member)["has_open_finding"])
+        or (member.stage_id == stage.pk and is_request_blocked(member))
         for member in members
         if not member.is_skipped
     )
@@ -78,10 +85,6 @@ def is_request_blocked(member: TrainMember) -> bool:
         row.code == Wait.RELEASE_TRAIN for row in get_reasons(request, Effect.WAIT)
     )
     return bool(request.held_by) and request.held_until is None and not is_held_by_train
-
-
-def _has_open_finding(member: TrainMember) -> bool:
-    return member.problem.startswith(_OPEN_FINDING_PREFIX)
 
 
 def has_observation_gap(members: Sequence[TrainMember], since: datetime) -> bool:
@@ -135,16 +138,14 @@ def _find_new_findings(members: Sequence[TrainMember], since: datetime) -> Itera
 
 
 def _find_open_findings(members: Sequence[TrainMember]) -> Iterator[Problem]:
-    """Skip gate regressions: an old one is about the version that the member has replaced."""
     environments = [member.change_request.environment_id for member in members]
-    findings = _FINDINGS.filter(environment__in=environments, state=FindingState.OPEN)
     titles = {
         finding.environment_id: get_finding_title(finding)
-        for finding in findings.exclude(kind=GATE_REGRESSION.name)
+        for finding in _OPEN_FINDINGS.filter(environment__in=environments)
     }
     for member in members:
         if title := titles.get(member.change_request.environment_id):
-            yield member, f"{_OPEN_FINDING_PREFIX} {title}. Resolve or accept it."
+            yield member, f"The environment has an open finding: {title}. Resolve or accept it."
 
 
 def _find_replaced(members: Sequence[TrainMember]) -> Iterator[Problem]:
@@ -178,5 +179,5 @@ def _find_unobserved(members: Sequence[TrainMember]) -> Iterator[Problem]:
     statuses = {environment.pk: get_live_status(environment) for environment in environments}
     for member in members:
         status = statuses[member.change_request.environment_id]
-        if status.why_not not in {"", NOT_WATCHED_MESSAGE}:
+        if status.is_watchable and status.why_not:
             yield member, f"The live state is unknown. {status.why_not}"

@@ -9,7 +9,7 @@ from django.db.models import Exists, OuterRef
 
 from catalog.models import Project, User
 from catalog.templatetags.status_styles import StatusStyle, get_status_style
-from deployments.trains.checks import is_blocked
+from deployments.trains.checks import HAS_OPEN_FINDING, is_blocked
 from deployments.trains.kept_members import find_unfinished_stage, is_kept
 from deployments.trains.models import ReleaseTrain, TrainMember, TrainStage
 from deployments.trains.states import FORWARD_STATES, TrainState
@@ -96,8 +96,9 @@ def load_overviews(trains: Sequence[ReleaseTrain], user: User) -> list[TrainOver
     """Load the stages and members of the trains; one query."""
     visible = Project.objects.visible_to(user).filter(pk=OuterRef("change_request__project"))
     members = TrainMember.objects.filter(train__in=trains).with_requests()
+    rows = members.annotate(is_visible=Exists(visible), has_open_finding=HAS_OPEN_FINDING)
     grouped: dict[int, list[TrainMember]] = defaultdict(list)
-    for member in members.annotate(is_visible=Exists(visible)).order_by("stage__position", "pk"):
+    for member in rows.order_by("stage__position", "pk"):
         grouped[member.train_id].append(member)
     return [_build_overview(train, grouped[train.pk]) for train in trains]
 

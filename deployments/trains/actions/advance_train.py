@@ -25,7 +25,7 @@ def advance_train(train_id: int) -> None:
     train = trains.filter(pk=train_id, state__in=MONITORED_STATES).first()
     if train is None:
         return
-    members = list(train.members.with_requests())
+    members = list(train.members.with_requests().annotate(has_open_finding=checks.HAS_OPEN_FINDING))
     if train.rollback_by is not None:
         train.rollback_by.confirmation_ids = train.confirmation_ids
         continue_rollback(train, members, train.rollback_by)
