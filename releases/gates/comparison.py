@@ -28,7 +28,6 @@ from releases.states import GateVerdict
 #: MLflow's smallest improvement over a champion whose value is zero.
 _MIN_IMPROVEMENT: Final = Decimal("1e-10")
 _MAX_DATASETS: Final = 5
-_USE_VERSION: Final = "Use a version whose "
 _WORST_FIRST: Final = (GateVerdict.FAIL, GateVerdict.INCONCLUSIVE, GateVerdict.WARN)
 
 
@@ -59,6 +58,8 @@ class _MetricResult:
     remedy: str = ""
     explanation: str = ""
     """The message with the dataset. Waivers compare the message, so it stays as released."""
+    missed_bound: tuple[str, str] | None = None
+    """The metric's name and its limit, such as "at least 0.8"."""
 
 
 def evaluate_comparison(
@@ -90,12 +91,11 @@ def evaluate_comparison(
         GateVerdict.PASS,
     )
     deciding = [result for result in results if result.verdict != GateVerdict.PASS] or results
-    remedies = [result.remedy for result in deciding if result.remedy]
     explanations = dict.fromkeys(result.explanation or result.message for result in deciding)
     return GateOutcome(
         verdict,
         f"{item}: {' '.join(dict.fromkeys(result.message for result in deciding))}",
-        (gate.satisfied_by or _join_remedies(remedies)) if verdict != GateVerdict.PASS else "",
+        (gate.satisfied_by or _join_remedies(deciding)) if verdict != GateVerdict.PASS else "",
         explanation=f"{item}: {' '.join(explanations)}",
         applicable=has_measured or verdict != GateVerdict.PASS,
     )
@@ -149,14 +149,14 @@ def _pair(
     )
 
 
-def _join_remedies(remedies: Sequence[str]) -> str:
+def _join_remedies(results: Sequence[_MetricResult]) -> str:
     """Join the remedies, with all missed bounds in one sentence."""
-    unique = list(dict.fromkeys(remedies))
-    bounds = [text[len(_USE_VERSION) : -1] for text in unique if text.startswith(_USE_VERSION)]
-    others = [text for text in unique if not text.startswith(_USE_VERSION)]
+    bounds = dict.fromkeys(result.missed_bound for result in results if result.missed_bound)
+    others = dict.fromkeys(result.remedy for result in results if result.remedy)
     if len(bounds) <= 1:
-        return " ".join([*(f"{_USE_VERSION}{bound}." for bound in bounds), *others])
-    limits = ", ".join(bounds).replace(" is at ", " at ")
+        single = (f"Use a version whose {name} is {limit}." for name, limit in bounds)
+        return " ".join([*single, *others])
+    limits = ", ".join(f"{name} {limit}" for name, limit in bounds)
     return " ".join([f"Use a version that meets these limits: {limits}.", *others])
 
 
@@ -235,9 +235,7 @@ def _check_measurement(
         yield _invalid_number_result(measurement, item)
         return
     if threshold.threshold is not None:
-        yield _check_bound(
-            threshold, measurement, measurement.value, threshold.threshold, "the requirement"
-        )
+        yield _check_bound(threshold, measurement, measurement.value, threshold.threshold)
     if champion_measurement and inputs.champion:
         yield from _compare_with_champion(
             threshold, measurement, champion_measurement, inputs.champion
@@ -313,20 +311,16 @@ def _check_bound(
     measurement: MetricMeasurement,
     value: Decimal,
     bound: Decimal,
-    against: str,
+    against: str = "",
 ) -> _MetricResult:
     operator = "at least" if threshold.greater_is_better else "at most"
     passes = value >= bound if threshold.greater_is_better else value <= bound
-    rule = (
-        f"{against} is {operator} {format_decimal(bound)}"
-        if against == "the requirement"
-        else against
-    )
+    limit = f"{operator} {format_decimal(bound)}"
+    rule = against or f"the requirement is {limit}"
     sentence = f"{measurement.name} is {format_decimal(value)}, {rule}."
     if passes:
         return _MetricResult(GateVerdict.PASS, sentence)
-    remedy = f"{_USE_VERSION}{measurement.name} is {operator} {format_decimal(bound)}."
-    return _MetricResult(GateVerdict.FAIL, sentence, remedy)
+    return _MetricResult(GateVerdict.FAIL, sentence, missed_bound=(measurement.name, limit))
 
 
 def _missing_metric_result(
