@@ -142,7 +142,7 @@ def get_error_text(response: OutboundResponse) -> str:
     try:
         message = _find_error_message(orjson.loads(response.content))
     except orjson.JSONDecodeError:
-        message = "" if _describe_body(response) == "a web page" else response.text
+        message = "" if _is_html(response) else response.text
     return "".join(char for char in message if char.isprintable()).strip()[:MAX_DETAIL_LENGTH]
 
 
@@ -165,9 +165,13 @@ def _find_error_message(document: Any) -> str:
     )
 
 
-def _describe_body(response: OutboundResponse) -> str:
+def _is_html(response: OutboundResponse) -> bool:
     kind = response.headers.get("content-type", "").partition(";")[0].strip().lower()
     prefix = response.content[:200].lstrip().lower()
-    if "html" in kind or prefix.startswith((b"<!doctype", b"<html")):
+    return "html" in kind or prefix.startswith((b"<!doctype", b"<html"))
+
+
+def _describe_body(response: OutboundResponse) -> str:
+    if _is_html(response):
         return "a web page"
     return "other content" if response.content else "an empty body"
