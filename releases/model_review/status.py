@@ -49,7 +49,15 @@ def load_version_statuses(
                 GateResult.objects.filter(change_request=OuterRef("pk"), outcome=GateVerdict.FAIL)
             )
         )
-        .only("environment", "state", "notices", "blocking", "report_only", "not_applied")
+        .only(
+            "environment",
+            "state",
+            "notices",
+            "partly_rolled_back",
+            "blocking",
+            "report_only",
+            "not_applied",
+        )
         .order_by("-state_since", "-number")
     )
     requests: dict[tuple[int, int], list[ChangeRequest]] = defaultdict(list)

@@ -82,7 +82,7 @@ class ChangeRequestQuerySet(models.QuerySet["ChangeRequest"]):
 
     def fully_deployed(self) -> "ChangeRequestQuerySet":
         """Return the deployed requests of which no part was rolled back."""
-        return self.filter(state=ChangeRequestState.DEPLOYED, notices=[])
+        return self.filter(state=ChangeRequestState.DEPLOYED, partly_rolled_back=False, notices=[])
 
     def running(self) -> "ChangeRequestQuerySet":
         """Return the most recently deployed change request of each environment."""
@@ -177,6 +177,8 @@ class ChangeRequest(Confirmable):
     """
     notices = models.JSONField(default=list)
     """Non-blocking warnings for approvers. A deployed request has one only if it was partly rolled back."""
+    partly_rolled_back = models.BooleanField(default=False, db_default=False)
+    """0.5.0 and earlier record this only as a notice, so read ``has_been_rolled_back``."""
     risks = models.JSONField(default=list, db_default=models.Value([], models.JSONField()))
     """The risks at the last evaluation, worst first; see ``releases.rules.risks``."""
     rejected_commits = ArrayField(
@@ -343,8 +345,9 @@ class ChangeRequest(Confirmable):
     @property
     def has_been_rolled_back(self) -> bool:
         """Whether the request was rolled back fully or in part."""
-        is_partial = self.state == ChangeRequestState.DEPLOYED and bool(self.notices)
-        return is_partial or self.state == ChangeRequestState.ROLLED_BACK
+        if self.state == ChangeRequestState.DEPLOYED:
+            return self.partly_rolled_back or bool(self.notices)
+        return self.state == ChangeRequestState.ROLLED_BACK
 
     @property
     def is_final(self) -> bool:
