@@ -1,6 +1,7 @@
-"""Combine several actions in one transaction."""
+"""Combine several actions in one transaction, or keep them apart."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from typing import Any, TypeVar
 
 from django.db import transaction
@@ -20,3 +21,21 @@ def call_nested(action: Callable[[], T]) -> T:
         return action()
     finally:
         connection.atomic_blocks = outer_blocks
+
+
+@contextmanager
+def commit_separately() -> Iterator[None]:
+    """Let each action in the block commit and release its locks, even under an idempotency key.
+
+    Such a request runs in one transaction, with autocommit off. This commits that transaction and starts
+    another after the block, so the whole request must be safe to repeat.
+    """
+    if transaction.get_autocommit() or transaction.get_connection().in_atomic_block:
+        yield
+        return
+    transaction.commit()
+    transaction.set_autocommit(True)
+    try:
+        yield
+    finally:
+        transaction.set_autocommit(False)

@@ -18,9 +18,9 @@ from deployments.live_state.after_restore import get_restore_impact
 from deployments.models import Deployment
 from models_registry.models import AliasOrderState
 from releases.audit_events import ReleaseEvent
-from releases.changes.locking import lock_change_request
+from releases.changes.locking import lock_change_request, lock_change_requests
 from releases.changes.reevaluation import mark_for_evaluation
-from releases.states import ChangeRequestTransition
+from releases.states import ACTIVE_STATES, ChangeRequestTransition
 from releases.workflow.transitions import apply_transition
 
 _UNKNOWN_OUTCOME_MESSAGE = "The outcome is unknown because the database was restored from a backup."
@@ -49,6 +49,7 @@ def confirm_live_state(*, by: User) -> str:
         raise NotPermitted("Only administrators can confirm the live state after a restore.")
     if not is_restored:
         raise InvalidState("No restore is awaiting confirmation of the live state.")
+    lock_change_requests(Q(state__in=ACTIVE_STATES))
     impact = get_restore_impact()
     superseded = [change_request.number for change_request in impact.overtaken]
     impact.aliases.update(state=AliasOrderState.OVERTAKEN, ended_at=timezone.now())

@@ -16,7 +16,7 @@ from deployments.trains.models import ReleaseTrain, TrainMember, TrainStage
 from deployments.trains.permissions import require_operator
 from deployments.trains.states import TrainState
 from releases.audit_events import ReleaseEvent
-from releases.changes.locking import lock_change_request
+from releases.changes.locking import lock_change_request, lock_change_requests
 from releases.changes.reevaluation import mark_for_evaluation
 from releases.models import ChangeRequest
 from releases.states import OPEN_STATES, ChangeRequestTransition
@@ -49,6 +49,11 @@ def lock_environments(ids: Iterable[int]) -> None:
     list(Environment.objects.select_for_update(no_key=True).filter(pk__in=list(ids)).order_by("pk"))
 
 
+def lock_members(train: ReleaseTrain) -> None:
+    """Lock all members' requests, before changing one of them or recording an event on it."""
+    lock_change_requests(Q(pk__in=train.members.values("change_request")))
+
+
 def set_state(
     train: ReleaseTrain, state: TrainState, event: TrainEvent, *, by: User, **data: Any
 ) -> None:
@@ -78,6 +83,7 @@ def stop(
 
 
 def reevaluate_members(train: ReleaseTrain) -> None:
+    lock_members(train)
     mark_for_evaluation(Q(pk__in=train.members.values("change_request")))
 
 
@@ -121,8 +127,11 @@ def add_member(
     apply_evaluation(change_request, by=by, why="it was added to a release train")
 
 
-def withdraw_waiting(members: Iterable[TrainMember], *, comment: str, by: User) -> None:
+def withdraw_waiting(
+    train: ReleaseTrain, members: Iterable[TrainMember], *, comment: str, by: User
+) -> None:
     """Withdraw the members that have not started, and refresh each member's change request."""
+    lock_members(train)
     for member in sorted(members, key=lambda member: member.change_request_id):
         if member.change_request.state not in OPEN_STATES:
             continue

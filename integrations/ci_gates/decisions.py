@@ -9,6 +9,7 @@ from django.utils import timezone
 from audit.recording.record import record
 from catalog.models import get_system_user
 from common.db.compiled_query import compiled_values
+from common.db.nesting import commit_separately
 from deployments.actions.claim import lock_for_deployment_start, start_deployment_if_allowed
 from deployments.admission.hooks import request_admission
 from deployments.lifecycle.pipeline_runs import (
@@ -32,10 +33,11 @@ from releases.models import ChangeRequest
 from releases.states import APPROVED_STATES, OPEN_STATES, STARTED_STATES, ChangeRequestState
 
 
+@commit_separately()
 def evaluate_due_requests(gate_request: GateRequest) -> None:
     """Re-evaluate the request and its competitors if overdue, and check its images.
 
-    Call outside a transaction.
+    Call outside a transaction: the requests must be unlocked before the decision locks the environment.
     """
     request = match_gate_request(gate_request).request
     if request is None:

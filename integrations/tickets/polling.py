@@ -17,6 +17,7 @@ from integrations.outbound.client import IntegrationError, PermanentError, Trans
 from integrations.tickets.audit_events import TicketEvent
 from integrations.tickets.gate_channel import TicketGateChannel, TicketStatus, get_gated_requests
 from integrations.tickets.models import DecidingSystem, Ticket
+from releases.changes.locking import lock_change_request
 from releases.changes.reevaluation import mark_for_evaluation
 from releases.models import ChangeRequest
 
@@ -101,6 +102,7 @@ def _store_decisions(
         ):
             continue
         with transaction.atomic():
+            lock_change_request(request.pk)
             Ticket.objects.update_or_create(
                 system=system,
                 change_request=request,

@@ -9,7 +9,7 @@ from common.governance import Safeguard, governed
 from releases.actions.waive import apply_waiver
 from releases.approvals.waiver_reviewers import require_may_confirm_waiver
 from releases.audit_events import ReleaseEvent
-from releases.changes.locking import lock_change_request
+from releases.changes.locking import lock_with_open_requests
 from releases.models import Waiver
 from releases.states import REEVALUATED_STATES
 
@@ -24,7 +24,7 @@ def confirm_waiver(waiver: Waiver, *, by: User) -> Waiver:
         SelfApproval: the user wrote the waiver, or shares a delegation with the user who did.
         InvalidState: the waiver does not await a confirmation.
     """
-    change_request = lock_change_request(waiver.change_request_id)
+    change_request = lock_with_open_requests(waiver.change_request_id)
     waiver = Waiver.objects.get(pk=waiver.pk)
     require_may_confirm_waiver(waiver, by)
     if not waiver.is_pending or change_request.state not in REEVALUATED_STATES:

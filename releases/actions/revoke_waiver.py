@@ -12,6 +12,7 @@ from catalog.permissions import Permission, require_permission
 from common.governance import Safeguard, governed
 from releases.actions.waive import find_requests_affected_by_waiver
 from releases.audit_events import ReleaseEvent
+from releases.changes.locking import lock_with_open_requests
 from releases.changes.reevaluation import mark_for_evaluation
 from releases.models import Waiver
 
@@ -26,6 +27,7 @@ def revoke_waiver(waiver: Waiver, *, reason: str, by: User) -> Waiver:
         InvalidInput: the reason is missing.
         InvalidState: the waiver has already ended.
     """
+    lock_with_open_requests(waiver.change_request_id)
     waiver = lock_row(waiver)
     require_permission(Permission.WAIVE_GATE, by, waiver.environment)
     clean_reason = check_reason(reason, required_message="Enter a reason for revoking the waiver.")

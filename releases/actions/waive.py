@@ -14,7 +14,7 @@ from catalog.models import User
 from catalog.permissions import Permission, require_permission
 from common.governance import Safeguard, governed
 from releases.audit_events import ReleaseEvent
-from releases.changes.locking import lock_change_request
+from releases.changes.locking import lock_with_open_requests
 from releases.changes.reevaluation import mark_for_evaluation
 from releases.context.change import ChangeContext
 from releases.errors import SelfApproval
@@ -66,7 +66,7 @@ def waive_gate(
             range.
         InvalidState: the request has started or ended.
     """
-    change_request = lock_change_request(number)
+    change_request = lock_with_open_requests(number)
     require_permission(Permission.WAIVE_GATE, by, change_request.environment)
     clean_reason = check_reason(
         reason,

@@ -166,7 +166,7 @@ def _mark_rolled_back(change_request: ChangeRequest, *, by: User) -> None:
     if (change_request.takes_back_id is not None or numbers) and not change_request.report_only:
         pin_environment(change_request, by=by)
     replaced = ChangeRequest.objects.filter(pk__in=numbers, state="deployed").order_by("number")
-    for request in replaced.select_for_update(of=("self",)):
+    for request in replaced.select_for_update(of=("self",), no_key=True):
         running = trace_shipped_artifacts(request, finishing=change_request).running
         if names := sorted(running.values()):
             notice = f"{change_request.label} rolled back only a part of this change."

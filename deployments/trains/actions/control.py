@@ -93,7 +93,9 @@ def cancel_train(
     private = _clean_reason(reason)
     comment = f"Release train {train.label} was canceled. {private['reason']}".strip()
     kept = [member for member in members if keep_existing and existed_before(train, member)]
-    transitions.withdraw_waiting((m for m in members if m not in kept), comment=comment, by=by)
+    transitions.withdraw_waiting(
+        train, (m for m in members if m not in kept), comment=comment, by=by
+    )
     transitions.set_state(train, TrainState.CANCELED, TrainEvent.CANCELED, by=by, private=private)
     transitions.record_on_members(train, kept, "canceled", by=by)
     return train
@@ -125,7 +127,7 @@ def roll_back_train(train: ReleaseTrain, *, reason: str, by: User) -> ReleaseTra
             "Cancel it instead."
         )
     comment = f"Release train {train.label} is being rolled back."
-    transitions.withdraw_waiting(members, comment=comment, by=by)
+    transitions.withdraw_waiting(train, members, comment=comment, by=by)
     train.members.filter(
         rollback__state__in=FAILED_MEMBER_STATES, rollback__deployed_at=None
     ).update(rollback=None)

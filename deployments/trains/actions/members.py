@@ -50,7 +50,7 @@ def skip_member(train: ReleaseTrain, *, change_request: int, by: User) -> Releas
     is_allowed = can_skip(train, member)
     if is_allowed:
         comment = f"Skipped in release train {train.label}."
-        transitions.withdraw_waiting([member], comment=comment, by=by)
+        transitions.withdraw_waiting(train, [member], comment=comment, by=by)
     if not is_allowed or not member.change_request.is_final:  # it may have started just now
         raise InvalidState(
             f"Cannot skip {member}. Only a change request that is waiting or blocks the train can "
@@ -73,6 +73,8 @@ def retry_member(train: ReleaseTrain, *, change_request: int, by: User) -> Relea
             f"Cannot retry {member}. Only a change request that ended without being deployed, or was "
             "rolled back, can be retried, and only once."
         )
+    transitions.lock_environments([failed.environment_id])
+    transitions.lock_members(train)
     request = open_change_request(
         failed.release,
         failed.environment,
@@ -112,6 +114,7 @@ def start_member(train: ReleaseTrain, *, change_request: int, by: User) -> Relea
             f"Cannot start {member} before stage {position} of release train {train.label} is deployed "
             "and has passed its bake time. Start or withdraw that stage's change requests first."
         )
+    transitions.lock_members(train)
     member.is_started = True
     member.save(update_fields=["is_started"])
     record(TrainEvent.MEMBER_STARTED, subject=member.change_request, by=by, train=train.label)
