@@ -3,7 +3,8 @@
 A full run takes over half an hour. `make bench ARGS=--quick` takes one minute with a tenth of the
 data, and `make bench ARGS="verdict reads"` runs only the named benchmarks. ``--size`` and
 ``--entries`` set the amount of data. ``--projects 1000`` runs the portfolio benchmarks with that many
-projects, and ``company waiters --projects 1000`` measures capacity.
+projects, and ``company waiters --projects 1000`` measures capacity. ``--against COMMIT`` compares the
+CPU cost of requests and of loading the demo with another commit.
 """
 
 import argparse
@@ -13,14 +14,15 @@ import signal
 import sys
 import time
 import traceback
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import replace
 from pathlib import Path
 
 from benchmarks import report
+from benchmarks.comparison.runner import compare_with
 from benchmarks.context import BenchmarkContext
-from benchmarks.data import fill_derived_tables, load_cached_dataset, load_dataset
+from benchmarks.data import PROJECTS, fill_derived_tables, load_cached_dataset, load_dataset
 from benchmarks.machine import SMALL_DATABASE, Machine, start_database, temporary_machine
 
 _AUDIT_LOG_BENCHMARKS = (
@@ -76,7 +78,12 @@ def main() -> None:
     parser.add_argument(
         "--cache", type=Path, help="directory in which to keep the loaded data for later runs"
     )
+    parser.add_argument(
+        "--against", metavar="COMMIT", help="compare the CPU cost with that of an earlier commit"
+    )
     options = parser.parse_args()
+    if options.against and options.benchmarks:
+        parser.error("--against runs its own benchmarks")
     names = options.benchmarks or (_QUICK_BENCHMARKS if options.quick else BENCHMARKS)
     if options.projects:
         names = options.benchmarks or _PORTFOLIO_BENCHMARKS
@@ -87,6 +94,26 @@ def main() -> None:
         parser.error(f"unknown benchmark {', '.join(unknown)}; choose from: {', '.join(choices)}")
     # On SIGTERM, shut down the services as on Ctrl-C.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
+    rows, failed = (_compare(options), []) if options.against else _run_all(names, options)
+    print()
+    print(report.format_table(rows))
+    print(f"\nResults saved to {report.save_results(rows, quick=options.quick)}")
+    if failed:
+        sys.exit(f"Failed benchmarks: {', '.join(failed)}")
+
+
+def _compare(options: argparse.Namespace) -> list[report.Row]:
+    size = options.size or _DEFAULT_SIZE // (10 if options.quick else 1)
+    with _report_progress(f"comparing with {options.against}"):
+        return compare_with(
+            options.against, size=size, projects=options.projects or PROJECTS, cache=options.cache
+        )
+
+
+def _run_all(
+    names: Sequence[str], options: argparse.Namespace
+) -> tuple[list[report.Row], list[str]]:
+    """Return the results, and the names of the benchmarks that failed."""
     rows: list[report.Row] = []
     failed: list[str] = []
     with temporary_machine() as host:
@@ -100,11 +127,7 @@ def main() -> None:
                 for server in ("ours", "small") if context.ours else ():
                     print(f"Log of the {server} server:\n{host.log(server)}", file=sys.stderr)
                 failed.append(name)
-    print()
-    print(report.format_table(rows))
-    print(f"\nResults saved to {report.save_results(rows, quick=options.quick)}")
-    if failed:
-        sys.exit(f"Failed benchmarks: {', '.join(failed)}")
+    return rows, failed
 
 
 def _set_up(host: Machine, options: argparse.Namespace, *, serving: bool) -> BenchmarkContext:

@@ -1,0 +1,1 @@
+"""Compare the CPU cost of the working tree with that of another commit."""
