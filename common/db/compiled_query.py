@@ -142,12 +142,15 @@ class _ModelQuery(CompiledQuery[P, M]):
     def _parts(self) -> dict[str, _Part]:
         """By relation. The queryset's own model comes first, without a name."""
         parts: dict[str, _Part] = {}
+        masks: dict[str, Any] = {"": self._queryset.query.get_select_mask()}
         start = 0
         for path in ("", *self.related):
             parent, _, name = path.rpartition("__")
             relation = parts[parent].model._meta.get_field(name) if path else None
             model = relation.related_model if relation else self._queryset.model
-            names = [field.attname for field in model._meta.concrete_fields]
+            mask = masks.setdefault(path, masks[parent].get(relation, {}))  # from only() or defer()
+            fields = model._meta.concrete_fields
+            names = [field.attname for field in fields if not mask or field in mask]
             pk_column = start + names.index(model._meta.pk.attname)
             columns = slice(start, start + len(names))
             parts[path] = _Part(model, names, columns, pk_column, parent, relation)
@@ -164,6 +167,7 @@ class _ModelQuery(CompiledQuery[P, M]):
             f"{path}__{field.attname}".removeprefix("__"): field
             for path, part in self._parts.items()
             for field in part.model._meta.concrete_fields
+            if field.attname in part.names
         }
         return fields | {name: value.output_field for name, value in self._annotations.items()}
 

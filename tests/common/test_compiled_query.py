@@ -7,6 +7,7 @@ from django.utils import timezone
 from catalog.models import ArtifactVersion, Environment, Membership, User
 from common.db.compiled_query import compiled_query, compiled_values
 from tests import factories
+from tests.common.compiled_queries import describe
 
 pytestmark = pytest.mark.core
 
@@ -126,3 +127,12 @@ def test_none_in_a_list_is_ignored_as_in_the_orm(kept_payments):
         return User.objects.exclude(username__in=usernames).order_by("pk")
 
     assert compiled_query()(find)(["tom", None]) == list(find(["tom", None])) != []
+
+
+def test_only_limits_the_columns_as_in_the_orm(kept_payments):
+    def find():
+        return Membership.objects.only("user__username", "role").order_by("pk")
+
+    rows = compiled_query("user", "role")(find)()
+    assert list(map(describe, rows)) == list(map(describe, find().select_related("user", "role")))
+    assert "email" in rows[0].user.get_deferred_fields()
