@@ -8,6 +8,11 @@ from django.conf import settings
 from django.contrib.auth import SESSION_KEY
 from django.contrib.sessions.backends import cached_db
 from django.contrib.sessions.backends.base import SessionBase
+from django.contrib.sessions.models import Session
+from django.db.models import QuerySet
+from django.utils import timezone
+
+from common.db.compiled_query import compiled_query
 
 ENDS_AT_KEY: Final = "ends_at"
 
@@ -28,6 +33,12 @@ class SessionStore(cached_db.SessionStore):
             return {}
         return data
 
+    def _get_session_from_db(self) -> Session | None:
+        sessions = _load_session(self.session_key or "", timezone.now())
+        if not sessions:
+            self._session_key = None
+        return next(iter(sessions), None)
+
     def save(self, must_create: bool = False) -> None:  # noqa: FBT001, FBT002 -- Django's signature
         # A session that an earlier version started has no end yet.
         if not must_create and SESSION_KEY in self and ENDS_AT_KEY not in self:
@@ -38,3 +49,8 @@ class SessionStore(cached_db.SessionStore):
         date = super().get_expiry_date(**kwargs)
         ends_at = self.get(ENDS_AT_KEY)
         return min(date, datetime.fromtimestamp(ends_at, UTC)) if ends_at else date
+
+
+@compiled_query()
+def _load_session(key: str, now: datetime) -> QuerySet[Session]:
+    return Session.objects.filter(session_key=key, expire_date__gt=now)

@@ -7,6 +7,7 @@ from datetime import datetime
 from typing import Any, Final
 from urllib.parse import urlencode
 
+from django.db.models import QuerySet
 from django.urls import reverse
 from django.utils import timezone
 
@@ -14,6 +15,7 @@ from catalog.models import Environment, Tier
 from catalog.permissions import Permission
 from catalog.templatetags.status_styles import StatusStyle
 from catalog.views.projects import ProjectPage
+from common.db.compiled_query import compiled_query
 from deployments.inventory.exposure import get_critical_vulnerabilities, with_exposure
 from deployments.live_state.deployed_versions import DeployedState, get_deployed_states
 from deployments.live_state.quarantined_environments import get_quarantines_by_environment
@@ -35,11 +37,9 @@ MAX_IN_PROGRESS_REQUESTS: Final = 100
 MAX_REQUESTS_PER_CARD: Final = 3
 """The limit for each environment card."""
 
-_ENVIRONMENTS: Final = with_exposure(with_live_status(Environment.objects.order_by("position")))
 _USER_FIELDS: Final = ("username", "full_name", "first_name", "last_name", "kind")
 _REQUESTS: Final = (
     ChangeRequest.objects.order_by("-number")
-    .select_related("release", "requested_by", "review__owner")
     .only(
         "project", "environment", "state", "kind", "requested_at", "blocking", "rules", "held_until",
         "reason", "report_only", "not_applied", "incident", "release__version",
@@ -50,15 +50,19 @@ _REQUESTS: Final = (
 """The columns that the page shows. A whole row has several large JSON documents."""
 
 
-def _load_releases(project: int) -> list[Release]:
-    return list(
-        Release.objects.filter(project=project)
-        .order_by("-id")
-        .select_related("sealed_by")[:MAX_RECENT_REQUESTS]
-    )
+@compiled_query("target")
+def _load_environments(project: int) -> QuerySet[Environment]:
+    environments = Environment.objects.filter(project=project).order_by("position")
+    return with_exposure(with_live_status(environments))
 
 
-def _load_requests(project: int) -> list[ChangeRequest]:
+@compiled_query("sealed_by")
+def _load_releases(project: int) -> QuerySet[Release]:
+    return Release.objects.filter(project=project).order_by("-id")[:MAX_RECENT_REQUESTS]
+
+
+@compiled_query("release", "requested_by", "review", "review__owner")
+def _load_requests(project: int) -> QuerySet[ChangeRequest]:
     """Return the latest requests, those in progress, and emergency changes awaiting review."""
     newest = ChangeRequest.objects.filter(project=project).order_by("-number").values("pk")
     ids = newest[:MAX_RECENT_REQUESTS].union(
@@ -66,7 +70,7 @@ def _load_requests(project: int) -> list[ChangeRequest]:
         newest.filter(review__isnull=False, review__reviewed_at=None)[:MAX_RECENT_REQUESTS],
         all=True,
     )
-    return list(_REQUESTS.filter(pk__in=ids))
+    return _REQUESTS.filter(pk__in=ids)
 
 
 @dataclass(kw_only=True)
@@ -102,7 +106,7 @@ class OverviewPage(ProjectPage):
 
     def get_context(self) -> dict[str, Any]:
         """Show the environments and recent activity."""
-        all_environments = list(_ENVIRONMENTS.filter(project=self.project.pk))
+        all_environments = _load_environments(self.project.pk)
         states = get_deployed_states(
             environment for environment in all_environments if environment.retired_at is None
         )
