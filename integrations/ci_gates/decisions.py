@@ -59,8 +59,11 @@ def _load_due_requests(
     return due.order_by("number").values_list("number")
 
 
-def decide_gate_request(gate_request: GateRequest) -> GateMatch:
-    """Decide in the caller's transaction. Approving starts the deployment and claims the approval."""
+def decide_gate_request(gate_request: GateRequest, *, uses_callback: bool = True) -> GateMatch:
+    """Decide in the caller's transaction. Approving starts the deployment and claims the approval.
+
+    With ``uses_callback``, the caller records the decision once the CI system has accepted it.
+    """
     match = match_gate_request(gate_request)
     request = (
         lock_for_deployment_start(match.request.pk)
@@ -78,7 +81,12 @@ def decide_gate_request(gate_request: GateRequest) -> GateMatch:
                 if match.request == request
                 else GateMatch(match.text)
             )
-    if gate_request.state == GateState.WAITING:
+    if gate_request.state != GateState.WAITING:
+        return match
+    if match.approved is not None and not uses_callback:
+        text = format_gate_message(match)
+        record_gate_decision(gate_request, match, text, is_locked=match.request == request)
+    else:
         gate_request.change_request = match.request
         gate_request.save(update_fields=["change_request", "has_claimed"])
     return match
@@ -135,16 +143,16 @@ def release_approval(gate_request: GateRequest) -> None:
         unassign_pipeline_run(request)
 
 
-def record_gate_decision(request: GateRequest, match: GateMatch, text: str) -> None:
+def record_gate_decision(
+    request: GateRequest, match: GateMatch, text: str, *, is_locked: bool = False
+) -> None:
     """Store the decision sent to the CI system and link the change request it was based on."""
     request.change_request = match.request
     request.end(GateState.APPROVED if match.approved else GateState.REJECTED, text)
     if match.approved and match.request is None:
         return  # the run deploys nothing, so there is no decision to audit
-    if match.request is not None:
-        lock_change_request(
-            match.request.pk
-        )  # always before its audit stream, or this can deadlock
+    if match.request is not None and not is_locked:
+        lock_change_request(match.request.pk)  # before its audit stream
     subject: ChangeRequest | GateConnection = match.request or request.connection
     facts: dict[str, Any] = {
         "system": get_ci_systems()[request.connection.system].title,

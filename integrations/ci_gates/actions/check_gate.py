@@ -21,7 +21,6 @@ from integrations.ci_gates.decisions import (
     decide_gate_request,
     evaluate_due_requests,
     format_gate_message,
-    record_gate_decision,
 )
 from integrations.ci_gates.models import GateConnection, GateRequest, GateState, find_gate_request
 from integrations.ci_gates.references import parse_change_request_number
@@ -147,14 +146,8 @@ def _evaluate(gate_request: GateRequest) -> GateDecision:
     evaluate_due_requests(gate_request)
     with transaction.atomic(durable=True):
         [gate_request] = _lock_gate_request(gate_request.pk)
-        match = decide_gate_request(gate_request)
         uses_callback = get_ci_systems()[gate_request.connection.system].uses_callback(gate_request)
-        if (
-            match.approved is not None
-            and gate_request.state == GateState.WAITING
-            and not uses_callback
-        ):
-            record_gate_decision(gate_request, match, format_gate_message(match))
+        match = decide_gate_request(gate_request, uses_callback=uses_callback)
     number = match.request.number if match.request else None
     return GateDecision(
         _DECISIONS[match.approved], format_gate_message(match), number, gate_request.pk
