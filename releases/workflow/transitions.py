@@ -36,12 +36,14 @@ def apply_transition(
     outcome: str = "success",
     private: dict[str, str] | None = None,
     changed: Sequence[str] | None = None,
+    save: bool = True,
     **data: Any,
 ) -> AuditEventReceipt:
     """Apply one transition and record it.
 
     Args:
         changed: the fields that the caller has changed. By default, all are saved.
+        save: False if the caller saves the request before anything queries its state.
 
     Raises:
         IllegalTransition: the transition is not allowed in the current state.
@@ -60,9 +62,9 @@ def apply_transition(
         change_request.check_again_at = None
     if change_request.state in ADVERSE_OUTCOME_STATES:
         refresh_related_risks(change_request)
-    if changed is None:
+    if save and changed is None:
         change_request.save()
-    else:
+    elif save and changed is not None:
         cleared = _CLEARED_FIELDS if change_request.is_final else ()
         change_request.save(update_fields=["state", "state_since", *changed, *cleared])
     if change_request.report_only and change_request.is_report_only:
