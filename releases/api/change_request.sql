@@ -65,7 +65,8 @@ SELECT json_build_object(
             'void_reason', a.void_reason
         ) ORDER BY a.id)
         FROM releases_approval a
-        JOIN catalog_user au ON au.id = a.person_id
+        -- OFFSET 0 prevents a merge join, which reads every account with a lower ID.
+        CROSS JOIN LATERAL (SELECT * FROM catalog_user WHERE id = a.person_id OFFSET 0) au
         JOIN releases_statement st ON st.id = a.statement_id
         WHERE a.change_request_id = cr.number AND a.decision <> 'confirmed'
     ), '[]'),
@@ -171,7 +172,7 @@ FROM releases_changerequest cr
 JOIN catalog_project p ON p.id = cr.project_id
 JOIN catalog_environment e ON e.id = cr.environment_id
 JOIN releases_release r ON r.id = cr.release_id
-JOIN catalog_user u ON u.id = cr.requested_by_id
+CROSS JOIN LATERAL (SELECT * FROM catalog_user WHERE id = cr.requested_by_id OFFSET 0) u
 LEFT JOIN releases_statement s ON s.id = cr.statement_id
 LEFT JOIN releases_policyversion pv ON pv.id = cr.policy_version_id
 LEFT JOIN releases_policy po ON po.id = pv.policy_id
