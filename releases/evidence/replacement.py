@@ -86,6 +86,8 @@ def replace_earlier_reports(
             f"There are already {MAX_CURRENT_REPORTS} current reports of this kind. Upload all files of "
             "a run in one call, so that they form one report.",
         )
+    if not replaced:
+        return []
     ids = [report.pk for report in replaced]
     Evidence.objects.filter(pk__in=ids).update(replaced_by=evidence)
     # A failure keeps its path, so that approvers learn when another job's report replaced it.
