@@ -67,8 +67,7 @@ def find_identity_claims(keys: Collection[IdentityKey]) -> dict[IdentityKey, lis
     """Return the unconfirmed claims to these identities; one query."""
     found: dict[IdentityKey, list[IdentityClaim]] = {}
     if keys:
-        claims = IdentityClaim.objects.filter(value__in=[value for _, value in keys])
-        for claim in claims.select_related("user"):
+        for claim in _load_claims([value for _, value in keys]):
             found.setdefault((claim.kind, claim.value), []).append(claim)
     return found
 
@@ -92,3 +91,8 @@ def _load_identities(values: list[str]) -> QuerySet[Identity]:
     return Identity.objects.alias(lowered=Lower("value")).filter(
         kind__in=IdentityKind.values, lowered__in=values
     )
+
+
+@compiled_query("user")
+def _load_claims(values: list[str]) -> QuerySet[IdentityClaim]:
+    return IdentityClaim.objects.filter(value__in=values)

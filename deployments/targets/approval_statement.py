@@ -3,13 +3,10 @@
 from collections.abc import Mapping
 from typing import Any, Final
 
-from django.db.models import Exists, OuterRef, QuerySet, prefetch_related_objects
-
 from catalog.models import Environment
-from common.db.compiled_query import compiled_query
 from deployments.executors.port import Document
 from deployments.executors.registry import get_executor, get_executor_by_kind
-from deployments.models import ModelBinding, Target, WorkloadBinding
+from deployments.models import ModelBinding, Target
 from deployments.models.target import find_target
 
 NO_TARGET_EXECUTOR_KIND: Final = "none"
@@ -22,11 +19,9 @@ def get_statement_target(environment: Environment) -> Document:
     An environment without a target gets a placeholder, so that adding a target invalidates earlier
     approvals.
     """
-    target = next(iter(_load_target(environment.pk)), None)
+    target = find_target(environment.pk)
     if target is None:
         return {"executor": NO_TARGET_EXECUTOR_KIND, "revision": 0}
-    if vars(target)["has_bindings"]:
-        prefetch_related_objects([target], "bindings__artifact")
     executor = get_executor(target)
     abilities = {"renders": executor.renders, "takes_values": executor.takes_values(target)}
     return {
@@ -37,12 +32,6 @@ def get_statement_target(environment: Environment) -> Document:
         **executor.signed(target),
         **({"model_bindings": target.model_bindings} if target.model_bindings else {}),
     }
-
-
-@compiled_query("cluster")
-def _load_target(environment_id: int) -> QuerySet[Target]:
-    bindings = WorkloadBinding.objects.filter(target=OuterRef("pk"))
-    return Target.objects.filter(environment=environment_id).annotate(has_bindings=Exists(bindings))
 
 
 def takes_values(environment: Environment) -> bool:

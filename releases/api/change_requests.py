@@ -4,7 +4,7 @@ import re
 from functools import partial
 from typing import Final
 
-from django.db.models import Q
+from django.db.models import Q, QuerySet
 from django.http import HttpResponse, HttpResponseNotModified
 from rest_framework.exceptions import ValidationError
 from rest_framework.request import Request
@@ -18,6 +18,7 @@ from catalog.models import Project
 from catalog.models import TokenScope as Scope
 from catalog.models.project import find_environment
 from catalog.models.visibility import build_project_is_visible_sql, get_visibility_parameters
+from common.db.compiled_query import compiled_query
 from common.db.raw_sql import fetch_rows
 from common.long_polls.hold import ENVIRON_KEY
 from common.public_url import build_public_url
@@ -394,8 +395,8 @@ def _parse_wait(value: str | None) -> float:
 
 def get_release_by_reference(project: Project, reference: int | str) -> Release:
     """Return the project's release with the given ID or version."""
-    lookup = Q(pk=reference) if isinstance(reference, int) else Q(version=reference)
-    release = Release.objects.filter(lookup, project=project).first()
+    ids, versions = ([reference], []) if isinstance(reference, int) else ([], [reference])
+    release = next(iter(_load_release(project.pk, ids, versions)), None)
     if release is None:
         raise InvalidInput.for_field(
             "release", f"Project {project.slug} has no release {reference!r:.80}."
@@ -403,6 +404,12 @@ def get_release_by_reference(project: Project, reference: int | str) -> Release:
     if isinstance(reference, str) and _ID_PATTERN.fullmatch(reference):
         _reject_ambiguous_version(release)
     return release
+
+
+@compiled_query()
+def _load_release(project_id: int, ids: list[int], versions: list[str]) -> QuerySet[Release]:
+    releases = Release.objects.filter(Q(pk__in=ids) | Q(version__in=versions), project=project_id)
+    return releases.order_by()
 
 
 def _reject_ambiguous_version(release: Release) -> None:

@@ -32,15 +32,19 @@ def mark_dependents_for_evaluation(deployed: ChangeRequest) -> None:
 
     A locked one belongs to another environment's work, and is left to its periodic evaluation.
     """
-    base_id = deployed.release.base_id or deployed.release_id
+    release = deployed.release
+    base_id = release.base_id or release.pk
+    _mark(_lock_dependents(deployed.project_id, release.content_digest, base_id), [])
+
+
+@compiled_values
+def _lock_dependents(project_id: int, digest: str, base_id: int) -> QuerySet[ChangeRequest, Any]:
     waiting = ChangeRequest.objects.filter(
-        Q(release__content_digest=deployed.release.content_digest)
-        | Q(release=base_id)
-        | Q(release__base=base_id),
-        project=deployed.project_id,
+        Q(release__content_digest=digest) | Q(release=base_id) | Q(release__base=base_id),
+        project=project_id,
         state__in=[ChangeRequestState.BLOCKED, ChangeRequestState.AWAITING_APPROVAL],
     ).select_for_update(of=("self",), no_key=True, skip_locked=True)
-    _mark(list(waiting.values_list("number")), [])
+    return waiting.values_list("number")
 
 
 def _lock_open(condition: Q) -> QuerySet[ChangeRequest, Any]:

@@ -3,6 +3,9 @@
 from collections.abc import Mapping
 from typing import Any
 
+from django.db.models import QuerySet
+
+from common.db.compiled_query import compiled_query
 from deployments.executors.kubernetes.workloads import WORKLOADS
 from deployments.executors.port import Document
 from deployments.executors.watching import watch_statement
@@ -11,8 +14,13 @@ from deployments.models import Target, WorkloadBinding
 
 def build_statement_target(target: Target) -> Document:
     """Return the watch settings and the bindings."""
-    bindings = [_serialize_binding(binding) for binding in target.bindings.all()]
+    bindings = [_serialize_binding(binding) for binding in _load_bindings(target.pk)]
     return {**watch_statement(target), "bindings": bindings}
+
+
+@compiled_query("artifact")
+def _load_bindings(target_id: int) -> QuerySet[WorkloadBinding]:
+    return WorkloadBinding.objects.filter(target=target_id)
 
 
 def _serialize_binding(binding: WorkloadBinding) -> Document:

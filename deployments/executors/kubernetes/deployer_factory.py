@@ -16,7 +16,7 @@ from deployments.executors.kubernetes.workloads import WORKLOADS
 from deployments.executors.port import PermanentError
 from deployments.models import Target, WorkloadBinding
 from models_registry.models import ModelVersion
-from releases.models import Release
+from releases.models import Release, ReleaseItem
 
 
 def build_workload_deployers(release: Release, target: Target) -> list[WorkloadDeployer]:
@@ -28,8 +28,7 @@ def build_workload_deployers(release: Release, target: Target) -> list[WorkloadD
         PermanentError: an image has no binding or URI, a model has an unsupported URI or no format, or
             nothing is bound.
     """
-    items = release.items.select_related("artifact_version__artifact")
-    versions = [item.artifact_version for item in items]
+    versions = [item.artifact_version for item in _load_items(release.pk)]
     return add_variables([build() for build in _get_factories(versions, target)], versions, target)
 
 
@@ -110,3 +109,8 @@ def _load_bindings(target_id: int, artifacts: list[int]) -> QuerySet[WorkloadBin
 @compiled_query()
 def _load_model_versions(versions: list[int]) -> QuerySet[ModelVersion]:
     return ModelVersion.objects.filter(artifact_version__in=versions)
+
+
+@compiled_query("artifact_version", "artifact_version__artifact")
+def _load_items(release_id: int) -> QuerySet[ReleaseItem]:
+    return ReleaseItem.objects.filter(release=release_id)

@@ -7,10 +7,11 @@ from functools import cached_property
 from itertools import chain
 from typing import Any, Final
 
-from django.db.models import OuterRef, Subquery
+from django.db.models import OuterRef, QuerySet, Subquery
 from django.utils import timezone
 
 from catalog.models import ArtifactKind, ArtifactVersion
+from common.db.compiled_query import compiled_query
 from models_registry.clients.metrics import Metric, get_candidates, get_series
 from models_registry.models import EarlierMetrics, ModelVersion
 from models_registry.models.registry_kind import DEFAULT_KIND
@@ -199,22 +200,12 @@ def load_version_data(
         kinds: Additional evidence kinds to load.
         at: Exclude reports that have expired by this time. If None, expiry is ignored.
     """
-    ids = {version.pk for version in versions}
-    earlier = EarlierMetrics.objects.filter(version=OuterRef("pk")).values("metrics")
-    records = (
-        ModelVersion.objects.filter(artifact_version__in=ids)
-        .select_related("model__registry")
-        .annotate(imported_metrics=Subquery(earlier.order_by("id")[:1]))
-    )
-    by_version = {record.artifact_version_id: record for record in records}
-    rows = (
-        Evidence.objects.current()
-        .without_monitoring()
-        .with_labels()
-        .about_content(ids)
-        .filter(kind__in={*_KINDS, *kinds})
-    )
-    reports = group_by_version(row for row in rows.order_by("-id") if _is_usable(row, at))
+    if not versions:
+        return {}
+    ids = [version.pk for version in versions]
+    by_version = {record.artifact_version_id: record for record in _load_records(ids)}
+    rows = _load_reports(ids, [*_KINDS, *kinds])
+    reports = group_by_version(row for row in rows if _is_usable(row, at))
     return {
         version.pk: ModelVersionData(
             version=version,
@@ -244,3 +235,17 @@ def _iter_numbers(facts: Mapping[str, Any], prefix: str = "") -> Iterator[tuple[
             yield from _iter_numbers(value, f"{prefix}{name}.")
         elif isinstance(value, int | float) and not isinstance(value, bool):
             yield f"{prefix}{name}", value
+
+
+@compiled_query("model", "model__registry")
+def _load_records(ids: list[int]) -> QuerySet[ModelVersion]:
+    earlier = EarlierMetrics.objects.filter(version=OuterRef("pk")).values("metrics")
+    return ModelVersion.objects.filter(artifact_version__in=ids).annotate(
+        imported_metrics=Subquery(earlier.order_by("id")[:1])
+    )
+
+
+@compiled_query()
+def _load_reports(ids: list[int], kinds: list[str]) -> QuerySet[Evidence]:
+    reports = Evidence.objects.current().without_monitoring().with_labels().about_content(ids)
+    return reports.filter(kind__in=kinds).order_by("-id")
