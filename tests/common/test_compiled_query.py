@@ -7,7 +7,6 @@ from django.utils import timezone
 from catalog.models import ArtifactVersion, Environment, Membership, User
 from common.db.compiled_query import compiled_query, compiled_values
 from tests import factories
-from tests.common.compiled_queries import describe
 
 pytestmark = pytest.mark.core
 
