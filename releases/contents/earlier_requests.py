@@ -15,6 +15,7 @@ from django.db.models.functions import Cast
 from catalog.models import ArtifactVersion
 from common.db.compiled_query import compiled_values
 from releases.models import Approval, ApprovalDecision, ChangeKind, ChangeRequest
+from releases.models.change_request import IS_FULLY_DEPLOYED
 from releases.states import ChangeRequestState
 
 ADVERSE_OUTCOME_STATES: Final = (
@@ -126,7 +127,8 @@ def _select(requests: QuerySet[ChangeRequest], *columns: str) -> QuerySet[Any, A
     )
     state = Case(
         When(
-            Q(state="deployed") & ~Q(notices=[]), then=Value(ChangeRequestState.ROLLED_BACK.value)
+            Q(state="deployed") & ~IS_FULLY_DEPLOYED,
+            then=Value(ChangeRequestState.ROLLED_BACK.value),
         ),
         default="state",
     )

@@ -7,7 +7,6 @@ from django.db.models import QuerySet, prefetch_related_objects
 from catalog.artifacts.identity import SameContent, find_fact_sources
 from catalog.models import ArtifactVersion
 from common.db.compiled_query import compiled_query
-from releases.changes.overtaking import find_overtaking_request
 from releases.contents.earlier_requests import EarlierRequest, EarlierRequests
 from releases.contents.included_versions import NON_CUMULATIVE_KINDS, IncludedVersion
 from releases.context.fact import FactGroup, fact
@@ -34,6 +33,9 @@ from releases.models import (
 
 class PastFacts(FactGroup):
     """``ChangeContext.past``."""
+
+    overtaken_by: int | None = None
+    """The newer request that is ahead. It depends on this one's saved state, so the caller supplies it."""
 
     @fact
     def requests(self) -> EarlierRequests:
@@ -139,11 +141,6 @@ class PastFacts(FactGroup):
         )
         lists = imports.values_list("imported__exempt", flat=True)
         return {digest for digests in lists for digest in digests or ()}
-
-    @fact
-    def overtaken_by(self) -> int | None:
-        """The newer request that is ahead. It depends on this one's saved state."""
-        return find_overtaking_request(self._change.change_request.pk)
 
 
 @compiled_query("person")

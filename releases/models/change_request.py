@@ -46,6 +46,11 @@ AWAITS_DEPLOYER: Final = models.Q(state=ChangeRequestState.DEPLOYING, check_agai
 """Started on a manual target, approval not yet used by a run; see ``releases.clearance.tracking``."""
 
 
+IS_FULLY_DEPLOYED: Final = models.Q(
+    state=ChangeRequestState.DEPLOYED, partly_rolled_back=False, notices=[]
+)
+
+
 class ChangeRequestQuerySet(models.QuerySet["ChangeRequest"]):
     def visible_to(self, user: "User") -> "ChangeRequestQuerySet":
         """Return the change requests in projects that the user can see."""
@@ -82,7 +87,7 @@ class ChangeRequestQuerySet(models.QuerySet["ChangeRequest"]):
 
     def fully_deployed(self) -> "ChangeRequestQuerySet":
         """Return the deployed requests of which no part was rolled back."""
-        return self.filter(state=ChangeRequestState.DEPLOYED, partly_rolled_back=False, notices=[])
+        return self.filter(IS_FULLY_DEPLOYED)
 
     def running(self) -> "ChangeRequestQuerySet":
         """Return the most recently deployed change request of each environment."""

@@ -17,6 +17,7 @@ from common.db.prepared_statements import run_prepared_statement
 from releases.approvals.statement import describe_statement_changes
 from releases.audit_events import ReleaseEvent
 from releases.blockers.start_check import DeploymentStartCheck
+from releases.changes.overtaking import find_overtaking_request
 from releases.changes.queue import enqueue_deployment, enqueue_dry_run
 from releases.contents.version_changes import serialize_for_display
 from releases.context.change import ChangeContext
@@ -26,7 +27,7 @@ from releases.evaluation.evaluator import evaluate
 from releases.evaluation.result import ChangeRequestEvaluation
 from releases.evaluation.would_block import find_would_block
 from releases.models import Approval, ChangeRequest, GateResult, Statement
-from releases.reasons import Effect
+from releases.reasons import Effect, Reason
 from releases.reasons.stored import REASON_FIELDS, get_reasons, set_reasons
 from releases.states import APPROVED_STATES, ChangeRequestState, ChangeRequestTransition
 from releases.workflow.contributors import sync_contributors
@@ -76,11 +77,13 @@ def apply_evaluation(
             ChangeRequestTransition.CHECK,
             ReleaseEvent.CHECKING,
             by=by,
+            save=False,
             why=why,
             statement_digest=evaluation.digest,
         )
     was_downgrade, previous_approvers = change_request.goes_back, set(change_request.waiting_for)
-    _store_evaluation(change_request, evaluation, reads_reports=may_change_risks or not is_current)
+    finds_risks = may_change_risks or not is_current
+    _store_evaluation(change_request, evaluation, finds_risks=finds_risks)
     is_awaited = is_current and change_request.state == ChangeRequestState.AWAITING_APPROVAL
     if is_awaited and set(change_request.waiting_for) - previous_approvers:
         # Notifies a new delegate or member of a request that was already waiting.
@@ -95,7 +98,8 @@ def apply_evaluation(
         # State, statement and policy are unchanged. Naming them in the UPDATE would fire the
         # trigger that requires an audit event.
         change_request.save(update_fields=_EVALUATION_FIELDS)
-    if may_change_risks or not is_current:
+    if finds_risks and (number := find_overtaking_request(change_request.pk)):
+        evaluation.context.past.overtaken_by = number
         store_risks(change_request, evaluation.find_risks())
     evaluation.context.expire()
     return evaluation
@@ -167,7 +171,7 @@ def _get_approver_names(invalidated: Sequence[Approval]) -> PersonalText:
 
 
 def _store_evaluation(
-    change_request: ChangeRequest, evaluation: ChangeRequestEvaluation, *, reads_reports: bool
+    change_request: ChangeRequest, evaluation: ChangeRequestEvaluation, *, finds_risks: bool
 ) -> None:
     """Store the gate results, statement, rule progress and needed approvers for pages and clients."""
     context = evaluation.context
@@ -181,20 +185,23 @@ def _store_evaluation(
         [] if context.restored else list(context.people.authors.unmatched)
     )
     change_request.summary = summarize_change(evaluation)
-    if reads_reports:
-        change_request.tests = get_test_status(evaluation)
     change_request.code_review = evaluation.gate_check.code_review
     change_request.running = serialize_for_display(context.steps)
-    _store_reasons(change_request, evaluation)
     _store_dry_run(change_request, evaluation)
+    if finds_risks:
+        change_request.tests = get_test_status(evaluation)
+    risks = evaluation.find_risks() if finds_risks else get_reasons(change_request, Effect.RISK)
+    _store_reasons(change_request, evaluation, risks)
     change_request.check_again_at = min(
         filter(None, [evaluation.next_check_at, change_request.expires_at])
     )
 
 
-def _store_reasons(change_request: ChangeRequest, evaluation: ChangeRequestEvaluation) -> None:
+def _store_reasons(
+    change_request: ChangeRequest, evaluation: ChangeRequestEvaluation, risks: Sequence[Reason]
+) -> None:
     """A report-only request waits for nothing. Its blockers are only recorded."""
-    reasons = [*evaluation.get_reasons(), *get_reasons(change_request, Effect.RISK)]
+    reasons = [*evaluation.get_reasons(), *risks]
     change_request.report_only = change_request.is_report_only
     if change_request.report_only:
         reasons = [reason for reason in reasons if reason.effect in {Effect.RISK, Effect.NOTICE}]
@@ -316,6 +323,7 @@ def _advance(
         ChangeRequestTransition.ASK,
         ReleaseEvent.AWAITING_APPROVAL,
         by=by,
+        save=not evaluation.is_approved,
         rules=rules or "no one (the policy has no approval rules)",
         statement_digest=digest,
     )
@@ -332,11 +340,12 @@ def mark_approved(
         ChangeRequestTransition.APPROVE,
         ReleaseEvent.ALL_RULES_MET,
         by=by,
+        save=False,
         statement_digest=evaluation.digest,
         counted=_serialize_assignment(evaluation),
         **_serialize_second_person(evaluation),
     )
-    _queue_or_wait(change_request, evaluation.start, by=by, changed=())
+    _queue_or_wait(change_request, evaluation.start, by=by)
 
 
 def _queue_or_wait(
@@ -344,7 +353,6 @@ def _queue_or_wait(
     start: DeploymentStartCheck,
     *,
     by: User,
-    changed: Sequence[str] | None = None,
 ) -> bool:
     """Queue an approved request once it may start, and dequeue it while it may not.
 
@@ -358,7 +366,6 @@ def _queue_or_wait(
                 ChangeRequestTransition.QUEUE,
                 ReleaseEvent.QUEUED,
                 by=by,
-                changed=changed,
                 environment=name,
             )
             enqueue_deployment(change_request.number)
@@ -368,7 +375,6 @@ def _queue_or_wait(
                 ChangeRequestTransition.SCHEDULE,
                 ReleaseEvent.SCHEDULED,
                 by=by,
-                changed=changed,
                 until=_describe_wait(start),
                 held_by=[blocker.name for blocker in start.holds],
             )

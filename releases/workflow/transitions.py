@@ -173,7 +173,8 @@ def _mark_rolled_back(change_request: ChangeRequest, *, by: User) -> None:
         if names := sorted(running.values()):
             notice = f"{change_request.label} rolled back only a part of this change."
             request.notices = [f"{notice} It did not roll back {', '.join(names)}."]
-            request.save(update_fields=["notices"])
+            request.partly_rolled_back = True
+            request.save(update_fields=["notices", "partly_rolled_back"])
             continue
         apply_transition(
             request,

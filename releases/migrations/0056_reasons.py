@@ -5,7 +5,7 @@ from django.db import migrations, models
 
 class Migration(migrations.Migration):
     dependencies = [
-        ("releases", "0054_composed_releases"),
+        ("releases", "0055_partly_rolled_back"),
     ]
 
     operations = [
