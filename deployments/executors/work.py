@@ -202,7 +202,7 @@ class Work:
         self.confirm()
         if reasons := check_clearance(self.change_request).reasons:
             raise DeploymentBlocked(
-                f"The deployment was delayed and is no longer cleared. {' '.join(reasons)} "
+                f"The deployment was delayed and is no longer allowed. {' '.join(reasons)} "
                 "Submit a new change request."
             )
 

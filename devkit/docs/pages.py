@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Final
 
 from devkit.docs import tables
+from devkit.docs.reasons import render_reasons
 from devkit.docs.settings import CHECKOUT_DIR, render_settings
 
 DOCS_DIR: Final = CHECKOUT_DIR / "docs"
@@ -19,6 +20,7 @@ RENDERERS: Final[dict[str, Callable[[], str]]] = {
     "permissions": tables.render_permissions,
     "global-permissions": tables.render_global_permissions,
     "evidence-kinds": tables.render_evidence_kinds,
+    "reasons": render_reasons,
     "cli": tables.render_cli,
     "pipeline-github": partial(tables.render_pipeline, "github.yml", "yaml"),
     "pipeline-gitlab": partial(tables.render_pipeline, "gitlab.yml", "yaml"),

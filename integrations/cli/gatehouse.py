@@ -2203,6 +2203,8 @@ def find_or_create_version(
     created = post_artifact_version(client, description, version, args)
     count = len(created["source"]["authors"])
     authors = "1 author" if count == 1 else f"{count} authors"
+    if count > 1:  # several can belong to one person, or to the Git provider
+        authors = f"{count} author and committer identities"
     if paths := created["source"].get("paths"):
         authors += f" under {', '.join(paths)}"
     client.console.info(
@@ -2651,7 +2653,7 @@ def register_approval_job(client: ApiClient, number: int, args: argparse.Namespa
         "change_request": f"CR-{number}",
     }
     client.post(f"{client.project_path}environments/{args.environment}/gate/", body)
-    client.console.info(f"Job {args.hold} will be approved when CR-{number} is cleared to deploy.")
+    client.console.info(f"Job {args.hold} will be approved when CR-{number} may be deployed.")
 
 
 def find_request(client: ApiClient, version: str) -> int:
@@ -2998,6 +3000,9 @@ LONG_GATE_RECHECK_SECONDS = 900.0
 """The same, before the approval. The run has no place in the queue to keep yet."""
 
 
+EXPLAINED_STATES = ("blocked", "awaiting_approval", "scheduled")
+
+
 class VerdictPoller:
     """Keeps the latest verdict of a change request."""
 
@@ -3075,6 +3080,7 @@ def wait_for_clearance(client: ApiClient, number: int, args: argparse.Namespace)
     body = {"run": get_run_id(args), "change_request": f"CR-{number}", **source}
     poller = VerdictPoller(client, number)
     summary, next_call = "", 0.0
+    printed: set[str] = set()
 
     def call_gate() -> tuple[Any, bool]:
         return client.post(gate, body), poller.wait_for_change(0)
@@ -3084,15 +3090,16 @@ def wait_for_clearance(client: ApiClient, number: int, args: argparse.Namespace)
         response, changed_during_call = client.retry(deadline, call_gate)
         verdict = poller.verdict
         client.console.result.update(verdict, clearance=response["decision"], run=body["run"])
-        if response["summary"] != summary:
+        # The verdict explains these states in more detail than the gate's summary.
+        if response["decision"] == "pending" and verdict["state"] in EXPLAINED_STATES:
+            printed = print_verdict(client.console, verdict, printed)
+        elif response["summary"] != summary:
             summary = response["summary"]
             client.console.info(summary)
         if response["decision"] == "approved":
             return EXIT_SUCCESS
         if response["decision"] != "pending" or get_exit_code(verdict, args) == EXIT_FAILURE:
-            print_verdict(
-                client.console, verdict, {text for text in verdict["reasons"] if text in summary}
-            )
+            print_verdict(client.console, verdict, printed)
             return EXIT_FAILURE
         if time.monotonic() >= deadline:
             return EXIT_PENDING
@@ -3121,15 +3128,36 @@ def is_built_by_earlier_runs(client: ApiClient, release: Mapping[str, Any]) -> b
 
 def print_verdict(console: Console, verdict: Mapping[str, Any], printed: set[str]) -> set[str]:
     """Print the parts of a verdict that are new, and return all of its lines."""
-    lines = {str(verdict["state"]), *verdict["reasons"]}
     if verdict["state"] not in printed:
-        decision, state = str(verdict["decision"]), str(verdict["state"]).replace("_", " ")
-        decision = "report-only" if verdict.get("report_only") else decision
-        console.info(decision if decision == state else f"{decision} ({state})")
-    for reason in verdict["reasons"]:
-        if reason not in printed:
-            console.item(reason)
-    return lines
+        console.info(describe_decision(verdict))
+    primary = [reason for reason in verdict.get("reason_details", ()) if reason["is_primary"]]
+    lines = format_reasons(primary) or verdict["reasons"]
+    for line in lines:
+        if line not in printed:
+            console.item(line)
+    return {str(verdict["state"]), *lines}
+
+
+def describe_decision(verdict: Mapping[str, Any]) -> str:
+    decision, state = str(verdict["decision"]), str(verdict["state"]).replace("_", " ")
+    if state == "scheduled":
+        return "approved, but cannot start yet"
+    decision = "report-only" if verdict.get("report_only") else decision
+    return decision if decision == state else f"{decision} ({state})"
+
+
+def format_reasons(reasons: Sequence[Mapping[str, Any]]) -> list[str]:
+    """Return each message with its next step, then a link to the reference for the first."""
+    lines = []
+    for reason in reasons:
+        message, step = reason["message"], reason["next_step"]
+        if reason["effect"] == "approval" and reason["code"] != "missing_approvals":
+            step = ""  # the missing approvals have it
+        elif reason["who"]:
+            step = f"Next step for {reason['who']}: {step}"
+        message += "." if step and message[-1:].isalnum() else ""
+        lines.append(" ".join(filter(None, [message, step, *reason["urls"]])))
+    return lines + [f"Help: {reason['help_url']}" for reason in reasons[:1] if reason["who"]]
 
 
 def get_exit_code(verdict: Mapping[str, Any], args: argparse.Namespace) -> int:
@@ -3341,14 +3369,30 @@ def handle_check(client: ApiClient, args: argparse.Namespace) -> int:
             client.console.item(f"{gate['name']}: Not applicable. {gate['detail']}")
         elif gate["outcome"] not in ("pass", "waived"):
             client.console.item(f"{gate['name']}: {gate['detail']} {gate.get('satisfied_by', '')}")
+    print_other_reasons(client, result.get("reasons", ()))
     for reason in result.get("may_begin", {}).get("reasons", ()):
         client.console.item(f"Cannot start now: {reason}")
     for rule in result.get("rules", ()):
         approvers = ", ".join(approver["name"] for approver in rule.get("eligible", ())) or "none"
+        required = rule.get("reviews_required", rule["required"])
         client.console.item(
-            f"{rule.get('title') or rule['name']}: needs {rule['required']}; eligible approvers: {approvers}."
+            f"{rule.get('title') or rule['name']}: needs {required}; eligible approvers: {approvers}."
         )
     return EXIT_SUCCESS if result["would_pass"] is True else EXIT_FAILURE
+
+
+def print_other_reasons(client: ApiClient, reasons: list[dict[str, Any]]) -> None:
+    """Print what a dry run found besides its gates, restrictions and approval rules."""
+    blockers = [row for row in reasons if row["effect"] == "block" and "gate" not in row["params"]]
+    for line in format_reasons(blockers):
+        client.console.item(line)
+    labels = {"risk": "Risk", "approval": "Needs approval"}
+    for reason in reasons:
+        if reason["effect"] in labels and reason["code"] not in (
+            "missing_approvals",
+            "gate_warning",
+        ):
+            client.console.item(f"{labels[reason['effect']]}: {reason['message']}")
 
 
 def get_reference_digest(client: ApiClient, args: argparse.Namespace) -> str:
@@ -3401,7 +3445,7 @@ def handle_verify(client: ApiClient, args: argparse.Namespace) -> int:
     client.console.result.update(approved=not reasons, change_request=number)
     client.console.info(
         f"CR-{number} "
-        f"{'contains this digest but is not yet cleared' if reasons else 'approves this digest'} "
+        f"{'contains this digest but is not ready to deploy' if reasons else 'approves this digest'} "
         f"for {environment}."
     )
     for reason in reasons:
@@ -3427,7 +3471,27 @@ def handle_status(client: ApiClient, args: argparse.Namespace) -> int:
         client.console.item(f"{line} {reasons.get(item['artifact'], '')}".rstrip())
     for warning in current["doubts"]:
         client.console.item(warning)
+    print_failed_deployment(client, current)
     return EXIT_SUCCESS
+
+
+def print_failed_deployment(client: ApiClient, environment: dict[str, Any]) -> None:
+    """Print the latest unsuccessful deployment, unless another has succeeded since."""
+    path, name = f"{client.project_path}change-requests/", environment["name"]
+    failures = [
+        request
+        for state in ("failed", "errored", "aborted_by_freeze")
+        for request in client.get(path, environment=name, state=state)["results"]
+        if request["state_since"] > (environment["since"] or "")
+    ]
+    if last := max(failures, key=lambda request: request["state_since"], default=None):
+        client.console.result["failed_change_request"] = last["number"]
+        client.console.info(
+            f"The last deployment, {last['release']['version']} by {last['label']}:"
+        )
+        print_verdict(
+            client.console, client.get(f"change-requests/{last['number']}/verdict/"), set()
+        )
 
 
 def handle_withdraw(client: ApiClient, args: argparse.Namespace) -> int:

@@ -1,7 +1,7 @@
 """Base classes for notification types."""
 
 from abc import ABC, abstractmethod
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Sequence
 from datetime import datetime, timedelta
 from typing import Any, ClassVar, Final
 
@@ -11,7 +11,8 @@ from integrations.outbound.text import build_absolute_url, to_single_line, trunc
 from releases.changes.list_rows import get_change_request_url
 from releases.evaluation.gate_summary import summarize_gates
 from releases.models import ChangeKind, ChangeRequest
-from releases.reasons import Effect
+from releases.reasons import Effect, Reason
+from releases.reasons.explanation import describe_reasons, get_reason_urls
 from releases.reasons.stored import get_reasons
 from releases.states import OPEN_STATES
 
@@ -160,11 +161,20 @@ class ChangeRequestNotification(NotificationType):
         }
 
 
+def explain_reasons(reasons: Sequence[Reason]) -> str:
+    """Return the first explanations, with the links of the first one."""
+    if not reasons:
+        return ""
+    help_link = f"Help: {build_absolute_url(reasons[0].help_path)}"
+    return " ".join([describe_reasons(reasons), *get_reason_urls(reasons[0]), help_link])
+
+
 def _list_review_facts(request: ChangeRequest) -> Iterator[tuple[str, str]]:
     risks = get_reasons(request, Effect.RISK)
     for risk in risks[:MAX_RISKS]:
         label = "Serious risk" if risk.is_serious else "Risk"
-        yield label, truncate_text(to_single_line(risk.message), 400)
+        text = truncate_text(to_single_line(risk.text), 400)
+        yield label, " ".join([text, *get_reason_urls(risk)])
     if others := risks[MAX_RISKS:]:
         yield "More risks", f"{len(others)} on the request's page"
     yield "Gates", summarize_gates(request.gate_results.all())

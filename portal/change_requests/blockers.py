@@ -9,7 +9,7 @@ from portal.change_requests.detail import ChangeRequestDetail
 from releases.approvals.duties.manual_evidence import CONFIRM_OR_UPLOAD_HINT
 from releases.contents.code_reviews import ReviewProblem
 from releases.models import ChangeRequest, GateResult
-from releases.reasons import Effect
+from releases.reasons import Effect, Reason
 from releases.reasons.stored import get_reasons
 from releases.rules.gates.gate_finding import KNOWN_AUTHORS_GATE
 from releases.states import GateVerdict
@@ -22,20 +22,24 @@ class BlockerLink:
     message: str
     url: str
     label: str
-    is_gate: bool = False
 
 
-def get_blocker_links(detail: ChangeRequestDetail) -> list[BlockerLink]:
-    """Return the blockers that prevent the request from being approved."""
-    request, links = detail.change_request, []
+def get_blocker_links(detail: ChangeRequestDetail) -> list[Reason]:
+    """Return the blockers that are not gates, which have their own rows."""
+    request = detail.change_request
     name = request.environment.name
-    for reason in get_reasons(request, Effect.BLOCK):
-        url = reason.url or reverse("deployments:environment", args=[request.project.slug, name])
-        text = reason.message if reason.params.get("confirmations") else reason.text
-        links.append(
-            BlockerLink(text, url, reason.label or f"View {name}", "gate" in reason.params)
-        )
-    return links
+    environment_url = reverse("deployments:environment", args=[request.project.slug, name])
+    return [
+        _without_url_in_text(reason)
+        if reason.url
+        else reason.with_link(environment_url, f"View {name}")
+        for reason in get_reasons(request, Effect.BLOCK)
+        if "gate" not in reason.params
+    ]
+
+
+def _without_url_in_text(reason: Reason) -> Reason:
+    return reason.with_advice("") if reason.params.get("confirmations") else reason
 
 
 def link_gate(gate: GateResult, detail: ChangeRequestDetail) -> BlockerLink:

@@ -36,6 +36,7 @@ from portal.change_requests.request_fields import format_request_fields
 from portal.change_requests.statement import format_statement_fields, format_statement_json
 from portal.change_requests.tabs import OVERVIEW, PageTabs
 from releases.actions.override import get_self_override_error
+from releases.approvals.duties.involvement import admit_authors_if_needed, get_recorded_involvement
 from releases.calendar.environment_calendar import load_request_calendar
 from releases.calendar.permissions import get_calendar_access
 from releases.changes.list_rows import get_avatar_kind
@@ -44,7 +45,8 @@ from releases.evaluation.gate_summary import summarize_gates
 from releases.forms.calendar import OverrideForm
 from releases.forms.changes import CommentForm, ReviewForm, WithdrawForm
 from releases.models import ChangeRequest
-from releases.reasons import Effect, Notice
+from releases.reasons import Effect, Notice, Reason
+from releases.reasons.explanation import select_current
 from releases.reasons.stored import get_reasons, render_notices
 from releases.states import (
     APPROVED_STATES,
@@ -93,7 +95,6 @@ def build_live_context(detail: ChangeRequestDetail, tabs: PageTabs) -> dict[str,
         "tabs": tabs,
         "requested_by_kind": get_avatar_kind(request.requested_by),
         "next": step,
-        "blockers": [link for link in step.blockers if not link.is_gate],
         "risks": [replace(risk, url=tabs.resolve(risk.url)) for risk in risks],
         "comparisons": lambda: detail.context.models.comparison_panels,
         "decision": decision,
@@ -114,15 +115,14 @@ def build_live_context(detail: ChangeRequestDetail, tabs: PageTabs) -> dict[str,
 
 def _build_status_context(detail: ChangeRequestDetail) -> dict[str, Any]:
     request = detail.change_request
-    notices = get_reasons(request, Effect.APPROVAL, Effect.NOTICE)
+    notices = select_current(request.state, get_reasons(request, Effect.APPROVAL, Effect.NOTICE))
     return {
         "notices": render_notices([row for row in notices if row.code != Notice.AUTO_ROLLBACK]),
         "steps": build_step_rows(detail),
         "deployment": detail.deployment,
         "open_conditions": [row for row in detail.conditions if row.is_open],
         "closed_conditions": [row for row in detail.conditions if not row.is_open],
-        "may_close_conditions": not detail.data.is_contributor
-        and detail.permissions.has(Permission.APPROVE_CHANGE, request.environment_id),
+        "may_close_conditions": _can_close_conditions(detail),
         "options": get_options(detail),
         "waiver_requests": get_waiver_request_rows(detail),
         "rules": get_rule_rows(detail),
@@ -132,6 +132,17 @@ def _build_status_context(detail: ChangeRequestDetail) -> dict[str, Any]:
         "upcoming_restrictions": _get_upcoming_restrictions(request),
         "comments": detail.data.comments,
     }
+
+
+def _can_close_conditions(detail: ChangeRequestDetail) -> bool:
+    """The action admits the authors of a cross-reviewed change if nobody else can approve."""
+    request, permission = detail.change_request, Permission.APPROVE_CHANGE
+    if not detail.permissions.has(permission, request.environment_id):
+        return False
+    if not (detail.data.is_cross_reviewer and detail.conditions):
+        return not detail.data.is_contributor
+    involvement = admit_authors_if_needed(get_recorded_involvement(request), request, permission)
+    return not involvement.reason(detail.viewer.pk, timezone.now())
 
 
 def _build_gates_context(detail: ChangeRequestDetail, tabs: PageTabs) -> dict[str, Any]:
@@ -301,10 +312,14 @@ def _can_review(detail: ChangeRequestDetail) -> bool:
     return has_permission and detail.viewer.pk != request.requested_by_id
 
 
-def _get_upcoming_restrictions(request: ChangeRequest) -> list[str]:
+def _get_upcoming_restrictions(request: ChangeRequest) -> list[Reason]:
     """Return the restrictions that will delay deployment, while approvals are still pending."""
     is_unapproved = request.state in REEVALUATED_STATES and request.state not in APPROVED_STATES
-    return request.held_by if is_unapproved and request.held_until != request.not_before else []
+    return (
+        get_reasons(request, Effect.WAIT)
+        if is_unapproved and request.held_until != request.not_before
+        else []
+    )
 
 
 def _build_override_context(detail: ChangeRequestDetail) -> dict[str, Any]:

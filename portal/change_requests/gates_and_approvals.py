@@ -17,6 +17,7 @@ from releases.changes.list_rows import describe_second_person
 from releases.evidence.display import get_kind_title
 from releases.models import Approval, ApprovalDecision, GateResult, Release, Waiver
 from releases.policy.document import Policy
+from releases.reasons.explanation import count_reviews
 from releases.rules.gates.gate_finding import KNOWN_AUTHORS_GATE
 from releases.states import GateVerdict
 
@@ -169,8 +170,7 @@ def get_other_reviews(detail: ChangeRequestDetail) -> list[ApprovalRow]:
 
 
 def summarize_approvals(detail: ChangeRequestDetail) -> str:
-    given = sum(_count_given(rule) for rule in detail.rules)
-    required = given + sum(rule["missing"] for rule in detail.rules)
+    given, required = count_reviews(detail.rules)
     return f"{given} of {required}"
 
 
@@ -262,11 +262,6 @@ def get_report_url(report: int, artifact_version: int | None, release: Release) 
     return f"{page}#evidence-{report}"
 
 
-def _count_given(rule: Mapping[str, Any]) -> int:
-    """Count everyone who reviewed, since authors and unknown authors can need more than the rule's number."""
-    return max(int(rule["given"]), len(_get_reviewers(rule)))
-
-
 def _get_reviewers(rule: Mapping[str, Any]) -> list[dict[str, str]]:
     return [*rule["signed_by"], *rule.get("confirmed_by", ())]
 
@@ -274,11 +269,12 @@ def _get_reviewers(rule: Mapping[str, Any]) -> list[dict[str, str]]:
 def _build_rule_row(rule: Mapping[str, Any], valid_approvals: Mapping[str, ApprovalRow]) -> RuleRow:
     names = [entry["username"] for entry in _get_reviewers(rule)]
     approvals = [valid_approvals[name] for name in names if name in valid_approvals]
+    given, required = count_reviews([rule])
     return RuleRow(
         name=rule["title"],
-        required=_count_given(rule) + rule["missing"],
-        given=_count_given(rule),
-        missing=rule["missing"],
+        required=required,
+        given=given,
+        missing=required - given,
         note=describe_second_person(rule),
         eligible=[
             _format_approver(entry)

@@ -13,13 +13,15 @@ from catalog.permissions import Permission
 from catalog.zones import format_local_time
 from deployments.lifecycle.pipeline_runs import has_pipeline_target, is_deployed_manually
 from deployments.models import DeploymentState, StepType
-from portal.change_requests.blockers import BlockerLink, get_blocker_links
+from portal.change_requests.blockers import get_blocker_links
 from portal.change_requests.decision import can_submit_result
 from portal.change_requests.detail import ChangeRequestDetail
 from releases.changes.list_rows import describe_needed_approval, get_change_request_url, is_listed
 from releases.clearance.queue_order import find_request_ahead_in_queue
 from releases.context.dry_run import DryRunResult
 from releases.models import ChangeKind
+from releases.reasons import Effect, Reason
+from releases.reasons.stored import get_reasons
 from releases.states import RETRY_HINT, ChangeRequestState
 
 _State = ChangeRequestState
@@ -43,7 +45,7 @@ class NextStep:
     title: str
     text: str = ""
     messages: list[str] = field(default_factory=list)
-    blockers: list[BlockerLink] = field(default_factory=list)
+    reasons: list[Reason] = field(default_factory=list)
     action_url: str = ""
     action_label: str = ""
 
@@ -83,10 +85,9 @@ def _describe_checking(detail: ChangeRequestDetail) -> NextStep:
 
 
 def _describe_blocked(detail: ChangeRequestDetail) -> NextStep:
-    blockers = get_blocker_links(detail)
-    count = len(blockers)
+    count = len(detail.change_request.blocking)
     title = "1 blocker" if count == 1 else f"{count} blockers"
-    return NextStep(tone="bad", title=title, blockers=blockers)
+    return NextStep(tone="bad", title=title, reasons=get_blocker_links(detail))
 
 
 def _describe_awaiting_approval(detail: ChangeRequestDetail) -> NextStep:
@@ -107,28 +108,19 @@ def _describe_awaiting_approval(detail: ChangeRequestDetail) -> NextStep:
             tone="warn", title="Needs your approval", text=text,
             action_url="#decision", action_label="Review",
         )  # fmt: skip
-    waiting = [_describe_missing_approvers(rule) for rule in detail.rules if rule["missing"]]
-    return NextStep(tone="warn", title="Waiting for approvals", messages=waiting)
-
-
-def _describe_missing_approvers(rule: dict[str, object]) -> str:
-    eligible = rule["eligible"] if isinstance(rule["eligible"], list) else []
-    names = [str(approver["name"]) for approver in eligible]
-    name_list = f"{', '.join(names[:4])}{' or others' if len(names) > len(names[:4]) else ''}"
-    approvers = " or ".join(name_list.rsplit(", ", 1)) if name_list else "no eligible approvers"
-    return (
-        f"{rule['title']} needs {rule['missing']} more "
-        f"approval{'' if rule['missing'] == 1 else 's'}: {approvers}."
-    )
+    return NextStep(tone="warn", title="Waiting for approvals")
 
 
 def _describe_scheduled(detail: ChangeRequestDetail) -> NextStep:
-    starts_at, held_by = detail.change_request.held_until, detail.change_request.held_by
+    starts_at, waits = (
+        detail.change_request.held_until,
+        get_reasons(detail.change_request, Effect.WAIT),
+    )
     if starts_at is None:
-        return NextStep(tone="active", title="Approved and scheduled", messages=held_by)
+        return NextStep(tone="active", title="Approved, but cannot start yet", reasons=waits)
     text = f"Deployment starts on {format_local_time(starts_at)}."
-    others = held_by if starts_at != detail.change_request.not_before else []
-    return NextStep(tone="active", title="Approved and scheduled", text=text, messages=others)
+    others = waits if starts_at != detail.change_request.not_before else []
+    return NextStep(tone="active", title="Approved and scheduled", text=text, reasons=others)
 
 
 def _describe_queued(detail: ChangeRequestDetail) -> NextStep:
@@ -210,7 +202,12 @@ def _describe_restriction_or_pipeline_run(detail: ChangeRequestDetail) -> NextSt
     request, can_attest = detail.change_request, can_submit_result(detail)
     if request.held_by:
         advice = "This request blocks the environment's queue until it is deployed or reported as failed."
-        return NextStep(tone="bad", title="Do not deploy now", messages=[*request.held_by, advice])
+        return NextStep(
+            tone="bad",
+            title="Do not deploy now",
+            text=advice,
+            reasons=get_reasons(request, Effect.WAIT),
+        )
     if request.run_cleared_at is None:
         return _describe_waiting_for_pipeline(detail) if has_pipeline_target(request) else None
     return NextStep(

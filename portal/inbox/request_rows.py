@@ -21,13 +21,15 @@ from releases.changes.list_rows import (
     is_listed,
     load_summaries_by_number,
 )
+from releases.reasons.explanation import count_reviews
 from releases.reasons.legacy import read_legacy_risk
+from releases.reasons.stored import REASONS_COLUMN
 from releases.states import NOT_APPLICABLE, GateVerdict
 
 _DETAILS_SQL: Final = f"""json_build_object(
     'gates', ARRAY(SELECT CASE WHEN g.applicable THEN g.outcome ELSE '{NOT_APPLICABLE}' END
         FROM releases_gateresult g WHERE g.change_request_id = cr.number),
-    'risk', cr.risks -> 0,
+    'risk', cr.risks -> 0, 'reasons', {REASONS_COLUMN},
     'train', (SELECT json_build_array(train.id, train.name) FROM trains_trainmember member
         JOIN trains_releasetrain train ON train.id = member.train_id
         WHERE member.change_request_id = cr.number
@@ -78,8 +80,7 @@ def build_request_rows(
 
 
 def _build_row(section: InboxSection, request: RequestSummary, note: str, user: User) -> InboxRow:
-    required = sum(rule["required"] for rule in request.rules)
-    missing = sum(rule["missing"] for rule in request.rules)
+    given, required = count_reviews(request.rules)
     groups = [] if section.shows_state else get_approvable_rules(request.rules, user)
     if not section.shows_state and is_listed(request.rules, "can_confirm", user):
         groups = ["Confirmation"]
@@ -95,9 +96,7 @@ def _build_row(section: InboxSection, request: RequestSummary, note: str, user: 
         risk=read_legacy_risk(request.details["risk"]) if request.details["risk"] else None,
         badges=tuple(_get_badges(section, request)),
         gates=_summarize_gates(request.details["gates"]),
-        approvals=f"{required - missing} of {required}"
-        if required and not request.report_only
-        else "",
+        approvals=f"{given} of {required}" if required and not request.report_only else "",
         approver_groups=", ".join(groups),
         is_nested=bool(request.details["train"]),
     )

@@ -67,7 +67,8 @@ class DryRunPage(ProjectPage):
             "release": release,
             "environment": environment,
             "found": evaluation,
-            "blockers": [row.text for row in evaluation.blockers if "gate" not in row.params],
+            "blockers": [row for row in evaluation.blockers if "gate" not in row.params],
+            "risks": [risk.message for risk in evaluation.find_risks()],
             "gates": build_gate_rows(evaluation.gate_results, evaluation.policy, release),
             "rules": build_rule_rows(serialize_rule_progress(evaluation), {}),
             "begins": f"Deployment could start on {next_opening:%Y-%m-%d %H:%M} UTC."

@@ -167,7 +167,7 @@ SELECT json_build_object(
         FROM deployments_deployment d WHERE d.change_request_id = cr.number
         ORDER BY d.id DESC LIMIT 1
     )
-)::text
+)::text, {status}
 FROM releases_changerequest cr
 JOIN catalog_project p ON p.id = cr.project_id
 JOIN catalog_environment e ON e.id = cr.environment_id

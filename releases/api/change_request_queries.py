@@ -5,16 +5,19 @@ from functools import cache
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
+import orjson
 from django.db.models import DateTimeField
 
 from catalog.errors import NotFound
 from catalog.models import User
 from catalog.models.visibility import build_project_is_visible_sql, get_visibility_parameters
 from common.db.raw_sql import fetch_rows
+from releases.api.reasons import explain_status, serialize_reasons
 from releases.clearance.queue_order import BLOCKING_REQUEST_SQL
 from releases.contents.not_applied import NOT_APPLIED_SQL
 from releases.models import ChangeRequest
-from releases.states import RETRY_HINT
+from releases.reasons.stored import REASONS_COLUMN
+from releases.states import RETRY_HINT, ChangeRequestState
 
 _TIMESTAMP_COLUMNS: Final = {
     "state_since": "cr.state_since",
@@ -41,8 +44,7 @@ _DETAIL_SQL: Final = (Path(__file__).parent / "change_request.sql").read_text(en
 
 # Each detail is looked up only in the states where it is relevant. When report-only mode ends, a queued
 # request is being checked, even before a worker gets to it.
-_STATUS_SQL: Final = f"""
-SELECT CASE WHEN cr.report_only AND cr.state = 'queued'
+_STATUS_COLUMNS: Final = f"""CASE WHEN cr.report_only AND cr.state = 'queued'
         AND NOT (SELECT report_only FROM catalog_environment WHERE id = cr.environment_id)
         THEN 'checking' ELSE cr.state END,
     cr.blocking, cr.rules, cr.held_by,
@@ -70,8 +72,11 @@ SELECT CASE WHEN cr.report_only AND cr.state = 'queued'
         SELECT string_agg(m.name || '@' || o.alias, ', ' ORDER BY o.id)
         FROM models_registry_aliasorder o JOIN models_registry_registeredmodel m ON m.id = o.model_id
         WHERE o.change_request = cr.number AND o.state NOT IN ('set', 'overtaken')
-    ) END
-FROM releases_changerequest cr
+    ) END,
+    {REASONS_COLUMN}"""  # noqa: S608 -- composed of constants
+
+_STATUS_SQL: Final = f"""
+SELECT {_STATUS_COLUMNS} FROM releases_changerequest cr
 WHERE cr.number = %(number)s AND {build_project_is_visible_sql("cr.project_id")}
 """  # noqa: S608 -- composed of constants
 
@@ -95,6 +100,11 @@ class RequestStatusRow(NamedTuple):
     """Why the last dry run or rendering did not finish."""
     pending_aliases: str | None = None
     """The aliases that a deployed rollback has not moved yet."""
+    reasons: Any = None
+
+    @property
+    def is_report_only(self) -> bool:
+        return self.would_block is not None and self.state != ChangeRequestState.CHECKING
 
 
 def fetch_change_request_json(number: int, *, caller: User) -> str:
@@ -103,7 +113,9 @@ def fetch_change_request_json(number: int, *, caller: User) -> str:
     Raises:
         NotFound: The request does not exist or the caller cannot view its project.
     """
-    return str(_fetch_row(_build_detail_query(ChangeRequest.REQUESTER_FIELDS), number, caller)[0])
+    body, *status = _fetch_row(_build_detail_query(ChangeRequest.REQUESTER_FIELDS), number, caller)
+    reasons = orjson.dumps(serialize_reasons(*explain_status(RequestStatusRow(*status)))).decode()
+    return f'{body[:-1]}, "reasons" : {reasons}}}'
 
 
 def fetch_request_status(number: int, *, caller: User) -> RequestStatusRow:
@@ -120,6 +132,7 @@ def _build_detail_query(field_names: tuple[str, ...]) -> str:
     """Build the query for a change request, including the given requester fields."""
     return _DETAIL_SQL.format(
         visible=build_project_is_visible_sql("cr.project_id"),
+        status=_STATUS_COLUMNS,
         blocker=BLOCKING_REQUEST_SQL,
         asked=", ".join(f"'{name}', {_build_column_sql(name)}" for name in field_names),
         **{name: _UTC_FORMAT_SQL.format(column) for name, column in _TIMESTAMP_COLUMNS.items()},

@@ -8,6 +8,7 @@ from rest_framework import serializers
 from catalog.api.model_fields import build_request_fields, build_response_fields
 from catalog.api.strict import MAX_ID, StrictCharField, StrictChoiceField, StrictSerializer
 from releases.api.condition_serializers import build_conditions_field
+from releases.api.reasons import ReasonSerializer
 from releases.calendar.start_times import NEXT_CHANGE_WINDOW
 from releases.context.dry_run import DryRunResult
 from releases.models import ChangeKind, ChangeRequest, CommentKind, ReviewOutcome
@@ -462,6 +463,7 @@ class ChangeRequestSerializer(serializers.Serializer[Any]):
     review = ReviewReadSerializer(
         allow_null=True, help_text="Null if no review is required or the change has not finished."
     )
+    reasons = ReasonSerializer(many=True)
     blocking = serializers.ListField(child=serializers.CharField())
     notices = serializers.ListField(
         child=serializers.CharField(),
@@ -534,5 +536,8 @@ class VerdictSerializer(serializers.Serializer[Any]):
         help_text="While queued, the number of the change request that this one is waiting for.",
     )
     reasons = serializers.ListField(child=serializers.CharField())
+    reason_details = ReasonSerializer(
+        many=True, help_text="The same as the change request's `reasons`."
+    )
     state = serializers.ChoiceField(ChangeRequestState.choices)
     report_only = serializers.BooleanField(help_text=REPORT_ONLY_HELP)

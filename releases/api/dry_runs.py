@@ -20,6 +20,7 @@ from releases.api.change_request_serializers import (
     RuleSerializer,
 )
 from releases.api.change_requests import get_release_by_reference
+from releases.api.reasons import ReasonSerializer, serialize_reasons
 from releases.evaluation.approval_progress import serialize_rule_progress
 from releases.models import ChangeKind
 from releases.simulation.dry_run import simulate_change_request
@@ -49,6 +50,7 @@ class DryRunOutcomeSerializer(serializers.Serializer[Any]):
     blocking = serializers.ListField(
         child=serializers.CharField(), help_text="The reasons why the request would be blocked."
     )
+    reasons = ReasonSerializer(many=True)
     gates = GateSerializer(many=True)
     rules = RuleSerializer(many=True, help_text="The approvals that would be required.")
     may_begin = MayBeginSerializer(help_text="When the deployment could start after approval.")
@@ -96,6 +98,9 @@ class DryRunView(BaseApiView):
         data = {
             "would_pass": not evaluation.blocking,
             "blocking": evaluation.blocking,
+            "reasons": serialize_reasons(
+                evaluation.blockers, [*evaluation.get_reasons(), *evaluation.find_risks()]
+            ),
             "gates": [
                 {
                     "name": result.name,

@@ -1,10 +1,9 @@
 """The verdict that CI polls: a decision, whether it is final, and the reasons."""
 
 import hashlib
-import json
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from datetime import datetime
 from typing import Any, Final
 
@@ -16,10 +15,12 @@ from catalog.models import User
 from common.long_polls.channels import get_account_channel, get_queue_channel, get_request_channel
 from common.long_polls.hold import Hold
 from releases.api.change_request_queries import RequestStatusRow, fetch_request_status
+from releases.api.reasons import decode_json, explain_status, serialize_reasons
 from releases.changes.list_rows import describe_second_person
-from releases.clearance.queue_order import describe_request_ahead_in_queue
-from releases.rules.blockers.target import explain_outage
-from releases.states import FINAL_STATES, RETRY_HINT, ChangeRequestState
+from releases.reasons import Reason
+from releases.reasons.codes.blockers import RETRIED_BLOCKERS
+from releases.reasons.explanation import count_reviews, get_reason_urls, select_causes
+from releases.states import FINAL_STATES, ChangeRequestState
 
 MAX_WAIT_SECONDS: Final = 55.0
 """nginx and AWS load balancers end a request after 60 seconds without a response."""
@@ -64,20 +65,17 @@ class Verdict:
     def __init__(self, status: RequestStatusRow) -> None:
         state = ChangeRequestState(status.state)
         self.done = state in FINAL_STATES
-        is_report_only = status.would_block is not None and state != _State.CHECKING
-        would_block = _decode_json(status.would_block) if is_report_only else ()
+        primary, others = explain_status(status)
         self.body = orjson.dumps(
             {
-                "decision": _get_decision(state, status),
+                "decision": _get_decision(state, primary),
                 "done": self.done,
                 "may_deploy": _may_deploy(status),
                 "blocked_by": status.blocked_by,
-                "reasons": [
-                    *_iter_reasons(state, status),
-                    *(f"Would block: {row['message']}" for row in would_block),
-                ],
+                "reasons": list(_render_released_reasons(status, primary)),
+                "reason_details": serialize_reasons(primary, others),
                 "state": status.state,
-                "report_only": is_report_only,
+                "report_only": status.is_report_only,
             }
         )
         self.etag = f'"{hashlib.blake2b(self.body, digest_size=12).hexdigest()}"'
@@ -177,10 +175,10 @@ def wait_while_checking(number: int, *, caller: User) -> bool:
     return has_waited
 
 
-def _get_decision(state: ChangeRequestState, status: RequestStatusRow) -> str:
+def _get_decision(state: ChangeRequestState, reasons: Sequence[Reason]) -> str:
     """A gate that cannot read its source blocks, so that it can be waived. For a pipeline it is pending."""
-    blockers = _decode_json(status.blocking) if state == _State.BLOCKED else ()
-    if blockers and all(RETRY_HINT in blocker for blocker in blockers):
+    blockers = {reason.code for reason in reasons} if state == _State.BLOCKED else set()
+    if blockers and blockers <= RETRIED_BLOCKERS:
         return "pending"
     return DECISION_BY_STATE[state]
 
@@ -196,32 +194,17 @@ def _may_deploy(status: RequestStatusRow) -> bool:
         and status.check_again_at is not None
         and status.check_again_at > timezone.now()
         and status.blocked_by is None
-        and not _decode_json(status.held_by)
+        and not decode_json(status.held_by)
     )
 
 
-def _iter_reasons(state: ChangeRequestState, status: RequestStatusRow) -> Iterator[str]:
-    match state:
-        case _State.BLOCKED:
-            yield from _decode_json(status.blocking)
-        case _State.AWAITING_APPROVAL:
-            yield from _describe_missing_approvals(_decode_json(status.rules))
-        case _State.SCHEDULED | _State.DEPLOYING if _decode_json(status.held_by):
-            yield from _decode_json(status.held_by)
-        case _State.QUEUED if status.blocked_by:
-            yield describe_request_ahead_in_queue(status.blocked_by).text
-        case _State.CHECKING | _State.QUEUED if status.outage:
-            yield explain_outage(status.outage).text
-        case _State.REJECTED if status.rejection:
-            name, comment = status.rejection
-            yield f"Rejected by {name}: {comment}"
-        case _:
-            yield from filter(None, (_STATE_MESSAGES.get(state), status.deployment_reason))
-    if status.pending_aliases:
-        yield (
-            f"Not restored yet: {status.pending_aliases}. Gatehouse moves aliases after the rollout, "
-            "and retries while the model registry is unavailable."
-        )
+def _render_released_reasons(status: RequestStatusRow, primary: Sequence[Reason]) -> Iterator[str]:
+    if status.state != _State.AWAITING_APPROVAL:
+        yield from (reason.text for reason in primary)
+        return
+    yield from _describe_missing_approvals(decode_json(status.rules))
+    for reason in select_causes(status.state, primary):
+        yield " ".join([reason.text, *get_reason_urls(reason)])
 
 
 def _describe_missing_approvals(rules: list[dict[str, Any]]) -> Iterator[str]:
@@ -230,27 +213,9 @@ def _describe_missing_approvals(rules: list[dict[str, Any]]) -> Iterator[str]:
             names = (
                 ", ".join(person["name"] for person in rule["eligible"]) or "no one at the moment"
             )
+            given, required = count_reviews([rule])
             title = rule.get("title") or rule["name"]
             yield (
-                f"{title}: {rule['given']} of {rule['required']} approvals, {rule['missing']} "
+                f"{title}: {given} of {required} approvals, {required - given} "
                 f"missing. Eligible approvers: {names}. {describe_second_person(rule)}"
             ).rstrip()
-
-
-def _decode_json(value: Any) -> Any:
-    """Decode a JSON column, which Django's cursor returns as text."""
-    return json.loads(value) if isinstance(value, str | bytes) else value
-
-
-_STATE_MESSAGES: Final[dict[ChangeRequestState, str]] = {
-    _State.SUBMITTED: "The request is waiting for its gates to be evaluated.",
-    _State.CHECKING: "The gates are being evaluated.",
-    _State.QUEUED: "The request is queued until a worker or a pipeline run starts it.",
-    _State.DEPLOYING: "The deployment is in progress.",
-    _State.VERIFYING: "The deployment is being verified.",
-    _State.EXPIRED: "The request expired before it was deployed.",
-    _State.WITHDRAWN: "The request was withdrawn.",
-    _State.SUPERSEDED: "The request was superseded by a newer one.",
-    _State.ABORTED_BY_FREEZE: "The deployment was aborted by a freeze.",
-    _State.ROLLED_BACK: "The release was deployed and later rolled back.",
-}

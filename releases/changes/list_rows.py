@@ -201,7 +201,9 @@ def describe_second_person(rule: Mapping[str, Any]) -> str:
         for group in ("unreviewed_authors", "can_confirm")
     )
     parts = [
-        f"Commits by {join_first(authors)} need someone else's review." if authors else "",
+        f"{join_first(authors)} cannot be the only approver of their own commits."
+        if authors
+        else "",
         "An author is unknown, so two people must review." if rule.get("needs_two_people") else "",
         f"{join_first(confirmers)} can confirm." if confirmers else "",
     ]

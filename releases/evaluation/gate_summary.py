@@ -10,6 +10,10 @@ from releases.states import NOT_APPLICABLE, GateVerdict
 
 _EXEMPT: Final = "exempt"
 _LABELS: Final = {
+    GateVerdict.FAIL.value: "failed",
+    GateVerdict.ERROR.value: "with an error",
+    GateVerdict.INCONCLUSIVE.value: "inconclusive",
+    GateVerdict.PASS.value: "passed",
     GateVerdict.WARN.value: "with a warning",
     GateVerdict.WAIVED.value: "waived",
     NOT_APPLICABLE: "not applicable",
@@ -17,14 +21,16 @@ _LABELS: Final = {
 
 
 def summarize_gates(results: Iterable[GateResult]) -> str:
-    """Return a text such as "2 of 2 passed, 1 not applicable"."""
+    """Return a text such as "2 of 2 passed" or "1 passed, 1 with a warning, 1 not applicable"."""
     counts = Counter(_EXEMPT if _is_exempt(result) else result.status for result in results)
     total = counts.total() - counts[NOT_APPLICABLE]
     if counts[_EXEMPT]:
         return f"{counts[_EXEMPT]} of {total} not checked"
-    parts = [f"{counts[GateVerdict.PASS]} of {total} passed"] if total else []
-    parts += [f"{counts[status]} {label}" for status, label in _LABELS.items() if counts[status]]
-    return ", ".join(parts)
+    if counts.keys() == {GateVerdict.PASS}:
+        return f"{total} of {total} passed"
+    return ", ".join(
+        f"{counts[status]} {label}" for status, label in _LABELS.items() if counts[status]
+    )
 
 
 def _is_exempt(result: GateResult) -> bool:

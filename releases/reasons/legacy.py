@@ -1,9 +1,8 @@
 """Read the text that version 0.5.0 and earlier stored instead of reasons."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from releases.models import ChangeRequest
 from releases.reasons import Blocker, Effect, Notice, Reason, Risk, Wait
 from releases.states import RETRY_HINT
 
@@ -11,17 +10,22 @@ _GATE_RISKS: Final = (Risk.GATE_WARNING, Risk.MANUAL_EVIDENCE, Risk.UNCONFIRMED_
 """The page used to look for these on each load."""
 
 
-def read_legacy_reasons(request: ChangeRequest) -> Iterator[Reason]:
-    for text in request.blocking:
+def read_legacy_reasons(
+    blocking: Sequence[str],
+    held_by: Sequence[str],
+    risks: Sequence[Mapping[str, Any]] = (),
+    notices: Sequence[str] = (),
+) -> Iterator[Reason]:
+    for text in blocking:
         blocker = Blocker.GATE_SOURCE_UNAVAILABLE if RETRY_HINT in text else Blocker.LEGACY_BLOCKER
         yield blocker("{detail}", detail=text)
-    for text in request.held_by:
+    for text in held_by:
         wait = Wait.RELEASE_TRAIN if text.startswith("Release train ") else Wait.LEGACY_WAIT
         yield wait("{detail}", detail=text)
-    yield from map(read_legacy_risk, request.risks)
-    risks = {row["message"] for row in request.risks}
-    for text in () if request.is_final else request.notices:
-        if text not in risks:
+    yield from map(read_legacy_risk, risks)
+    repeated = {row["message"] for row in risks}
+    for text in notices:
+        if text not in repeated:
             yield Notice.LEGACY_NOTICE("{detail}", detail=text)
 
 

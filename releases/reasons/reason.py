@@ -33,12 +33,12 @@ class Actor(StrEnum):
     """Who can take the next step."""
 
     NOBODY = ""
-    REQUESTER = "The requester"
-    APPROVER = "An approver"
-    DEPLOYER = "A user who can deploy"
-    PROJECT_MANAGER = "A user who manages the project"
-    CALENDAR_MANAGER = "A user who manages the calendar"
-    ADMINISTRATOR = "An administrator"
+    REQUESTER = "the requester"
+    APPROVER = "an approver"
+    DEPLOYER = "a user who can deploy"
+    PROJECT_MANAGER = "a user who manages the project"
+    CALENDAR_MANAGER = "a user who manages the calendar"
+    ADMINISTRATOR = "an administrator"
 
 
 CODES: Final[dict[str, "ReasonCode"]] = {}
@@ -111,8 +111,29 @@ class Reason:
         return self.advice or (CODES[self.code].next_step if self.code in CODES else "")
 
     @property
-    def actor(self) -> Actor:
+    def who(self) -> str:
+        """Who can take the next step: the people who are asked to approve, or else a role."""
+        if self.effect == Effect.APPROVAL and (names := self.params.get("users")):
+            return join_first(names, conjunction="or")
         return CODES[self.code].actor if self.code in CODES else Actor.NOBODY
+
+    @property
+    def instruction(self) -> str:
+        """Who can act, and how."""
+        return f"Next step for {self.who}: {self.next_step}" if self.who else self.next_step
+
+    @property
+    def explanation(self) -> str:
+        """What every surface says about it."""
+        message = self.message
+        stop = (
+            "." if message[-1:].isalnum() and self.instruction else ""
+        )  # after a user's own words
+        return f"{message}{stop} {self.instruction}".rstrip()
+
+    @property
+    def help_path(self) -> str:
+        return f"/help/reference/reasons/#{self.code}"
 
     @property
     def text(self) -> str:

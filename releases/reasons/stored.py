@@ -13,6 +13,11 @@ REASON_FIELDS: Final = ("reasons", "blocking", "held_by", "risks", "notices")
 FIRST_WORDING_WITH_REASONS: Final = 6
 """A row with a lower ``blocking_wording`` was last evaluated by 0.5.0 or earlier, and has only text."""
 
+REASONS_COLUMN: Final = (
+    f"CASE WHEN cr.blocking_wording >= {FIRST_WORDING_WITH_REASONS} THEN cr.reasons END"
+)
+"""For queries that build no instance. It is null for such a row."""
+
 _RISKS_IN_NOTICES: Final = frozenset({
     Risk.SELF_SERVICE, Risk.UNCONFIRMED_CREDENTIAL, Risk.ONLY_BOTS, Risk.WAIVED_GATE, Risk.DELETED_OBJECTS,
     Risk.MANIFESTS, Risk.DRY_RUN, Risk.DOWNGRADE, Risk.BUILT_LATER, Risk.REMOVED_QUARANTINE,
@@ -27,7 +32,9 @@ _DEFAULTS: Final = {
 def get_reasons(request: ChangeRequest, *effects: Effect) -> list[Reason]:
     """Return the reasons at the last evaluation: those with these effects, or all. Risks are worst first."""
     if request.blocking_wording < FIRST_WORDING_WITH_REASONS:
-        return [row for row in read_legacy_reasons(request) if not effects or row.effect in effects]
+        notices = () if request.is_final else request.notices
+        legacy = read_legacy_reasons(request.blocking, request.held_by, request.risks, notices)
+        return [row for row in legacy if not effects or row.effect in effects]
     rows = [row for row in request.reasons if not effects or row["effect"] in effects]
     if request.is_final:  # 0.5.0 does not clear this field when it ends a request
         rows = [row for row in rows if row["effect"] == Effect.RISK and request.risks]

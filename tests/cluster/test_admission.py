@@ -230,7 +230,7 @@ def test_pipeline_is_admitted_from_clearance_until_it_fails(site):
     unlock_environment(ground.staging, by=factories.person("priya"))
     assert "Waiting for the cluster's allowlist" in ask().text
     site.check_until("enforced")
-    assert "cleared to deploy" in ask().text
+    assert "may be deployed now" in ask().text
     site.kubectl("set", "image", "deployment/api", f"api={reference(version)}")
 
     result = {"run": "7", "result": "failed", "comment": "The smoke test failed."}

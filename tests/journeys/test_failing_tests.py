@@ -37,7 +37,7 @@ def test_tarball_with_failing_tests_is_blocked_and_its_fix_deploys(reader):
     )
     reader.expect_output("verified in staging: Not applicable.")
     open_from_inbox(reader, "Orders 1.0.1 → production")
-    reader.expect_text("2 of 2 passed, 1 not applicable")
+    reader.expect_text("2 passed, 1 not applicable")
     expect(reader.page.locator("#cr-contents")).to_contain_text("Alice")
     expect(reader.page.locator("#cr-risks")).to_have_count(0)
     assert reader.page.evaluate("document.documentElement.scrollHeight") <= 1200

@@ -100,7 +100,7 @@ class Delivery(ABC):
         commit = self.clone.commit(base, files, message, self.change.config.committer_email)
         if blockers := self.get_blockers():
             raise DeploymentBlocked(
-                f"The deployment is no longer cleared. {blockers} Submit a new change request."
+                f"The deployment is no longer allowed. {blockers} Submit a new change request."
             )
         self.work.remember(self.step, base=base, attempts=self._attempts | {commit: base})
         return commit

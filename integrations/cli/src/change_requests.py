@@ -122,7 +122,7 @@ def register_approval_job(client: ApiClient, number: int, args: argparse.Namespa
         "change_request": f"CR-{number}",
     }
     client.post(f"{client.project_path}environments/{args.environment}/gate/", body)
-    client.console.info(f"Job {args.hold} will be approved when CR-{number} is cleared to deploy.")
+    client.console.info(f"Job {args.hold} will be approved when CR-{number} may be deployed.")
 
 
 def find_request(client: ApiClient, version: str) -> int:

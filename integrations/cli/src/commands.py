@@ -5,6 +5,7 @@ from __future__ import annotations
 import argparse
 import os
 import time
+from typing import Any
 
 from integrations.cli.src.api_client import ApiClient
 from integrations.cli.src.artifacts import register_artifact, resolve_version
@@ -42,7 +43,12 @@ from integrations.cli.src.releases import (
 )
 from integrations.cli.src.reports import upload_reports
 from integrations.cli.src.transport import send_http_request
-from integrations.cli.src.verdicts import report_current_verdict, wait_for_verdict
+from integrations.cli.src.verdicts import (
+    format_reasons,
+    print_verdict,
+    report_current_verdict,
+    wait_for_verdict,
+)
 
 
 def handle_register(client: ApiClient, args: argparse.Namespace) -> int:
@@ -226,14 +232,30 @@ def handle_check(client: ApiClient, args: argparse.Namespace) -> int:
             client.console.item(f"{gate['name']}: Not applicable. {gate['detail']}")
         elif gate["outcome"] not in ("pass", "waived"):
             client.console.item(f"{gate['name']}: {gate['detail']} {gate.get('satisfied_by', '')}")
+    print_other_reasons(client, result.get("reasons", ()))
     for reason in result.get("may_begin", {}).get("reasons", ()):
         client.console.item(f"Cannot start now: {reason}")
     for rule in result.get("rules", ()):
         approvers = ", ".join(approver["name"] for approver in rule.get("eligible", ())) or "none"
+        required = rule.get("reviews_required", rule["required"])
         client.console.item(
-            f"{rule.get('title') or rule['name']}: needs {rule['required']}; eligible approvers: {approvers}."
+            f"{rule.get('title') or rule['name']}: needs {required}; eligible approvers: {approvers}."
         )
     return EXIT_SUCCESS if result["would_pass"] is True else EXIT_FAILURE
+
+
+def print_other_reasons(client: ApiClient, reasons: list[dict[str, Any]]) -> None:
+    """Print what a dry run found besides its gates, restrictions and approval rules."""
+    blockers = [row for row in reasons if row["effect"] == "block" and "gate" not in row["params"]]
+    for line in format_reasons(blockers):
+        client.console.item(line)
+    labels = {"risk": "Risk", "approval": "Needs approval"}
+    for reason in reasons:
+        if reason["effect"] in labels and reason["code"] not in (
+            "missing_approvals",
+            "gate_warning",
+        ):
+            client.console.item(f"{labels[reason['effect']]}: {reason['message']}")
 
 
 def get_reference_digest(client: ApiClient, args: argparse.Namespace) -> str:
@@ -286,7 +308,7 @@ def handle_verify(client: ApiClient, args: argparse.Namespace) -> int:
     client.console.result.update(approved=not reasons, change_request=number)
     client.console.info(
         f"CR-{number} "
-        f"{'contains this digest but is not yet cleared' if reasons else 'approves this digest'} "
+        f"{'contains this digest but is not ready to deploy' if reasons else 'approves this digest'} "
         f"for {environment}."
     )
     for reason in reasons:
@@ -312,7 +334,27 @@ def handle_status(client: ApiClient, args: argparse.Namespace) -> int:
         client.console.item(f"{line} {reasons.get(item['artifact'], '')}".rstrip())
     for warning in current["doubts"]:
         client.console.item(warning)
+    print_failed_deployment(client, current)
     return EXIT_SUCCESS
+
+
+def print_failed_deployment(client: ApiClient, environment: dict[str, Any]) -> None:
+    """Print the latest unsuccessful deployment, unless another has succeeded since."""
+    path, name = f"{client.project_path}change-requests/", environment["name"]
+    failures = [
+        request
+        for state in ("failed", "errored", "aborted_by_freeze")
+        for request in client.get(path, environment=name, state=state)["results"]
+        if request["state_since"] > (environment["since"] or "")
+    ]
+    if last := max(failures, key=lambda request: request["state_since"], default=None):
+        client.console.result["failed_change_request"] = last["number"]
+        client.console.info(
+            f"The last deployment, {last['release']['version']} by {last['label']}:"
+        )
+        print_verdict(
+            client.console, client.get(f"change-requests/{last['number']}/verdict/"), set()
+        )
 
 
 def handle_withdraw(client: ApiClient, args: argparse.Namespace) -> int:

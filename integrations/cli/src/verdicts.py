@@ -21,7 +21,7 @@ from integrations.cli.src.output import Console
 from integrations.cli.src.transport import HttpResponse
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Mapping, Sequence
 
 
 LONG_POLL_SECONDS = 55
@@ -36,6 +36,9 @@ SHORT_GATE_RECHECK_SECONDS = 3.0
 """The same, if the verdict does not show what the gate is waiting for."""
 LONG_GATE_RECHECK_SECONDS = 900.0
 """The same, before the approval. The run has no place in the queue to keep yet."""
+
+
+EXPLAINED_STATES = ("blocked", "awaiting_approval", "scheduled")
 
 
 class VerdictPoller:
@@ -115,6 +118,7 @@ def wait_for_clearance(client: ApiClient, number: int, args: argparse.Namespace)
     body = {"run": get_run_id(args), "change_request": f"CR-{number}", **source}
     poller = VerdictPoller(client, number)
     summary, next_call = "", 0.0
+    printed: set[str] = set()
 
     def call_gate() -> tuple[Any, bool]:
         return client.post(gate, body), poller.wait_for_change(0)
@@ -124,15 +128,16 @@ def wait_for_clearance(client: ApiClient, number: int, args: argparse.Namespace)
         response, changed_during_call = client.retry(deadline, call_gate)
         verdict = poller.verdict
         client.console.result.update(verdict, clearance=response["decision"], run=body["run"])
-        if response["summary"] != summary:
+        # The verdict explains these states in more detail than the gate's summary.
+        if response["decision"] == "pending" and verdict["state"] in EXPLAINED_STATES:
+            printed = print_verdict(client.console, verdict, printed)
+        elif response["summary"] != summary:
             summary = response["summary"]
             client.console.info(summary)
         if response["decision"] == "approved":
             return EXIT_SUCCESS
         if response["decision"] != "pending" or get_exit_code(verdict, args) == EXIT_FAILURE:
-            print_verdict(
-                client.console, verdict, {text for text in verdict["reasons"] if text in summary}
-            )
+            print_verdict(client.console, verdict, printed)
             return EXIT_FAILURE
         if time.monotonic() >= deadline:
             return EXIT_PENDING
@@ -161,15 +166,36 @@ def is_built_by_earlier_runs(client: ApiClient, release: Mapping[str, Any]) -> b
 
 def print_verdict(console: Console, verdict: Mapping[str, Any], printed: set[str]) -> set[str]:
     """Print the parts of a verdict that are new, and return all of its lines."""
-    lines = {str(verdict["state"]), *verdict["reasons"]}
     if verdict["state"] not in printed:
-        decision, state = str(verdict["decision"]), str(verdict["state"]).replace("_", " ")
-        decision = "report-only" if verdict.get("report_only") else decision
-        console.info(decision if decision == state else f"{decision} ({state})")
-    for reason in verdict["reasons"]:
-        if reason not in printed:
-            console.item(reason)
-    return lines
+        console.info(describe_decision(verdict))
+    primary = [reason for reason in verdict.get("reason_details", ()) if reason["is_primary"]]
+    lines = format_reasons(primary) or verdict["reasons"]
+    for line in lines:
+        if line not in printed:
+            console.item(line)
+    return {str(verdict["state"]), *lines}
+
+
+def describe_decision(verdict: Mapping[str, Any]) -> str:
+    decision, state = str(verdict["decision"]), str(verdict["state"]).replace("_", " ")
+    if state == "scheduled":
+        return "approved, but cannot start yet"
+    decision = "report-only" if verdict.get("report_only") else decision
+    return decision if decision == state else f"{decision} ({state})"
+
+
+def format_reasons(reasons: Sequence[Mapping[str, Any]]) -> list[str]:
+    """Return each message with its next step, then a link to the reference for the first."""
+    lines = []
+    for reason in reasons:
+        message, step = reason["message"], reason["next_step"]
+        if reason["effect"] == "approval" and reason["code"] != "missing_approvals":
+            step = ""  # the missing approvals have it
+        elif reason["who"]:
+            step = f"Next step for {reason['who']}: {step}"
+        message += "." if step and message[-1:].isalnum() else ""
+        lines.append(" ".join(filter(None, [message, step, *reason["urls"]])))
+    return lines + [f"Help: {reason['help_url']}" for reason in reasons[:1] if reason["who"]]
 
 
 def get_exit_code(verdict: Mapping[str, Any], args: argparse.Namespace) -> int:

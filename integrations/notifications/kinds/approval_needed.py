@@ -9,6 +9,9 @@ from integrations.notifications.message import EventContext
 from releases.audit_events import ReleaseEvent
 from releases.changes.list_rows import summarize_blockers
 from releases.models import ChangeRequest
+from releases.reasons import Effect
+from releases.reasons.explanation import describe_reasons, select_causes, select_stops
+from releases.reasons.stored import get_reasons
 from releases.states import ChangeRequestState
 
 
@@ -46,9 +49,11 @@ class ApprovalNeededNotification(ChangeRequestNotification):
         return f"needs approval for {request.environment.name}"
 
     def get_body(self, context: EventContext, request: ChangeRequest) -> str:
-        """List the approver groups that are still needed."""
-        blockers = summarize_blockers(request) or "Waiting for approval."
-        return f"{blockers} Review the changes, then approve or reject the request in Gatehouse."
+        """List the unmet rules, and why the change is not exempt from them."""
+        reasons = get_reasons(request, Effect.APPROVAL)
+        causes = [reason.message for reason in select_causes(request.state, reasons)]
+        stops = describe_reasons(select_stops(request.state, reasons))
+        return " ".join([stops or summarize_blockers(request) or "Waiting for approval.", *causes])
 
 
 KIND: Final = ApprovalNeededNotification()

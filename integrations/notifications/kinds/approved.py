@@ -2,10 +2,12 @@
 
 from typing import Final
 
-from integrations.notifications.kind import ChangeRequestNotification
+from integrations.notifications.kind import ChangeRequestNotification, explain_reasons
 from integrations.notifications.message import EventContext
 from releases.audit_events import ReleaseEvent
 from releases.models import ChangeRequest
+from releases.reasons import Effect
+from releases.reasons.stored import get_reasons
 
 
 class RequestApprovedNotification(ChangeRequestNotification):
@@ -21,13 +23,8 @@ class RequestApprovedNotification(ChangeRequestNotification):
         return f"is approved for {request.environment.name}"
 
     def get_body(self, context: EventContext, request: ChangeRequest) -> str:
-        reasons = [str(reason) for reason in request.held_by]
-        return " ".join(
-            [
-                "All approval rules are met.",
-                *(reasons or ["Deployment starts as soon as it is cleared."]),
-            ]
-        )
+        waits = explain_reasons(get_reasons(request, Effect.WAIT))
+        return f"All approval rules are met. {waits or 'No restriction delays the deployment.'}"
 
 
 KIND: Final = RequestApprovedNotification()

@@ -3,15 +3,16 @@
 from datetime import datetime, timedelta
 from typing import Final
 
-from integrations.notifications.kind import ChangeRequestNotification
+from integrations.notifications.kind import ChangeRequestNotification, explain_reasons
 from integrations.notifications.message import EventContext
 from releases.audit_events import ReleaseEvent
 from releases.models import ChangeRequest
+from releases.reasons import Effect
+from releases.reasons.stored import get_reasons
 from releases.states import ChangeRequestState
 
 SEND_DELAY: Final = timedelta(minutes=1)
 """Pipelines often submit the request before they upload its reports."""
-_MAX_LISTED_REASONS: Final = 3
 
 
 class RequestBlockedNotification(ChangeRequestNotification):
@@ -40,12 +41,7 @@ class RequestBlockedNotification(ChangeRequestNotification):
         return f"is blocked for {request.environment.name}"
 
     def get_body(self, context: EventContext, request: ChangeRequest) -> str:
-        first, others = (
-            request.blocking[:_MAX_LISTED_REASONS],
-            request.blocking[_MAX_LISTED_REASONS:],
-        )
-        more = [f"And {len(others)} more."] if others else []
-        return " ".join([*first, *more]) or "One or more gates failed."
+        return explain_reasons(get_reasons(request, Effect.BLOCK)) or "One or more gates failed."
 
 
 KIND: Final = RequestBlockedNotification()

@@ -4,8 +4,9 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from catalog.models import User
+from portal.inbox.explanation import explain_row
 from portal.inbox.section import InboxSection
-from releases.changes.list_rows import RequestSummary, summarize_blockers
+from releases.changes.list_rows import RequestSummary
 from releases.states import UNSUCCESSFUL_STATES, ChangeRequestState
 
 
@@ -37,9 +38,9 @@ class BlockedRequestsSection(InboxSection):
             SELECT d.reason FROM deployments_deployment d
             WHERE d.change_request_id = cr.number ORDER BY d.id DESC LIMIT 1)
         WHEN cr.state = 'blocked' THEN (
-            SELECT (cr.blocking ->> 0) || CASE wr.state
-                WHEN 'pending' THEN ' A waiver is requested.'
-                WHEN 'declined' THEN ' The waiver request was declined: ' || wr.comment END
+            SELECT CASE wr.state
+                WHEN 'pending' THEN 'A waiver is requested.'
+                WHEN 'declined' THEN 'The waiver request was declined: ' || wr.comment END
             FROM releases_waiverrequest wr
             WHERE wr.change_request_id = cr.number AND EXISTS (SELECT FROM releases_gateresult g
                 WHERE g.change_request_id = cr.number AND g.name = wr.gate
@@ -53,7 +54,7 @@ class BlockedRequestsSection(InboxSection):
     def describe(self, row: RequestSummary, note: str, user: User) -> str:
         if row.state == ChangeRequestState.EXPIRED:
             return "The request expired before it received all required approvals."
-        return note or summarize_blockers(row)
+        return f"{explain_row(row)} {note}".strip()
 
 
 SECTION: Final = BlockedRequestsSection()

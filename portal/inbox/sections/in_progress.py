@@ -4,11 +4,10 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from catalog.models import User
+from portal.inbox.explanation import explain_row
 from portal.inbox.section import InboxSection
-from releases.changes.list_rows import RequestSummary, summarize_blockers
+from releases.changes.list_rows import RequestSummary
 from releases.states import OPEN_STATES, ChangeRequestState
-
-_APPROVED_MESSAGE: Final = "You approved this request."
 
 
 class InProgressSection(InboxSection):
@@ -20,9 +19,7 @@ class InProgressSection(InboxSection):
     source = """mine JOIN releases_changerequest cr USING (number)
         WHERE cr.state = ANY(%(on_its_way)s)
           AND NOT (cr.state = 'awaiting_approval' AND cr.waiting_for @> ARRAY[%(caller)s]::bigint[])"""
-    note_sql = f"""concat_ws(' ',
-        CASE WHEN mine.signed THEN '{_APPROVED_MESSAGE}' END,
-        CASE WHEN cr.state = 'scheduled' THEN cr.held_by ->> 0 END)"""
+    note_sql = "CASE WHEN mine.signed THEN 'You approved this request.' ELSE '' END"
 
     def get_parameters(self) -> Mapping[str, Any]:
         deploying_states = {ChangeRequestState.DEPLOYING, ChangeRequestState.VERIFYING}
@@ -30,11 +27,7 @@ class InProgressSection(InboxSection):
 
     def describe(self, row: RequestSummary, note: str, user: User) -> str:
         """Describe the pending approvers or the scheduled start."""
-        has_restriction = row.state == ChangeRequestState.SCHEDULED and note not in {
-            "",
-            _APPROVED_MESSAGE,
-        }
-        return note if has_restriction else " ".join(filter(None, (note, summarize_blockers(row))))
+        return f"{note} {explain_row(row)}".strip()
 
 
 SECTION: Final = InProgressSection()

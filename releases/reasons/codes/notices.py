@@ -26,6 +26,29 @@ class Notice(ReasonCode):
         "Approve closer to the start.",
     )
     UPCOMING_FREEZE = "upcoming_freeze", "A freeze starts within three days."
+    STATUS = "status", "The request's state, or its deployment's progress."
+    REJECTED = (
+        "rejected",
+        "An approver rejected the request.",
+        Actor.REQUESTER,
+        "Address the comment, and submit a new change request.",
+    )
+    DEPLOYMENT_FAILED = (
+        "deployment_failed",
+        "The deployment failed, or its result is unknown.",
+        Actor.REQUESTER,
+        "Check what runs, fix the cause, and submit a new change request.",
+    )
+    ALIASES_PENDING = (
+        "aliases_pending",
+        "A rollback has not moved a model alias yet. Gatehouse retries.",
+    )
+    WOULD_BLOCK = (
+        "would_block",
+        "If the policy were enforced, this would stop the report-only change.",
+        Actor.REQUESTER,
+        "Resolve it before the policy is enforced.",
+    )
     LEGACY_NOTICE = (
         "legacy_notice",
         "An earlier version of Gatehouse wrote this notice. The next evaluation gives it a code.",

@@ -37,7 +37,7 @@ def test_g1_freeze_after_the_claim_stops_helm(shop, read):
 
     deployment = run(request)
 
-    assert "no longer cleared" in deployment.reason
+    assert "no longer allowed" in deployment.reason
     assert not read("secrets,deployments")["items"]
 
 

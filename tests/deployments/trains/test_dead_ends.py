@@ -219,4 +219,4 @@ def test_promote_warns_once_if_nobody_could_approve(fleet, only_approver):
     data["shown_warnings"] = page.context["form"]["shown_warnings"].value()
     page = only_approver.post(url, data, follow=True)
     assert page.context["change_request"].state == "blocked"
-    assert "1 of 2 passed, 1 with a warning" in page.text
+    assert "1 passed, 1 with a warning" in page.text

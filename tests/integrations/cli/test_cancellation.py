@@ -132,7 +132,7 @@ def test_job_that_is_approved_after_its_cancellation_does_not_deploy(
 ):
     (checkout / "done").touch()
     job = start(*get_first_step(kind, world.project))
-    job.wait_for_output("Eligible approvers")
+    job.wait_for_output("0 of 1 approvals")
     job.shell.send_signal(getattr(signal, name))
     approve_newest()
     wait_for(job.has_ended, seconds=60)

@@ -15,7 +15,7 @@ def test_approval_mail_lists_the_risks_and_counts_no_inapplicable_gate(world):
     queue_and_send()
     [body] = [message.body for message in mail.outbox if world.tom.email in message.to[0]]
     assert f"Serious risk: Failed JUnit report for {version}, which no gate reads" in body
-    assert "Gates: 0 of 1 passed, 1 with a warning, 1 not applicable" in body
+    assert "Gates: 1 with a warning, 1 not applicable" in body
 
 
 def test_approvers_learn_that_a_pipelines_request_failed(world):

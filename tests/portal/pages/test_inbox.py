@@ -172,7 +172,7 @@ def test_inbox_updates_after_back_navigation_and_while_open(shared_world, page):
     page.go_back()
     expect(page.get_by_text("No pending tasks")).to_be_visible()
     expect(
-        page.get_by_text("You approved this request. Awaiting approval from Engineering.")
+        page.get_by_text("You approved this request. Engineering: 0 of 1 approvals.")
     ).to_be_visible()
     assert axe_violations(page) == []
 

@@ -29,7 +29,7 @@ def test_gate_without_an_item_is_not_applicable(project):
             ("pass", False),
             ("pass", True),
         ]
-    assert "Gates 1 of 1 passed, 1 not applicable" in project.read_overview(request)
+    assert "Gates 1 passed, 1 not applicable" in project.read_overview(request)
     evidence = project.read(f"/change-requests/{request.label}/?tab=evidence")
     assert "Not applicable All tests passed" in evidence
     assert "Gate tests not applicable" in evidence

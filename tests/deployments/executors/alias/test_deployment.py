@@ -88,7 +88,7 @@ def test_freeze_during_an_outage_prevents_the_move(team, standin):
     freeze(team.ground)
     deployment = turn(request)
     assert (deployment.state, team.champion) == ("failed", None)
-    assert "no longer cleared" in deployment.reason
+    assert "no longer allowed" in deployment.reason
 
 
 def test_alias_moved_before_the_write_is_left_alone(team, standin):

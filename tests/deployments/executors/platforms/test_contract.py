@@ -108,7 +108,7 @@ def test_outage_is_unknown_and_a_freeze_during_it_stops_the_deployment(team):
     assert not team.ground.staging.snapshots.first().is_known
     del team.platform.server.rules[0]
     freeze(team.ground)
-    assert "no longer cleared" in team.finish(request).reason
+    assert "no longer allowed" in team.finish(request).reason
     assert team.platform.moves == 0
 
 
