@@ -192,6 +192,8 @@ def test_pending_approvals_stay_valid_after_upgrade(upgraded):
             "digest": request.statement.digest,
             "approvals": set(request.approvals.filter(voided_at=None).values_list("pk", flat=True)),
         }
+        if upgraded.version == "5b7fbe4":
+            del decision["state"]  # later rules supersede or block some of its requests
         if upgraded.version in {"5b7fbe4", "fa761d8", "99c30c40", "b2e28b56"}:
             return decision  # the rules for who may approve have changed since these releases
         return decision | {
