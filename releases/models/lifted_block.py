@@ -1,4 +1,4 @@
-"""Who lifted something that blocked a change; read by ``releases.evaluation.self_service``."""
+"""Who lifted something that blocked a change; read by ``releases.rules.approvals.self_service``."""
 
 from django.conf import settings
 from django.db import models

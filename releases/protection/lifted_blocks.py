@@ -1,6 +1,6 @@
 """Record who lifted a block. Call from inside the action that lifts it.
 
-``releases.evaluation.self_service`` decides what that means for each change request.
+``releases.rules.approvals.self_service`` decides what that means for each change request.
 """
 
 from collections.abc import Sequence

@@ -75,9 +75,9 @@ def test_manual_deployment_appears_in_deployers_inbox(world, as_):
 def test_approved_request_stays_in_progress_for_its_approver(world):
     request = world.signed(world.request(), "sofia")
     assert get_sections("sofia") == {"In progress": [request.label]}
-    assert (
-        get_row_message("sofia", request)
-        == "You approved this request. Awaiting approval from Engineering."
+    assert get_row_message("sofia", request) == (
+        f"You approved this request. Engineering: 0 of 1 approvals. Next step for {world.tom.display_name}: "
+        "Review the request, then approve or reject it."
     )
     world.signed(request, "tom")
     assert get_sections("sofia") == {"In progress": [request.label]}

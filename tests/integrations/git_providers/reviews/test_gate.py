@@ -3,8 +3,10 @@
 from datetime import timedelta
 
 import pytest
+from django.core import mail
 from django.db import connection
 from django.test.utils import CaptureQueriesContext
+from django.urls import reverse
 from django.utils import timezone
 
 from catalog.actions.add_identity import add_identity
@@ -12,6 +14,7 @@ from catalog.actions.decide_config_change import approve_config_change
 from catalog.actions.identity_claims import claim_identity, confirm_identity_claim
 from catalog.errors import NotPermitted
 from catalog.protection.errors import ApprovalRequired
+from integrations.cli.src.verdicts import format_reasons
 from integrations.git_providers.actions.remove_repository import remove_repository
 from integrations.git_providers.erasure import erase
 from integrations.git_providers.models import MergeRecord, Repository, ReviewLookup
@@ -26,6 +29,7 @@ from tests import factories
 from tests.integrations.git_providers.conftest import BASE
 from tests.integrations.git_providers.reviews.fakes import FakeHistory
 from tests.integrations.git_providers.reviews.scenario import DeliveryTeam, get_codes
+from tests.integrations.notifications.helpers import queue_and_send
 from tests.releases.approvals.duties.helpers import delegate
 
 
@@ -260,3 +264,20 @@ def test_author_whom_only_the_provider_knows_does_not_approve_alone(team, git):
     assert get_codes(request) == ["self_review"]
     assert team.approve(request, team.ben) == "awaiting_approval"
     assert team.approve(request, team.ann) == "queued"
+
+
+@pytest.mark.reasons("gate_warning", "gates_not_clean", "gate_pending")
+def test_log_mail_and_inbox_say_why_a_review_does_not_count(team, git):
+    request = team.check(git.merge(reviews=("stranger",)))
+    browser = team.browser(team.ben)
+    verdict = browser.get(f"/api/v1/change-requests/{request.pk}/verdict/").json()
+    primary = [reason for reason in verdict["reason_details"] if reason["is_primary"]]
+    queue_and_send()
+    body = next(message.body for message in mail.outbox if request.label in message.subject)
+    texts = [
+        " ".join(lines) for lines in (format_reasons(primary), verdict["reasons"], body.split())
+    ]
+    assert all(f"{git.address}/pulls/1" in text for text in texts)
+    for text in (*texts, browser.get(reverse("portal:inbox")).text):
+        assert "The reviewer is not linked to an active Gatehouse user (pull request #1" in text
+        assert "usernames to Gatehouse users" in text
