@@ -15,7 +15,6 @@ from catalog.artifacts.authors import BEFORE_STARTING_COMMIT_KEY
 from catalog.artifacts.commits import MAX_COMMITS
 from catalog.models import ArtifactKind, ArtifactVersion
 from releases.contents.version_graph import VersionGraph, VersionNode, walk
-from releases.models import ChangeRequest
 
 NON_CUMULATIVE_KINDS: Final = frozenset(
     {ArtifactKind.MODEL, ArtifactKind.HOSTED_MODEL, ArtifactKind.DATASET}
@@ -101,14 +100,9 @@ def _load_deployments(
     }
     if environment_id is None or not artifacts:
         return []
-    requests = ChangeRequest.objects.filter(
-        environment=environment_id,
-        deployed_at__isnull=False,
-        release__artifact_versions__artifact__in=artifacts,
-    )
-    ids = requests.order_by("-deployed_at").values_list("release__artifact_versions", flat=True)
+    ids = graph.get_deployed_ids(environment_id)
     nodes = (graph.get_original(pk) for pk in ids if pk in graph.nodes)
-    return [node for node in nodes if not node.is_claim]
+    return [node for node in nodes if node.artifact_id in artifacts and not node.is_claim]
 
 
 def _get_deployed_parents(node: VersionNode) -> list[VersionNode]:

@@ -13,6 +13,7 @@ from django.utils.functional import cached_property
 from catalog.models import ArtifactVersion, CommitList
 from catalog.models.artifact import NULL_COMMIT, REPORTED_BY_CI
 from common.db.compiled_query import compiled_query, compiled_values
+from releases.models import ChangeRequest
 
 
 @dataclass(eq=False, slots=True)
@@ -78,6 +79,7 @@ class VersionGraph:
         """Take the pairs of (version, deployed version ID) to compare. None needs the whole history."""
         self._pairs = list(pairs)
         self.versions: dict[int, ArtifactVersion] = {}
+        self._deployed_ids: dict[int, list[int]] = {}
 
     @cached_property
     def nodes(self) -> dict[int, VersionNode]:
@@ -132,6 +134,22 @@ class VersionGraph:
         """Add the versions to ``versions``, with their commits; at most one query."""
         if missing := {node.pk for node in nodes} - self.versions.keys():
             self.versions |= {row.pk: row for row in _load_versions(sorted(missing))}
+
+    def get_deployed_ids(self, environment_id: int) -> list[int]:
+        """Return the versions of each deployment to the environment, latest first; at most one query."""
+        if environment_id not in self._deployed_ids:
+            requests = ChangeRequest.objects.filter(
+                environment=environment_id,
+                deployed_at__isnull=False,
+                release__artifact_versions__artifact__in={
+                    row.artifact_id for row, _ in self._pairs
+                },
+            )
+            ids = requests.order_by("-deployed_at").values_list(
+                "release__artifact_versions", flat=True
+            )
+            self._deployed_ids[environment_id] = list(ids)
+        return self._deployed_ids[environment_id]
 
     def get_commits(self, node: VersionNode) -> Sequence[Mapping[str, Any]]:
         """Return the listed commits of a version, which must be loaded if it has a list."""

@@ -15,7 +15,6 @@ from releases.erasure import erase
 from releases.models import ChangeRequest
 from releases.reasons import Effect
 from releases.reasons.stored import get_reasons
-from tests import factories
 from tests.integrations.notifications.helpers import queue_and_send
 from tests.portal.pages.sample_project import FAILED
 
@@ -103,8 +102,8 @@ def test_text_from_the_previous_version_overrides_stored_reasons(team):
 
 @pytest.mark.parametrize("wording", [4, 6])
 def test_erasing_a_short_name_changes_only_that_users_reasons(team, wording):
-    user = factories.member("al", team.project, "developer")
-    User.objects.filter(pk=user.pk).update(full_name="", first_name="", last_name="")
+    user = team.ben
+    User.objects.filter(pk=user.pk).update(username="al", full_name="", first_name="", last_name="")
     user.refresh_from_db()
     version = team.build("ann", by=team.ann)
     first = team.request(version)

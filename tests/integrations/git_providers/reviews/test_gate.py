@@ -266,7 +266,7 @@ def test_author_whom_only_the_provider_knows_does_not_approve_alone(team, git):
     assert team.approve(request, team.ann) == "queued"
 
 
-@pytest.mark.reasons("gate_warning", "gates_not_clean", "gate_pending")
+@pytest.mark.reasons("gate_warning", "gates_not_clean")
 def test_log_mail_and_inbox_say_why_a_review_does_not_count(team, git):
     request = team.check(git.merge(reviews=("stranger",)))
     browser = team.browser(team.ben)
