@@ -17,7 +17,8 @@ def run_behind_lock(request, *calls):
 
     def run(call):
         try:
-            connection.ensure_connection()
+            with connection.cursor() as cursor:
+                cursor.execute("SET lock_timeout = 0")  # the next call may be slow to start
             pids.append(connection.connection.info.backend_pid)
             return call()
         finally:
