@@ -9,21 +9,19 @@ from typing import Final
 from benchmarks.company.load import get_cpu_seconds, start_company, wait_for_worker
 from benchmarks.company.traffic import READS, WRITE_PERCENT, WRITES_PER_CHANGE, Traffic
 from benchmarks.machine import Machine
-from catalog.derived.maintenance import get_derived_tables
+from deployments.inventory.table import INVENTORY
 
-_READ_SAMPLES: Final = 50
-_WRITE_SAMPLES: Final = 24
+_MIN_READ_SAMPLES: Final = 15
+_READ_SAMPLES_PER_PERCENT: Final = 5
+_WRITE_SAMPLES: Final = 16
 
 
 def start_traffic(machine: Machine) -> Traffic:
     """Start the servers and warm them up: each database connection must plan every query once."""
-    for table in get_derived_tables():
-        table.spread_marks()
-        table.refresh(table.get_stale_keys())
+    INVENTORY.refresh(INVENTORY.get_stale_keys())  # the only derived table that these pages read
     random.seed(0)  # both versions serve the same people and projects
     traffic = Traffic(*start_company(machine)).split(_WRITE_SAMPLES)
-    for _ in range(2):
-        measure(machine, traffic)
+    measure(machine, traffic)
     return traffic
 
 
@@ -32,10 +30,11 @@ def measure(machine: Machine, traffic: Traffic) -> dict[str, float]:
     costs: dict[str, list[float]] = defaultdict(list)
     mix = 0.0
     for name, (percent, _) in READS.items():
+        count = max(_MIN_READ_SAMPLES, percent * _READ_SAMPLES_PER_PERCENT)
         before = get_cpu_seconds()
-        for _ in range(_READ_SAMPLES):
+        for _ in range(count):
             traffic.read(name)
-        costs[name].append((get_cpu_seconds() - before) / _READ_SAMPLES)
+        costs[name].append((get_cpu_seconds() - before) / count)
         mix += costs[name][-1] * percent / 100
     for _ in range(WRITES_PER_CHANGE):
         before = get_cpu_seconds()
