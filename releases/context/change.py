@@ -275,6 +275,11 @@ class ChangeContext:
         """Whether the deployment may start now, regardless of gates and approvals."""
         return check_deployment_start(self.change_request, at=self.at)
 
+    @fact
+    def earliest_start(self) -> datetime | None:
+        """None if it may start now, or the time is unknown."""
+        return self.start.next_opening
+
 
 def load_release_items(release: Release) -> list[ReleaseItem]:
     """Return the release's items with their versions and artifacts."""

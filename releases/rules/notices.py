@@ -30,7 +30,7 @@ def find_notices(
     yield from _find_absent_approvers(context.at, count)
     if policy and policy.rolls_back_automatically:
         yield Notice.AUTO_ROLLBACK(AUTO_ROLLBACK_NOTICE)
-    starts_at, expires_at = context.start.next_opening, context.change_request.expires_at
+    starts_at, expires_at = context.earliest_start, context.change_request.expires_at
     if starts_at and expires_at and starts_at >= expires_at:
         yield Notice.REQUEST_EXPIRES(
             "This request expires on {time}, before it can start.", time=_format(expires_at)

@@ -50,7 +50,7 @@ def count_approvals(
         and (row.person_id in review.confirmers) == (row.decision == ApprovalDecision.CONFIRMED)
     ]
     review = review.with_reviewers({row.person_id for row in valid})
-    return ApprovalCount(approvers, review, valid, contributors)
+    return ApprovalCount(approvers, review, tuple(valid), contributors)
 
 
 def _get_current_decisions(

@@ -89,7 +89,7 @@ def find_waived_gates(context: ChangeContext, gates: Sequence[GateFinding]) -> I
     """Approvers implicitly accept waived gate failures, so list them."""
     for finding in gates:
         if finding.waiver is not None:
-            ends, starts = finding.waiver.expires_at, context.start.next_opening
+            ends, starts = finding.waiver.expires_at, context.earliest_start
             template = "".join([
                 "The gate {gate} for {version}" if finding.item else "The gate {gate}",
                 " is waived until {until}",

@@ -10,6 +10,8 @@ from deployments.trains.tasks import sweep
 from releases.actions.create_period import create_calendar_period
 from releases.actions.withdraw import withdraw
 from releases.models import ChangeRequest
+from releases.reasons import Effect, Notice
+from releases.reasons.stored import REASON_FIELDS, replace_reasons
 from tests import factories
 from tests.deployments.trains.scenario import deploy, deploy_and_sweep, newest_release, state_of
 from tests.portal.pages.sample_project import FAILED
@@ -103,10 +105,12 @@ def test_a_template_without_bake_times_leaves_them_to_the_default(fleet, priya):
 
 def test_the_review_shows_a_warning_that_all_members_have_once(fleet, priya):
     url = f"{fleet.create().get_absolute_url()}review/"
-    ChangeRequest.objects.update(notices=["Common warning."])
-    ChangeRequest.objects.filter(pk=fleet.requests[1].pk).update(
-        notices=["Common warning.", "Own warning."]
-    )
+    common, own = Notice.UPCOMING_FREEZE("Common warning."), Notice.UPCOMING_FREEZE("Own warning.")
+    for request in ChangeRequest.objects.all():
+        replace_reasons(
+            request, Effect.NOTICE, [common, own] if request == fleet.requests[1] else [common]
+        )
+        request.save(update_fields=REASON_FIELDS)
     page = priya.get(url).text
     assert (page.count("Common warning."), page.count("Own warning.")) == (1, 1)
 

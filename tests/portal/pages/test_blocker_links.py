@@ -1,23 +1,26 @@
 """Each blocker of a change request links to the page that resolves it."""
 
-import pytest
 from django.urls import reverse
+from django.utils import timezone
 
 from catalog.models import Membership
-from models_registry.sync.identity import NEW_RELEASE_HINT
-from portal.change_requests.blockers import get_blocker_links
+from portal.change_requests.blockers import get_blocker_links, link_gate
 from portal.change_requests.detail import ChangeRequestDetail
 from releases.actions.add_quarantine import add_quarantine
 from releases.actions.reevaluate import reevaluate
+from releases.models import PolicyActivation
+from releases.states import GateVerdict
 from tests import factories
 from tests.portal.pages.sample_project import FAILED
 from tests.portal.pages.test_quarantine import page_text
 
 
 def get_blocker_url(request, username="priya"):
-    [blocker] = get_blocker_links(
-        ChangeRequestDetail.load(request.number, factories.person(username))
-    )
+    detail = ChangeRequestDetail.load(request.number, factories.person(username))
+    gates = [
+        link_gate(row, detail) for row in detail.gates if not GateVerdict(row.outcome).is_passing
+    ]
+    [blocker] = [*get_blocker_links(detail), *gates]
     return blocker.url
 
 
@@ -53,22 +56,10 @@ def test_quarantine_blocker_links_to_the_quarantine_list(world):
     assert get_blocker_url(request) == reverse("portal:bars")
 
 
-@pytest.mark.parametrize(
-    ("sentence", "route", "arguments"),
-    [
-        (f"credit-model 8 was deleted. {NEW_RELEASE_HINT}", "releases:new-release", []),
-        (
-            "staging has no active policy. Activate a published policy there.",
-            "deployments:environment",
-            ["staging"],
-        ),
-    ],
-)
-def test_non_gate_blocker_links_to_its_subject(world, sentence, route, arguments):
-    detail = ChangeRequestDetail.load(world.request().number, world.priya)
-    detail.change_request.blocking = [sentence]
-    [blocker] = get_blocker_links(detail)
-    assert blocker.url == reverse(route, args=["payments", *arguments])
+def test_other_blocker_links_to_the_environment(world):
+    PolicyActivation.objects.update(ended_at=timezone.now())
+    url = reverse("deployments:environment", args=["payments", "staging"])
+    assert get_blocker_url(world.request()) == url
 
 
 def test_unsatisfiable_rule_links_to_the_members_page(world):

@@ -39,7 +39,7 @@ def test_approver_and_delegate_count_once(scene, vera, order, client):
     first, second = (scene.people[name] for name in order)
     request = approve_as(scene.request(), first)
     assert request.waiting_for == [sam.pk]
-    with pytest.raises(AlreadyDecided, match="share one approval"):
+    with pytest.raises(AlreadyDecided, match="count as the same person"):
         approve_as(request, second)
     client.force_login(second)
     assert "Another approver is required" in client.get(f"/change-requests/{request}/").text
