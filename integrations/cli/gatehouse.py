@@ -2204,7 +2204,7 @@ def find_or_create_version(
     count = len(created["source"]["authors"])
     authors = "1 author" if count == 1 else f"{count} authors"
     if count > 1:  # several can belong to one person, or to the Git provider
-        authors = f"{count} author and committer identities"
+        authors = f"{count} author and committer addresses"
     if paths := created["source"].get("paths"):
         authors += f" under {', '.join(paths)}"
     client.console.info(
@@ -3152,10 +3152,10 @@ def format_reasons(reasons: Sequence[Mapping[str, Any]]) -> list[str]:
     for reason in reasons:
         message, step = reason["message"], reason["next_step"]
         if reason["effect"] == "approval" and reason["code"] != "missing_approvals":
-            step = ""  # the missing approvals have it
+            message, step = f"Needs approval: {message}", ""  # the missing approvals have the step
         elif reason["who"]:
             step = f"Next step for {reason['who']}: {step}"
-        message += "." if step and message[-1:].isalnum() else ""
+        message += "." if step and message[-1:] not in ".!?\u201d" else ""
         lines.append(" ".join(filter(None, [message, step, *reason["urls"]])))
     return lines + [f"Help: {reason['help_url']}" for reason in reasons[:1] if reason["who"]]
 
@@ -3364,35 +3364,37 @@ def handle_check(client: ApiClient, args: argparse.Namespace) -> int:
         ) from error
     client.console.result = result
     client.console.info("Dry run passed." if result["would_pass"] else "Dry run failed.")
+    reasons = result.get("reasons")
     for gate in result.get("gates", ()):
         if gate.get("applicable") is False:
             client.console.item(f"{gate['name']}: Not applicable. {gate['detail']}")
-        elif gate["outcome"] not in ("pass", "waived"):
+        elif gate["outcome"] == "warn" or not (reasons or gate["outcome"] in ("pass", "waived")):
             client.console.item(f"{gate['name']}: {gate['detail']} {gate.get('satisfied_by', '')}")
-    print_other_reasons(client, result.get("reasons", ()))
-    for reason in result.get("may_begin", {}).get("reasons", ()):
-        client.console.item(f"Cannot start now: {reason}")
-    for rule in result.get("rules", ()):
-        approvers = ", ".join(approver["name"] for approver in rule.get("eligible", ())) or "none"
-        required = rule.get("reviews_required", rule["required"])
-        client.console.item(
-            f"{rule.get('title') or rule['name']}: needs {required}; eligible approvers: {approvers}."
-        )
+    for line in format_check_reasons(reasons) if reasons else format_older_check(result):
+        client.console.item(line)
     return EXIT_SUCCESS if result["would_pass"] is True else EXIT_FAILURE
 
 
-def print_other_reasons(client: ApiClient, reasons: list[dict[str, Any]]) -> None:
-    """Print what a dry run found besides its gates, restrictions and approval rules."""
-    blockers = [row for row in reasons if row["effect"] == "block" and "gate" not in row["params"]]
-    for line in format_reasons(blockers):
-        client.console.item(line)
-    labels = {"risk": "Risk", "approval": "Needs approval"}
+def format_check_reasons(reasons: list[dict[str, Any]]) -> list[str]:
+    stops, risks = [], []
     for reason in reasons:
-        if reason["effect"] in labels and reason["code"] not in (
-            "missing_approvals",
-            "gate_warning",
-        ):
-            client.console.item(f"{labels[reason['effect']]}: {reason['message']}")
+        labels = {"block": reason["params"].get("gate"), "wait": "Cannot start now", "approval": ""}
+        if reason["effect"] in labels:
+            parts = filter(None, (labels[reason["effect"]], reason["message"]))
+            stops.append({**reason, "message": ": ".join(parts)})
+        elif reason["effect"] == "risk" and reason["code"] != "gate_warning":
+            risks.append(f"Risk: {reason['message']}")
+    return risks + format_reasons(stops)
+
+
+def format_older_check(result: dict[str, Any]) -> list[str]:
+    """Servers before 0.6.0 return no reasons."""
+    lines = [f"Cannot start now: {text}" for text in result.get("may_begin", {}).get("reasons", ())]
+    for rule in result.get("rules", ()):
+        approvers = ", ".join(approver["name"] for approver in rule.get("eligible", ())) or "none"
+        title = rule.get("title") or rule["name"]
+        lines.append(f"{title}: needs {rule['required']}; eligible approvers: {approvers}.")
+    return lines
 
 
 def get_reference_digest(client: ApiClient, args: argparse.Namespace) -> str:

@@ -17,7 +17,9 @@ from releases.changes.list_rows import describe_second_person
 from releases.evidence.display import get_kind_title
 from releases.models import Approval, ApprovalDecision, GateResult, Release, Waiver
 from releases.policy.document import Policy
+from releases.reasons import Effect, Reason
 from releases.reasons.explanation import count_reviews
+from releases.reasons.stored import get_reasons
 from releases.rules.gates.gate_finding import KNOWN_AUTHORS_GATE
 from releases.states import GateVerdict
 
@@ -51,6 +53,7 @@ class GateRow:
     metrics: Sequence[GateMetric] = ()
     build_url: str = ""
     remedy: str = ""
+    blocker: Reason | None = None
     expression: str = ""
     values: str = ""
     evidence_url: str = ""
@@ -102,7 +105,10 @@ class RuleRow:
 def get_gate_rows(detail: ChangeRequestDetail, tabs: PageTabs) -> list[GateRow]:
     """Return the change request's gate rows. Blocking gates come first, and link to their fix."""
     results = _sort_results(detail.gates)
-    rows = build_gate_rows(results, detail.policy, detail.change_request.release)
+    request = detail.change_request
+    rows = build_gate_rows(
+        results, detail.policy, request.release, get_reasons(request, Effect.BLOCK)
+    )
     for index, result in enumerate(results):
         has_unknown = result.name == KNOWN_AUTHORS_GATE and detail.change_request.unknown_authors
         if GateVerdict(result.outcome).is_passing and not (
@@ -121,16 +127,23 @@ def get_gate_rows(detail: ChangeRequestDetail, tabs: PageTabs) -> list[GateRow]:
 
 
 def build_gate_rows(
-    gate_results: Sequence[GateResult], policy: Policy | None, release: Release
+    gate_results: Sequence[GateResult],
+    policy: Policy | None,
+    release: Release,
+    blockers: Sequence[Reason] = (),
 ) -> list[GateRow]:
     """Return a row for each gate result, blocking gates first."""
     gates_by_name = {gate.name: gate for gate in policy.gates} if policy else {}
+    by_gate = {
+        (row.params.get("gate"), row.params.get("artifact_version")): row for row in blockers
+    }
     rows = []
     for result in _sort_results(gate_results):
         gate = gates_by_name.get(result.name)
         title = policy.get_gate_title(result.name) if policy else result.name
         expression = gate.expression if gate else ""
-        rows.append(_build_gate_row(result, title, expression, release))
+        blocker = by_gate.get((result.name, result.item and result.item.artifact_version_id))
+        rows.append(replace(_build_gate_row(result, title, expression, release), blocker=blocker))
     return rows
 
 

@@ -69,7 +69,9 @@ class DryRunPage(ProjectPage):
             "found": evaluation,
             "blockers": [row for row in evaluation.blockers if "gate" not in row.params],
             "risks": [risk.message for risk in evaluation.find_risks()],
-            "gates": build_gate_rows(evaluation.gate_results, evaluation.policy, release),
+            "gates": build_gate_rows(
+                evaluation.gate_results, evaluation.policy, release, evaluation.blockers
+            ),
             "rules": build_rule_rows(serialize_rule_progress(evaluation), {}),
             "begins": f"Deployment could start on {next_opening:%Y-%m-%d %H:%M} UTC."
             if next_opening

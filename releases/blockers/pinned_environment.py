@@ -3,6 +3,8 @@
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from django.urls import reverse
+
 from releases.blockers.base import BlockerSource, StartBlocker
 from releases.models import Pin
 from releases.reasons import Wait
@@ -15,7 +17,7 @@ WHERE %(kind)s = 'promotion' AND environment_id = %(environment)s AND ended_at I
 
 def _build_blockers(pin_ids: Sequence[int]) -> Iterator[StartBlocker]:
     queryset = Pin.objects.filter(pk__in=pin_ids)
-    for pin in queryset.select_related("environment", "change_request__release"):
+    for pin in queryset.select_related("environment__project", "change_request__release"):
         rollback = pin.change_request
         reason = Wait.PINNED(
             "{environment} is pinned because CR-{change_request} rolled it back to {release}.",
@@ -23,7 +25,9 @@ def _build_blockers(pin_ids: Sequence[int]) -> Iterator[StartBlocker]:
             change_request=rollback.number,
             release=rollback.release,
         )
-        yield StartBlocker(reason.with_advice("A user with deploy permission must unpin it."))
+        names = [pin.environment.project.slug, pin.environment.name]
+        url = reverse("deployments:environment", args=names)
+        yield StartBlocker(reason.with_advice().with_link(url, f"View {pin.environment.name}"))
 
 
 PINNED_ENVIRONMENT_BLOCKER: Final = BlockerSource(sql=_SQL, build_blockers=_build_blockers)

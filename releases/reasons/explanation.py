@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
-from releases.reasons import ApprovalNeed, Effect, Reason, Risk
+from releases.reasons import ApprovalNeed, Effect, Notice, Reason, Risk
 from releases.states import APPROVED_STATES, FINAL_STATES, STARTED_STATES, ChangeRequestState
 
 _State = ChangeRequestState
@@ -22,12 +22,15 @@ def select_stops(state: str, reasons: Iterable[Reason]) -> list[Reason]:
 
 
 def select_causes(state: str, reasons: Iterable[Reason]) -> list[Reason]:
-    """Return why a request that awaits approval is not exempt from it, and its gates' warnings."""
+    """Return why a request that awaits approval is not exempt from it, gate warnings and absences."""
     return [
         row
         for row in (reasons if state == _State.AWAITING_APPROVAL else ())
         if row.code != ApprovalNeed.MISSING_APPROVALS
-        and (row.effect == Effect.APPROVAL or row.code == Risk.GATE_WARNING)
+        and (
+            row.effect == Effect.APPROVAL
+            or row.code in {Risk.GATE_WARNING, Notice.ABSENT_APPROVERS}
+        )
     ]
 
 

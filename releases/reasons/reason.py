@@ -32,12 +32,12 @@ class Severity(StrEnum):
 class Actor(StrEnum):
     """Who can take the next step."""
 
-    NOBODY = ""
+    NONE = ""
     REQUESTER = "the requester"
     APPROVER = "an approver"
     DEPLOYER = "a user who can deploy"
     PROJECT_MANAGER = "a user who manages the project"
-    CALENDAR_MANAGER = "a user who manages the calendar"
+    CALENDAR_MANAGER = "a user who manages the calendar of every project that it covers"
     ADMINISTRATOR = "an administrator"
 
 
@@ -52,7 +52,7 @@ class ReasonCode(StrEnum):
     next_step: str
 
     def __new__(
-        cls, code: str, meaning: str, actor: Actor = Actor.NOBODY, next_step: str = ""
+        cls, code: str, meaning: str, actor: Actor = Actor.NONE, next_step: str = ""
     ) -> Self:
         if code in CODES:
             raise ValueError(f"The reason code {code} is defined twice.")
@@ -84,7 +84,7 @@ class Reason:
         params: the template's values, and IDs for clients. Personal data goes only in ``users``,
             ``username`` and ``quote``, which erasure replaces, or in the ``detail`` of a gate.
         user_ids: the people whom it names or quotes, in the order of ``params["users"]``.
-        advice: a next step for this case, instead of the code's.
+        advice, actor: a next step for this case and who can take it, instead of the code's.
         is_live: whether it is a risk that the request's page looks for on each load.
         audit_text: the wording for the audit log, if ``text`` is not that. It is not stored.
     """
@@ -95,6 +95,7 @@ class Reason:
     params: Mapping[str, Any] = field(default_factory=dict, hash=False)
     user_ids: tuple[int, ...] = ()
     advice: str = ""
+    actor: str = ""
     severity: str = Severity.WARNING
     url: str = ""
     label: str = ""
@@ -113,9 +114,10 @@ class Reason:
     @property
     def who(self) -> str:
         """Who can take the next step: the people who are asked to approve, or else a role."""
-        if self.effect == Effect.APPROVAL and (names := self.params.get("users")):
-            return join_first(names, conjunction="or")
-        return CODES[self.code].actor if self.code in CODES else Actor.NOBODY
+        if "required" in self.params and (names := self.params.get("users")):
+            needs_all = len(names) <= self.params["required"] - self.params["given"]
+            return join_first(names, conjunction="and" if needs_all else "or")
+        return self.actor or (CODES[self.code].actor if self.code in CODES else Actor.NONE)
 
     @property
     def instruction(self) -> str:
@@ -127,7 +129,7 @@ class Reason:
         """What every surface says about it."""
         message = self.message
         stop = (
-            "." if message[-1:].isalnum() and self.instruction else ""
+            "." if message[-1:] not in ".!?”" and self.instruction else ""
         )  # after a user's own words
         return f"{message}{stop} {self.instruction}".rstrip()
 

@@ -1,7 +1,6 @@
 """Notices about a change request's schedule. They are no risks of the change itself."""
 
 from collections.abc import Iterator
-from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final
 
@@ -57,15 +56,15 @@ def _find_absent_approvers(at: datetime, count: ApprovalCount) -> Iterator[Reaso
         absent = {pk for pk in approvers.away if approvers.away_until(pk, time)} - review.reviewers
         if not (feasibility := review.check_feasibility(absent)):
             reason = Notice.ABSENT_APPROVERS(
-                "Too many approvers are absent {when}. {problem}",
+                "Too many approvers are absent {when}: {users}. Without them: {problem}",
                 when="now" if time == at else f"from {_format(time)}",
                 problem=feasibility.message,
             ).with_advice(
-                "A user who manages roles can assign a delegate."
-                if time == at
-                else "Approve before then, or assign a delegate."
+                "Assign a delegate." if time == at else "Approve before then, or assign a delegate."
             )
-            yield replace(reason, user_ids=tuple(sorted(absent)))
+            yield reason.with_users(
+                {pk: approvers.people[pk].display_name for pk in sorted(absent)}
+            )
             return
 
 

@@ -173,7 +173,7 @@ def find_or_create_version(
     count = len(created["source"]["authors"])
     authors = "1 author" if count == 1 else f"{count} authors"
     if count > 1:  # several can belong to one person, or to the Git provider
-        authors = f"{count} author and committer identities"
+        authors = f"{count} author and committer addresses"
     if paths := created["source"].get("paths"):
         authors += f" under {', '.join(paths)}"
     client.console.info(

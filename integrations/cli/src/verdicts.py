@@ -190,10 +190,10 @@ def format_reasons(reasons: Sequence[Mapping[str, Any]]) -> list[str]:
     for reason in reasons:
         message, step = reason["message"], reason["next_step"]
         if reason["effect"] == "approval" and reason["code"] != "missing_approvals":
-            step = ""  # the missing approvals have it
+            message, step = f"Needs approval: {message}", ""  # the missing approvals have the step
         elif reason["who"]:
             step = f"Next step for {reason['who']}: {step}"
-        message += "." if step and message[-1:].isalnum() else ""
+        message += "." if step and message[-1:] not in ".!?\u201d" else ""
         lines.append(" ".join(filter(None, [message, step, *reason["urls"]])))
     return lines + [f"Help: {reason['help_url']}" for reason in reasons[:1] if reason["who"]]
 

@@ -4,14 +4,14 @@ from collections.abc import Collection
 from datetime import timedelta
 from typing import Final
 
-from integrations.notifications.kind import ChangeRequestNotification
+from integrations.notifications.kind import ChangeRequestNotification, explain_reasons
 from integrations.notifications.message import EventContext
 from releases.audit_events import ReleaseEvent
 from releases.changes.list_rows import summarize_blockers
 from releases.models import ChangeRequest
 from releases.reasons import Effect
-from releases.reasons.explanation import describe_reasons, select_causes, select_stops
-from releases.reasons.stored import get_reasons
+from releases.reasons.explanation import select_stops
+from releases.reasons.stored import get_reasons, render_notices
 from releases.states import ChangeRequestState
 
 
@@ -51,9 +51,9 @@ class ApprovalNeededNotification(ChangeRequestNotification):
     def get_body(self, context: EventContext, request: ChangeRequest) -> str:
         """List the unmet rules, and why the change is not exempt from them."""
         reasons = get_reasons(request, Effect.APPROVAL)
-        causes = [reason.message for reason in select_causes(request.state, reasons)]
-        stops = describe_reasons(select_stops(request.state, reasons))
-        return " ".join([stops or summarize_blockers(request) or "Waiting for approval.", *causes])
+        causes = render_notices(reasons)
+        stops = explain_reasons(select_stops(request.state, reasons))
+        return " ".join([*causes, stops or summarize_blockers(request) or "Waiting for approval."])
 
 
 KIND: Final = ApprovalNeededNotification()

@@ -3,10 +3,11 @@
 from collections.abc import Collection
 from typing import Final
 
-from integrations.notifications.kind import ChangeRequestNotification
+from integrations.notifications.kind import ChangeRequestNotification, explain_reasons
 from integrations.notifications.message import EventContext
 from releases.audit_events import ReleaseEvent
 from releases.models import ChangeRequest
+from releases.reasons import Notice
 
 _OUTCOME_MESSAGES: Final[dict[str, str]] = {
     ReleaseEvent.FAILED: "The deployment failed.",
@@ -43,7 +44,10 @@ class DeploymentFailedNotification(ChangeRequestNotification):
     def get_body(self, context: EventContext, request: ChangeRequest) -> str:
         """Describe the outcome and the recorded reason."""
         reason = context.personal_data.get("why") or context.data.get("why", "")
-        return f"{_OUTCOME_MESSAGES[context.event.type]} {reason}".strip()
+        text = f"{_OUTCOME_MESSAGES[context.event.type]} {reason}".strip()
+        if context.event.type not in {ReleaseEvent.FAILED, ReleaseEvent.ERRORED}:
+            return text
+        return explain_reasons([Notice.DEPLOYMENT_FAILED("{problem}", problem=text)])
 
 
 KIND: Final = DeploymentFailedNotification()

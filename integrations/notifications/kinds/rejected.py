@@ -3,10 +3,15 @@
 from collections.abc import Collection
 from typing import Final
 
-from integrations.notifications.kind import ChangeRequestNotification, get_requester_ids
+from integrations.notifications.kind import (
+    ChangeRequestNotification,
+    explain_reasons,
+    get_requester_ids,
+)
 from integrations.notifications.message import EventContext
 from releases.audit_events import ReleaseEvent
 from releases.models import ChangeRequest
+from releases.reasons import Notice
 
 _CLOSE_REASONS: Final[dict[str, str]] = {
     ReleaseEvent.REJECTED: "The change request was rejected.",
@@ -43,7 +48,10 @@ class RequestRejectedNotification(ChangeRequestNotification):
     def get_body(self, context: EventContext, request: ChangeRequest) -> str:
         """Give the reason, followed by the comment if there is one."""
         reason = _CLOSE_REASONS[context.event.type]
-        return f"{reason} {context.personal_data.get('comment', '')}".strip()
+        text = f"{reason} {context.personal_data.get('comment', '')}".strip()
+        if context.event.type != ReleaseEvent.REJECTED:
+            return text
+        return explain_reasons([Notice.REJECTED("{text}", text=text)])
 
 
 KIND: Final = RequestRejectedNotification()

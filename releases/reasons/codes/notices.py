@@ -37,7 +37,7 @@ class Notice(ReasonCode):
         "deployment_failed",
         "The deployment failed, or its result is unknown.",
         Actor.REQUESTER,
-        "Check what runs, fix the cause, and submit a new change request.",
+        "Fix the cause, and submit a new change request.",
     )
     ALIASES_PENDING = (
         "aliases_pending",

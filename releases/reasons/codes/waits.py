@@ -35,7 +35,7 @@ class Wait(ReasonCode):
         "unconfirmed_restore",
         "The database was restored from a backup, and nobody has confirmed the live state.",
         Actor.ADMINISTRATOR,
-        "Check what runs, and acknowledge the restore.",
+        "Check the live state, and acknowledge the restore.",
     )
     REGISTRY_UNAVAILABLE = (
         "registry_unavailable",

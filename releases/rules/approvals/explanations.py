@@ -28,8 +28,16 @@ def find_missing_approvals(
     for rule, progress in zip(review.rules, review.quorum.rules, strict=True):
         if progress.missing:
             given, required = review.counts[rule.name]
+            template = "{title}: {given} of {required} approvals."
+            if review.needs_two_people:
+                template += (
+                    " Two people must review, unless the unknown author is matched to a user."
+                )
+            elif required > rule.required:
+                template += " Authors cannot be the only approvers of their own commits."
             yield ApprovalNeed.MISSING_APPROVALS(
-                "{title}: {given} of {required} approvals.",
+                template,
+                needs_two_people=review.needs_two_people,
                 rule=rule.name,
                 title=rule.title or rule.name,
                 given=given,

@@ -1,6 +1,7 @@
 """A missing policy, and a policy that the environment or its members cannot satisfy."""
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from typing import Final
 
 from django.urls import reverse
@@ -38,9 +39,17 @@ def check_policy(
             _SAME_PERSON_HINT if len(review.confirmers) > 1 else "",
             _FIRST_RELEASE_HINT if has_whole_history else "",
         ]
-        reason = Blocker.TOO_FEW_APPROVERS("{problem}", problem=feasibility.message)
+        short = [
+            row for row in review.rules if len(row.eligible - review.confirmers) < row.required
+        ]
+        reason = Blocker.TOO_FEW_APPROVERS(
+            "{problem}", problem=feasibility.message, rules=[row.title or row.name for row in short]
+        ).with_advice(" ".join(filter(None, hints)))
+        if short[1:]:
+            template = "{problem} These rules lack approvers: {rules}."
+            reason = replace(reason, template=template, audit_text=reason.text)
         url = reverse("catalog:project-members", args=[context.project.slug])
-        yield reason.with_advice(" ".join(filter(None, hints))).with_link(url, "View members")
+        yield reason.with_link(url, "View members")
         for cause in find_unconfirmed_credentials(context, gates):
             yield cause.with_effect(Effect.BLOCK)
 

@@ -20,6 +20,7 @@ from releases.context.change import ChangeContext
 from releases.gates import Gate, GateOutcome
 from releases.models import ReleaseItem, Statement
 from releases.reasons import Blocker
+from releases.reasons.reason import Actor
 from releases.rules.gates.code_reviewers import ReviewerMatcher
 from releases.rules.gates.gate_finding import GateFinding
 from releases.states import GateVerdict
@@ -27,6 +28,7 @@ from releases.states import GateVerdict
 LOOKUP_TIMEOUT: Final = timedelta(minutes=2)
 """How long a request stays in checking for the first result, before the gate is inconclusive."""
 _MAX_NAMED: Final = 3
+_SETUP_PROBLEMS: Final = REMEDIES.keys() - {ReviewProblem.UNKNOWN_DIRECTOR, ReviewProblem.PENDING}
 
 
 @dataclass
@@ -129,6 +131,8 @@ def _build_finding(
         finding = finding.with_params(
             review_problem=review.main_problem.value, pull_requests=urls[:_MAX_NAMED]
         )
+        if review.main_problem in _SETUP_PROBLEMS:
+            finding = finding._replace(actor=Actor.PROJECT_MANAGER)
         if review.main_problem == ReviewProblem.PROVIDER_ERROR:
             finding = finding._replace(code=Blocker.GATE_SOURCE_UNAVAILABLE)
     starts = [

@@ -51,6 +51,8 @@ class GateFinding(NamedTuple):
     """Whether a worker is about to read its input. The request stays in checking until then."""
     code: Blocker | None = None
     """The code of its blocker, if the verdict does not tell."""
+    actor: str = ""
+    """Who can fix it, if the code does not tell."""
     params: Mapping[str, Any] = MappingProxyType({})
     """See ``GateResult.params``."""
 
@@ -102,7 +104,7 @@ class GateFinding(NamedTuple):
             **self.params,
         )
         audit_text = f"{outcome.message} {outcome.satisfied_by}".rstrip()
-        return replace(reason, advice=outcome.satisfied_by, audit_text=audit_text)
+        return replace(reason, advice=outcome.satisfied_by, actor=self.actor, audit_text=audit_text)
 
     @property
     def statement_entry(self) -> dict[str, Any]:

@@ -2,6 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from itertools import islice
 from typing import Final
 
@@ -115,15 +116,15 @@ def find_gate_warnings(gates: Sequence[GateFinding]) -> Iterator[Reason]:
     for name, (first, *others) in warnings.items():
         template = "The gate {gate} has a warning. {detail}"
         template += " It also warns about {others} more item{others:plural}." if others else ""
-        urls = first.params.get("pull_requests", ())
         risk = Risk.GATE_WARNING(
             template,
             gate=name,
             detail=first.outcome.description,
             others=len(others),
-            pull_requests=urls,
+            **first.params,
         )
-        yield risk.with_advice(first.outcome.satisfied_by).with_link("#gates-title", "View gates")
+        risk = replace(risk, advice=first.outcome.satisfied_by, actor=first.actor)
+        yield risk.with_link("#gates-title", "View gates")
 
 
 def find_manual_evidence(context: ChangeContext, gates: Sequence[GateFinding]) -> Iterator[Reason]:

@@ -106,4 +106,9 @@ def add_live_risks(
 
 def merge_risks(kept: Iterable[Reason], live: Iterable[Reason]) -> list[Reason]:
     risks = dict.fromkeys([*kept, *(replace(risk, is_live=True) for risk in live)])
-    return sorted(risks, key=lambda risk: (not risk.is_serious, risk.code in _LAST))
+    return sorted(risks, key=_rank)
+
+
+def _rank(risk: Reason) -> tuple[bool, ...]:
+    """An unaccepted code review leads the warnings, because it is usually why an approver is needed."""
+    return not risk.is_serious, "review_problem" not in risk.params, risk.code in _LAST

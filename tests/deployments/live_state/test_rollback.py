@@ -46,7 +46,7 @@ def test_rollback_defaults_to_previous_release_and_pins_environment(
 def test_pinned_environment_blocks_promotions_until_unpinned(deployed, rolled_back):
     waiting = deployed.asked()
     assert waiting.state == "scheduled"
-    assert "must unpin it" in waiting.held_by[0]
+    assert "Unpin the environment" in waiting.held_by[0]
     for username, reason, error in (("vera", "x", NotPermitted), ("priya", " ", InvalidInput)):
         with pytest.raises(error):
             unpin_environment(deployed.staging, reason=reason, by=factories.person(username))

@@ -15,8 +15,8 @@ from deployments.findings.fixes import find_pending_fixes
 from deployments.findings.kinds.gate_regression import KIND as GATE_REGRESSION
 from deployments.findings.transitions import open_finding
 from models_registry.models import Finding
-from releases.models import GateResult
-from releases.rules.notices import AUTO_ROLLBACK_NOTICE
+from releases.reasons import Notice
+from releases.reasons.stored import REASON_FIELDS, set_reasons
 from tests import factories
 
 
@@ -44,13 +44,12 @@ def test_request_is_overtaken_by_a_deployed_release(world, as_):
 def test_automatic_rollback_is_announced_on_the_changes_tab_and_is_no_risk(world, as_):
     ci = factories.service_account(world.project).user
     request = world.request(world.release(world.version(by=ci)))
-    GateResult.objects.update(outcome="pass", manual_uploaders=[])
-    for notices, warns in (([AUTO_ROLLBACK_NOTICE], False), (["A freeze starts soon."], True)):
-        request.notices = notices
-        request.save(update_fields=["notices"])
+    for code, warns in ((Notice.AUTO_ROLLBACK, False), (Notice.UPCOMING_FREEZE, True)):
+        set_reasons(request, [code()])
+        request.save(update_fields=REASON_FIELDS)
         page = as_("tom").get(f"/change-requests/{request.label}/").text
         changes = as_("tom").get(f"/change-requests/{request.label}/?tab=changes").text
-        assert (notices[0] in page, notices[0] in changes) == (warns, not warns)
+        assert (code.meaning in page, code.meaning in changes) == (warns, not warns)
         assert "This change has risks." not in page
 
 

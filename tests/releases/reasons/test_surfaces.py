@@ -8,15 +8,17 @@ from django.urls import reverse
 from django.utils.html import strip_tags
 
 from catalog.models import User
+from integrations.cli.src.commands import format_check_reasons
 from integrations.cli.src.verdicts import describe_decision, format_reasons
 from releases.actions.lock_environment import lock_environment
 from releases.actions.reject import reject
 from releases.erasure import erase
 from releases.models import ChangeRequest
-from releases.reasons import Effect
+from releases.reasons import Effect, Notice
 from releases.reasons.stored import get_reasons
 from tests.integrations.notifications.helpers import queue_and_send
 from tests.portal.pages.sample_project import FAILED
+from tests.support.api_clients import create_api_client
 
 pytestmark = pytest.mark.core
 
@@ -49,6 +51,9 @@ def read_surfaces(team, request, user):
 def test_change_that_needs_two_people_says_so_from_the_start(team, authors):
     request = team.request(team.build(*authors))
     assert all("0 of 2" in text for text in read_surfaces(team, request, team.ben))
+    missing = read_api(team, request)["reason_details"][0]
+    assert "author" in missing["message"].lower()
+    assert missing["who"] == f"{team.ann.display_name} and {team.ben.display_name}"
     team.approve(request, team.ann)
     assert all("1 of 2" in text for text in read_surfaces(team, request, team.ben)[:3])
     verdict = read_api(team, request)
@@ -118,3 +123,29 @@ def test_erasing_a_short_name_changes_only_that_users_reasons(team, wording):
     assert [risk["message"] for risk in request.risks[1:]] == [risk["message"] for risk in others]
     stored = str((request.risks, request.reasons))
     assert not any(text in stored for text in ("My own words", "al rejected", "'al'"))
+
+
+@pytest.mark.reasons("gate_failed")
+def test_failed_gate_has_the_same_next_step_everywhere(team):
+    request = team.request(team.build("ann", report=FAILED))
+    [blocker] = get_reasons(request, Effect.BLOCK)
+    body = {"release": request.release_id, "environment": "production"}
+    check = create_api_client(team.ann).post(
+        "/api/v1/projects/orders/check/", body, content_type="application/json"
+    )
+    lines = " ".join(format_check_reasons(check.json()["reasons"]))
+    assert blocker.instruction.startswith("Next step for the requester: Fix")
+    assert all(
+        blocker.instruction in text for text in (*read_surfaces(team, request, team.ann)[:3], lines)
+    )
+    assert blocker.help_path in lines and blocker.help_path in team.read(request, team.ann)
+
+
+@pytest.mark.reasons("rejected")
+def test_rejection_has_a_next_step_in_the_log_and_the_mail(team):
+    request = team.request(team.build("ann"))
+    reject(
+        request.number, statement_digest=request.statement.digest, comment="Not now", by=team.ben
+    )
+    for text in read_surfaces(team, request, team.ann)[2:]:
+        assert f"Not now. {Notice.REJECTED().instruction}" in text
