@@ -81,8 +81,8 @@ class Reason:
     """A fact about a change request, and what it means for it.
 
     Attributes:
-        params: the template's values, and IDs for clients. Personal data goes only in ``users``,
-            ``username`` and ``quote``, which erasure replaces, or in the ``detail`` of a gate.
+        params: the template's values, and IDs for clients. Personal data goes only in ``users``
+            and ``quote``, which erasure replaces, or in the ``detail`` of a gate.
         user_ids: the people whom it names or quotes, in the order of ``params["users"]``.
         advice, actor: a next step for this case and who can take it, instead of the code's.
         is_live: whether it is a risk that the request's page looks for on each load.

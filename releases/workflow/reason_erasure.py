@@ -50,8 +50,8 @@ def _erase_in_request(request: ChangeRequest, person: User) -> bool:
 def _erase(reason: Reason, person: User) -> Reason:
     params = dict(reason.params)
     if person.pk in reason.user_ids:
-        replacements = {"username": person.pseudonym, "quote": ERASED_PLACEHOLDER}
-        params |= {name: value for name, value in replacements.items() if name in params}
+        if "quote" in params:
+            params["quote"] = ERASED_PLACEHOLDER
         if "users" in params:
             users = zip(reason.user_ids, params["users"], strict=True)
             params["users"] = [person.pseudonym if pk == person.pk else name for pk, name in users]

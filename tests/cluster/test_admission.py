@@ -213,6 +213,7 @@ def test_cluster_rejects_unapproved_images_and_replaces_approved_pods(site):
     assert not Enforcement.objects.managed().exists()
 
 
+@pytest.mark.reasons("allowlist_unavailable")
 def test_pipeline_is_admitted_from_clearance_until_it_fails(site):
     site.enforce()
     ground, version = site.ground, site.version()
@@ -281,6 +282,7 @@ def test_direct_deployment_rollback_and_quarantine(site):
     assert not site.may_set(reference(first))
 
 
+@pytest.mark.reasons("overdue_break_glass_review")
 def test_break_glass_opens_a_finding_and_a_review(site):
     site.enforce()
     ground = site.ground

@@ -23,6 +23,7 @@ pytestmark = pytest.mark.core
 NAME = "credit-monitored"
 
 
+@pytest.mark.reasons("retrained", "unconfirmed_credential")
 def test_breach_leads_to_a_new_champion(kept_ground, tracking_url, anna, add_bench):  # noqa: F811 -- fixtures
     team = AliasScenario.make(kept_ground, tracking_url, anna, NAME)
     team.deploy(3)

@@ -81,6 +81,7 @@ def test_changing_any_part_needs_new_evaluations(scene, changed):
     assert "refunds" not in json.dumps(list(Event.objects.values()), default=str)
 
 
+@pytest.mark.reasons("model_end_of_life")
 def test_hosted_model_is_blocked_after_its_end_of_life(scene, client):
     model = register(scene, "hosted_model", "1", {**HOSTED, "end_of_life": "2020-01-31"})
     release = scene.release(model, tested=False)

@@ -35,11 +35,8 @@ def find_self_service(context: ChangeContext, gates: GateCheck) -> list[Reason]:
 
 
 def _explain(user: User, act: str) -> Reason:
-    return Risk.SELF_SERVICE(
-        "{users} ({username}) is involved in this change and {act}.",
-        username=user.username,
-        act=act,
-    ).with_users({user.pk: user.display_name})
+    reason = Risk.SELF_SERVICE("{users} is involved in this change and {act}.", act=act)
+    return reason.with_users({user.pk: f"{user.display_name} ({user.username})"})
 
 
 def _describe(context: ChangeContext, block: LiftedBlock) -> str:

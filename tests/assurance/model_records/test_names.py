@@ -163,6 +163,7 @@ def test_csv_import_updates_the_record_by_either_name(bank):
         assert InventoryModel.objects.get().vendor == name
 
 
+@pytest.mark.reasons("artifact_not_covered")
 def test_rename_does_not_make_a_standard_change(bank):
     bank.deploy(1)
     bank.ground.policy(
@@ -172,11 +173,11 @@ def test_rename_does_not_make_a_standard_change(bank):
         standard={"risk_tiers": ["high"], "touches": {"artifacts": [NAME, "Sandbox *"]}},
     )
     request = bank.submit(2)
-    assert "do not cover" not in str(evaluate(ChangeContext(request)).standard)
+    assert "do not cover" not in str(evaluate(ChangeContext(request)).requirement.standard)
     bank.anna.rename(NAME, "Sandbox model")
     bank.lab.sync()
     assert "do not cover" in str(
-        evaluate(ChangeContext(ChangeRequest.objects.get(pk=request.pk))).standard
+        evaluate(ChangeContext(ChangeRequest.objects.get(pk=request.pk))).requirement.standard
     )
 
 

@@ -34,6 +34,7 @@ def release_model(shop, number):
     return release_version(shop.ground.model("fraud", str(number)), by=factories.admin())
 
 
+@pytest.mark.reasons("outdated_additions")
 def test_waiting_model_never_undoes_an_image(shop, chart, greeting, read, client):
     scenario, first = shop.ground, release_model(shop, 1)
     assert simulate_change_request(first, scenario.staging, by=factories.admin()).blocking == []

@@ -150,6 +150,7 @@ def test_version_number_reaches_the_chart(service, forge, repository, value):
     assert (request.not_applied, request.dry_run["diff"]["side_effects"]) == ([], [])
 
 
+@pytest.mark.reasons("model_reference")
 def test_challenger_is_a_risk_and_does_not_block(service, forge, repository):
     repository.replace("plain/api.yaml", "WORKERS, value: '2'", "SHADOW, value: 'models:/churn/3'")
     use_repository(service.scenario, forge.url)

@@ -17,7 +17,6 @@ from models_registry.models import ModelVersion
 from releases.changes.list_rows import get_change_request_url
 from releases.contents.deployed_versions import present_in
 from releases.context.change import ChangeContext
-from releases.evaluation.evaluator import evaluate
 from releases.history import DeploymentHistory
 from tests import factories
 from tests.deployments.delivery.scenario import get_risks, get_variables, observe, set_variables
@@ -157,6 +156,7 @@ def test_unknown_value_is_drift_and_is_not_repeated(service, scenario, api, get_
     )
 
 
+@pytest.mark.reasons("not_applied")
 def test_unbound_model_is_not_applied_anywhere(service, scenario, api, get_page):
     binding = service.bind()
     service.deploy(service.model(1))
@@ -240,11 +240,11 @@ def test_model_that_never_ran_gets_no_rollback_exemptions_once_bound(service, sc
     service.deploy(scenario.version(), service.model(2))
     request = roll_back(scenario.staging, reason="Errors", by=factories.person("priya"))
     request = scenario.complete_dry_run(request.number)
-    assert evaluate(ChangeContext(request)).restored is not None
+    assert ChangeContext(request).restored is not None
 
     service.bind()
 
-    assert evaluate(ChangeContext(request)).restored is None
+    assert ChangeContext(request).restored is None
 
 
 def test_alert_about_a_workload_is_about_its_last_change(service, scenario):

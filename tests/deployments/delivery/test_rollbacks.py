@@ -55,6 +55,7 @@ def select_deploy(service, client, number):
     return service.scenario.complete_dry_run(int(response.url.strip("/").rpartition("-")[2]))
 
 
+@pytest.mark.reasons("aliases_pending")
 def test_pair_is_restored_and_the_alias_follows_once_mlflow_is_back(
     service, scenario, image, api, standin, client
 ):
@@ -81,6 +82,7 @@ def test_pair_is_restored_and_the_alias_follows_once_mlflow_is_back(
 
 
 @pytest.mark.usefixtures("short_grace_period")
+@pytest.mark.reasons("auto_rollback")
 def test_failed_verification_restores_the_pair(service, scenario, image, api, health):
     enable_auto_rollback(scenario, api, health)
     health.answers = BAD

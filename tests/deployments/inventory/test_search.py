@@ -35,6 +35,7 @@ from tests.portal.pages.sample_project import World
 from tests.portal.pages.test_query_counts import count_page_queries
 
 
+@pytest.mark.reasons("vulnerability")
 def test_vulnerability_is_found_with_approvers_and_scan_time(world, find):
     version = deploy(world, trivy(LOG4SHELL))
     deploy(world, trivy("CVE-2020-1"), artifact="clean")

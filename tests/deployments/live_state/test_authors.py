@@ -59,6 +59,7 @@ def deploy(ground, version, environment=None):
     return version
 
 
+@pytest.mark.reasons("manual_version")
 def test_author_of_skipped_version_cannot_approve(
     scenario,
 ):
@@ -149,6 +150,7 @@ def test_author_is_matched_in_git_and_noreply_formats(scenario, author):
         approve_as(scenario.asked(scenario.version(authors=[author])), "dana")
 
 
+@pytest.mark.reasons("only_bots")
 def test_bot_email_can_belong_to_service_account(scenario):
     scenario.policy("strict", approvals=[ENGINEERING], separation_of_duties=BLOCK)
     version = scenario.version(authors=[{"name": "GitHub", "email": "noreply@github.com"}])

@@ -113,6 +113,7 @@ def test_declared_base_hides_no_skipped_author(scenario, build, since):
     assert get_authors(scenario, version) == {"dana", "tom", "cy"}
 
 
+@pytest.mark.reasons("removed_commits")
 def test_rejected_version_keeps_its_authors_although_its_commits_are_deployed(scenario, build):
     old = deploy(scenario, build("dana"))
     deploy(scenario, build("ann", since="dana"))

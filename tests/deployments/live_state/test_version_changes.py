@@ -116,6 +116,7 @@ def test_first_deployment_stays_approved_when_older_version_deploys_first(scenar
     assert reevaluated(second).state == "scheduled"
 
 
+@pytest.mark.reasons("pinned")
 def test_rollback_invalidates_approvals_of_scheduled_request(scenario):
     first = deploy(scenario, scenario.version(version="1.0"))
     deploy(scenario, scenario.version(version="1.1"))
@@ -140,6 +141,7 @@ def test_changes_to_other_artifacts_keep_approval(scenario):
     assert reevaluated(waiting).state == "scheduled"
 
 
+@pytest.mark.reasons("skipped_versions")
 def test_newer_deployment_invalidates_rollback_approval(scenario):
     first = deploy(scenario, scenario.version())
     deploy(scenario, scenario.version())
@@ -157,6 +159,7 @@ def test_statement_loaded_before_hotfix_cannot_be_approved(scenario):
         approve(release.number, statement_digest=digest, by=factories.person("sofia"))
 
 
+@pytest.mark.reasons("unreviewed_downgrade")
 def test_older_release_without_approval_rules_is_blocked_until_resubmitted(ground):
     factories.member("omar", ground.project, "operator")
     ground.set_executor("manual")
@@ -190,6 +193,7 @@ def test_legacy_statement_is_valid_until_newer_version_is_deployed(scenario):
     assert "now payments-api hotfix" in request.approvals.get().void_reason
 
 
+@pytest.mark.reasons("downgrade")
 def test_promotion_of_older_version_is_marked_as_downgrade(scenario):
     older = scenario.version(version="1.2")
     deploy(scenario, scenario.version(version="1.3"))
@@ -217,6 +221,7 @@ def test_unconfirmed_newer_deployment_invalidates_approval(scenario):
     assert "payments-api 1.3 (deployment unconfirmed) → 1.2" in reevaluated(waiting).notices[0]
 
 
+@pytest.mark.reasons("built_later")
 def test_hotfix_built_later_on_older_branch_invalidates_approval(scenario):
     deploy(scenario, scenario.version(version="1.1"))
     release = schedule_for_tonight(scenario, scenario.version(version="1.2"))

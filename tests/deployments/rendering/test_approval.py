@@ -47,6 +47,7 @@ def repeat_dry_run(shop, request):
     return shop.ground.complete_dry_run(request.number)
 
 
+@pytest.mark.reasons("deleted_objects", "helm_values")
 def test_values_change_is_approved_by_its_diff(shop, client):
     shop.deploy(values={"password": "the-old-password"})
     body = {

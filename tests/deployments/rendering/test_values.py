@@ -54,7 +54,7 @@ def test_standard_change_cannot_change_values(shop, client):
     client.force_login(factories.admin())
     form = {"release": same.release_id, "environment": same.environment_id, "values": "a: 1"}
     found = client.post("/projects/payments/check/", form).context["found"]
-    assert found.standard.against == ("It changes the Helm values.",)
+    assert found.requirement.standard.against == ("It changes the Helm values.",)
 
 
 def test_values_stay_in_their_environment(shop):

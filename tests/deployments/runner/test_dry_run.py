@@ -107,6 +107,7 @@ def test_submit_does_not_wait_for_cluster(scenario, sandbox_cluster):
     assert timezone.now() - started < timedelta(seconds=3)
 
 
+@pytest.mark.reasons("target_unavailable", "dry_run")
 def test_unreachable_cluster_keeps_promotion_waiting(scenario, api):
     api.fault("error", status=503)
     change_request = perform_dry_run(submitted(scenario))
@@ -199,6 +200,7 @@ def test_manual_target_has_no_dry_run(ground):
     assert (change_request.state, change_request.dry_run) == ("queued", {})
 
 
+@pytest.mark.reasons("dry_run_failed")
 def test_missing_webhook_secret_blocks_request(ground, settings, tmp_path):
     settings.WEBHOOK_SECRETS_DIR = str(tmp_path)
     settings.OUTGOING_ALLOWED_HOSTS = ["127.0.0.1"]

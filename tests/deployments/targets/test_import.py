@@ -185,6 +185,7 @@ def test_only_first_import_allows_sidecars(ground, target):
     assert import_with_sidecar("example.com/miner") == "example.com/proxy"
 
 
+@pytest.mark.reasons("import_without_approver")
 def test_protected_environment_needs_approval_rule(ground, target):
     Environment.objects.filter(pk=ground.staging.pk).update(protected=True)
     assert "an import needs an approval" in submit_import(ground, target).blocking[0]

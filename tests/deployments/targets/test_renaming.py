@@ -101,6 +101,7 @@ def test_rename_is_rejected_while_requests_are_open(world):
         rename(world)
 
 
+@pytest.mark.reasons("freeze")
 def test_freeze_on_former_name_still_applies(world):
     freeze = period("freeze", "staging")
     rename(world)

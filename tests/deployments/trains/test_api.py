@@ -23,6 +23,7 @@ def create(user, *stages, **fields):
     return post(user, TRAINS, {"name": "Spring", "stages": stages, **fields})
 
 
+@pytest.mark.reasons("release_train")
 def test_a_train_is_created_from_requests_and_releases_and_operated(fleet):
     first, version = fleet.requests[0], newest_release(fleet.lending).version
     release = {"project": "lending", "environment": "staging", "release": version}

@@ -188,6 +188,7 @@ def test_rollback_restores_artifacts_that_were_released_separately(fleet, earlie
     ]
 
 
+@pytest.mark.reasons("partial_rollback")
 def test_rollback_names_the_artifact_that_it_cannot_restore(fleet):
     train, request, before = ship_api_and_worker(fleet, ["api"])
     assert (state_of(train), state_of(request)) == ("rollback_stopped", "deployed")

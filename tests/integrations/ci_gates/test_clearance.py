@@ -155,6 +155,7 @@ def test_override_clears_a_request_that_has_started(world, gate, verdict):
     assert gate(request).decision == "approved"
 
 
+@pytest.mark.reasons("request_ended")
 def test_expired_request_is_not_started(world):
     request = approved(world)
     ChangeRequest.objects.filter(pk=request.pk).update(expires_at=timezone.now())

@@ -57,6 +57,20 @@ def test_pipeline_waits_for_clearance_deploys_and_reports(run, world, checkout):
     assert ChangeRequest.objects.get().state == "deployed"
 
 
+def test_status_shows_a_failed_deployment_and_check_its_risk(run, world, checkout):
+    staging = world.project.environments.get(name="staging")
+    set_target(staging, TargetSpec(executor="manual"), by=factories.admin())
+    ship(run)
+    request = ChangeRequest.objects.get()
+    for name in ("priya", "sofia"):
+        approve(request.pk, statement_digest=request.statement.digest, by=factories.person(name))
+    assert run("wait", "--for", "clearance", **GITLAB).returncode == 0
+    assert "The last deployment" not in run("status", "staging").stdout
+    run("finish", "staging", "--result", "failed", **GITLAB)
+    assert f"by {request.label}:\nfailed" in run("status", "staging").stdout
+    assert "Risk: An earlier deployment" in run("check", "staging").stdout
+
+
 def test_wait_for_clearance_prints_why_the_request_was_rejected(run, world, checkout):
     ship(run)
     request = ChangeRequest.objects.get()

@@ -64,6 +64,7 @@ def test_approved_request_is_queued_when_servicenow_allows_it(
     assert (request.state, request.held_by) == ("queued", [])
 
 
+@pytest.mark.reasons("undecided_ticket")
 def test_request_waits_until_servicenow_has_ticket(world, ticket_gate):
     request = world.signed(world.request())
     assert request.state == "scheduled"

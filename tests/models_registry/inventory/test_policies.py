@@ -76,6 +76,7 @@ def test_tier_change_keeps_approvals_if_the_policy_ignores_tiers(ground, project
     ],
     ids=["expression", "applies_to"],
 )
+@pytest.mark.reasons("lowered_tier")
 def test_gate_depends_on_the_tier(ground, project, gate):
     gates = [{"name": "tier", **gate}]
     ground.policy("tiered", gates=gates, approvals=[SECURITY])
@@ -103,6 +104,7 @@ def test_baseline_rule_holds_and_only_a_policy_author_releases_it(ground, projec
         approve_config_change(change, by=person("oskar"))
 
 
+@pytest.mark.reasons("model_retired")
 def test_retired_model_cannot_be_promoted_under_any_name(ground, project):
     ground.policy("plain", approvals=[SECURITY])
     version = ground.model()

@@ -47,6 +47,7 @@ def test_copy_from_before_the_upgrade_gets_its_evaluations(make_team):
     assert team.submit(copied).state == "awaiting_approval"
 
 
+@pytest.mark.reasons("gate_pending", "rejected_model")
 def test_rejection_of_the_original_shows_on_the_copy_without_a_validation_gate(make_team):
     team = make_team(comparison_gate())
     copied = copy(team, team.train(0.9))

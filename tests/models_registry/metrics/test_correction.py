@@ -86,6 +86,7 @@ def test_deployed_model_is_compared_with_its_corrected_predecessor(team, previou
     assert Finding.objects.filter(kind="fails_gates").count() == count
 
 
+@pytest.mark.reasons("metric_warning")
 def test_correction_waits_until_the_logged_model_is_readable(team, standin):
     version = team.train()
     request = submit_as_released(team, version, 0.93)

@@ -40,6 +40,7 @@ def test_every_dataset_must_pass_unless_the_gate_names_one(make_team, build):
     assert "holdout (11111111)" in request.blocking[0]
 
 
+@pytest.mark.reasons("different_data")
 def test_champion_is_compared_only_on_the_same_data(make_team):
     team = make_team(comparison_gate(min_absolute_change="0"))
     team.ship(team.submit(team.train(0.902)))

@@ -53,6 +53,7 @@ def test_only_a_value_that_the_gate_reads_invalidates_approvals(make_team, build
 
 
 @both_gates
+@pytest.mark.reasons("replaced_metric")
 def test_approver_sees_a_failing_value_that_was_replaced_between_two_reads(make_team, build):
     team = make_team(build())
     version = team.train()
@@ -79,6 +80,7 @@ def test_failure_just_before_the_deployment_blocks_it_and_cannot_be_deleted(make
     assert "no longer readable" in get_risks(request)["unknown_metrics"]
 
 
+@pytest.mark.reasons("gate_source_unavailable", "unknown_metrics")
 def test_outage_gives_unknown_and_keeps_values_approvals_and_rollbacks(make_team, standin):
     team = make_team(comparison_gate())
     first = team.ship(team.submit(team.train(0.9)))

@@ -84,6 +84,7 @@ def test_unchanged_version_is_deployed(queued):
     assert ModelVersion.objects.get().confirmed_at is not None
 
 
+@pytest.mark.reasons("model_unavailable")
 def test_version_deleted_after_approval_is_not_deployed(queued, anna):
     anna.delete_version(MODEL, 1)
     request = deploy(queued)
@@ -178,6 +179,7 @@ def test_recent_sync_allows_deployment_while_mlflow_is_unavailable(queued, stand
     assert deploy(queued).state == "deploying"
 
 
+@pytest.mark.reasons("registry_unavailable")
 def test_deployment_waits_when_mlflow_has_been_unavailable_too_long(queued, standin):
     standin.faults.append(lambda call, params: (503, b"", "text/plain"))
     Sync.objects.update(succeeded_at=timezone.now() - timedelta(hours=1))

@@ -319,6 +319,7 @@ def test_change_request_reports_deployed_versions_and_downgrade(world, ready):
     assert world.as_("vera").get(request_url(ready["number"])).json()["goes_back"] is True
 
 
+@pytest.mark.reasons("approvals_expire")
 def test_scheduling_after_approval_expiry_adds_notice(world):
     world.policy(approval_ttl_hours=24)
     later = timezone.now() + timedelta(days=3)

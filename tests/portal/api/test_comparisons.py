@@ -1,5 +1,6 @@
 """Champion and challenger comparisons in the REST API: content, permissions and query counts."""
 
+import pytest
 from django.utils import timezone
 
 from catalog.models import Environment
@@ -98,6 +99,7 @@ def test_the_environment_may_be_named(models):
     assert staging["is_same"] is True
 
 
+@pytest.mark.reasons("worse_model")
 def test_change_request_has_one_comparison_per_model(models):
     serve(models, create_model_version(models, 0.8), create_model_version(models, 0.7, "churn"))
     image = models.version()
@@ -113,6 +115,7 @@ def test_change_request_has_one_comparison_per_model(models):
     assert result == {"fraud": ("staging", "better"), "churn": ("staging", "worse")}
 
 
+@pytest.mark.reasons("status")
 def test_deployed_request_is_compared_with_previous_champion(models):
     serve(models, old := create_model_version(models, 0.8))
     deployed = serve(models, create_model_version(models, 0.9))

@@ -32,6 +32,7 @@ def test_restore_banner_links_administrators_to_the_recovery_page(restored, as_)
     assert "Confirm live state" not in page_text(as_("priya").get("/"))
 
 
+@pytest.mark.reasons("unconfirmed_restore")
 def test_confirmation_resumes_deployments(world, restored, as_):
     client = as_("admin")
     waiting = world.request()

@@ -106,6 +106,7 @@ def test_self_approval_is_not_offered_and_is_denied(world, as_):
     assert "you requested this change" in response.content.decode()
 
 
+@pytest.mark.reasons("requester")
 def test_requester_can_reject_their_own_change(world, as_):
     own = world.request(by=world.tom)
     client = as_("tom")

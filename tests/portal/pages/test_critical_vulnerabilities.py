@@ -45,6 +45,7 @@ def test_request_names_vulnerabilities_from_a_scan_of_the_release(world, as_):
     assert f"High vulnerability: {HIGH} in" in get_page(as_("tom"), world.request(release))
 
 
+@pytest.mark.reasons("missing_scan")
 def test_a_code_scan_gives_no_all_clear_for_packages(world, as_):
     report = {"version": "2.1.0", "runs": [{"tool": {"driver": {"name": "Lint"}}, "results": []}]}
     deploy(world, report)

@@ -33,6 +33,7 @@ def test_overtaken_request_is_marked_in_the_inbox(world, as_):
     assert f"Overtaken: {newer.label}" in as_("tom").get(f"/change-requests/{older.label}/").text
 
 
+@pytest.mark.reasons("overtaken")
 def test_request_is_overtaken_by_a_deployed_release(world, as_):
     earlier_release = world.release()
     world.request()

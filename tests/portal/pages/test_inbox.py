@@ -83,6 +83,7 @@ def test_approved_request_stays_in_progress_for_its_approver(world):
     assert get_sections("sofia") == {"In progress": [request.label]}
 
 
+@pytest.mark.reasons("author")
 def test_pipeline_request_appears_in_commit_authors_inbox(world, pipeline):
     factories.member("dana", world.project, "developer")
     version = world.version(authors=COMMITS_OF_TOM)

@@ -27,6 +27,8 @@ from releases.changes.list_rows import (
     summarize_blockers,
 )
 from releases.models import ChangeRequest
+from releases.reasons import Effect
+from releases.reasons.stored import get_reasons
 from tests import factories
 from tests.portal.pages.sample_project import FAILED, World
 
@@ -185,10 +187,10 @@ def test_next_step_depends_on_the_viewer(username, title, world):
 
 
 def test_next_step_names_the_pending_approvers(world):
-    messages = get_next_step(load_detail(world.request())).messages
-    assert messages == [
-        "Engineering needs 1 more approval: Tom Becker.",
-        "Security needs 1 more approval: Sofia Marino.",
+    reasons = get_reasons(world.request(), Effect.APPROVAL)
+    assert [(reason.message, reason.who) for reason in reasons] == [
+        ("Engineering: 0 of 1 approvals.", "Tom Becker"),
+        ("Security: 0 of 1 approvals.", "Sofia Marino"),
     ]
 
 

@@ -60,6 +60,7 @@ def test_tabs_stay_in_the_board_review(world, as_):
     assert reverse("portal:board-approve", args=[request.number]) in page
 
 
+@pytest.mark.reasons("open_objection", "open_question")
 def test_open_questions_and_requested_changes_are_risks(world, as_):
     ci = factories.service_account(world.project).user
     request = world.request(world.release(world.version(by=ci)))
@@ -149,6 +150,7 @@ def test_old_anchor_opens_its_tab_and_a_comment_follows_the_tabs(shared_world, p
     expect(comment).to_have_value("half a sen")
 
 
+@pytest.mark.reasons("manual_evidence")
 def test_blocker_links_to_the_build_unless_the_report_was_uploaded_manually(world, as_):
     build = "https://ci.example.com/runs/7"
     manual, automatic = world.version(build_url=build), world.version(build_url=build)
@@ -160,4 +162,4 @@ def test_blocker_links_to_the_build_unless_the_report_was_uploaded_manually(worl
         assert request.blocking[0].endswith(f" Build: {build}") == has_link
         response = as_("tom").get(get_url(request))
         assert (f'href="{build}"' in response.text) == has_link
-        assert response.context["blockers"] == []
+        assert response.context["next"].reasons == []

@@ -6,6 +6,7 @@ import json
 import re
 from datetime import timedelta
 
+import pytest
 from django.urls import reverse
 from django.utils import timezone
 
@@ -13,7 +14,6 @@ from portal.change_requests.detail import ChangeRequestDetail
 from releases.actions.add_evidence import add_evidence
 from releases.actions.waive import waive_gate
 from releases.models import Evidence
-from releases.rules.vulnerabilities import summarize_vulnerabilities
 
 
 def add_scan(world, version, *findings):
@@ -106,6 +106,7 @@ def add_vex(world, version, vulnerability, reason):
     return add_evidence(version, stream=stream, by=world.sofia)
 
 
+@pytest.mark.reasons("suppressed_vulnerability")
 def test_suppressed_vulnerabilities_are_listed_last_with_the_vex_author(world, as_):
     version = world.version()
     add_scan(world, version, CRITICAL, LOW)
@@ -132,10 +133,7 @@ def test_expired_vex_statement_suppresses_nothing(world):
     gate = {"evidence": "vulnerabilities", "expression": "evidence.critical == 0"}
     world.policy("lenient", gates=[{"name": "flaws", **gate, "excused_by": "vex"}])
     request = world.request(world.release(version))
-    assert (
-        summarize_vulnerabilities(ChangeRequestDetail.load(request.number, world.tom)).suppressed
-        == {}
-    )
+    assert ChangeRequestDetail.load(request.number, world.tom).vulnerabilities.suppressed == {}
 
 
 def test_waived_vulnerabilities_show_who_granted_the_waiver(world):
@@ -148,8 +146,6 @@ def test_waived_vulnerabilities_show_who_granted_the_waiver(world):
     waive_gate(
         request.number, gate="flaws", reason="Nobody calls it.", expires_at=until, by=world.rashid
     )
-    [reason] = summarize_vulnerabilities(
-        ChangeRequestDetail.load(request.number, world.tom)
-    ).suppressed
+    [reason] = ChangeRequestDetail.load(request.number, world.tom).vulnerabilities.suppressed
     assert reason.startswith("Waived by Rashid Haddad until ")
     assert reason.endswith(": Nobody calls it.")

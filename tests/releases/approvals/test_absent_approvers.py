@@ -37,6 +37,7 @@ def test_absent_approver_is_marked_and_can_still_approve(scene):
     approve(request.number, statement_digest=request.statement.digest, by=scene.tom)
 
 
+@pytest.mark.reasons("absent_approvers")
 def test_request_warns_of_upcoming_absence_of_all_approvers(scene):
     scene.use_policy(approvals=[SECURITY])
     request = scene.request()

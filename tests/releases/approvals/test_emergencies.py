@@ -104,6 +104,7 @@ def test_review_is_created_without_owner_if_no_user_is_eligible(scene):
     assert Review.objects.get(change_request=finish_deployment(request)).owner is None
 
 
+@pytest.mark.reasons("overdue_review")
 def test_overdue_review_blocks_normal_changes_but_not_emergencies(scene, ended):
     assert scene.request().state == "queued"
     Review.objects.update(due_at=timezone.now())

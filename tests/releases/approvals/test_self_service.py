@@ -74,6 +74,7 @@ def test_requester_who_removes_quarantine_needs_approver(site, is_requested_firs
     site.deploy(request)
 
 
+@pytest.mark.reasons("self_service")
 def test_self_service_follows_content_to_later_request_from_ci(site):
     version = site.version()
     request = site.submit(version, by=site.priya)
@@ -84,6 +85,7 @@ def test_self_service_follows_content_to_later_request_from_ci(site):
 
 
 @shows_responsibility("remove_quarantine")
+@pytest.mark.reasons("lifted_block")
 def test_person_who_lifted_block_cannot_approve_later_request(site):
     release = site.release(site.version())
     own = site.submit(release=release, by=site.priya)
@@ -286,6 +288,7 @@ def test_lifted_restrictions_are_shown_but_need_no_approver(site):
     assert get_acts(request) == ["removed the freeze Closing.", "unlocked production."]
 
 
+@pytest.mark.reasons("first_deployment")
 def test_own_report_of_earlier_deployment_is_shown(kept_ground):
     site = Production(kept_ground, protect=False)
     kept_ground.set_executor("manual")
@@ -310,6 +313,7 @@ def test_erasure_removes_name_from_notices(site):
     assert request.notices[0].startswith(f"{site.priya.pseudonym} is involved in this change")
 
 
+@pytest.mark.reasons("not_a_promotion")
 def test_author_may_approve_rollback_but_requester_may_not(kept_ground):
     site = Production(kept_ground, rollback={"approvals": [ENGINEERING]})
     authors = [{"email": site.tom.email}, {"email": site.priya.email}]
@@ -331,6 +335,7 @@ def test_author_may_not_approve_rollback_to_content_quarantined_since(kept_groun
         site.approve(site.submit(release=good.release, kind="rollback", by=site.priya), site.tom)
 
 
+@pytest.mark.reasons("not_from_ci")
 def test_report_is_not_late_because_another_item_was_requested(kept_ground):
     site = Production(kept_ground, gates=[{**TESTS_PASS, "applies_to": {"kinds": ["image"]}}])
     chart, image = site.version(artifact="chart", kind="chart"), site.version()

@@ -44,6 +44,7 @@ def test_unscheduled_request_can_start_now(scene):
     assert (start.now, start.reasons, start.next_opening) == (True, [], None)
 
 
+@pytest.mark.reasons("scheduled_time")
 def test_scheduled_request_is_blocked_until_its_start_time(scene):
     request = scene.request(not_before=in_an_hour())
     start = check_deployment_start(request, at=timezone.now())

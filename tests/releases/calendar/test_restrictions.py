@@ -135,6 +135,7 @@ def test_freeze_applies_only_in_its_scope(free, scope, holds):
     assert (free.request().state == "scheduled") is holds
 
 
+@pytest.mark.reasons("closed_window")
 def test_request_waits_outside_change_windows(free):
     opens = window(free, timedelta(hours=2))
     request = free.request()
@@ -313,11 +314,13 @@ def test_next_window_request_starts_when_window_opens(free):
         free.request(when="next_window")
 
 
+@pytest.mark.reasons("request_expires")
 def test_request_warns_if_it_expires_before_freeze_ends(free):
     freeze(free, ends_at=timezone.now() + timedelta(days=30))
     assert any("before it can start" in notice for notice in free.request().notices)
 
 
+@pytest.mark.reasons("upcoming_freeze")
 def test_request_warns_of_rollback_by_upcoming_freeze(free):
     later = {"starts_at": in_an_hour(), "ends_at": in_an_hour() + timedelta(days=1)}
     freeze(free, **later, under_way="put_back")
@@ -379,6 +382,7 @@ def test_request_is_reevaluated_after_clock_is_set_back(scene, clock):
     assert request.check_again_at <= timezone.now() + MAX_EVALUATION_INTERVAL
 
 
+@pytest.mark.reasons("queued_behind")
 def test_requests_start_in_submission_order_after_freeze(free):
     period = freeze(free)
     first, second = free.request(), free.request()

@@ -88,6 +88,7 @@ def test_larger_change_requires_approval_with_reason(scene, running, label, opti
     assert any(why in notice for notice in request.notices)
 
 
+@pytest.mark.reasons("too_many_artifacts")
 def test_new_or_too_many_artifacts_require_approval(scene, running):
     release = scene.release(
         make_version(scene, "1.4.2"), make_version(scene, "1.0.1", "payments-worker")
@@ -99,6 +100,7 @@ def test_new_or_too_many_artifacts_require_approval(scene, running):
     ]
 
 
+@pytest.mark.reasons("risk_tier")
 def test_approval_is_required_when_risk_tier_changes(scene, running):
     from catalog.models import get_system_user  # noqa: PLC0415 -- only here
 

@@ -122,6 +122,7 @@ def test_version_waiver_applies_only_to_that_version_and_environment(scene, fail
     assert scene.request(scene.release(other, tested=False)).state == "blocked"
 
 
+@pytest.mark.reasons("release_creator")
 def test_release_creator_cannot_waive(scene, failing):
     scene.person("rashid", "developer")
     own = scene.request(

@@ -121,6 +121,7 @@ def test_copy_of_a_composed_release_is_never_a_rollback(ground, deploy, past):
     assert rollback(ground).release == request.release
 
 
+@pytest.mark.reasons("composed_release")
 def test_composed_release_only_restores_its_own_environment(ground, deploy, past):
     release = deploy(request=rollback(ground), result="failed").release
     assert "Submit it as a rollback" in ground.asked(release=release).blocking[0]
@@ -239,6 +240,7 @@ def test_alert_about_the_model_restores_the_pair_once(ground, past):
     assert contents(first.change_request) == {"6", "1.1.0"}
 
 
+@pytest.mark.reasons("never_approved")
 def test_report_only_source_needs_an_approver(ground, past):
     ground.staging.change_requests.filter(pk=past.image.pk).update(report_only=True)
     assert rollback(ground).state == "awaiting_approval"

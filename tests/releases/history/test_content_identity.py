@@ -76,6 +76,7 @@ def test_model_at_another_uri_has_no_approval_free_path(ground, deploy):
     assert ground.asked(relabel(ground, old, "1.0.4"), kind="rollback").state == "queued"
 
 
+@pytest.mark.reasons("side_effect")
 def test_image_uri_counts_unless_it_is_pinned(ground, deploy):
     old = ground.version()
     pinned_uri = f"{old.uri}@{old.digest}"
@@ -118,6 +119,7 @@ def test_tag_gains_nothing_from_an_unrelated_pinned_label(ground, deploy, differ
     needs_approval(ground.asked(tagged), "has the digest of 1.0.2, but")
 
 
+@pytest.mark.reasons("not_verified_before")
 def test_model_at_another_uri_was_not_verified_in_staging(ground, deploy):
     verified = model(ground, "1.0.0")
     deploy(verified)
@@ -146,6 +148,7 @@ def test_release_report_follows_the_digests_until_ci_reruns_it(ground, upload, a
     assert ground.asked(copy).state == "queued"
 
 
+@pytest.mark.reasons("failed_report")
 def test_report_that_a_person_replaced_still_blocks_another_release(ground, upload):
     ground.policy("tested", gates=[FROM_CI])
     version = ground.version()
@@ -191,6 +194,7 @@ def test_rejection_removes_the_approval_free_path(ground, deploy, kind):
     needs_approval(request, "(rejected)")
 
 
+@pytest.mark.reasons("older_version")
 def test_rejection_does_not_count_against_the_deployed_version(ground, deploy):
     api = ground.version()
     good = deploy(api).release
@@ -271,6 +275,7 @@ def test_rollback_inherits_a_waived_prerequisite(ground, deploy):
 
 
 @pytest.mark.parametrize("problem", ["had a failed report", "was quarantined"])
+@pytest.mark.reasons("regrouped_release")
 def test_regrouping_an_adverse_release_needs_approval(ground, deploy, upload, problem):
     factories.person("wanda")  # the author of every version
     worker = ground.version("worker")
@@ -304,6 +309,7 @@ def test_new_digest_for_a_held_back_uri_needs_approval(ground, deploy, how, uri)
     assert ground.asked(model(ground, "1.0.2")).state == "queued"
 
 
+@pytest.mark.reasons("unproven_location")
 def test_retirement_follows_a_model_to_another_kind_or_claimed_digest(ground):
     retired = model(ground, "1.0.0")
     save_inventory_record(ground.project, "fraud", {"lifecycle": "retired"}, by=factories.admin())
@@ -390,5 +396,5 @@ def test_person_cannot_name_the_unknown_author_with_a_new_label(ground):
     unknown = ground.version(authors=[])
     authors = [{"email": factories.person("tom").email}]
     request = ground.asked(relabel(ground, unknown, "1.0.0", "renamed", authors=authors))
-    [message] = evaluate(ChangeContext(request)).authors.unknown
+    [message] = ChangeContext(request).people.authors.unknown
     assert "lists no author" in message

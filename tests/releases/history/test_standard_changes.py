@@ -62,6 +62,7 @@ def test_numeric_commit_hash_is_not_a_major_version(ground, deploy):
     assert "more than a major step" in reasons(ground.asked(ground.version(version="7654321")))
 
 
+@pytest.mark.reasons("prerelease")
 def test_prerelease_needs_approvers_without_a_version_condition(ground, deploy):
     deploy()
     allow(ground, {"max_artifacts": 1})
@@ -108,6 +109,7 @@ def test_old_content_under_a_higher_label_needs_approvers(ground, deploy):
     assert "later replaced" in reasons(request)
 
 
+@pytest.mark.reasons("version_jump")
 def test_second_label_does_not_shrink_a_version_jump(ground, deploy):
     deployed = ground.version(version="1.4.1")
     deploy(deployed)
@@ -118,6 +120,7 @@ def test_second_label_does_not_shrink_a_version_jump(ground, deploy):
     assert "relabels the deployed version" in reasons(ground.asked(stepping_stone))
 
 
+@pytest.mark.reasons("earlier_outcome", "earlier_rejection")
 def test_rejection_of_the_same_content_stops_a_queued_standard_change(ground, deploy):
     deploy(ground.version(version="1.4.1"))
     allow(ground)

@@ -409,6 +409,7 @@ def test_gate_passes_for_reviewed_card(cards, card_gate):
     assert finding.expires_at == card.next_review_at
 
 
+@pytest.mark.reasons("gate_inconclusive")
 def test_gate_is_inconclusive_without_card(cards, card_gate):
     outcome = card_gate(cards.version()).outcome
     assert outcome.outcome == "inconclusive"

@@ -242,6 +242,7 @@ def test_reproducibility_gate_reads_mlflow_record(scene):
     assert "Commit the changes and train again." in result.satisfied_by
 
 
+@pytest.mark.reasons("unfair_model")
 def test_fairness_gate_reads_fairness_report(scene):
     gate = {"name": "fair", "applies_to": {"kinds": ["model"]}, "fairness": {"min_n": 100}}
     fair = model(scene, slices=[("young", 0.4), ("old", 0.5)])

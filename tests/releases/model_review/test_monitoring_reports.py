@@ -177,6 +177,7 @@ def test_each_figure_names_its_source_and_dataset(scene):
 
 
 @pytest.mark.parametrize("was_evaluated_again", [False, True])
+@pytest.mark.reasons("changed_comparison")
 def test_reports_of_an_earlier_version_are_separated(scene, client, was_evaluated_again):
     champion = deploy_champion(scene)
     chain = [champion.evidence.get(), *(scene.evidence(champion, LIVE) for _ in range(2))]

@@ -58,6 +58,7 @@ def test_quarantined_release_cannot_be_requested(free, kind):
         free.request(release, kind=kind)
 
 
+@pytest.mark.reasons("quarantined")
 def test_release_containing_quarantined_version_is_blocked(free):
     bad, good = free.version("payments-api"), free.version("payments-worker")
     before = free.request(free.release(bad, good))
@@ -102,6 +103,7 @@ def test_cannot_roll_back_to_quarantined_release(free):
         free.request(first.release, kind="rollback")
 
 
+@pytest.mark.reasons("removed_quarantine")
 def test_removing_quarantine_queues_request_without_approval_rules(free):
     request = free.request()
     quarantine = add_quarantine(request.release, reason=REASON, by=free.priya)

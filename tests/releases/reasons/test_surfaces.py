@@ -1,21 +1,26 @@
 """The page, the inbox, mail, the API and the CLI give the same explanation."""
 
 import html
+from datetime import timedelta
 
 import pytest
 from django.core import mail
 from django.urls import reverse
+from django.utils import timezone
 from django.utils.html import strip_tags
 
 from catalog.models import User
 from integrations.cli.src.commands import format_check_reasons
 from integrations.cli.src.verdicts import describe_decision, format_reasons
+from releases.actions.approve import approve
+from releases.actions.close_condition import close_condition
 from releases.actions.lock_environment import lock_environment
 from releases.actions.reject import reject
 from releases.erasure import erase
-from releases.models import ChangeRequest
+from releases.models import ChangeRequest, Condition
 from releases.reasons import Effect, Notice
 from releases.reasons.stored import get_reasons
+from releases.validation.conditions import NewCondition
 from tests.integrations.notifications.helpers import queue_and_send
 from tests.portal.pages.sample_project import FAILED
 from tests.support.api_clients import create_api_client
@@ -149,3 +154,17 @@ def test_rejection_has_a_next_step_in_the_log_and_the_mail(team):
     )
     for text in read_surfaces(team, request, team.ann)[2:]:
         assert f"Not now. {Notice.REJECTED().instruction}" in text
+
+
+def test_page_lets_a_cross_reviewer_close_a_condition(team):
+    request = team.request(team.build("ann", "ben"))
+    condition = NewCondition("Add a dashboard.", "ann", timezone.now().date() + timedelta(days=7))
+    approve(
+        request.number,
+        statement_digest=request.statement.digest,
+        conditions=[condition],
+        by=team.ben,
+    )
+    page = team.browser(team.ben).get(f"/change-requests/{request.label}/")
+    assert page.context["may_close_conditions"]
+    assert close_condition(Condition.objects.get(), comment="Added.", by=team.ben).closed_at

@@ -82,6 +82,7 @@ def test_an_image_that_is_deleted_after_approval_is_not_deployed(ground, registr
     assert ground.complete_dry_run(request.number).state == "blocked"
 
 
+@pytest.mark.reasons("missing_image")
 def test_a_rate_limit_delays_the_deployment_and_keeps_its_approval(ground, failing):
     rule = {"name": "peer", "title": "Peer", "roles": ["security"], "required": 1}
     ground.policy("one-approval", approvals=[rule])

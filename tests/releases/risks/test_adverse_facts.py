@@ -79,6 +79,7 @@ def test_plan_that_deletes_a_resource_is_a_serious_risk(project, gates, document
     assert message in project.read_overview(request)
 
 
+@pytest.mark.reasons("adverse_fact")
 def test_fact_follows_the_content_until_ci_reruns_the_check(project):
     project.activate(gates=[])
     version = project.build()

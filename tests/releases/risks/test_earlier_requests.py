@@ -47,6 +47,7 @@ def test_objection_outlasts_a_withdrawal_until_its_author_resolves_it(project):
     assert f"Requested before as {first.label} (withdrawn)" in project.read_overview(second)
 
 
+@pytest.mark.reasons("failed_attempt")
 def test_failed_attempt_is_shown_until_the_content_is_deployed(project):
     world, version = project.world, project.build()
     failed = world.deployed(project.request(version), result="failed")
@@ -60,6 +61,7 @@ def test_failed_attempt_is_shown_until_the_content_is_deployed(project):
     assert project.get_risks(rollback).keys() == {"downgrade"}
 
 
+@pytest.mark.reasons("refused_commit")
 def test_rejection_follows_the_commit_to_another_build(project):
     version = project.build()
     project.world.rejected(project.request(version))

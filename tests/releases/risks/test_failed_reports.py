@@ -48,6 +48,7 @@ def test_clean_release_has_no_risk(project):
     assert "This change needs approval." in page
 
 
+@pytest.mark.reasons("unchecked_item")
 def test_only_changed_items_are_listed_as_unchecked(project):
     project.activate(gates=get_policy_presets()["small-team"]["document"]["gates"])
     chart = project.build("chart", kind="chart", report=None)
@@ -99,6 +100,7 @@ def test_unread_failure_ends_approval_free_paths_if_protected(project, fields, i
     assert project.get(later)["state"] == expected
 
 
+@pytest.mark.reasons("unresolved_failure")
 def test_rollback_keeps_its_path_if_approvers_accepted_the_failure(project):
     project.activate(gates=[], rollback={"approvals": []})
     project.protect()

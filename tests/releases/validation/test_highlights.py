@@ -29,6 +29,7 @@ def test_input_changes_are_described(after, expected):
     assert describe_input_change(inputs(age="long", pay="double"), after) == expected
 
 
+@pytest.mark.reasons("input_schema", "uncommitted_code")
 def test_page_highlights_what_changed_since_the_deployed_version(cards, record, version, client):
     def risks(candidate):
         request = cards.scene.request(cards.scene.release(candidate))

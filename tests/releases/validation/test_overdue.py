@@ -103,6 +103,7 @@ def test_expired_validation_does_not_block_a_rollback(cards, record, version, sk
     assert evaluate(ChangeContext(rollback)).gates[0].outcome.outcome == "warn"
 
 
+@pytest.mark.reasons("open_condition")
 def test_approval_condition_on_software_becomes_a_finding(cards, skip_days, client):
     request = request_change(cards)
     with pytest.raises(InvalidInput):

@@ -201,6 +201,7 @@ def test_denied_approval_is_recorded(scene):
     assert event.facts["outcome"] == "denied"
 
 
+@pytest.mark.reasons("unknown_author")
 def test_unknown_authors_block_if_policy_requires(scene):
     scene.use_policy(separation_of_duties={"unknown_authors": "block"})
     request = scene.request(scene.release(scene.version(authors=[])))
@@ -366,6 +367,7 @@ def test_production_requires_verification_in_staging(scene):
     assert "has not been deployed to staging" in request.blocking[0]
 
 
+@pytest.mark.reasons("invalid_rollback")
 def test_rollback_requires_previously_verified_release(scene):
     scene.use_policy()
     with pytest.raises(InvalidInput, match="never was"):

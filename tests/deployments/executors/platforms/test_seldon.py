@@ -86,6 +86,7 @@ def test_mirror_is_drift_and_comes_back_in_a_rollback(team):
     assert experiment["spec"] == before
 
 
+@pytest.mark.reasons("target_unsuitable")
 def test_invalid_settings_and_uris_are_rejected(team):
     for setting in [{"storageUri": "s3://other"}, {"replicas": True}, {"requirements": [1]}]:
         with pytest.raises(InvalidInput, match=next(iter(setting))):

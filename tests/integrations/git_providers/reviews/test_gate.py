@@ -33,6 +33,7 @@ from tests.integrations.notifications.helpers import queue_and_send
 from tests.releases.approvals.duties.helpers import delegate
 
 
+@pytest.mark.reasons("changed_values", "unused_values")
 def test_reviewed_change_deploys_and_two_people_roll_it_back(team, git):
     request = team.request(team.register(git.merge()))
     assert request.state == "checking"
@@ -44,7 +45,7 @@ def test_reviewed_change_deploys_and_two_people_roll_it_back(team, git):
     with_values = simulate_change_request(
         request.release, team.production, has_values=True, by=team.ci
     )
-    assert with_values.standard.against == ("It changes the Helm values.",)
+    assert with_values.requirement.standard.against == ("It changes the Helm values.",)
     assert f"Reviewed by {team.ben.display_name}" in team.read(request, team.ann)
     team.ship(request)
     remove_repository(team.repository.pk, by=team.admin)
@@ -195,6 +196,7 @@ def test_monorepo_ignores_other_paths_until_they_count(team, git):
 
 
 @pytest.mark.slow
+@pytest.mark.reasons("not_checked_by_gate")
 def test_item_that_the_test_gate_skips_needs_an_approver(team, git):
     team.ship(team.check(BASE, artifact="chart", kind="chart"))
     head = git.merge()

@@ -28,6 +28,7 @@ def needs_approval(request, reason):
     return request.state == "awaiting_approval" and reason in " ".join(request.notices)
 
 
+@pytest.mark.reasons("registrar")
 def test_the_registrar_of_a_version_cannot_approve_and_is_named(team):
     version = team.build("cai", artifact="worker", by=team.ben)
     request = team.request(team.build("ann"), version)
@@ -61,6 +62,7 @@ def test_only_what_comes_from_ci_needs_no_approval(team, claim, fields):
         )
 
 
+@pytest.mark.reasons("claimed_history")
 def test_a_rollback_to_an_approved_claim_needs_no_approval(team):
     approved = team.ship(team.request(team.build("cai", by=team.ben)))
     team.ship(team.request(team.build("cai")))

@@ -42,7 +42,7 @@ def test_each_author_needs_another_person(team):
     assert "Someone else must also review" in team.read(request, team.ann)
     assert team.approve(request, team.ann) == WAITING
     page = team.read(request, team.ben)
-    assert f"Commits by {team.ann.display_name} need someone else" in page
+    assert f"{team.ann.display_name} cannot be the only approver" in page
     assert "1 of 2" in page
     assert "Yours is the last required review" in page
     assert team.approve(request, team.ben) == "queued"
@@ -73,6 +73,7 @@ def test_an_unknown_author_needs_two_people(team):
     assert team.approve(request, team.cai) == "queued"
 
 
+@pytest.mark.reasons("second_person")
 def test_an_unknown_author_needs_two_people_without_approval_rules_too(db):
     team = Team(approvals=[])
     request = team.request(team.build("stranger"))

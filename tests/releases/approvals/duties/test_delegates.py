@@ -32,6 +32,7 @@ def vera(scene):
 
 
 @pytest.mark.parametrize("order", [("sofia", "vera"), ("vera", "sofia")])
+@pytest.mark.reasons("counted_once")
 def test_approver_and_delegate_count_once(scene, vera, order, client):
     scene.use_policy(approvals=[TWO_FROM_SECURITY])
     sam = scene.person("sam", "security")
@@ -171,6 +172,7 @@ def test_delegate_is_notified_of_a_request_that_is_already_waiting(scene, vera):
     assert queue_and_send() == {"vera": ["[payments] CR-N needs approval for staging"]}
 
 
+@pytest.mark.reasons("delegate")
 def test_requesters_delegate_cannot_waive_or_approve_with_their_own_role(scene):
     scene.use_policy(approvals=[SECURITY])
     scene.person("sam", "security")
@@ -190,6 +192,7 @@ def test_delegate_of_a_delegate_is_excluded_too(scene, vera):
         approve_as(scene.request(), walt)
 
 
+@pytest.mark.reasons("principal")
 def test_absent_user_cannot_approve_their_delegates_request_until_they_return(scene, vera):
     scene.use_policy(approvals=[ENGINEERING])
     absence = delegate(scene, scene.priya, "release-manager", to=vera)
@@ -200,6 +203,7 @@ def test_absent_user_cannot_approve_their_delegates_request_until_they_return(sc
     assert approve_as(request, scene.priya).state == "queued"
 
 
+@pytest.mark.reasons("waived_gate")
 def test_version_waiver_by_a_delegate_does_not_count_in_the_principals_request(scene):
     scene.use_policy()
     delegate(scene, scene.priya, "release-manager", to=scene.rashid)

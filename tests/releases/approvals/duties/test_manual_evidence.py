@@ -31,6 +31,7 @@ def request_with_typed_coverage(scene, by, **gate):
     return scene.request(scene.release(version)), version
 
 
+@pytest.mark.reasons("uploader")
 def test_uploader_cannot_approve(scene):
     request, _ = request_with_typed_coverage(scene, scene.tom)
     with pytest.raises(SelfApproval, match="manually uploaded evidence"):

@@ -124,6 +124,7 @@ def test_baseline_rule_absorbs_only_one_rule_of_the_project(scene):
     assert rules_of(scene.request()) == {"org/engineering": 1, "second": 1}
 
 
+@pytest.mark.reasons("no_policy")
 def test_baseline_alone_does_not_unblock_an_environment_without_a_policy(scene):
     add_baseline(scene, gates=[TESTS_PASS])
     request = scene.request()
@@ -149,6 +150,7 @@ def test_baseline_emergency_rules_replace_only_its_own(scene):
     assert rules_of(request) == {"org/security": 1, "engineering": 1}
 
 
+@pytest.mark.reasons("always_reviewed")
 def test_standard_change_of_the_project_keeps_the_baseline_rules(scene, live):
     scene.use_policy(standard=PATCHES)
     add_baseline(scene, approvals=[SECURITY])
@@ -219,6 +221,7 @@ def test_baseline_soak_time_is_checked_separately(scene, live):
     )
 
 
+@pytest.mark.reasons("protection_required")
 def test_unprotected_environment_is_blocked_when_protection_is_required(scene):
     scene.use_policy()
     add_baseline(scene, scope={"require_protection": True})
