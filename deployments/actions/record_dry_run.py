@@ -135,6 +135,7 @@ def record_changed_rendering(
     failed = replace(stored, result=result, sentence=sanitize_message(error), at=now.isoformat())
     change_request.dry_run = failed.serialize() if error else {}
     change_request.dry_run_due_at = _next_run_at(now, result, 0)
+    change_request.save(update_fields=["dry_run", "dry_run_due_at"])
     why = "its manifests differ from the approved ones"
     if is_temporary:
         why = "its manifests cannot be rendered at the moment"

@@ -65,7 +65,7 @@ _STATUS_COLUMNS: Final = f"""CASE WHEN cr.report_only AND cr.state = 'queued'
     ) WHEN cr.state = 'deployed'
         THEN nullif(concat_ws(' ', cr.notices ->> 0, 'Not applied: ' || {NOT_APPLIED_SQL} || '.'), '') END,
     CASE WHEN cr.state IN ('queued', 'deploying') THEN cr.check_again_at END,
-    CASE WHEN cr.state = 'queued' THEN {BLOCKING_REQUEST_SQL} END,
+    turn.blocker,
     cr.environment_id, CASE WHEN cr.report_only THEN cr.would_block END,
     CASE WHEN cr.dry_run ->> 'result' = 'no_answer' THEN cr.dry_run ->> 'sentence' END,
     CASE WHEN cr.state = 'deployed' AND cr.kind = 'rollback' THEN (
@@ -76,7 +76,8 @@ _STATUS_COLUMNS: Final = f"""CASE WHEN cr.report_only AND cr.state = 'queued'
     {REASONS_COLUMN}"""  # noqa: S608 -- composed of constants
 
 _STATUS_SQL: Final = f"""
-SELECT {_STATUS_COLUMNS} FROM releases_changerequest cr
+SELECT {_STATUS_COLUMNS} FROM releases_changerequest cr,
+    LATERAL (SELECT CASE WHEN cr.state = 'queued' THEN {BLOCKING_REQUEST_SQL} END AS blocker) turn
 WHERE cr.number = %(number)s AND {build_project_is_visible_sql("cr.project_id")}
 """  # noqa: S608 -- composed of constants
 

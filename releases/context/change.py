@@ -294,7 +294,7 @@ def _load_items(release_id: int) -> QuerySet[ReleaseItem]:
     return ReleaseItem.objects.filter(release=release_id).order_by("id")
 
 
-@compiled_query("person")
+@compiled_query()
 def _load_decisions(number: int) -> QuerySet[Approval]:
     decisions = Approval.objects.filter(change_request=number, voided_at=None)
     return decisions.exclude(decision=ApprovalDecision.REJECTED).annotate(

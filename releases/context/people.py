@@ -3,7 +3,7 @@
 from collections.abc import Collection, Iterable, Sequence
 from typing import TYPE_CHECKING
 
-from django.db.models import QuerySet
+from django.db.models import QuerySet, prefetch_related_objects
 
 from catalog.access.issuers import find_issuers
 from catalog.models import ArtifactVersion, ConfigChange, User, UserKind
@@ -156,6 +156,8 @@ class PeopleFacts(FactGroup):
 
     def get_members(self, rules: Sequence[ApprovalRule]) -> EnvironmentMembers:
         """Return the users, roles, teams and absences that decide who counts for the rules."""
+        if self.involvement.delegations.rows:  # a former delegate's approval can still count
+            prefetch_related_objects(self._change.decisions, "person")
         reviewers = [row.person_id for row in self._change.decisions]
         return load_members(
             self._change.environment, rules, self.involvement.delegations, reviewers

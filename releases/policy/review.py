@@ -101,6 +101,10 @@ class ReviewProgress:
 
     def get_needed_people(self) -> frozenset[int]:
         """Return the users to ask. Confirmers are asked once an approval depends on them."""
+        return self._needed_people
+
+    @cached_property
+    def _needed_people(self) -> frozenset[int]:
         needed = set(find_needed_approvers(self._approval_rules, self.reviewers))
         if not self.needs_more_than_count:
             return frozenset(needed)

@@ -4,7 +4,8 @@ Runs in the caller's transaction, with the row locked. If nothing changed, no ev
 periodic re-evaluation does not fill the audit log.
 """
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from functools import partial
 from typing import Any, Final
 
 from django.db.models import QuerySet, prefetch_related_objects
@@ -28,7 +29,7 @@ from releases.evaluation.result import ChangeRequestEvaluation
 from releases.evaluation.would_block import find_would_block
 from releases.models import Approval, ChangeRequest, GateResult, Statement
 from releases.reasons import Effect, Reason
-from releases.reasons.stored import REASON_FIELDS, get_reasons, set_reasons
+from releases.reasons.stored import get_reasons, set_reasons
 from releases.states import APPROVED_STATES, ChangeRequestState, ChangeRequestTransition
 from releases.workflow.contributors import sync_contributors
 from releases.workflow.risks import store_risks
@@ -37,12 +38,8 @@ from releases.workflow.transitions import apply_transition
 WORDING_VERSION = 6
 """Increase it when blocker messages are reworded, so that an upgrade does not report them as new."""
 
-_EVALUATION_FIELDS = [
-    *REASON_FIELDS, "blocking_wording", "rules", "waiting_for", "running", "dry_run", "dry_run_due_at",
-    "held_until", "check_again_at", "unknown_authors", "would_block", "code_review", "summary", "tests",
-    "delivery",
-]  # fmt: skip
-"""The fields that may change while the state, the statement and the policy stay the same."""
+_apply_transition: Final = partial(apply_transition, save=False)
+"""``apply_evaluation`` saves the request once, after all transitions."""
 
 _TOUCH_RESULTS_SQL: Final = """
 UPDATE releases_gateresult SET evaluated_at = %s WHERE change_request_id = %s RETURNING id
@@ -59,7 +56,7 @@ def apply_evaluation(
     """Evaluate the change request and store the result.
 
     Args:
-        change_request: locked by the caller; neither started nor ended.
+        change_request: locked and saved by the caller; neither started nor ended.
         by: the user who caused the evaluation; the system account in sweeps.
         why: the cause as a clause, such as "new evidence arrived".
         evaluation: an evaluation made since the row was locked, to avoid repeating it.
@@ -68,16 +65,16 @@ def apply_evaluation(
     may_change_risks = evaluation is None or change_request.blocking_wording != WORDING_VERSION
     evaluation = evaluation or evaluate(ChangeContext(change_request))
     evaluation.context.check_is_current()
+    saved = vars(change_request).copy()
     changes = _describe_statement_changes(change_request, evaluation)
     _invalidate_approvals(change_request, evaluation, changes, by=by)
     is_current = _is_state_current(change_request, evaluation)
     if not is_current:
-        apply_transition(
+        _apply_transition(
             change_request,
             ChangeRequestTransition.CHECK,
             ReleaseEvent.CHECKING,
             by=by,
-            save=False,
             why=why,
             statement_digest=evaluation.digest,
         )
@@ -93,16 +90,24 @@ def apply_evaluation(
     if not is_current:
         _advance(change_request, evaluation, by=by)
     elif change_request.state == ChangeRequestState.AWAITING_APPROVAL and evaluation.is_approved:
-        mark_approved(change_request, evaluation, by=by)
-    elif change_request.report_only or not _queue_or_wait(change_request, evaluation.start, by=by):
-        # State, statement and policy are unchanged. Naming them in the UPDATE would fire the
-        # trigger that requires an audit event.
-        change_request.save(update_fields=_EVALUATION_FIELDS)
+        _mark_approved(change_request, evaluation, by=by)
+    elif not change_request.report_only:
+        _queue_or_wait(change_request, evaluation.start, by=by)
+    _save_changes(change_request, saved)
     if finds_risks and (number := find_overtaking_request(change_request.pk)):
         evaluation.context.past.overtaken_by = number
         store_risks(change_request, evaluation.find_risks())
     evaluation.context.expire()
     return evaluation
+
+
+def _save_changes(change_request: ChangeRequest, saved: Mapping[str, Any]) -> None:
+    """Naming an unchanged state, statement or policy would fire the trigger that requires an audit event."""
+    names = (field.attname for field in ChangeRequest._meta.concrete_fields)
+    current = vars(change_request)
+    change_request.save(
+        update_fields=[name for name in names if current.get(name) != saved.get(name)]
+    )
 
 
 def _is_state_current(change_request: ChangeRequest, evaluation: ChangeRequestEvaluation) -> bool:
@@ -295,7 +300,7 @@ def _advance(
     """Move the change request from checking to the furthest state it can reach now."""
     digest = evaluation.digest
     if change_request.report_only:
-        apply_transition(
+        _apply_transition(
             change_request,
             ChangeRequestTransition.REPORT,
             ReleaseEvent.REPORT_ONLY_QUEUED,
@@ -305,10 +310,9 @@ def _advance(
         )
         return
     if evaluation.is_pending:
-        change_request.save()
         return
     if evaluation.blockers:
-        apply_transition(
+        _apply_transition(
             change_request,
             ChangeRequestTransition.BLOCK,
             ReleaseEvent.BLOCKED,
@@ -318,29 +322,27 @@ def _advance(
         )
         return
     rules = ", ".join(f"{rule.required} of {rule.name}" for rule in evaluation.quorum.rules)
-    apply_transition(
+    _apply_transition(
         change_request,
         ChangeRequestTransition.ASK,
         ReleaseEvent.AWAITING_APPROVAL,
         by=by,
-        save=not evaluation.is_approved,
         rules=rules or "no one (the policy has no approval rules)",
         statement_digest=digest,
     )
     if evaluation.is_approved:
-        mark_approved(change_request, evaluation, by=by)
+        _mark_approved(change_request, evaluation, by=by)
 
 
-def mark_approved(
+def _mark_approved(
     change_request: ChangeRequest, evaluation: ChangeRequestEvaluation, *, by: User
 ) -> None:
     """Awaiting approval → approved → scheduled or queued."""
-    apply_transition(
+    _apply_transition(
         change_request,
         ChangeRequestTransition.APPROVE,
         ReleaseEvent.ALL_RULES_MET,
         by=by,
-        save=False,
         statement_digest=evaluation.digest,
         counted=_serialize_assignment(evaluation),
         **_serialize_second_person(evaluation),
@@ -353,15 +355,12 @@ def _queue_or_wait(
     start: DeploymentStartCheck,
     *,
     by: User,
-) -> bool:
-    """Queue an approved request once it may start, and dequeue it while it may not.
-
-    Returns whether the state changed.
-    """
+) -> None:
+    """Queue an approved request once it may start, and dequeue it while it may not."""
     match ChangeRequestState(change_request.state):
         case ChangeRequestState.APPROVED | ChangeRequestState.SCHEDULED if start.now:
             name = change_request.environment.name
-            apply_transition(
+            _apply_transition(
                 change_request,
                 ChangeRequestTransition.QUEUE,
                 ReleaseEvent.QUEUED,
@@ -370,7 +369,7 @@ def _queue_or_wait(
             )
             enqueue_deployment(change_request.number)
         case ChangeRequestState.APPROVED | ChangeRequestState.QUEUED if not start.now:
-            apply_transition(
+            _apply_transition(
                 change_request,
                 ChangeRequestTransition.SCHEDULE,
                 ReleaseEvent.SCHEDULED,
@@ -378,9 +377,6 @@ def _queue_or_wait(
                 until=_describe_wait(start),
                 held_by=[blocker.name for blocker in start.holds],
             )
-        case _:
-            return False
-    return True
 
 
 def _describe_wait(start: DeploymentStartCheck) -> str:

@@ -16,13 +16,13 @@ from tests.support.broker import capture_tasks
 
 EXPECTED = {
     # name: (evaluations, most queries, tasks)
-    "submit": (1, 67, []),
-    "comment": (0, 10, []),
-    "first approval": (1, 41, []),
-    "last approval": (1, 46, ["deployments.carry_out"]),
-    "start": (1, 70, []),
-    "gate": (1, 69, []),
-    "result": (0, 39, ["releases.reevaluate"]),
+    "submit": (1, 50, []),
+    "comment": (0, 7, []),
+    "first approval": (1, 38, []),
+    "last approval": (1, 42, ["deployments.carry_out"]),
+    "start": (1, 68, []),
+    "gate": (1, 65, []),
+    "result": (0, 37, ["releases.reevaluate"]),
 }
 
 

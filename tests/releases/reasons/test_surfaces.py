@@ -139,7 +139,7 @@ def test_failed_gate_has_the_same_next_step_everywhere(team):
         "/api/v1/projects/orders/check/", body, content_type="application/json"
     )
     lines = " ".join(format_check_reasons(check.json()["reasons"]))
-    assert blocker.instruction.startswith("Next step for the requester: Fix")
+    assert blocker.instruction.startswith("Next step for the requester: Upload")
     assert all(
         blocker.instruction in text for text in (*read_surfaces(team, request, team.ann)[:3], lines)
     )
