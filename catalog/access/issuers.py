@@ -15,13 +15,6 @@ def find_issuers(confirmation_ids: Iterable[int]) -> dict[int, int]:
     return dict(missing.values_list("pk", "proposed_by"))
 
 
-def find_pending_confirmations(confirmation_ids: Iterable[int]) -> frozenset[int]:
-    """Return those that can still be approved; no query if there are none."""
-    if not (ids := set(confirmation_ids)):
-        return frozenset()
-    return frozenset(ConfigChange.objects.pending().filter(pk__in=ids).values_list("pk", flat=True))
-
-
 def get_responsible_user(user: User) -> User:
     """Return the issuer of the unconfirmed credential that the user acts with, or else the user."""
     issuers = find_issuers(user.confirmation_ids)

@@ -462,11 +462,6 @@ class GateResult(models.Model):
         """The outcome to show and to count."""
         return self.outcome if self.applicable else NOT_APPLICABLE
 
-    @property
-    def sentence(self) -> str:
-        """The gate's message followed by the suggested fix."""
-        return " ".join(filter(None, (self.detail, self.satisfied_by)))
-
 
 class ApprovalDecision(models.TextChoices):
     APPROVED = "approved", "Approved"

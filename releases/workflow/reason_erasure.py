@@ -26,7 +26,7 @@ def erase_in_reasons(person: User) -> int:
     requests = ChangeRequest.objects.filter(Q(state__in=ACTIVE_STATES) | ~Q(risks=[]))
     requests = requests.only("state", "blocking_wording", *REASON_FIELDS)
     numbers = [row.pk for row in requests.iterator() if _erase_in_request(row, person)]
-    for request in requests.filter(pk__in=numbers).order_by("pk").select_for_update():
+    for request in requests.filter(pk__in=numbers).order_by("pk").select_for_update(no_key=True):
         _erase_in_request(request, person)
         fields = {name: getattr(request, name) for name in REASON_FIELDS}
         ChangeRequest.objects.filter(pk=request.pk).update(**fields)

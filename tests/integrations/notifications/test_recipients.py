@@ -69,7 +69,7 @@ def test_requester_is_notified_of_failure(world):
     assert subjects[0] == "[payments] CR-N on staging: failed"
     assert mail.outbox[0].body.startswith(
         "The deployment failed. A user reported a failure. The release may be partly deployed, so "
-        "check what is running.\n"
+        "check what is running. Next step for the requester: Fix the cause"
     )
 
 
