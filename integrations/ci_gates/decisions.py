@@ -129,7 +129,9 @@ def _claim_approval(gate_request: GateRequest, request: ChangeRequest) -> GateMa
     if request.state in STARTED_STATES and (reason := request_admission(request.environment_id)):
         return GateMatch(f"{request.label}: {reason}", request)
     status = "report-only" if request.report_only else "approved"
-    return GateMatch(f"{request.label} is {status} and may be deployed now.", request, approved=True)
+    return GateMatch(
+        f"{request.label} is {status} and may be deployed now.", request, approved=True
+    )
 
 
 def release_approval(gate_request: GateRequest) -> None:

@@ -30,9 +30,7 @@ def find_missing_approvals(
             given, required = review.counts[rule.name]
             template = "{title}: {given} of {required} approvals."
             if review.needs_two_people:
-                template += (
-                    " Two people must review, unless the unknown author is matched to a user."
-                )
+                template += " An author is unknown, so two people must review."
             elif required > rule.required:
                 template += " Authors cannot be the only approvers of their own commits."
             yield ApprovalNeed.MISSING_APPROVALS(

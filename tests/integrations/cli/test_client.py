@@ -281,7 +281,9 @@ def test_verify_fails_for_unregistered_and_unapproved_artifacts(run):
     unknown = run("verify", API.replace("1" * 64, "4" * 64), "--environment", "staging")
     assert (unknown.returncode, "is not registered in this project" in unknown.stderr) == (1, True)
     pending = run("verify", API, "--environment", "staging")
-    assert (pending.returncode, "is not ready to deploy" in pending.stdout) == (8, True), pending.stderr
+    assert (pending.returncode, "is not ready to deploy" in pending.stdout) == (8, True), (
+        pending.stderr
+    )
 
 
 def test_doctor_and_status_describe_project(run):
