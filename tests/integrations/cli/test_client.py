@@ -186,7 +186,7 @@ def test_blocked_request_exits_with_1(run):
 def test_pending_approvals_exit_with_8(run):
     result = ship(run, "--wait", "--timeout", "1")
     assert result.returncode == 8, result.stdout + result.stderr
-    assert result.stdout.count("missing") == 2, "each reason once"
+    assert result.stdout.count("0 of 1 approvals") == 2, "each reason once"
 
 
 def test_json_output_is_one_object_on_stdout(run):

@@ -68,7 +68,7 @@ def check_change(repository, deployed, version):
     assert change.authors == {
         name: {key for key in log if log[key] == name} for name in log.values()
     }
-    assert not (change.history.notes or change.shown.notes or change.shown.unlisted)
+    assert not (change.history.claimed_starts or change.shown.notes or change.shown.unlisted)
     if deployed:
         removed = read_log(repository, version, deployed)
         assert {commit.id for commit in change.shown.taken_back} == removed.keys()

@@ -48,8 +48,9 @@ def test_first_release_lists_every_commit_unless_it_names_the_running_one(reposi
 
     change = repository.compare(None, repository.build("--since", "v1.0.0", digest=first.digest))
     assert (change.commits, change.authors) == (new, {"ann": new})
-    [note] = change.history.notes
-    assert old[:8] in note and repository.ci.username in note
+    [claim] = change.history.claimed_starts
+    assert (claim.node.base, claim.version.registered_by) == (old, repository.ci)
+    assert not claim.node.rests_on_claim
     assert change.shown.notes and not change.shown.is_incomplete
 
 
@@ -67,7 +68,7 @@ def test_running_commit_does_not_clear_those_who_may_have_named_it(repository):
     assert second.authors_since == first.commit
     assert repository.compare(None, second).authors.keys() == {"ann", "cy", "mal", "starter"}
     later = repository.compare(first, second)
-    assert later.authors.keys() == {"cy"} and not later.history.notes
+    assert later.authors.keys() == {"cy"} and not later.history.claimed_starts
 
 
 def test_since_cannot_skip_commits_after_a_registered_version(repository):
@@ -156,7 +157,7 @@ def test_claim_hides_no_commit_from_the_next_build(repository, cli):
             assert "Made up" not in change.history.commits.values()
         else:
             assert manual in change.history.versions
-            assert "manually registered" in change.history.notes[0]
+            assert change.history.claimed_starts[0].node.rests_on_claim
 
 
 def test_ci_replaces_the_history_of_a_claim_that_it_repeats(repository):
