@@ -23,11 +23,14 @@ _LEGACY_PERSONAL_RISKS: Final = frozenset({
 
 def erase_in_reasons(person: User) -> int:
     """Return the number of requests that mentioned the person."""
-    requests = ChangeRequest.objects.filter(Q(state__in=ACTIVE_STATES) | ~Q(risks=[]))
-    requests = requests.only("state", "blocking_wording", *REASON_FIELDS)
-    numbers = [row.pk for row in requests.iterator() if _erase_in_request(row, person)]
+    requests = ChangeRequest.objects.only("state", "blocking_wording", *REASON_FIELDS)
+    current = requests.filter(Q(state__in=ACTIVE_STATES) | ~Q(risks=[]))
+    numbers = {row.pk for row in current.iterator() if _get_erased(row, person) != get_reasons(row)}
+    # These include outdated reasons, which 0.5.0 leaves behind when it ends a request.
+    named = requests.filter(reasons__contains=[{"user_ids": [person.pk]}])
+    numbers.update(named.values_list("pk", flat=True))
     for request in requests.filter(pk__in=numbers).order_by("pk").select_for_update(no_key=True):
-        _erase_in_request(request, person)
+        set_reasons(request, _get_erased(request, person))
         fields = {name: getattr(request, name) for name in REASON_FIELDS}
         ChangeRequest.objects.filter(pk=request.pk).update(**fields)
     mark_for_evaluation(Q(pk__in=numbers))
@@ -39,12 +42,8 @@ def replace_name(text: str, name: str, person: User) -> str:
     return re.sub(rf"(?<![\w.@-]){re.escape(name)}(?![\w@-])", person.pseudonym, text)
 
 
-def _erase_in_request(request: ChangeRequest, person: User) -> bool:
-    reasons = get_reasons(request)
-    erased = [_erase(reason, person) for reason in reasons]
-    if erased != reasons:
-        set_reasons(request, erased)
-    return erased != reasons
+def _get_erased(request: ChangeRequest, person: User) -> list[Reason]:
+    return [_erase(reason, person) for reason in get_reasons(request)]
 
 
 def _erase(reason: Reason, person: User) -> Reason:

@@ -168,3 +168,13 @@ def test_page_lets_a_cross_reviewer_close_a_condition(team):
     page = team.browser(team.ben).get(f"/change-requests/{request.label}/")
     assert page.context["may_close_conditions"]
     assert close_condition(Condition.objects.get(), comment="Added.", by=team.ben).closed_at
+
+
+def test_erasure_removes_reasons_that_the_previous_version_left_on_an_ended_request(team):
+    request = team.request(team.build("ann"))
+    stored = request.reasons
+    assert team.ben.display_name in str(stored)
+    ChangeRequest.objects.filter(pk=team.ship(request).pk).update(reasons=stored)
+    erase(team.ben)
+    request.refresh_from_db()
+    assert (request.reasons, request.has_been_rolled_back) == ([], False)
