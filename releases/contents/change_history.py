@@ -57,7 +57,7 @@ class ChangeHistory:
     Attributes:
         versions: the versions that it adds or includes.
         commits: ID → title of the commits that it adds.
-        claimed_starts: the versions whose commits are counted from one that is only said to run.
+        claimed_starts: the versions whose commits are counted from an unverified starting commit.
     """
 
     credits: Sequence[AuthorCredit]

@@ -20,7 +20,7 @@ _CAUSES: Final[dict[str, str]] = {
     Wait.PINNED: "Pin",
     Wait.REGISTRY_UNAVAILABLE: "Unavailable registry",
 }
-"""Audit events have these names. That of any other wait is its code in words."""
+"""Audit events have these names. Other waits derive theirs from their code."""
 
 
 def find_would_block(evaluation: ChangeRequestEvaluation) -> list[dict[str, str]]:

@@ -64,7 +64,7 @@ class ReasonCode(StrEnum):
     @property
     def effect(self) -> Effect:
         """The usual effect. A rule may give a reason another one."""
-        raise NotImplementedError
+        raise NotImplementedError  # each subclass in codes/ defines it
 
     def __call__(self, template: str = "", /, **params: object) -> "Reason":
         """Return a reason. The template defaults to the meaning, and must be a literal.

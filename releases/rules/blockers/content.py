@@ -1,4 +1,4 @@
-"""Content that must not be deployed: quarantined, gone, retired, or older than what runs."""
+"""Content that must not be deployed: quarantined, deleted, retired, or older than the deployed version."""
 
 from collections.abc import Iterator
 from dataclasses import replace
@@ -63,7 +63,7 @@ def check_end_of_life(context: ChangeContext) -> Iterator[Reason]:
 def check_retirement(context: ChangeContext) -> Iterator[Reason]:
     """Block a retired model, unless it is already deployed.
 
-    A rollback stays possible for recovery, and an import only describes what runs. A finding then
+    A rollback stays possible for recovery, and an import only describes the live state. A finding then
     reports the model.
     """
     is_exempt = context.restored or context.change_request.imported

@@ -1,4 +1,4 @@
-"""The risks in what gates let through, or did not check."""
+"""The risks in gate results that do not block, and in unchecked items."""
 
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
