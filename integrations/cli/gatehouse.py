@@ -917,17 +917,6 @@ def parse_duration(text: str) -> float:
     return float(match[1]) * _UNIT_SECONDS[match[2]]
 
 
-class OrderedAppendAction(argparse.Action):
-    """Collects options in order, because each report belongs to the preceding artifact."""
-
-    def __call__(self, parser: Any, namespace: Any, values: Any, option_string: Any = None) -> None:
-        """Append the option and its value."""
-        namespace.ordered_options = [
-            *(namespace.ordered_options or ()),
-            (self.option_strings[0], values),
-        ]
-
-
 def require_non_empty(value: str) -> str:
     """Reject an empty value, so that an unset variable does not select the default."""
     if not value.strip():
@@ -944,28 +933,6 @@ def require_names(text: str) -> str:
     """Reject an empty list. It is split later, because it could be one model's name."""
     parse_names(text)
     return text
-
-
-def parse_model_reference(text: str) -> tuple[str, str]:
-    """Parse NAME/N or models:/NAME/N into the name and the number."""
-    match = re.fullmatch(r"(?:models:/|prompts:/)?(.+)/([1-9][0-9]{0,8})", text)
-    if match is None:
-        raise argparse.ArgumentTypeError(
-            f"invalid model {text!r}; use its name and version number, such as credit-risk/3"
-        )
-    return match[1], match[2]
-
-
-def add_model_option(parser: argparse.ArgumentParser) -> None:
-    """Add the option that names a version in a model registry."""
-    parser.add_argument(
-        "--model",
-        type=parse_model_reference,
-        action="append",
-        metavar="NAME/N",
-        help="model or prompt to include, by its name and version in the registry; waits for the "
-        "import; can be repeated. One model alone needs no --version",
-    )
 
 
 def parse_approval_job(job: str) -> str:
@@ -1003,27 +970,6 @@ def build_common_parser() -> argparse.ArgumentParser:
     flags.add_argument("--output", choices=("text", "json"), default=output)
     flags.add_argument("--quiet", action="store_true", help="print only warnings and errors")
     return flags
-
-
-def add_artifact_options(parser: argparse.ArgumentParser) -> None:
-    """Add the options that describe an artifact."""
-    add_string_options(
-        parser,
-        name="artifact name (default: the image or file name)",
-        kind="image, model, prompt, hosted_model, dataset, package, chart or file",
-        bake_target="target to use from a docker buildx bake metadata file (default: all)",
-        since="for a first version: the tag or commit that runs today",
-    )
-
-
-def add_report_options(parser: argparse.ArgumentParser) -> None:
-    """Add the options that describe a report."""
-    add_string_options(
-        parser,
-        report_name="name of the job or check that produced the report",
-        report_kind="report type (default: detected automatically)",
-    )
-    parser.set_defaults(replaces=[])
 
 
 def read_values_file(path: str) -> str:
@@ -1083,6 +1029,104 @@ def add_wait_options(parser: argparse.ArgumentParser) -> None:
     blocks_help = "keep waiting while a gate fails, for example until another job uploads a report"
     parser.add_argument("--through-blocks", action="store_true", help=blocks_help)
     add_string_options(parser, dotenv="dotenv file to append the change request number to")
+
+
+def add_request_arguments(parser: argparse.ArgumentParser) -> None:
+    """Add the arguments of ``request``."""
+    add_change_request_options(parser)
+    add_wait_options(parser)
+
+
+def add_rollback_arguments(parser: argparse.ArgumentParser) -> None:
+    """Add the arguments of ``rollback``."""
+    parser.add_argument("environment", type=require_non_empty)
+    help_text = "reason for the rollback, shown to approvers"
+    parser.add_argument("--reason", type=require_non_empty, required=True, help=help_text)
+    parser.add_argument("--wait", action="store_true", help="wait for the verdict")
+    parser.set_defaults(hold="")
+    add_wait_options(parser)
+
+
+def add_wait_arguments(parser: argparse.ArgumentParser) -> None:
+    """Add the arguments of ``wait``."""
+    parser.add_argument("change_request", type=require_non_empty, nargs="?", metavar="CR-42")
+    add_wait_options(parser)
+
+
+def add_finish_arguments(parser: argparse.ArgumentParser) -> None:
+    """Add the arguments of finish."""
+    parser.add_argument("environment", type=require_non_empty)
+    parser.add_argument("--result", choices=("succeeded", "failed"), required=True)
+    add_string_options(parser, comment="details, such as why it failed", run=RUN_HELP)
+
+
+def add_withdraw_arguments(parser: argparse.ArgumentParser) -> None:
+    """Add the arguments of ``withdraw``."""
+    parser.add_argument("change_request", type=require_non_empty, metavar="CR-42")
+    add_string_options(parser, comment="reason for withdrawing")
+
+
+def add_environment_argument(parser: argparse.ArgumentParser) -> None:
+    """Add the positional environment argument."""
+    parser.add_argument("environment", type=require_non_empty)
+
+
+# ── build_arguments.py ────────────────────────────────────────────────────────────────────────────
+# Command-line arguments of the subcommands that describe a build.
+
+
+class OrderedAppendAction(argparse.Action):
+    """Collects options in order, because each report belongs to the preceding artifact."""
+
+    def __call__(self, parser: Any, namespace: Any, values: Any, option_string: Any = None) -> None:
+        """Append the option and its value."""
+        namespace.ordered_options = [
+            *(namespace.ordered_options or ()),
+            (self.option_strings[0], values),
+        ]
+
+
+def parse_model_reference(text: str) -> tuple[str, str]:
+    """Parse NAME/N or models:/NAME/N into the name and the number."""
+    match = re.fullmatch(r"(?:models:/|prompts:/)?(.+)/([1-9][0-9]{0,8})", text)
+    if match is None:
+        raise argparse.ArgumentTypeError(
+            f"invalid model {text!r}; use its name and version number, such as credit-risk/3"
+        )
+    return match[1], match[2]
+
+
+def add_model_option(parser: argparse.ArgumentParser) -> None:
+    """Add the option that names a version in a model registry."""
+    parser.add_argument(
+        "--model",
+        type=parse_model_reference,
+        action="append",
+        metavar="NAME/N",
+        help="model or prompt to include, by its name and version in the registry; waits for the "
+        "import; can be repeated. One model alone needs no --version",
+    )
+
+
+def add_artifact_options(parser: argparse.ArgumentParser) -> None:
+    """Add the options that describe an artifact."""
+    add_string_options(
+        parser,
+        name="artifact name (default: the image or file name)",
+        kind="image, model, prompt, hosted_model, dataset, package, chart or file",
+        bake_target="target to use from a docker buildx bake metadata file (default: all)",
+        since="for a first version: the tag or commit that runs today",
+    )
+
+
+def add_report_options(parser: argparse.ArgumentParser) -> None:
+    """Add the options that describe a report."""
+    add_string_options(
+        parser,
+        report_name="name of the job or check that produced the report",
+        report_kind="report type (default: detected automatically)",
+    )
+    parser.set_defaults(replaces=[])
 
 
 def add_register_arguments(parser: argparse.ArgumentParser) -> None:
@@ -1145,22 +1189,6 @@ def add_release_arguments(parser: argparse.ArgumentParser) -> None:
     add_string_options(parser, notes_file="file that contains the release notes")
 
 
-def add_request_arguments(parser: argparse.ArgumentParser) -> None:
-    """Add the arguments of ``request``."""
-    add_change_request_options(parser)
-    add_wait_options(parser)
-
-
-def add_rollback_arguments(parser: argparse.ArgumentParser) -> None:
-    """Add the arguments of ``rollback``."""
-    parser.add_argument("environment", type=require_non_empty)
-    help_text = "reason for the rollback, shown to approvers"
-    parser.add_argument("--reason", type=require_non_empty, required=True, help=help_text)
-    parser.add_argument("--wait", action="store_true", help="wait for the verdict")
-    parser.set_defaults(hold="")
-    add_wait_options(parser)
-
-
 def add_ship_arguments(parser: argparse.ArgumentParser) -> None:
     """Add the arguments of ``ship``."""
     ordered: dict[str, Any] = {
@@ -1193,35 +1221,11 @@ def add_ship_arguments(parser: argparse.ArgumentParser) -> None:
     add_request_arguments(parser)
 
 
-def add_wait_arguments(parser: argparse.ArgumentParser) -> None:
-    """Add the arguments of ``wait``."""
-    parser.add_argument("change_request", type=require_non_empty, nargs="?", metavar="CR-42")
-    add_wait_options(parser)
-
-
-def add_finish_arguments(parser: argparse.ArgumentParser) -> None:
-    """Add the arguments of finish."""
-    parser.add_argument("environment", type=require_non_empty)
-    parser.add_argument("--result", choices=("succeeded", "failed"), required=True)
-    add_string_options(parser, comment="details, such as why it failed", run=RUN_HELP)
-
-
 def add_verify_arguments(parser: argparse.ArgumentParser) -> None:
     """Add the arguments of ``verify``."""
     parser.add_argument("reference", type=require_non_empty, metavar="IMAGE@DIGEST|FILE|FOLDER")
     parser.add_argument("--environment", type=require_non_empty, required=True)
     add_artifact_options(parser)
-
-
-def add_withdraw_arguments(parser: argparse.ArgumentParser) -> None:
-    """Add the arguments of ``withdraw``."""
-    parser.add_argument("change_request", type=require_non_empty, metavar="CR-42")
-    add_string_options(parser, comment="reason for withdrawing")
-
-
-def add_environment_argument(parser: argparse.ArgumentParser) -> None:
-    """Add the positional environment argument."""
-    parser.add_argument("environment", type=require_non_empty)
 
 
 # ── cancellation.py ───────────────────────────────────────────────────────────────────────────────
@@ -3184,6 +3188,99 @@ def report_current_verdict(client: ApiClient, number: int, args: argparse.Namesp
     return EXIT_FAILURE if get_exit_code(verdict, args) == EXIT_FAILURE else EXIT_SUCCESS
 
 
+# ── request_commands.py ───────────────────────────────────────────────────────────────────────────
+# The subcommands for change requests. Each docstring is also the help text of its command.
+
+
+def handle_request(client: ApiClient, args: argparse.Namespace) -> int:
+    """Submit a change request to deploy a release to an environment."""
+    args.release_version = resolve_version(args)
+    release = args.release_version
+    if release.isdigit():  # a build number can also be the ID of another release
+        release = get_release(client, release)["id"]
+    return request_release(client, release, args)
+
+
+def request_release(client: ApiClient, release: int | str, args: argparse.Namespace) -> int:
+    return track_change_request(client, submit_change_request(client, release, args), args)
+
+
+def handle_rollback(client: ApiClient, args: argparse.Namespace) -> int:
+    """Request a rollback of everything that the environment's last change replaced."""
+    if args.version and args.version != os.environ.get("GATEHOUSE_VERSION"):
+        raise CommandError(
+            EXIT_USAGE,
+            "To roll back to a given version, use gatehouse request --change-kind rollback.",
+        )
+    path = f"{client.project_path}environments/{args.environment}/rollback/"
+    try:
+        created = client.post(path, {"reason": args.reason})
+    except CommandError as error:
+        if "change_request" not in error.problem:
+            raise
+        created = client.get(f"change-requests/{error.problem['change_request']}/")
+        if created["kind"] != "rollback":
+            raise
+    items = client.get(f"releases/{created['release']['id']}/")["items"]
+    versions = ", ".join(f"{item['artifact']} {item['version']}" for item in items)
+    client.console.info(f"Rollback to {versions}.")
+    for risk in created["risks"]:
+        if risk["code"] == "skipped_versions":
+            client.console.item(
+                f"{risk['message']} The later states have quarantined content or a deleted model."
+            )
+        elif (risk["code"], risk["severity"]) == ("partial_rollback", "warning"):
+            client.console.item(risk["message"])
+    print_warnings(client, created)
+    return track_change_request(client, int(created["number"]), args)
+
+
+def track_change_request(client: ApiClient, number: int, args: argparse.Namespace) -> int:
+    """Export the change request, then wait for it or report its status."""
+    export_change_request(client, number, args)
+    if args.hold:
+        register_approval_job(client, number, args)
+    return (
+        wait_for_verdict(client, number, args)
+        if args.wait
+        else report_current_verdict(client, number, args)
+    )
+
+
+def handle_wait(client: ApiClient, args: argparse.Namespace) -> int:
+    """Wait for the verdict on a change request."""
+    reference = args.change_request or os.environ.get("GATEHOUSE_CHANGE_REQUEST")
+    number = (
+        parse_request_number(reference)
+        if reference
+        else find_request(client, resolve_version(args))
+    )
+    export_change_request(client, number, args)
+    return wait_for_verdict(client, number, args)
+
+
+def handle_finish(client: ApiClient, args: argparse.Namespace) -> int:
+    """Report the result of the deployment that this run was cleared for."""
+    body = {"run": get_run_id(args), "result": args.result, "comment": args.comment}
+    if args.result == "failed" and not args.comment:
+        body["comment"] = f"See {expand_variables(detect_ci().build_url) or 'the pipeline log'}."
+    deployment = client.post(
+        f"{client.project_path}environments/{args.environment}/gate/result/", body
+    )
+    client.console.result = deployment
+    client.console.info(f"CR-{deployment['change_request']}: the deployment {deployment['state']}.")
+    return EXIT_SUCCESS
+
+
+def handle_withdraw(client: ApiClient, args: argparse.Namespace) -> int:
+    """Withdraw a change request that has not started deploying."""
+    number = parse_request_number(args.change_request)
+    body = {"comment": args.comment} if args.comment else {}
+    client.console.result = client.post(f"change-requests/{number}/withdraw/", body)
+    client.console.info(f"CR-{number} was withdrawn.")
+    return EXIT_SUCCESS
+
+
 # ── commands.py ───────────────────────────────────────────────────────────────────────────────────
 # The subcommands. Each docstring is also the help text of its command.
 
@@ -3239,57 +3336,6 @@ def handle_release(client: ApiClient, args: argparse.Namespace) -> int:
     return EXIT_SUCCESS
 
 
-def handle_request(client: ApiClient, args: argparse.Namespace) -> int:
-    """Submit a change request to deploy a release to an environment."""
-    args.release_version = resolve_version(args)
-    release = args.release_version
-    if release.isdigit():  # a build number can also be the ID of another release
-        release = get_release(client, release)["id"]
-    return track_change_request(client, submit_change_request(client, release, args), args)
-
-
-def handle_rollback(client: ApiClient, args: argparse.Namespace) -> int:
-    """Request a rollback of everything that the environment's last change replaced."""
-    if args.version and args.version != os.environ.get("GATEHOUSE_VERSION"):
-        raise CommandError(
-            EXIT_USAGE,
-            "To roll back to a given version, use gatehouse request --change-kind rollback.",
-        )
-    path = f"{client.project_path}environments/{args.environment}/rollback/"
-    try:
-        created = client.post(path, {"reason": args.reason})
-    except CommandError as error:
-        if "change_request" not in error.problem:
-            raise
-        created = client.get(f"change-requests/{error.problem['change_request']}/")
-        if created["kind"] != "rollback":
-            raise
-    items = client.get(f"releases/{created['release']['id']}/")["items"]
-    versions = ", ".join(f"{item['artifact']} {item['version']}" for item in items)
-    client.console.info(f"Rollback to {versions}.")
-    for risk in created["risks"]:
-        if risk["code"] == "skipped_versions":
-            client.console.item(
-                f"{risk['message']} The later states have quarantined content or a deleted model."
-            )
-        elif (risk["code"], risk["severity"]) == ("partial_rollback", "warning"):
-            client.console.item(risk["message"])
-    print_warnings(client, created)
-    return track_change_request(client, int(created["number"]), args)
-
-
-def track_change_request(client: ApiClient, number: int, args: argparse.Namespace) -> int:
-    """Export the change request, then wait for it or report its status."""
-    export_change_request(client, number, args)
-    if args.hold:
-        register_approval_job(client, number, args)
-    return (
-        wait_for_verdict(client, number, args)
-        if args.wait
-        else report_current_verdict(client, number, args)
-    )
-
-
 def handle_ship(client: ApiClient, args: argparse.Namespace) -> int:
     """Run register, report, release and request in one command."""
     reports_by_artifact: dict[str, list[str]] = {}
@@ -3321,32 +3367,7 @@ def handle_ship(client: ApiClient, args: argparse.Namespace) -> int:
     version = args.release_version if is_single_model(items) else resolve_version(args)
     release = create_release(client, version, items, "")
     args.release_version = release["version"]
-    return track_change_request(client, submit_change_request(client, release["id"], args), args)
-
-
-def handle_wait(client: ApiClient, args: argparse.Namespace) -> int:
-    """Wait for the verdict on a change request."""
-    reference = args.change_request or os.environ.get("GATEHOUSE_CHANGE_REQUEST")
-    number = (
-        parse_request_number(reference)
-        if reference
-        else find_request(client, resolve_version(args))
-    )
-    export_change_request(client, number, args)
-    return wait_for_verdict(client, number, args)
-
-
-def handle_finish(client: ApiClient, args: argparse.Namespace) -> int:
-    """Report the result of the deployment that this run was cleared for."""
-    body = {"run": get_run_id(args), "result": args.result, "comment": args.comment}
-    if args.result == "failed" and not args.comment:
-        body["comment"] = f"See {expand_variables(detect_ci().build_url) or 'the pipeline log'}."
-    deployment = client.post(
-        f"{client.project_path}environments/{args.environment}/gate/result/", body
-    )
-    client.console.result = deployment
-    client.console.info(f"CR-{deployment['change_request']}: the deployment {deployment['state']}.")
-    return EXIT_SUCCESS
+    return request_release(client, release["id"], args)
 
 
 def handle_check(client: ApiClient, args: argparse.Namespace) -> int:
@@ -3494,15 +3515,6 @@ def print_failed_deployment(client: ApiClient, environment: dict[str, Any]) -> N
         print_verdict(
             client.console, client.get(f"change-requests/{last['number']}/verdict/"), set()
         )
-
-
-def handle_withdraw(client: ApiClient, args: argparse.Namespace) -> int:
-    """Withdraw a change request that has not started deploying."""
-    number = parse_request_number(args.change_request)
-    body = {"comment": args.comment} if args.comment else {}
-    client.console.result = client.post(f"change-requests/{number}/withdraw/", body)
-    client.console.info(f"CR-{number} was withdrawn.")
-    return EXIT_SUCCESS
 
 
 def handle_doctor(client: ApiClient, args: argparse.Namespace) -> int:

@@ -10,15 +10,9 @@ from typing import Any
 from integrations.cli.src.api_client import ApiClient
 from integrations.cli.src.artifacts import register_artifact, resolve_version
 from integrations.cli.src.change_requests import (
-    export_change_request,
-    find_request,
     find_request_by_digest,
-    parse_request_number,
-    print_warnings,
-    register_approval_job,
-    submit_change_request,
 )
-from integrations.cli.src.ci import detect_ci, expand_variables, get_run_id
+from integrations.cli.src.ci import detect_ci
 from integrations.cli.src.descriptions import describe_artifacts, require_single_artifact
 from integrations.cli.src.errors import (
     EXIT_FAILURE,
@@ -42,12 +36,11 @@ from integrations.cli.src.releases import (
     select_release_items,
 )
 from integrations.cli.src.reports import upload_reports
+from integrations.cli.src.request_commands import request_release
 from integrations.cli.src.transport import send_http_request
 from integrations.cli.src.verdicts import (
     format_reasons,
     print_verdict,
-    report_current_verdict,
-    wait_for_verdict,
 )
 
 
@@ -102,57 +95,6 @@ def handle_release(client: ApiClient, args: argparse.Namespace) -> int:
     return EXIT_SUCCESS
 
 
-def handle_request(client: ApiClient, args: argparse.Namespace) -> int:
-    """Submit a change request to deploy a release to an environment."""
-    args.release_version = resolve_version(args)
-    release = args.release_version
-    if release.isdigit():  # a build number can also be the ID of another release
-        release = get_release(client, release)["id"]
-    return track_change_request(client, submit_change_request(client, release, args), args)
-
-
-def handle_rollback(client: ApiClient, args: argparse.Namespace) -> int:
-    """Request a rollback of everything that the environment's last change replaced."""
-    if args.version and args.version != os.environ.get("GATEHOUSE_VERSION"):
-        raise CommandError(
-            EXIT_USAGE,
-            "To roll back to a given version, use gatehouse request --change-kind rollback.",
-        )
-    path = f"{client.project_path}environments/{args.environment}/rollback/"
-    try:
-        created = client.post(path, {"reason": args.reason})
-    except CommandError as error:
-        if "change_request" not in error.problem:
-            raise
-        created = client.get(f"change-requests/{error.problem['change_request']}/")
-        if created["kind"] != "rollback":
-            raise
-    items = client.get(f"releases/{created['release']['id']}/")["items"]
-    versions = ", ".join(f"{item['artifact']} {item['version']}" for item in items)
-    client.console.info(f"Rollback to {versions}.")
-    for risk in created["risks"]:
-        if risk["code"] == "skipped_versions":
-            client.console.item(
-                f"{risk['message']} The later states have quarantined content or a deleted model."
-            )
-        elif (risk["code"], risk["severity"]) == ("partial_rollback", "warning"):
-            client.console.item(risk["message"])
-    print_warnings(client, created)
-    return track_change_request(client, int(created["number"]), args)
-
-
-def track_change_request(client: ApiClient, number: int, args: argparse.Namespace) -> int:
-    """Export the change request, then wait for it or report its status."""
-    export_change_request(client, number, args)
-    if args.hold:
-        register_approval_job(client, number, args)
-    return (
-        wait_for_verdict(client, number, args)
-        if args.wait
-        else report_current_verdict(client, number, args)
-    )
-
-
 def handle_ship(client: ApiClient, args: argparse.Namespace) -> int:
     """Run register, report, release and request in one command."""
     reports_by_artifact: dict[str, list[str]] = {}
@@ -184,32 +126,7 @@ def handle_ship(client: ApiClient, args: argparse.Namespace) -> int:
     version = args.release_version if is_single_model(items) else resolve_version(args)
     release = create_release(client, version, items, "")
     args.release_version = release["version"]
-    return track_change_request(client, submit_change_request(client, release["id"], args), args)
-
-
-def handle_wait(client: ApiClient, args: argparse.Namespace) -> int:
-    """Wait for the verdict on a change request."""
-    reference = args.change_request or os.environ.get("GATEHOUSE_CHANGE_REQUEST")
-    number = (
-        parse_request_number(reference)
-        if reference
-        else find_request(client, resolve_version(args))
-    )
-    export_change_request(client, number, args)
-    return wait_for_verdict(client, number, args)
-
-
-def handle_finish(client: ApiClient, args: argparse.Namespace) -> int:
-    """Report the result of the deployment that this run was cleared for."""
-    body = {"run": get_run_id(args), "result": args.result, "comment": args.comment}
-    if args.result == "failed" and not args.comment:
-        body["comment"] = f"See {expand_variables(detect_ci().build_url) or 'the pipeline log'}."
-    deployment = client.post(
-        f"{client.project_path}environments/{args.environment}/gate/result/", body
-    )
-    client.console.result = deployment
-    client.console.info(f"CR-{deployment['change_request']}: the deployment {deployment['state']}.")
-    return EXIT_SUCCESS
+    return request_release(client, release["id"], args)
 
 
 def handle_check(client: ApiClient, args: argparse.Namespace) -> int:
@@ -357,15 +274,6 @@ def print_failed_deployment(client: ApiClient, environment: dict[str, Any]) -> N
         print_verdict(
             client.console, client.get(f"change-requests/{last['number']}/verdict/"), set()
         )
-
-
-def handle_withdraw(client: ApiClient, args: argparse.Namespace) -> int:
-    """Withdraw a change request that has not started deploying."""
-    number = parse_request_number(args.change_request)
-    body = {"comment": args.comment} if args.comment else {}
-    client.console.result = client.post(f"change-requests/{number}/withdraw/", body)
-    client.console.info(f"CR-{number} was withdrawn.")
-    return EXIT_SUCCESS
 
 
 def handle_doctor(client: ApiClient, args: argparse.Namespace) -> int:

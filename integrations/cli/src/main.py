@@ -31,33 +31,30 @@ from integrations.cli.src.api_client import ApiClient
 from integrations.cli.src.arguments import (
     add_environment_argument,
     add_finish_arguments,
-    add_register_arguments,
-    add_release_arguments,
-    add_report_arguments,
     add_request_arguments,
     add_rollback_arguments,
-    add_ship_arguments,
-    add_verify_arguments,
     add_wait_arguments,
     add_withdraw_arguments,
     build_common_parser,
+)
+from integrations.cli.src.build_arguments import (
+    add_register_arguments,
+    add_release_arguments,
+    add_report_arguments,
+    add_ship_arguments,
+    add_verify_arguments,
 )
 from integrations.cli.src.cancellation import stop_with_job
 from integrations.cli.src.change_report import add_change_report_arguments, handle_change_report
 from integrations.cli.src.commands import (
     handle_check,
     handle_doctor,
-    handle_finish,
     handle_register,
     handle_release,
     handle_report,
-    handle_request,
-    handle_rollback,
     handle_ship,
     handle_status,
     handle_verify,
-    handle_wait,
-    handle_withdraw,
 )
 from integrations.cli.src.configuration import (
     add_config_apply_arguments,
@@ -78,6 +75,13 @@ from integrations.cli.src.errors import (
 )
 from integrations.cli.src.fail_open import add_fail_open_option
 from integrations.cli.src.output import Console, escape_unencodable_output
+from integrations.cli.src.request_commands import (
+    handle_finish,
+    handle_request,
+    handle_rollback,
+    handle_wait,
+    handle_withdraw,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence

@@ -1,0 +1,119 @@
+"""The subcommands for change requests. Each docstring is also the help text of its command."""
+
+from __future__ import annotations
+
+import argparse
+import os
+
+from integrations.cli.src.api_client import ApiClient
+from integrations.cli.src.artifacts import resolve_version
+from integrations.cli.src.change_requests import (
+    export_change_request,
+    find_request,
+    parse_request_number,
+    print_warnings,
+    register_approval_job,
+    submit_change_request,
+)
+from integrations.cli.src.ci import detect_ci, expand_variables, get_run_id
+from integrations.cli.src.errors import (
+    EXIT_SUCCESS,
+    EXIT_USAGE,
+    CommandError,
+)
+from integrations.cli.src.releases import (
+    get_release,
+)
+from integrations.cli.src.verdicts import (
+    report_current_verdict,
+    wait_for_verdict,
+)
+
+
+def handle_request(client: ApiClient, args: argparse.Namespace) -> int:
+    """Submit a change request to deploy a release to an environment."""
+    args.release_version = resolve_version(args)
+    release = args.release_version
+    if release.isdigit():  # a build number can also be the ID of another release
+        release = get_release(client, release)["id"]
+    return request_release(client, release, args)
+
+
+def request_release(client: ApiClient, release: int | str, args: argparse.Namespace) -> int:
+    return track_change_request(client, submit_change_request(client, release, args), args)
+
+
+def handle_rollback(client: ApiClient, args: argparse.Namespace) -> int:
+    """Request a rollback of everything that the environment's last change replaced."""
+    if args.version and args.version != os.environ.get("GATEHOUSE_VERSION"):
+        raise CommandError(
+            EXIT_USAGE,
+            "To roll back to a given version, use gatehouse request --change-kind rollback.",
+        )
+    path = f"{client.project_path}environments/{args.environment}/rollback/"
+    try:
+        created = client.post(path, {"reason": args.reason})
+    except CommandError as error:
+        if "change_request" not in error.problem:
+            raise
+        created = client.get(f"change-requests/{error.problem['change_request']}/")
+        if created["kind"] != "rollback":
+            raise
+    items = client.get(f"releases/{created['release']['id']}/")["items"]
+    versions = ", ".join(f"{item['artifact']} {item['version']}" for item in items)
+    client.console.info(f"Rollback to {versions}.")
+    for risk in created["risks"]:
+        if risk["code"] == "skipped_versions":
+            client.console.item(
+                f"{risk['message']} The later states have quarantined content or a deleted model."
+            )
+        elif (risk["code"], risk["severity"]) == ("partial_rollback", "warning"):
+            client.console.item(risk["message"])
+    print_warnings(client, created)
+    return track_change_request(client, int(created["number"]), args)
+
+
+def track_change_request(client: ApiClient, number: int, args: argparse.Namespace) -> int:
+    """Export the change request, then wait for it or report its status."""
+    export_change_request(client, number, args)
+    if args.hold:
+        register_approval_job(client, number, args)
+    return (
+        wait_for_verdict(client, number, args)
+        if args.wait
+        else report_current_verdict(client, number, args)
+    )
+
+
+def handle_wait(client: ApiClient, args: argparse.Namespace) -> int:
+    """Wait for the verdict on a change request."""
+    reference = args.change_request or os.environ.get("GATEHOUSE_CHANGE_REQUEST")
+    number = (
+        parse_request_number(reference)
+        if reference
+        else find_request(client, resolve_version(args))
+    )
+    export_change_request(client, number, args)
+    return wait_for_verdict(client, number, args)
+
+
+def handle_finish(client: ApiClient, args: argparse.Namespace) -> int:
+    """Report the result of the deployment that this run was cleared for."""
+    body = {"run": get_run_id(args), "result": args.result, "comment": args.comment}
+    if args.result == "failed" and not args.comment:
+        body["comment"] = f"See {expand_variables(detect_ci().build_url) or 'the pipeline log'}."
+    deployment = client.post(
+        f"{client.project_path}environments/{args.environment}/gate/result/", body
+    )
+    client.console.result = deployment
+    client.console.info(f"CR-{deployment['change_request']}: the deployment {deployment['state']}.")
+    return EXIT_SUCCESS
+
+
+def handle_withdraw(client: ApiClient, args: argparse.Namespace) -> int:
+    """Withdraw a change request that has not started deploying."""
+    number = parse_request_number(args.change_request)
+    body = {"comment": args.comment} if args.comment else {}
+    client.console.result = client.post(f"change-requests/{number}/withdraw/", body)
+    client.console.info(f"CR-{number} was withdrawn.")
+    return EXIT_SUCCESS
