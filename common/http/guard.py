@@ -446,3 +446,12 @@ def _read_body(response: httpx.Response, max_bytes: int, deadline: float) -> tup
         if len(body) > max_bytes or time.monotonic() > deadline:
             return body[:max_bytes], False
     return body, True
+
+
+def reject_metadata_ip(host: str) -> None:
+    """Raise ``OutboundRequestBlocked`` if the host is the IP address of a cloud metadata service."""
+    try:
+        ipaddress.ip_address(host)
+    except ValueError:
+        return
+    reject_metadata_addresses(host, [host])

@@ -3,6 +3,7 @@
 from typing import Final
 
 from catalog.models import Project, User
+from common.triggers.base import RunRef
 from models_registry.actions.request_retraining import request_retraining
 from models_registry.actions.retraining_progress import (
     claim_retraining,
@@ -10,7 +11,6 @@ from models_registry.actions.retraining_progress import (
     record_run_started,
 )
 from models_registry.actions.set_trigger import TriggerSpec, create_trigger
-from models_registry.clients.triggers.base import RunRef
 from models_registry.models import (
     RegisteredModel,
     RetrainingRequest,

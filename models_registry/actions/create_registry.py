@@ -1,6 +1,5 @@
 """Add a model registry to a project."""
 
-import ipaddress
 from dataclasses import dataclass
 from urllib.parse import urlsplit
 
@@ -15,7 +14,11 @@ from catalog.protection.review import reviewed_action
 from catalog.secrets.binding import bind_secret
 from catalog.secrets.stored import describe_own_secrets, is_own_secret
 from common.governance import Safeguard, governed
-from common.http.guard import OutboundRequestBlocked, check_url, reject_metadata_addresses
+from common.http.guard import (
+    OutboundRequestBlocked,
+    check_url,
+    reject_metadata_ip,
+)
 from models_registry.audit_events import ModelEvent
 from models_registry.clients.naming import split_patterns
 from models_registry.clients.secrets import get_registry_secret_refs
@@ -171,15 +174,6 @@ def _validate_url(url: str) -> None:
         raise InvalidRegistry.for_field("tracking_url", error.message) from error
     if urlsplit(url).query:
         raise InvalidRegistry.for_field("tracking_url", "Enter the URL without a query string.")
-
-
-def reject_metadata_ip(host: str) -> None:
-    """Raise ``OutboundRequestBlocked`` if the host is the IP address of a cloud metadata service."""
-    try:
-        ipaddress.ip_address(host)
-    except ValueError:
-        return
-    reject_metadata_addresses(host, [host])
 
 
 def _check_secret(registry: Registry, field: str) -> None:

@@ -20,8 +20,8 @@ from catalog.models import get_system_user
 from common.governance import Safeguard, governed
 from common.leases import Lease
 from common.retries import backoff
+from common.triggers.base import RunPhase, RunRef, RunStatus
 from models_registry.audit_events import RetrainingEvent
-from models_registry.clients.triggers.base import RunPhase, RunRef, RunStatus
 from models_registry.models import RetrainingRequest
 from models_registry.retraining.rules import (
     apply_retraining_transition,

@@ -3,7 +3,6 @@
 import re
 from dataclasses import dataclass, field
 from typing import Any, Final
-from urllib.parse import urlsplit
 
 from django.db import transaction
 
@@ -15,8 +14,8 @@ from catalog.permissions import Permission, require_permission
 from catalog.secrets.binding import bind_secret
 from catalog.secrets.stored import describe_own_secrets, is_own_secret
 from common.governance import Safeguard, governed
-from common.http.guard import OutboundRequestBlocked, check_url
-from models_registry.actions.create_registry import reject_metadata_ip
+from common.http.guard import check_url
+from common.triggers.kinds import KINDS_WITH_REF, find_address_error
 from models_registry.audit_events import RetrainingEvent
 from models_registry.clients.secrets import get_trigger_secret_ref
 from models_registry.errors import InvalidTrigger
@@ -29,27 +28,6 @@ MAX_PARAMETERS: Final = 20
 MAX_PARAMETER_LENGTH: Final = 1000
 _PARAMETER_NAME: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_]{0,99}")
 _RESERVED_PREFIX: Final = "gatehouse_"
-_URL_FORMATS: Final = {
-    TriggerKind.GITLAB: (
-        re.compile(r".*/api/v4/projects/[^/]+\Z"),
-        "https://gitlab.example.com/api/v4/projects/42",
-    ),
-    TriggerKind.GITHUB: (
-        re.compile(r".*/repos/[^/]+/[^/]+/actions/workflows/[^/]+\Z"),
-        "https://api.github.com/repos/acme/credit/actions/workflows/train.yml",
-    ),
-    TriggerKind.JENKINS: (
-        re.compile(r".*?(/job/[^/]+)+\Z"),
-        "https://jenkins.example.com/job/models/job/train-credit",
-    ),
-    TriggerKind.AIRFLOW: (
-        re.compile(r".*/api/v[12]/dags/[^/]+\Z"),
-        "https://airflow.example.com/api/v2/dags/train_credit",
-    ),
-}
-_GITLAB: Final = (TriggerKind.GITLAB, TriggerKind.GITLAB_INPUTS, TriggerKind.GITLAB_TRIGGER)
-_URL_FORMATS.update(dict.fromkeys(_GITLAB, _URL_FORMATS[TriggerKind.GITLAB]))
-_KINDS_WITH_REF: Final = (*_GITLAB, TriggerKind.GITHUB)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -145,35 +123,21 @@ def _apply_spec(trigger: RetrainingTrigger, spec: TriggerSpec) -> None:
         setattr(trigger, name, getattr(spec, name))
     if trigger.kind != TriggerKind.WEBHOOK:
         trigger.address = trigger.address.rstrip("/")
-    if trigger.kind not in _KINDS_WITH_REF:
+    if trigger.kind not in KINDS_WITH_REF:
         trigger.ref = ""
 
 
 def _validate_trigger(trigger: RetrainingTrigger) -> None:
     check_fields(trigger, "kind", "address", "ref", "secret", "cooldown_seconds", "timeout_seconds")
-    _validate_url(trigger)
-    if trigger.kind in _KINDS_WITH_REF and not trigger.ref:
+    if error := find_address_error(TriggerKind(trigger.kind), trigger.address):
+        raise InvalidTrigger.for_field("address", error)
+    if trigger.kind in KINDS_WITH_REF and not trigger.ref:
         raise InvalidTrigger.for_field(
             "ref", "Enter the branch or tag to run the pipeline on, such as main."
         )
     if not is_own_secret(trigger.project, trigger.secret):
         raise InvalidTrigger.for_field("secret", describe_own_secrets(trigger.project))
     _check_parameters(trigger.parameters)
-
-
-def _validate_url(trigger: RetrainingTrigger) -> None:
-    """Validate the URL without a DNS lookup. Workers check the resolved address on every call."""
-    try:
-        reject_metadata_ip(check_url(trigger.address))
-    except OutboundRequestBlocked as error:
-        raise InvalidTrigger.for_field("address", error.message) from error
-    parts = urlsplit(trigger.address)
-    pattern, example = _URL_FORMATS.get(TriggerKind(trigger.kind), (None, ""))
-    if pattern is not None and (not pattern.match(parts.path) or parts.query or ".." in parts.path):
-        raise InvalidTrigger.for_field(
-            "address",
-            f"Invalid URL for {trigger.get_kind_display()}. Enter a URL like {example}.",
-        )
 
 
 def _check_parameters(parameters: object) -> None:

@@ -1,5 +1,6 @@
 """Database models of the model registry app."""
 
+from common.triggers.kinds import TriggerKind
 from models_registry.models.alias import AliasOrder, AliasOrderState, EnvironmentAlias
 from models_registry.models.earlier_metrics import EarlierMetrics
 from models_registry.models.finding import Finding, FindingKind, FindingState, Severity
@@ -11,7 +12,6 @@ from models_registry.models.retraining import (
     Origin,
     RetrainingRequest,
     RetrainingTrigger,
-    TriggerKind,
 )
 from models_registry.models.status_tags import StatusTagSync
 from models_registry.models.version import DigestBasis, Intake, IntegrityOutcome, ModelVersion

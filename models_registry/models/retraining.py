@@ -1,7 +1,7 @@
 """Retraining triggers and requests."""
 
 import uuid
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any
 
 from django.conf import settings
 from django.core.validators import MaxValueValidator, MinValueValidator
@@ -10,6 +10,7 @@ from django.utils import timezone
 
 from catalog.models import Confirmable, Project
 from common.http.url_fields import URLField
+from common.triggers.kinds import TOOL_NAMES, TriggerKind
 from models_registry.models.registered_model import RegisteredModel
 from models_registry.models.registry import FILE_NAME_VALIDATOR
 from models_registry.models.version import ModelVersion
@@ -22,29 +23,6 @@ HOUR = 3600
 DAY = 24 * HOUR
 MAX_COOLDOWN_SECONDS = 90 * DAY
 MIN_TIMEOUT_SECONDS, MAX_TIMEOUT_SECONDS = 60, 30 * DAY
-
-
-class TriggerKind(models.TextChoices):
-    """The tool that starts a training run."""
-
-    GITLAB = "gitlab", "GitLab pipeline"
-    GITLAB_INPUTS = "gitlab_inputs", "GitLab pipeline (inputs)"
-    GITLAB_TRIGGER = "gitlab_trigger", "GitLab pipeline (trigger token)"
-    GITHUB = "github", "GitHub workflow"
-    JENKINS = "jenkins", "Jenkins job"
-    AIRFLOW = "airflow", "Airflow DAG"
-    WEBHOOK = "webhook", "Signed webhook"
-
-
-TOOL_NAMES: Final = {
-    TriggerKind.GITLAB: "GitLab",
-    TriggerKind.GITLAB_INPUTS: "GitLab",
-    TriggerKind.GITLAB_TRIGGER: "GitLab",
-    TriggerKind.GITHUB: "GitHub",
-    TriggerKind.JENKINS: "Jenkins",
-    TriggerKind.AIRFLOW: "Airflow",
-    TriggerKind.WEBHOOK: "the webhook receiver",
-}
 
 
 class TriggerQuerySet(models.QuerySet["RetrainingTrigger"]):

@@ -10,26 +10,24 @@ from datetime import datetime
 from http import HTTPStatus
 from typing import Any, Final
 
-from models_registry.clients.triggers.base import (
+from common.triggers.base import (
+    Job,
     RunLookup,
     RunPhase,
     RunRef,
     RunStatus,
-    TrainingJob,
-    TrainingToolOutcomeUnknown,
-    TrainingToolRejected,
     Trigger,
+    TriggerOutcomeUnknown,
+    TriggerRejected,
 )
-from models_registry.clients.triggers.http_client import TrainingToolClient, sanitize_link
-from models_registry.clients.triggers.run_matching import (
+from common.triggers.http_client import TriggerClient, sanitize_link
+from common.triggers.kinds import TriggerKind
+from common.triggers.run_matching import (
     describe_unidentified_runs,
     get_search_start,
     has_request_id,
 )
-from models_registry.models import TriggerKind
 
-REQUEST_ID_VARIABLE: Final = "GATEHOUSE_RETRAINING_REQUEST"
-REQUEST_ID_INPUT: Final = "gatehouse_retraining_request"
 MAX_PIPELINES: Final = 20
 _WAITING: Final = frozenset(
     {"created", "waiting_for_resource", "waiting_for_callback", "preparing", "pending", "scheduled"}
@@ -47,15 +45,15 @@ class GitLabTrigger:
     supports_polling = True
     is_idempotent = False
 
-    def find(self, order: TrainingJob, since: datetime) -> RunLookup:
+    def find(self, job: Job, since: datetime) -> RunLookup:
         """Search the variables of recent pipelines for the request ID."""
-        client = _build_client(order)
-        pipelines = _list_pipelines(client, order, since)
+        client = _build_client(job)
+        pipelines = _list_pipelines(client, job, since)
         try:
             for pipeline in pipelines:
-                if order.own_id in _get_request_ids(client, order, pipeline):
+                if job.own_id in _get_request_ids(client, job, pipeline):
                     return RunLookup(_build_run_ref(pipeline))
-        except TrainingToolRejected as error:
+        except TriggerRejected as error:
             return RunLookup(
                 doubt=f"{describe_unidentified_runs(self.name, 'pipelines', len(pipelines))} {error.sentence}"
             )
@@ -65,25 +63,23 @@ class GitLabTrigger:
             )
         return RunLookup()
 
-    def begin(self, order: TrainingJob) -> RunRef:
+    def begin(self, job: Job) -> RunRef:
         """Create the pipeline."""
-        client = _build_client(order)
-        body = {"ref": order.ref, **self.build_payload(order)}
+        client = _build_client(job)
+        body = {"ref": job.ref, **self.build_payload(job)}
         return _build_run_ref(
-            client.parse_object(client.post_json(f"{order.address}/pipeline", body))
+            client.parse_object(client.post_json(f"{job.address}/pipeline", body))
         )
 
-    def build_payload(self, order: TrainingJob) -> dict[str, Any]:
+    def build_payload(self, job: Job) -> dict[str, Any]:
         """Return the variables for the new pipeline."""
         return {
-            "variables": [
-                {"key": key, "value": value} for key, value in _build_variables(order).items()
-            ]
+            "variables": [{"key": key, "value": value} for key, value in job.as_variables().items()]
         }
 
-    def get_status(self, order: TrainingJob, run_ref: RunRef) -> RunStatus:
-        client = _build_client(order)
-        response = client.get(f"{order.address}/pipelines/{run_ref.run_id}")
+    def get_status(self, job: Job, run_ref: RunRef) -> RunStatus:
+        client = _build_client(job)
+        response = client.get(f"{job.address}/pipelines/{run_ref.run_id}")
         if response.status == HTTPStatus.NOT_FOUND:
             return RunStatus(RunPhase.FAILED, _NOT_FOUND_MESSAGE, run_ref)
         return RunStatus(*_parse_status(client.parse_object(response)), run_ref)
@@ -96,12 +92,12 @@ class GitLabInputsTrigger(GitLabTrigger):
     does not expose them, so the pipeline's ``workflow: name`` must contain the request ID.
     """
 
-    def find(self, order: TrainingJob, since: datetime) -> RunLookup:
+    def find(self, job: Job, since: datetime) -> RunLookup:
         """Search the names of recent pipelines for the request ID."""
-        pipelines = _list_pipelines(_build_client(order), order, since)
+        pipelines = _list_pipelines(_build_client(job), job, since)
         names = [str(pipeline.get("name") or "") for pipeline in pipelines]
         for name, pipeline in zip(names, pipelines, strict=True):
-            if order.own_id in name:
+            if job.own_id in name:
                 return RunLookup(_build_run_ref(pipeline))
         unidentified = sum(not has_request_id(name) for name in names)
         if unidentified or len(pipelines) >= MAX_PIPELINES:
@@ -109,13 +105,12 @@ class GitLabInputsTrigger(GitLabTrigger):
                 doubt=describe_unidentified_runs(
                     self.name, "pipelines", unidentified or len(pipelines)
                 )
-                + f" Add inputs.{REQUEST_ID_INPUT} to the pipeline's workflow name."
+                + f" Add inputs.{job.id_input} to the pipeline's workflow name."
             )
         return RunLookup()
 
-    def build_payload(self, order: TrainingJob) -> dict[str, Any]:
-        builtin_inputs = {REQUEST_ID_INPUT: order.own_id, "gatehouse_model": order.model}
-        return {"inputs": {**order.parameters, **builtin_inputs}}
+    def build_payload(self, job: Job) -> dict[str, Any]:
+        return {"inputs": job.as_inputs()}
 
 
 class GitLabTokenTrigger:
@@ -125,60 +120,56 @@ class GitLabTokenTrigger:
     supports_polling = False
     is_idempotent = False
 
-    def find(self, order: TrainingJob, since: datetime) -> RunLookup:
+    def find(self, job: Job, since: datetime) -> RunLookup:
         """Report an unknown outcome, because a trigger token cannot list pipelines."""
         return RunLookup(doubt="A GitLab trigger token cannot list pipelines.")
 
-    def begin(self, order: TrainingJob) -> RunRef:
-        client = TrainingToolClient(self.name)
-        fields = {"token": order.secret, "ref": order.ref}
-        fields |= {f"variables[{key}]": value for key, value in _build_variables(order).items()}
+    def begin(self, job: Job) -> RunRef:
+        client = TriggerClient(self.name)
+        fields = {"token": job.secret, "ref": job.ref}
+        # A project can forbid pipeline variables, but not inputs (docs.gitlab.com, "CI/CD inputs").
+        group, values = (
+            ("inputs", job.as_inputs()) if job.prefers_inputs else ("variables", job.as_variables())
+        )
+        fields |= {f"{group}[{key}]": value for key, value in values.items()}
         return _build_run_ref(
-            client.parse_object(client.post_form(f"{order.address}/trigger/pipeline", fields))
+            client.parse_object(client.post_form(f"{job.address}/trigger/pipeline", fields))
         )
 
-    def get_status(self, order: TrainingJob, run_ref: RunRef) -> RunStatus:
+    def get_status(self, job: Job, run_ref: RunRef) -> RunStatus:
         """Report the pipeline as waiting, because its status cannot be read."""
         return RunStatus(
             RunPhase.WAITING, "A GitLab trigger token cannot read the pipeline status.", run_ref
         )
 
 
-def _list_pipelines(
-    client: TrainingToolClient, order: TrainingJob, since: datetime
-) -> list[Mapping[str, Any]]:
+def _list_pipelines(client: TriggerClient, job: Job, since: datetime) -> list[Mapping[str, Any]]:
     """List the API-created pipelines updated since the given time, newest first."""
     pipelines = client.parse_json(
         client.get(
-            f"{order.address}/pipelines",
+            f"{job.address}/pipelines",
             source="api",
-            ref=order.ref,
+            ref=job.ref,
             updated_after=f"{get_search_start(since):%Y-%m-%dT%H:%M:%SZ}",
             per_page=str(MAX_PIPELINES),
         )
     )
     if not isinstance(pipelines, list):
-        raise TrainingToolOutcomeUnknown("GitLab returned JSON in an unexpected format.")
+        raise TriggerOutcomeUnknown("GitLab returned JSON in an unexpected format.")
     return pipelines
 
 
-def _build_client(order: TrainingJob) -> TrainingToolClient:
-    return TrainingToolClient(GitLabTrigger.name, {"private-token": order.secret})
+def _build_client(job: Job) -> TriggerClient:
+    return TriggerClient(GitLabTrigger.name, {"private-token": job.secret})
 
 
-def _build_variables(order: TrainingJob) -> dict[str, str]:
-    return {**order.parameters, REQUEST_ID_VARIABLE: order.own_id, "GATEHOUSE_MODEL": order.model}
-
-
-def _get_request_ids(
-    client: TrainingToolClient, order: TrainingJob, pipeline: Mapping[str, Any]
-) -> set[str]:
-    response = client.get(f"{order.address}/pipelines/{int(pipeline['id'])}/variables")
+def _get_request_ids(client: TriggerClient, job: Job, pipeline: Mapping[str, Any]) -> set[str]:
+    response = client.get(f"{job.address}/pipelines/{int(pipeline['id'])}/variables")
     variables = client.parse_json(response)
     return {
         str(variable.get("value"))
         for variable in variables
-        if variable.get("key") == REQUEST_ID_VARIABLE
+        if variable.get("key") == job.id_variable
     }
 
 

@@ -1,4 +1,4 @@
-"""Helpers for matching a tool's runs to retraining requests."""
+"""Helpers for matching a tool's runs to requests."""
 
 import re
 from datetime import datetime, timedelta
@@ -17,7 +17,7 @@ def get_search_start(since: datetime) -> datetime:
 
 
 def has_request_id(text: str) -> bool:
-    """Return whether the text contains the ID of any retraining request."""
+    """Return whether the text contains the ID of any request."""
     return _REQUEST_ID.search(text) is not None
 
 

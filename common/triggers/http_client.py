@@ -1,4 +1,4 @@
-"""SSRF-protected HTTP client that classifies the responses of training tools."""
+"""SSRF-protected HTTP client that classifies the responses of tools."""
 
 import base64
 from collections.abc import Mapping
@@ -16,10 +16,10 @@ from common.http.guard import (
     OutboundResponse,
     send,
 )
-from models_registry.clients.triggers.base import (
-    TrainingToolOutcomeUnknown,
-    TrainingToolRejected,
-    TrainingToolUnavailable,
+from common.triggers.base import (
+    TriggerOutcomeUnknown,
+    TriggerRejected,
+    TriggerUnavailable,
 )
 
 MAX_RESPONSE_BYTES: Final = 4 * 1024 * 1024
@@ -35,8 +35,8 @@ _FORM_HEADERS: Final = {
 
 
 @dataclass(frozen=True)
-class TrainingToolClient:
-    """An HTTP client for one training tool.
+class TriggerClient:
+    """An HTTP client for one tool.
 
     Attributes:
         name: The tool's display name.
@@ -67,14 +67,14 @@ class TrainingToolClient:
         """Check the status and return the parsed JSON body.
 
         Raises:
-            TrainingToolRejected, TrainingToolUnavailable: The status is an error.
-            TrainingToolOutcomeUnknown: The status is a server error, or the body is not JSON.
+            TriggerRejected, TriggerUnavailable: The status is an error.
+            TriggerOutcomeUnknown: The status is a server error, or the body is not JSON.
         """
         self.check_status(response, *allowed)
         try:
             return orjson.loads(response.content if response.is_complete else b"")
         except orjson.JSONDecodeError:
-            raise TrainingToolOutcomeUnknown(
+            raise TriggerOutcomeUnknown(
                 f"{self.name} returned HTTP {response.status} with {_describe_body(response)} instead "
                 "of JSON. Check that the URL points to the REST API and not to a sign-in page."
             ) from None
@@ -84,24 +84,24 @@ class TrainingToolClient:
         body = self.parse_json(response, *allowed)
         if isinstance(body, dict):
             return body
-        raise TrainingToolOutcomeUnknown(f"{self.name} returned JSON in an unexpected format.")
+        raise TriggerOutcomeUnknown(f"{self.name} returned JSON in an unexpected format.")
 
     def check_status(self, response: OutboundResponse, *allowed: HTTPStatus) -> None:
-        """Raise a ``ToolError`` unless the status is 2xx or one of the allowed statuses."""
+        """Raise a ``TriggerError`` unless the status is 2xx or one of the allowed statuses."""
         status = response.status
         if status in allowed or HTTPStatus.OK <= status < HTTPStatus.MULTIPLE_CHOICES:
             return
         message = f"{self.name} returned HTTP {status}{_format_error_detail(response)}"
         if status == HTTPStatus.TOO_MANY_REQUESTS:
-            raise TrainingToolUnavailable(message, wait=response.retry_after_seconds)
+            raise TriggerUnavailable(message, wait=response.retry_after_seconds)
         if status >= HTTPStatus.INTERNAL_SERVER_ERROR or status in _TIMEOUT_STATUSES:
-            raise TrainingToolOutcomeUnknown(message, wait=response.retry_after_seconds)
+            raise TriggerOutcomeUnknown(message, wait=response.retry_after_seconds)
         if HTTPStatus.MULTIPLE_CHOICES <= status < HTTPStatus.BAD_REQUEST:
-            raise TrainingToolRejected(
+            raise TriggerRejected(
                 f"{self.name} returned a redirect (HTTP {status}), and redirects are not "
                 "followed. Use the final URL, or authenticate with a token."
             )
-        raise TrainingToolRejected(message)
+        raise TriggerRejected(message)
 
     def _call(
         self, method: str, url: str, headers: Mapping[str, str], body: bytes = b""
@@ -110,13 +110,13 @@ class TrainingToolClient:
         try:
             return send(method, url, body, all_headers, max_bytes=MAX_RESPONSE_BYTES)
         except OutboundRequestBlocked as error:
-            raise TrainingToolRejected(error.message) from error
+            raise TriggerRejected(error.message) from error
         except OutboundConnectError as error:
-            raise TrainingToolUnavailable(error.message) from error
+            raise TriggerUnavailable(error.message) from error
         except OutboundHostUnavailable as error:
-            raise TrainingToolOutcomeUnknown(error.message) from error
+            raise TriggerOutcomeUnknown(error.message) from error
         except UnicodeEncodeError as error:
-            raise TrainingToolRejected(
+            raise TriggerRejected(
                 "The secret or URL contains characters that are not valid in an HTTP request."
             ) from error
 

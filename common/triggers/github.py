@@ -14,26 +14,26 @@ from typing import Any, Final
 from common import github
 from common.http.guard import OutboundResponse
 from common.rate_limits import get_rate_limit_delay
-from models_registry.clients.triggers.base import (
+from common.triggers.base import (
+    Job,
     RunLookup,
     RunPhase,
     RunRef,
     RunStatus,
-    TrainingJob,
-    TrainingToolUnavailable,
     Trigger,
+    TriggerUnavailable,
 )
-from models_registry.clients.triggers.http_client import (
-    TrainingToolClient,
+from common.triggers.http_client import (
+    TriggerClient,
     get_error_text,
     sanitize_link,
 )
-from models_registry.clients.triggers.run_matching import (
+from common.triggers.kinds import TriggerKind
+from common.triggers.run_matching import (
     describe_unidentified_runs,
     get_search_start,
     has_request_id,
 )
-from models_registry.models import TriggerKind
 
 PER_PAGE: Final = 50
 _RUN_DETAILS_FIELD: Final = "return_run_details"
@@ -50,12 +50,12 @@ class GitHubTrigger:
     supports_polling = True
     is_idempotent = False
 
-    def find(self, order: TrainingJob, since: datetime) -> RunLookup:
+    def find(self, job: Job, since: datetime) -> RunLookup:
         """Search recent runs for one with the request ID in its name."""
-        client = _build_client(order)
+        client = _build_client(job)
         listing = client.parse_object(
             client.get(
-                f"{order.address}/runs",
+                f"{job.address}/runs",
                 event="workflow_dispatch",
                 created=f">={get_search_start(since):%Y-%m-%dT%H:%M:%SZ}",
                 per_page=str(PER_PAGE),
@@ -63,25 +63,25 @@ class GitHubTrigger:
         )
         runs = [run for run in listing.get("workflow_runs", []) if isinstance(run, dict)]
         for run in runs:
-            if order.own_id in _title(run):
+            if job.own_id in _title(run):
                 return RunLookup(_build_run_ref(run))
         unidentified = sum(not has_request_id(_title(run)) for run in runs)
         if len(runs) >= PER_PAGE or unidentified:
             return RunLookup(
                 doubt=describe_unidentified_runs(self.name, "runs", unidentified or len(runs))
-                + " Add inputs.gatehouse_retraining_request to the workflow's run-name."
+                + f" Add inputs.{job.id_input} to the workflow's run-name."
             )
         return RunLookup()
 
-    def begin(self, order: TrainingJob) -> RunRef:
+    def begin(self, job: Job) -> RunRef:
         """Dispatch the workflow. Servers that cannot return run details respond with 204 or 422."""
-        client = _build_client(order)
-        response = _dispatch(client, order, details=True)
+        client = _build_client(job)
+        response = _dispatch(client, job, details=True)
         if (
             response.status == HTTPStatus.UNPROCESSABLE_ENTITY
             and _RUN_DETAILS_FIELD in get_error_text(response)
         ):
-            response = _dispatch(client, order, details=False)
+            response = _dispatch(client, job, details=False)
         client.check_status(response)
         if response.status == HTTPStatus.NO_CONTENT:
             return RunRef()
@@ -90,23 +90,23 @@ class GitHubTrigger:
             str(payload.get("workflow_run_id") or ""), sanitize_link(payload.get("html_url"))
         )
 
-    def get_status(self, order: TrainingJob, run_ref: RunRef) -> RunStatus:
-        client = _build_client(order)
-        repository = order.address.partition("/actions/workflows/")[0]
+    def get_status(self, job: Job, run_ref: RunRef) -> RunStatus:
+        client = _build_client(job)
+        repository = job.address.partition("/actions/workflows/")[0]
         response = client.get(f"{repository}/actions/runs/{run_ref.run_id}")
         if response.status == HTTPStatus.NOT_FOUND:
             return RunStatus(RunPhase.FAILED, _NOT_FOUND_MESSAGE, run_ref)
         return _parse_status(client.parse_object(response), run_ref)
 
 
-class _GitHubClient(TrainingToolClient):
+class _GitHubClient(TriggerClient):
     """Distinguishes rate limits from permission errors, which GitHub both reports as 403.
 
     See "Rate limits for the REST API" in the GitHub documentation.
     """
 
     def check_status(self, response: OutboundResponse, *fine: HTTPStatus) -> None:
-        """Raise ``TrainingToolUnavailable`` with the reset time if the request was rate limited."""
+        """Raise ``TriggerUnavailable`` with the reset time if the request was rate limited."""
         wait = get_rate_limit_delay(
             response.status,
             response.headers,
@@ -115,26 +115,21 @@ class _GitHubClient(TrainingToolClient):
         )
         if wait is not None:
             until = datetime.fromtimestamp(time.time() + wait, UTC)
-            raise TrainingToolUnavailable(
+            raise TriggerUnavailable(
                 f"GitHub rate limit exceeded until {until:%H:%M} UTC: {get_error_text(response)}",
                 wait=wait,
             )
         super().check_status(response, *fine)
 
 
-def _build_client(order: TrainingJob) -> TrainingToolClient:
-    return _GitHubClient(GitHubTrigger.name, github.build_github_headers(order.secret))
+def _build_client(job: Job) -> TriggerClient:
+    return _GitHubClient(GitHubTrigger.name, github.build_github_headers(job.secret))
 
 
-def _dispatch(client: TrainingToolClient, order: TrainingJob, *, details: bool) -> OutboundResponse:
-    inputs = {
-        **order.parameters,
-        "gatehouse_retraining_request": order.own_id,
-        "gatehouse_model": order.model,
-    }
-    body: dict[str, Any] = {"ref": order.ref, "inputs": inputs}
+def _dispatch(client: TriggerClient, job: Job, *, details: bool) -> OutboundResponse:
+    body: dict[str, Any] = {"ref": job.ref, "inputs": job.as_inputs()}
     return client.post_json(
-        f"{order.address}/dispatches", {**body, _RUN_DETAILS_FIELD: True} if details else body
+        f"{job.address}/dispatches", {**body, _RUN_DETAILS_FIELD: True} if details else body
     )
 
 

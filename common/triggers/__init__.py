@@ -1,0 +1,1 @@
+"""Clients that start a run in a CI system or another tool, for deployments and retraining."""

@@ -1,1 +1,0 @@
-"""Clients for the tools that start training runs."""
