@@ -93,6 +93,12 @@ test-journeys: dev  ## Run the user journeys, which start from an empty installa
 	@$(found_python) requirements/install_separate.py mlflow
 	@MLFLOW_PYTHON="$(CURDIR)/.venv-mlflow/bin/python" $(pytest) tests/journeys
 
+# act opens a socket to a public address at its start, so everything runs in a network with only loopback.
+test-runners: dev  ## Run the generated pipelines in act and gitlab-ci-local, with twenty releases (Linux)
+	@PATH="$$PATH:/usr/sbin" TEST_NETWORK_NAMESPACE=1 \
+	  unshare --net $$([ "$$(id -u)" = 0 ] || echo --map-current-user --keep-caps) \
+	  sh -c 'ip link set lo up && exec "$$@"' sh $(pytest) -n $(WORKERS) tests/runners
+
 # $(call in_turn,TARGETS,VARIABLES): runs one target after the other. A failure does not stop the rest.
 in_turn = unset KUBECONFIG; $(MAKE) --no-print-directory --keep-going --jobs 1 KUBECONFIG= $(2) $(1) \
 	|| { echo "gatehouse: some checks failed; see the summaries above." >&2; exit 1; }
@@ -101,7 +107,7 @@ test-smoke:  ## Run the first journey, and one test each with real MLflow and Ku
 	+@$(call in_turn,test-journeys test-mlflow test-cluster,MARKER=smoke WORKERS=0 MLFLOW_VENVS=mlflow)
 
 LANES = test test-integration test-connectors test-sandbox test-programs test-system test-browser test-faults \
-	test-upgrades test-journeys test-mlflow test-cluster test-argocd test-serving test-image
+	test-upgrades test-journeys test-runners test-mlflow test-cluster test-argocd test-serving test-image
 # ALONGSIDE names more targets, such as lint.
 ALONGSIDE ?=
 test-all:  ## Run every lane, one after the other

@@ -33,6 +33,23 @@ class DeploymentEvent(EventName):
         "{actor} started deploying version {version}, which has no release, to {object} in report-only mode.",
         "report_only",
     )
+    PIPELINE_STARTED = (
+        "deployments.pipeline_started",
+        "The deployment job for {object} was started through {tool}.",
+    )
+    PIPELINE_START_FAILED = (
+        "deployments.pipeline_start_failed",
+        "No deployment job has claimed {object}: {why}",
+        "error",
+    )
+    PIPELINE_START_RETRIED = (
+        "deployments.pipeline_start_retried",
+        "{actor} retried the start of the deployment job for {object}.",
+    )
+    PIPELINE_RUN_NEEDED = (
+        "deployments.pipeline_run_needed",
+        "{object} can be deployed, but no pipeline run is waiting for it.",
+    )
     CLAIMED = "deployments.claimed", "A pipeline job of {actor} claimed the {object}."
     TAKEN_OVER = (
         "deployments.taken_over",

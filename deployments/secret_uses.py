@@ -15,6 +15,8 @@ def find_uses(project: Project, environments: Sequence[Environment]) -> Iterator
         yield SecretUse(target.webhook_secret, title, [target.environment])
         yield SecretUse(target.options.get("git_secret", ""), title, [target.environment])
         yield SecretUse(target.options.get("aws_secret", ""), title, [target.environment])
+        if trigger := target.options.get("trigger"):
+            yield SecretUse(trigger["secret"], title, [target.environment])
         for check in target.options.get("checks", []):
             title = f"a post-deploy check of {target.environment.name}"
             yield SecretUse(check.get("secret", ""), title, [target.environment])

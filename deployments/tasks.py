@@ -17,6 +17,7 @@ from deployments.actions.recheck_gates import recheck_gates
 from deployments.actions.time_out_deployment import time_out_deployment
 from deployments.executors.work import get_lease_expiry
 from deployments.findings.kinds.shared_destination import KIND as SHARED_DESTINATION
+from deployments.lifecycle.dispatch_queue import DISPATCH_TASK, find_due_dispatches
 from deployments.lifecycle.queue import (
     AUTO_ROLLBACK_TASK,
     enqueue_auto_rollback,
@@ -31,8 +32,14 @@ from deployments.protection.files import scan_project
 from deployments.protection.repositories import identify_older_targets
 from deployments.runner.auto_rollback import submit_auto_rollback
 from deployments.runner.deploy import run_deployment as carry_out_change_request
+from deployments.runner.dispatch import run_dispatch
 from deployments.runner.dry_run import dry_run as dry_run_of_change_request
-from deployments.runner.endpoints import get_deployment_endpoint, get_target_endpoint, may_run_hooks
+from deployments.runner.endpoints import (
+    get_deployment_endpoint,
+    get_target_endpoint,
+    get_trigger_endpoint,
+    may_run_hooks,
+)
 from deployments.runner.model_checks import CHECK_MODELS_TASK, enqueue_model_checks, run_check_batch
 from deployments.runner.model_metrics import enqueue_metric_refreshes, refresh_due_metrics
 from deployments.runner.polling import poll_target
@@ -56,6 +63,12 @@ def deploy(self: Any, number: int) -> None:
     turn = partial(carry_out_change_request, worker=self.request.hostname or "worker")
     endpoint = get_deployment_endpoint(number)
     run_external_call(endpoint, turn, number, is_long=may_run_hooks(endpoint, number))
+
+
+@shared_task(name=DISPATCH_TASK, soft_time_limit=90)
+def dispatch(number: int) -> None:
+    """Get a pipeline run for a queued change request."""
+    run_external_call(get_trigger_endpoint(number), run_dispatch, number)
 
 
 @shared_task(name=DRY_RUN_TASK, soft_time_limit=90)
@@ -178,6 +191,8 @@ def sweep() -> None:
         )
         for number in find_unclaimed_requests():
             enqueue_deployment(number)
+        for number in find_due_dispatches():
+            enqueue_task(DISPATCH_TASK, number, expires=60)
         for number in find_due_dry_runs():
             enqueue_dry_run(number)
         for deployment_id in Deployment.objects.filter(is_to_take_back=True).values_list(

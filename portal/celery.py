@@ -41,7 +41,10 @@ app.conf.update(
     worker_hijack_root_logger=False,
     worker_soft_shutdown_timeout=5,
     worker_enable_soft_shutdown_on_idle=True,
-    task_routes={"deployments.carry_out": {"queue": "carry_out"}},
+    task_routes={
+        "deployments.carry_out": {"queue": "carry_out"},
+        "deployments.dispatch": {"queue": "carry_out"},
+    },
     task_default_queue="default",
     task_publish_retry_policy={"max_retries": 1, "interval_start": 0.1},
     beat_scheduler="portal.runtime.beat:ClockSafeScheduler",

@@ -78,6 +78,11 @@ urlpatterns: list[URLPattern | URLResolver] = [
         name="set-up-step",
     ),
     path("projects/<slug:slug>/pipeline/", pipeline.PipelinePage.as_view(), name="pipeline"),
+    path(
+        "projects/<slug:slug>/pipeline/trigger/",
+        pipeline.PipelineTriggerPage.as_view(),
+        name="pipeline-trigger",
+    ),
     path("projects/<slug:slug>/check/", dry_run.DryRunPage.as_view(), name="check"),
     path("change-requests/", changes.ChangesPage.as_view(), name="changes"),
     path("change-requests/export.csv", changes.ChangesExport.as_view(), name="changes-file"),
@@ -118,6 +123,11 @@ urlpatterns: list[URLPattern | URLResolver] = [
         f"{CHANGE_REQUEST_PREFIX}withdraw/",
         change_requests.WithdrawChangeRequest.as_view(),
         name="withdraw",
+    ),
+    path(
+        f"{CHANGE_REQUEST_PREFIX}retry-pipeline/",
+        change_requests.RetryPipelineStart.as_view(),
+        name="retry-pipeline",
     ),
     path(f"{CHANGE_REQUEST_PREFIX}comment/", change_requests.AddComment.as_view(), name="comment"),
     path(

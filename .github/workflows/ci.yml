@@ -37,6 +37,7 @@ jobs:
           - test-mlflow
           - test-cluster
           - test-argocd
+          - test-runners
           - test-serving
           - test-image
         exclude:

@@ -16,6 +16,7 @@ from common.governance import Safeguard, governed
 # The values are pasted into shell scripts, YAML and Groovy, so they must need no escaping.
 _REF: Final = re.compile(r"(\w[\w./+@-]{0,199})?", re.ASCII)
 _BRANCH: Final = re.compile(r"(\w[\w./-]{0,199})?", re.ASCII)
+_STORE: Final = re.compile(r"(((s3|gs|https?|file)://|~?/)[\w./:%+=-]{1,300})?", re.ASCII)
 _PATH: Final = re.compile(r"[\w.][\w./+@*-]{0,199}", re.ASCII)
 
 
@@ -28,6 +29,8 @@ def set_pipeline_settings(
     running_version: str,
     build_output: str,
     branch: str = "",
+    default_branch: str = "",
+    build_store: str = "",
     by: User,
 ) -> Project:
     """Save the values. They take effect only when someone copies the pipeline to the repository.
@@ -46,10 +49,18 @@ def set_pipeline_settings(
         raise InvalidInput.for_field(
             "build_output", "Enter a relative path without spaces, such as dist/app.tar.gz."
         )
-    if not _BRANCH.fullmatch(branch):
-        raise InvalidInput.for_field("branch", "Enter a branch name, such as main.")
+    optional = {"branch": branch, "default_branch": default_branch, "build_store": build_store}
+    for name in ("branch", "default_branch"):
+        if not _BRANCH.fullmatch(optional[name]):
+            raise InvalidInput.for_field(name, "Enter a branch name, such as main.")
+    if not _STORE.fullmatch(build_store):
+        raise InvalidInput.for_field(
+            "build_store",
+            "Enter an s3://, gs:// or https:// URL without credentials, or an absolute "
+            "folder without spaces.",
+        )
     values = {"system": system, "running_version": running_version, "build_output": build_output}
-    values |= {"branch": branch} if branch else {}
+    values |= {name: value for name, value in optional.items() if value}
     if values != project.pipeline_settings:
         changed = {"pipeline_settings": [project.pipeline_settings, values]}
         project.pipeline_settings = values

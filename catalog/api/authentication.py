@@ -130,7 +130,8 @@ def _update_last_used(token: ApiToken, now: datetime) -> None:
 class HasTokenScope(BasePermission):
     """Requires the ``read`` scope for safe methods and the view's ``required_scope`` for all others.
 
-    Scopes only restrict. Actions check the account's permissions.
+    A view with ``serves_deployment_jobs`` also accepts the ``deployments`` scope. Scopes only restrict.
+    Actions check the account's permissions.
     """
 
     def has_permission(self, request: Request, view: "APIView") -> bool:
@@ -139,7 +140,12 @@ class HasTokenScope(BasePermission):
         if not isinstance(token, ApiToken):
             return True
         required = Scope.READ if request.method in SAFE_METHODS else get_required_scope(view)
-        if required not in token.scopes:
+        is_job = (
+            required != Scope.READ
+            and getattr(view, "serves_deployment_jobs", False)
+            and Scope.DEPLOYMENTS in token.scopes
+        )
+        if required not in token.scopes and not is_job:
             scopes = ", ".join(sorted(token.scopes)) or "none"
             raise NotPermitted(
                 f"This request requires a token with the {str(required)!r} scope. The token's "

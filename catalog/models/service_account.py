@@ -51,6 +51,7 @@ class TokenScope(models.TextChoices):
     ARTIFACTS = "artifacts", "Register artifact versions and add evidence"
     RELEASES = "releases", "Create releases"
     CHANGES = "changes", "Submit and withdraw change requests"
+    DEPLOYMENTS = "deployments", "Only claim and report deployments"
     APPROVE = "approve", "Approve and reject"
     ADMIN = "admin", "Manage projects, users, policies and service accounts"
 
@@ -62,6 +63,8 @@ CI_JOB_SCOPES = (
     TokenScope.CHANGES,
 )
 """The scopes a CI job can receive. Pipeline authors must not be able to approve or administer."""
+DEPLOYMENT_JOB_SCOPES = (TokenScope.READ, TokenScope.DEPLOYMENTS)
+TRUST_SCOPES = (*CI_JOB_SCOPES, TokenScope.DEPLOYMENTS)
 
 
 class ApiTokenQuerySet(models.QuerySet["ApiToken"]):

@@ -28,6 +28,11 @@ from deployments.api.lineage import (
     VersionLineageView,
 )
 from deployments.api.metrics import MetricHistoryView
+from deployments.api.pipeline_runs import (
+    PipelineRunView,
+    RetryPipelineRunView,
+    WaitingPipelineRunView,
+)
 from deployments.api.readiness import ReadinessView
 from deployments.api.retirement import (
     ArchiveProjectView,
@@ -39,10 +44,14 @@ from deployments.api.retirement import (
 from deployments.api.rollback import RollbackView, UnpinView
 from deployments.api.snapshots import SnapshotsView
 from deployments.api.targets import BindingsView, BindingView, TargetView
+from releases.api.urls import CHANGE_REQUEST_PATH
 
 ENVIRONMENT_PATH = "projects/<slug:slug>/environments/<slug:name>/"
 
 urlpatterns: list[URLPattern | URLResolver] = [
+    path(f"{CHANGE_REQUEST_PATH}pipeline-run/", PipelineRunView.as_view()),
+    path(f"{CHANGE_REQUEST_PATH}pipeline-run/retry/", RetryPipelineRunView.as_view()),
+    path(f"{CHANGE_REQUEST_PATH}pipeline-run/waiting/", WaitingPipelineRunView.as_view()),
     path("", include(admission_urlpatterns)),
     path("", include("deployments.trains.api.urls")),
     path(ENVIRONMENT_PATH, EnvironmentView.as_view()),

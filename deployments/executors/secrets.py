@@ -9,6 +9,7 @@ from catalog.secrets.reference import SecretRef
 from deployments.checks.authentication import get_check_secret_ref
 from deployments.executors.aws_account import get_aws_secret_ref
 from deployments.executors.gitops.config import Config
+from deployments.executors.pipeline.trigger import get_trigger
 from deployments.models import Cluster, Target
 
 
@@ -36,6 +37,8 @@ def bind_target_secrets(target: Target, *, by: User) -> None:
     for ref in Config.of(target).get_secret_refs():
         bind_secret(ref, field="git_secret", by=by)
     bind_secret(get_aws_secret_ref(target), field="aws_secret", by=by)
+    if trigger := get_trigger(target):
+        bind_secret(trigger.secret, field="trigger", by=by)
     if target.cluster is not None:
         ref = get_credentials_secret_ref(target.cluster, target.environment.project_id)
         bind_secret(ref, field="cluster", by=by)

@@ -10,6 +10,7 @@ from deployments.models.deployment import (
     StepState,
     StepType,
 )
+from deployments.models.dispatch import Dispatch
 from deployments.models.inventory import (
     EnvironmentSummary,
     EnvironmentVulnerability,
@@ -33,6 +34,7 @@ __all__ = [
     "Deployment",
     "DeploymentState",
     "DeploymentStep",
+    "Dispatch",
     "EnvironmentSummary",
     "EnvironmentVulnerability",
     "FindingDiff",

@@ -50,3 +50,11 @@ def may_run_hooks(endpoint: str, number: int) -> bool:
     ).exclude(state=StepState.PENDING)
     promotions = ChangeRequest.objects.filter(pk=number, kind=ChangeKind.PROMOTION)
     return promotions.exists() and not started.exists()
+
+
+def get_trigger_endpoint(number: int) -> str:
+    """Return the host that starts a change request's deployment job."""
+    addresses = (
+        target.options.get("trigger", {}).get("address", "") for target in _load_target(number)
+    )
+    return f"trigger:{urlsplit(next(addresses, '')).netloc}"

@@ -23,6 +23,11 @@ def describe_commit_mismatch(gate_request: GateRequest, request: ChangeRequest) 
     """
     if not gate_request.commit:
         return ""
+    if request.commit and not _is_same_commit(gate_request.commit, request.commit):
+        return (
+            f"This run deploys commit {gate_request.commit[:12]}, but {request.label} names "
+            f"{request.commit[:12]}. Run gatehouse checkout {request.label} first."
+        )
     repository = _normalize_repository_url(gate_request.repository)
     versions = list(request.release.artifact_versions.exclude(commit=""))
     sources = [
@@ -33,7 +38,7 @@ def describe_commit_mismatch(gate_request: GateRequest, request: ChangeRequest) 
     matches = [row for row in sources if _is_same_commit(gate_request.commit, row.commit)]
     if matches:
         return _describe_unseen_claim(request, matches)
-    if not sources:
+    if request.commit or not sources:
         return ""
     commits = {row.commit for row in sources}
     expected = ", ".join(sorted(commit[:12] for commit in commits))

@@ -8,6 +8,7 @@ from django.db import models
 from django.db.models import Q
 
 from catalog.models import Confirmable, ServiceAccount, TokenScope
+from catalog.models.service_account import DEPLOYMENT_JOB_SCOPES
 
 
 class TrustQuerySet(models.QuerySet["Trust"]):
@@ -61,6 +62,11 @@ class Trust(Confirmable):
 
     def __str__(self) -> str:
         return f"{self.kind} {self.identity}"
+
+    @property
+    def is_for_deployments(self) -> bool:
+        """Whether it is the trust of a deployment job, which gets no scope from a broader trust."""
+        return set(self.scopes) == set(DEPLOYMENT_JOB_SCOPES)
 
     @property
     def audit_stream(self) -> str:

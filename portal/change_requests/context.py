@@ -12,6 +12,7 @@ from django.utils.text import Truncator
 
 from catalog.permissions import Permission
 from deployments.forms import ReportResultForm
+from deployments.lifecycle.dispatch_queue import has_waiting_run
 from portal.change_requests.contents import build_contents, get_ticket_url
 from portal.change_requests.decision import build_decision_panel
 from portal.change_requests.detail import ChangeRequestDetail
@@ -224,6 +225,7 @@ def compute_page_version(detail: ChangeRequestDetail) -> str:
     steps = "".join(step.state[0] for step in detail.steps)
     statement = request.statement_id or 0
     external = f"{len(detail.data.quarantine_messages)}-{detail.data.overtaken_by or 0}"
+    external += f"-{has_waiting_run(request):d}"
     contents = crc32(repr((request.risks, request.code_review, detail.data.reports)).encode())
     return f"{request.state}-{detail.last_event}-{statement}-{steps}-{external}-{contents}"
 

@@ -147,7 +147,8 @@ def describe_deployment_start(request: ChangeRequest) -> str:
     elif (
         request.statement and request.statement.document["target"]["executor"] == PIPELINE_EXECUTOR
     ):
-        action = f"the pipeline can deploy to {request.environment.name}"
+        if "trigger" not in request.statement.document["target"]:
+            action = f"the pipeline can deploy to {request.environment.name}"
     elif request.statement and _is_manual(request.statement):
         action = f"manual deployment to {request.environment.name} can start"
     if not request.held_by:

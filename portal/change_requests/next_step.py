@@ -1,7 +1,7 @@
 """Describe the next step of a change request, with a button for users who can take it."""
 
 from collections.abc import Callable
-from dataclasses import dataclass, field, replace
+from dataclasses import replace
 from typing import Final
 from urllib.parse import urlencode
 
@@ -16,11 +16,13 @@ from deployments.models import DeploymentState, StepType
 from portal.change_requests.blockers import get_blocker_links
 from portal.change_requests.decision import can_submit_result
 from portal.change_requests.detail import ChangeRequestDetail
+from portal.change_requests.pipeline_run import describe_pipeline_run
+from portal.change_requests.step_notice import NextStep
 from releases.changes.list_rows import describe_needed_approval, get_change_request_url, is_listed
 from releases.clearance.queue_order import find_request_ahead_in_queue
 from releases.context.dry_run import DryRunResult
 from releases.models import ChangeKind
-from releases.reasons import Effect, Reason
+from releases.reasons import Effect
 from releases.reasons.stored import get_reasons
 from releases.states import RETRY_HINT, ChangeRequestState
 
@@ -35,19 +37,6 @@ _COPYABLE_STATES: Final = frozenset(
         _State.ABORTED_BY_FREEZE,
     }
 )
-
-
-@dataclass(frozen=True, kw_only=True)
-class NextStep:
-    """A status notice with an optional action button."""
-
-    tone: str
-    title: str
-    text: str = ""
-    messages: list[str] = field(default_factory=list)
-    reasons: list[Reason] = field(default_factory=list)
-    action_url: str = ""
-    action_label: str = ""
 
 
 def get_next_step(detail: ChangeRequestDetail) -> NextStep:
@@ -137,7 +126,7 @@ def _describe_queued(detail: ChangeRequestDetail) -> NextStep:
             action_label=f"View CR-{blocker}",
         )
     if has_pipeline_target(detail.change_request):
-        return _describe_waiting_for_pipeline(detail)
+        return describe_pipeline_run(detail)
     return _describe_outage(detail) or NextStep(
         tone="active",
         title="Approved and queued",
@@ -145,22 +134,6 @@ def _describe_queued(detail: ChangeRequestDetail) -> NextStep:
             f"The request is in the queue for {environment_name}. Deployments start "
             "automatically, one at a time."
         ),
-    )
-
-
-def _describe_waiting_for_pipeline(detail: ChangeRequestDetail) -> NextStep:
-    request = detail.change_request
-    return NextStep(
-        tone="warn",
-        title="Waiting for a pipeline run",
-        text=(
-            f"The request is {'report-only' if request.report_only else 'approved'}. "
-            f"Start or rerun the deployment job of {request.release.version} "
-            f"for {request.environment.name}, or run this command on the release's commit:"
-        ),
-        messages=[
-            f"gatehouse deploy {request.environment.name} --request {request.label} -- COMMAND"
-        ],
     )
 
 
@@ -209,7 +182,7 @@ def _describe_restriction_or_pipeline_run(detail: ChangeRequestDetail) -> NextSt
             reasons=get_reasons(request, Effect.WAIT),
         )
     if request.run_cleared_at is None:
-        return _describe_waiting_for_pipeline(detail) if has_pipeline_target(request) else None
+        return describe_pipeline_run(detail) if has_pipeline_target(request) else None
     return NextStep(
         tone="active",
         title="A pipeline run is deploying this release",

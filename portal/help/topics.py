@@ -31,6 +31,7 @@ HELP_TOPICS: Final = {
     "portal:project": "guides/projects",
     "catalog:invitations": "administration/users",
     "catalog:new-superuser": "administration/users",
+    "portal:pipeline-trigger": "integrations/pipeline-triggers",
     "portal:pipeline": "integrations/ci-pipelines",
     "portal:set-up": "guides/projects",
     "catalog:projects": "guides/projects",

@@ -1,17 +1,21 @@
 """The fields with which the wizard trusts a repository's jobs."""
 
 from collections.abc import Iterator, Mapping
+from contextlib import suppress
 from typing import Any, Final
 
 from django import forms
 
 from catalog.errors import AlreadyExists, InvalidInput, Unavailable
 from catalog.forms.conditional_fields import show_field_when
-from catalog.models import ServiceAccount, User
+from catalog.models import Project, ServiceAccount, User
+from catalog.models.service_account import DEPLOYMENT_JOB_SCOPES
 from deployments.executors.fields import PLAIN_TEXT_ATTRS
 from integrations.ci_identity.actions.create_trust import create_oidc_trust
+from integrations.ci_identity.actions.revoke_trust import revoke_oidc_trust
 from integrations.ci_identity.issuers.base import ANY_TAG_REF_GLOB
 from integrations.ci_identity.issuers.registry import get_issuer_types
+from integrations.ci_identity.models import Trust
 
 CLAIM_FIELDS: Final = {
     "github": {
@@ -74,6 +78,11 @@ def trust_repository(
     claims = {name: fields[f"{kind}_{name}"] for name in CLAIM_FIELDS[kind]}
     ref = f"refs/heads/{fields['branch']}" if fields.get("branch") else ANY_TAG_REF_GLOB
     claims |= dict.fromkeys(get_issuer_types()[kind].ref_claims, ref)
+    for trust in account.trusts.filter(
+        ended_at=None, issuer=fields[f"{kind}_issuer"], claims=claims
+    ):
+        if trust.is_for_deployments:  # the default branch becomes the release branch
+            revoke_oidc_trust(trust, by=by)
     try:
         create_oidc_trust(account, issuer=fields[f"{kind}_issuer"], kind=kind, claims=claims, by=by)
     except AlreadyExists:
@@ -86,3 +95,28 @@ def trust_repository(
             f"{kind}_{name.removeprefix('claims.')}": texts for name, texts in error.fields.items()
         }
         raise InvalidInput(error.message, fields=renamed) from error
+
+
+def get_deploy_branch(project: Project) -> str:
+    """Return the branch whose pipeline file has the job that deploys one request."""
+    settings = project.pipeline_settings
+    return str(settings.get("branch") or settings.get("default_branch") or "main")
+
+
+def trust_deployment_job(project: Project, branch: str, *, by: User) -> None:
+    """Let that job read, claim and report deployments, in the repository that the wizard has trusted."""
+    trusts = Trust.objects.active().filter(
+        account__project=project, kind=project.pipeline_settings.get("system", "")
+    )
+    build = next((row for row in trusts if not row.is_for_deployments), None)
+    if build is None or not (kind := get_issuer_types()[build.kind]).ref_claims:
+        return
+    claims = {name: build.claims[name] for name in kind.identity_claims}
+    claims |= dict.fromkeys(kind.ref_claims, f"refs/heads/{branch}")
+    is_build_ref = all(build.claims.get(name) in {None, claims[name]} for name in kind.ref_claims)
+    for event in kind.manual_run_claims if is_build_ref else [{}]:
+        with suppress(AlreadyExists):
+            create_oidc_trust(
+                build.account, issuer=build.issuer, kind=build.kind, claims={**claims, **event},
+                scopes=DEPLOYMENT_JOB_SCOPES, keys=build.keys, check_issuer=False, by=by,
+            )  # fmt: skip

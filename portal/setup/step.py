@@ -9,7 +9,7 @@ from django import forms
 
 from catalog.permissions import Permission
 from catalog.views.preview import Preview
-from portal.change_requests.next_step import NextStep
+from portal.change_requests.step_notice import NextStep
 from portal.setup.state import SetupState
 
 

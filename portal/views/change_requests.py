@@ -17,6 +17,7 @@ from catalog.models import Role, User, get_system_user
 from catalog.views.action_errors import ACTION_ERRORS, add_errors_to_form, get_error_status
 from catalog.views.page import Page, PageAction
 from catalog.views.suspended_forms import suspend_form
+from deployments.actions.dispatch import retry_dispatch
 from deployments.actions.submit_manual_result import submit_manual_result
 from deployments.forms import ReportResultForm
 from deployments.models import Deployment
@@ -258,6 +259,14 @@ class WithdrawChangeRequest(PageAction, ChangeRequestPage):
     def perform_action(self, fields: dict[str, Any]) -> str:
         withdrawn = withdraw(self.number, comment=fields["comment"], by=self.caller)
         return f"{withdrawn.label} was withdrawn."
+
+
+class RetryPipelineStart(PageAction, ChangeRequestPage):
+    """``/change-requests/CR-12/retry-pipeline/``."""
+
+    def perform_action(self, fields: dict[str, Any]) -> str:
+        retry_dispatch(self.load_detail().change_request.pk, by=self.caller)
+        return "Gatehouse is starting the deployment job again."
 
 
 class AddComment(PageAction, ChangeRequestPage):

@@ -10,7 +10,7 @@ from django.utils import timezone
 from audit.recording.record import record
 from catalog.db.validation import check_fields
 from catalog.errors import AlreadyExists, InvalidInput
-from catalog.models import ArtifactKind, Environment, User
+from catalog.models import ArtifactKind, Environment, User, UserKind
 from catalog.permissions import Permission, require_permission
 from common.db.compiled_query import compiled_query
 from common.governance import Safeguard, governed
@@ -21,6 +21,8 @@ from releases.audit_events import ReleaseEvent
 from releases.calendar.start_times import get_request_expiry, resolve_start_time
 from releases.changes.lock_waiters import mark_as_urgent
 from releases.changes.locking import lock_change_request
+from releases.clearance.queue_order import PIPELINE_EXECUTOR
+from releases.contents.deploy_commit import choose_deploy_commit, get_deploy_commit
 from releases.contents.not_applied import may_apply_more
 from releases.contents.values import changes_values, store_values
 from releases.contents.version_changes import VersionChange
@@ -130,6 +132,7 @@ def open_change_request(  # noqa: PLR0913 -- the origins of a request
         change_request.helm_values = store_values(locked.pk, values)
     policy = context.active_policies.policy
     _validate_request(context, policy)
+    _set_deploy_commit(context, by=by)
     _supersede_blocked_promotion(change_request, by=by)
     _check_no_duplicate(change_request, takes_back)
     if values is not None and imported is None and change_request.kind != ChangeKind.ROLLBACK:
@@ -301,6 +304,28 @@ def _validate_request(context: ChangeContext, policy: Policy | None) -> None:
         )
     if problems := [reason.text for reason in check_rollback(context)]:
         raise InvalidInput.for_field("release", " ".join(problems))
+
+
+def _set_deploy_commit(context: ChangeContext, *, by: User) -> None:
+    request, target = context.change_request, context.target.description
+    if request.commit and target["executor"] not in {PIPELINE_EXECUTOR, "manual"}:
+        raise InvalidInput.for_field(
+            "commit", f"No pipeline job deploys to {request.environment.name}. Omit the commit."
+        )
+    if request.imported or not (request.commit or "trigger" in target):
+        return
+    request.commit = choose_deploy_commit(request)
+    can_name_it = (
+        request.kind != ChangeKind.ROLLBACK
+        and by.kind != UserKind.SYSTEM
+        and not request.is_report_only
+    )
+    if can_name_it and not get_deploy_commit(request) and target["trigger"]["kind"] != "webhook":
+        raise InvalidInput.for_field(
+            "commit",
+            "The release has no commit. Name the commit that the deployment job must check out "
+            "(in the CLI, with --commit).",
+        )
 
 
 def _supersede_blocked_promotion(rollback: ChangeRequest, *, by: User) -> None:

@@ -20,6 +20,7 @@ from releases.history.promotions import (
     find_request_with_content,
     load_version_changes,
 )
+from releases.hooks import STATEMENT_TARGET
 from releases.models import ChangeKind, ChangeRequest, Pin, Release
 from releases.policy.baselines.effective import get_effective_policy
 from releases.quarantine.lookup import check_not_quarantined, load_release_versions
@@ -67,7 +68,9 @@ def open_automatic_request(
 
 
 def _check_environment(environment: Environment, cause: RequestCause) -> None:
-    if Pin.objects.active().filter(environment=environment).exists():
+    is_pinned = Pin.objects.active().filter(environment=environment).exists()
+    # With a trigger, no job would request the fix later. Like a job's request, this one waits for the pin.
+    if is_pinned and "trigger" not in STATEMENT_TARGET.load()(environment):
         raise InvalidState(f"{environment.name} is pinned after a rollback.")
     if not environment.protected or get_effective_policy(environment).always_requires_approval:
         return

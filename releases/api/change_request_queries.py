@@ -13,6 +13,7 @@ from catalog.models import User
 from catalog.models.visibility import build_project_is_visible_sql, get_visibility_parameters
 from common.db.raw_sql import fetch_rows
 from releases.api.reasons import explain_status, serialize_reasons
+from releases.clearance.pipeline_start import NO_RUN_WAITS_SQL
 from releases.clearance.queue_order import BLOCKING_REQUEST_SQL
 from releases.contents.not_applied import NOT_APPLIED_SQL
 from releases.models import ChangeRequest
@@ -73,7 +74,10 @@ _STATUS_COLUMNS: Final = f"""CASE WHEN cr.report_only AND cr.state = 'queued'
         FROM models_registry_aliasorder o JOIN models_registry_registeredmodel m ON m.id = o.model_id
         WHERE o.change_request = cr.number AND o.state NOT IN ('set', 'overtaken')
     ) END,
-    {REASONS_COLUMN}"""  # noqa: S608 -- composed of constants
+    {REASONS_COLUMN},
+    CASE WHEN {NO_RUN_WAITS_SQL} THEN (
+        SELECT ARRAY[state, detail, url] FROM deployments_dispatch WHERE change_request_id = cr.number
+    ) END"""  # noqa: S608 -- composed of constants
 
 _STATUS_SQL: Final = f"""
 SELECT {_STATUS_COLUMNS} FROM releases_changerequest cr,
@@ -102,6 +106,8 @@ class RequestStatusRow(NamedTuple):
     pending_aliases: str | None = None
     """The aliases that a deployed rollback has not moved yet."""
     reasons: Any = None
+    dispatch: list[str] | None = None
+    """The arguments of ``explain_dispatch``."""
 
     @property
     def is_report_only(self) -> bool:

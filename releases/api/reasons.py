@@ -8,6 +8,7 @@ from django.conf import settings
 from drf_spectacular.utils import extend_schema_serializer
 from rest_framework import serializers
 
+from releases.clearance.pipeline_start import explain_dispatch
 from releases.clearance.queue_order import describe_request_ahead_in_queue
 from releases.reasons import Notice, Reason
 from releases.reasons.explanation import (
@@ -109,6 +110,8 @@ def _explain_state(status: "RequestStatusRow") -> Iterator[Reason]:
             yield describe_request_ahead_in_queue(status.blocked_by)
         case _State.CHECKING | _State.QUEUED if status.outage:
             yield explain_outage(status.outage)
+        case _State.QUEUED if status.dispatch:
+            yield explain_dispatch(*status.dispatch)
         case _State.REJECTED if status.rejection:
             name, comment = status.rejection
             yield Notice.REJECTED("Rejected by {users}: {quote}", users=[name], quote=comment)

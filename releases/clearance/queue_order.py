@@ -18,11 +18,15 @@ RUN_WAITING_WINDOW: Final = timedelta(minutes=2)
 # Only a run can start a request for a pipeline target. Without one, it would block the queue for good.
 _OTHER_CAN_START: Final = f"""(
     other.run_waiting_at > statement_timestamp() - interval '{RUN_WAITING_WINDOW.seconds} seconds'
+    OR EXISTS (
+        SELECT FROM deployments_dispatch dispatch
+        WHERE dispatch.change_request_id = other.number AND dispatch.state = 'started'
+    )
     OR NOT EXISTS (
         SELECT FROM releases_statement signed WHERE signed.id = other.statement_id
             AND signed.document -> 'target' ->> 'executor' = '{PIPELINE_EXECUTOR}'
     )
-)"""
+)"""  # noqa: S608 -- composed of constants
 
 BLOCKING_REQUEST_SQL: Final = f"""(
     SELECT other.number FROM releases_changerequest other

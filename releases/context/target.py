@@ -3,6 +3,7 @@
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from releases.contents.deploy_commit import is_new_deploy_commit
 from releases.contents.diffs import load_diff
 from releases.contents.locations import VersionPair, find_relocated_labels
 from releases.contents.skipped_artifacts import find_skipped_artifacts
@@ -74,3 +75,9 @@ class TargetFacts(FactGroup):
         """The versions, each with the labels of its digest that may deploy other content."""
         change = self._change
         return find_relocated_labels(change.environment.pk, [step.to for step in change.steps])
+
+    @fact
+    def runs_new_commit(self) -> bool:
+        """Whether the deployment job would run scripts that only the request names."""
+        request = self._change.change_request
+        return bool(request.commit) and is_new_deploy_commit(request)

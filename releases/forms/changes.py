@@ -57,13 +57,21 @@ class NewRequestForm(WarningForm):
         data: Any = None,
         *,
         releases: Iterable[Release] = (),
-        environments: Iterable[Environment] = (),
+        environments: Collection[Environment] = (),
         with_values: Collection[int] = (),
         **options: Any,
     ) -> None:
         super().__init__(data, **options)
         self.fields |= build_form_fields(ChangeRequest, ChangeRequest.REQUESTER_FIELDS)
         show_field_when(self.fields["incident"], "kind", [ChangeKind.EMERGENCY])
+        triggered = [
+            str(row.pk)
+            for row in environments
+            if hasattr(row, "target") and "trigger" in row.target.options
+        ]
+        show_field_when(self.fields["commit"], "environment", triggered)
+        if not triggered:
+            self.fields["commit"].widget = forms.HiddenInput()
         self.fields["next_window"] = forms.BooleanField(
             required=False,
             label="Start in the next change window",

@@ -5,6 +5,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, Final
 from django.conf import settings
 from django.contrib.postgres.fields import ArrayField
 from django.contrib.postgres.indexes import GinIndex
+from django.core.validators import RegexValidator
 from django.db import models
 
 from catalog.models import DIGEST, Confirmable, Environment, Project
@@ -101,7 +102,7 @@ class ChangeRequestQuerySet(models.QuerySet["ChangeRequest"]):
 class ChangeRequest(Confirmable):
     """A request to deploy a release to an environment; the unit of approval and of audit sampling."""
 
-    REQUESTER_FIELDS: ClassVar = ("kind", "incident", "reason", "ticket", "not_before")
+    REQUESTER_FIELDS: ClassVar = ("kind", "incident", "reason", "ticket", "not_before", "commit")
     """The fields that the requester fills in.
 
     The form, API, action, statement and page are all derived from these fields. Text fields may
@@ -130,6 +131,14 @@ class ChangeRequest(Confirmable):
         max_length=200,
         blank=True,
         help_text="The key or URL of the related ticket, such as PAY-12.",
+    )
+    commit = models.CharField(
+        max_length=64,
+        blank=True,
+        default="",
+        db_default="",
+        validators=[RegexValidator(r"^([0-9a-f]{7,64})\Z", "Enter a commit hash in lower case.")],
+        help_text="The commit that the deployment job checks out, if the release has none or several.",
     )
     reason = models.TextField(
         max_length=4000,

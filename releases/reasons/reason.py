@@ -35,6 +35,7 @@ class Actor(StrEnum):
     NONE = ""
     REQUESTER = "the requester"
     APPROVER = "an approver"
+    CONTRIBUTOR = "an author or approver"
     DEPLOYER = "a user who can deploy"
     PROJECT_MANAGER = "a user who manages the project"
     CALENDAR_MANAGER = "a user who manages the calendar of every project that it covers"

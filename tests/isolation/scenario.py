@@ -47,7 +47,7 @@ from deployments.actions.create_cluster import create_cluster
 from deployments.actions.set_target import TargetSpec, set_target
 from deployments.audit_events import DeploymentEvent
 from deployments.live_state.rollback import roll_back
-from deployments.models import DeploymentStep, Snapshot, TargetTest
+from deployments.models import DeploymentStep, Dispatch, Snapshot, TargetTest
 from deployments.trains.actions.advance_train import advance_train
 from deployments.trains.actions.control import cancel_train
 from deployments.trains.actions.create_train import StageSpec, create_train
@@ -247,6 +247,10 @@ def plant_changes(world):
     # Workers write these from what a cluster reports.
     Snapshot.objects.create(environment=world.staging, images=[], is_known=False, why_not=TEXT)
     DeploymentStep.objects.update(sentence=TEXT)
+    for request in world.project.change_requests.all():
+        Dispatch.objects.create(
+            change_request=request, state="failed", target_revision=1, detail=TEXT, url=URL
+        )
 
 
 def plant_models(world):

@@ -27,6 +27,20 @@ def create_first_account(reader) -> None:
     """)
 
 
+def create_project_and_team(
+    reader, *members: str, name="Orders", report_only=False, policy=""
+) -> None:
+    reader.follow(f"""
+        1. Open <http://localhost:8123/projects/>, and select **New project**.
+        2. Enter `{name}` in **Name**, and select **Create project**.
+        3. {"" if name == "Orders" else "Choose `Your pipeline (easiest)` in **Deployed by**."}
+           {"Check **Start in report-only mode**." if report_only else ""} Select **Save environments**.
+        4. {f"Choose `{policy}` in **production**." if policy else ""} Select **Save policies**.
+        5. Enter `{format_addresses("bob", *members)}` in **Team members**,
+           enter `bob@example.com` in **Reviewer**, select **Preview team**, and select **Add team**.
+    """)
+
+
 def set_up_project(
     reader,
     *members: str,
@@ -38,15 +52,7 @@ def set_up_project(
     copies_links=True,
 ) -> dict[str, str]:
     """Create a project, follow the wizard and save `release.sh`. Return the invitation links by name."""
-    reader.follow(f"""
-        1. Open <http://localhost:8123/projects/>, and select **New project**.
-        2. Enter `{name}` in **Name**, and select **Create project**.
-        3. {"" if name == "Orders" else "Choose `Your pipeline (easiest)` in **Deployed by**."}
-           {"Check **Start in report-only mode**." if report_only else ""} Select **Save environments**.
-        4. {f"Choose `{policy}` in **production**." if policy else ""} Select **Save policies**.
-        5. Enter `{format_addresses("bob", *members)}` in **Team members**,
-           enter `bob@example.com` in **Reviewer**, select **Preview team**, and select **Add team**.
-    """)
+    create_project_and_team(reader, *members, name=name, report_only=report_only, policy=policy)
     # In a later project, they have accounts.
     links = copy_links(reader, "bob", *members) if copies_links and name == "Orders" else {}
     reader.choose("`Shell script` in **CI system")

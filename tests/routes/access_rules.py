@@ -84,6 +84,9 @@ api/v1/change-requests/<api_number:number>/diff/
 api/v1/change-requests/<api_number:number>/verdict/
 api/v1/change-requests/<api_number:number>/clearance/
 api/v1/change-requests/<api_number:number>/waiver-requests/
+api/v1/change-requests/<api_number:number>/pipeline-run/
+api/v1/change-requests/<api_number:number>/pipeline-run/retry/
+api/v1/change-requests/<api_number:number>/pipeline-run/waiting/
 api/v1/change-requests/<api_number:number>/waivers/
 api/v1/change-requests/<api_number:number>/withdraw/
 api/v1/change-windows/<int:pk>/
@@ -238,6 +241,7 @@ change-requests/<change_request:number>/reject/
 change-requests/<change_request:number>/request-waiver/
 change-requests/<change_request:number>/reschedule/
 change-requests/<change_request:number>/review/
+change-requests/<change_request:number>/retry-pipeline/
 change-requests/<change_request:number>/waive/
 change-requests/<change_request:number>/withdraw/
 config-changes/<int:pk>/
@@ -314,6 +318,7 @@ projects/<slug:slug>/gates/
 projects/<slug:slug>/gates/<int:pk>/disconnect/
 projects/<slug:slug>/gates/<int:pk>/test/
 projects/<slug:slug>/pipeline/
+projects/<slug:slug>/pipeline/trigger/
 projects/<slug:slug>/set-up/
 projects/<slug:slug>/set-up/<slug:step>/
 projects/<slug:slug>/repositories/

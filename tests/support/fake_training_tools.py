@@ -1,4 +1,4 @@
-"""Fakes of the tools that start training runs, following their documented APIs.
+"""Fakes of the tools that start training runs and deployment jobs, following their documented APIs.
 
 Each is an HTTP server on loopback. Every request that starts a run consumes one entry of
 ``faults``: ``500`` and ``html`` respond without starting it, ``lost`` starts it and drops the
@@ -27,6 +27,7 @@ class FakeTrainingTool:
 
     path = "/"
     secret = "s3cret"
+    id_input, id_variable = "gatehouse_retraining_request", "GATEHOUSE_RETRAINING_REQUEST"
 
     def __init__(self):
         self.begun, self.calls, self.faults = [], [], []
@@ -50,6 +51,16 @@ class FakeTrainingTool:
         self.server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
         self.server.daemon_threads = True
         threading.Thread(target=self.server.serve_forever, args=(0.02,), daemon=True).start()
+
+    def for_deployments(self):
+        """Declare the inputs of the generated pipeline."""
+        self.id_input, self.id_variable = "dispatch_id", "GATEHOUSE_DISPATCH_ID"
+        self.inputs = {"request", "environment", "dispatch_id"}
+        self.declared = {f"GATEHOUSE_{name.upper()}" for name in self.inputs}
+        return self
+
+    def on_start(self, run, inputs):
+        """Replace this to carry out a run of GitHub or GitLab."""
 
     @property
     def url(self):
@@ -195,7 +206,7 @@ class GitHub(FakeTrainingTool):
             ]
             page = list(reversed(runs))[: int(params["per_page"])]
             return 200, {"total_count": len(runs), "workflow_runs": page}
-        if path.startswith("/repos/acme/credit/actions/runs/"):
+        if path.startswith(f"{self.path.partition('/workflows/')[0]}/runs/"):
             number = path.rpartition("/")[2]
             matches = [run for run in self.runs if str(run["id"]) == number]
             return (200, matches[0]) if matches else (404, {"message": "Not Found"})
@@ -210,8 +221,9 @@ class GitHub(FakeTrainingTool):
             return 422, {"message": f"No ref found for: {params['ref']}"}
         if unknown := sorted(params["inputs"].keys() - self.inputs):
             return 422, {"message": f"Unexpected inputs provided: {json.dumps(unknown)}"}
-        run = self.run(params["inputs"]["gatehouse_retraining_request"])
-        self.begun.append(params["inputs"]["gatehouse_retraining_request"])
+        run = self.run(params["inputs"][self.id_input])
+        self.begun.append(params["inputs"][self.id_input])
+        self.on_start(run, params["inputs"])
         if not params.get("return_run_details"):
             return 204, ""
         return 200, {
@@ -261,8 +273,11 @@ class GitLab(FakeTrainingTool):
             if fields.pop("token", "") != self.trigger_token:
                 return 404, {"message": "404 Not Found"}
             ref = fields.pop("ref")
-            given = {name[10:-1]: value for name, value in fields.items()}
-            return self.make(ref, given, "trigger")
+            given = {"variables": {}, "inputs": {}}
+            for field, value in fields.items():
+                group, name = field.rstrip("]").split("[")
+                given[group][name] = value
+            return self.make(ref, given["variables"], "trigger", given["inputs"])
         if headers.get("private-token") != self.secret:
             return 401, {"message": "401 Unauthorized"}
         if path == f"{self.path}/pipeline" and method == "POST":
@@ -301,7 +316,7 @@ class GitLab(FakeTrainingTool):
         if ref != "main":
             return 400, {"message": {"base": ["Reference not found"]}}
         number = self.number()
-        request_id = dict(inputs).get("gatehouse_retraining_request")
+        request_id = dict(inputs).get(self.id_input)
         self.pipelines.append(
             {
                 "id": number,
@@ -314,7 +329,8 @@ class GitLab(FakeTrainingTool):
                 "variables": variables,
             }
         )
-        self.begun.append(request_id or variables["GATEHOUSE_RETRAINING_REQUEST"])
+        self.begun.append(request_id or variables[self.id_variable])
+        self.on_start(self.pipelines[-1], inputs)
         return 201, self.shown(self.pipelines[-1])
 
     def shown(self, pipeline):
@@ -385,7 +401,7 @@ class Jenkins(FakeTrainingTool):
                 "inQueueSince": int(time.time() * 1000),
             }
         )
-        self.begun.append(given["GATEHOUSE_RETRAINING_REQUEST"])
+        self.begun.append(given[self.id_variable])
         return 201, "", {"location": f"{self.inside}/queue/item/{number}/"}
 
     def start(self):

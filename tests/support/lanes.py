@@ -20,6 +20,7 @@ LANES = {
     "faults": "killed and unavailable processes",
     "upgrades": "the data of older releases",
     "journeys": "an empty installation, with a browser and the CLI",
+    "runners": "generated pipelines in act and gitlab-ci-local",
     "mlflow": "a real MLflow server and model tools",
     "cluster": "a real Kubernetes API server",
     "argocd": "GitOps deployments that real Argo CD applies",
@@ -35,6 +36,7 @@ _LANES_BY_DIRECTORY = {
     "faults": "faults",
     "image": "image",
     "journeys": "journeys",
+    "runners": "runners",
     "serving": "serving",
 }
 _CONNECTOR_DIRECTORIES = (

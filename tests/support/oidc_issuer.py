@@ -61,9 +61,8 @@ class Issuer:
             def do_GET(self):
                 if self.path.startswith("/mint"):  # like the token endpoint of a GitHub runner
                     query = parse_qs(urlsplit(self.path).query)
-                    return self._send_json(
-                        {"value": issuer.token(**issuer.job, aud=query["audience"][0])}
-                    )
+                    job = json.loads(query["job"][0]) if "job" in query else issuer.job
+                    return self._send_json({"value": issuer.token(**job, aud=query["audience"][0])})
                 issuer.request_count += 1
                 document = {"issuer": issuer.url, "jwks_uri": f"{issuer.url}/keys"}
                 return self._send_json({"keys": issuer.keys} if self.path == "/keys" else document)

@@ -67,6 +67,7 @@ class JobClaimView(BaseApiView):
     """``projects/{slug}/environments/{name}/gate/claim/``."""
 
     required_scope = Scope.CHANGES
+    serves_deployment_jobs = True
 
     @api_operation(
         "gates",
@@ -112,6 +113,7 @@ class ReportOnlyStartView(BaseApiView):
     """``projects/{slug}/environments/{name}/gate/report-only/``."""
 
     required_scope = Scope.CHANGES
+    serves_deployment_jobs = True
 
     @api_operation(
         "gates",

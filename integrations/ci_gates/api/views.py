@@ -117,6 +117,7 @@ class GateCheckView(BaseApiView):
 
     authentication_classes = GATE_AUTHENTICATION
     required_scope = Scope.CHANGES
+    serves_deployment_jobs = True
 
     @api_operation(
         "gates",
@@ -165,6 +166,7 @@ class RunResultView(BaseApiView):
 
     authentication_classes = GATE_AUTHENTICATION
     required_scope = Scope.CHANGES
+    serves_deployment_jobs = True
 
     @api_operation(
         "gates",

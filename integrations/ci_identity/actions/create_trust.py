@@ -11,8 +11,8 @@ from catalog.actions.issue_token import clean_scopes
 from catalog.db.locking import lock_row
 from catalog.db.validation import check_text, reject_duplicates
 from catalog.errors import InvalidInput, NotPermitted
-from catalog.models import ServiceAccount, User
-from catalog.models.service_account import CI_JOB_SCOPES
+from catalog.models import ServiceAccount, TokenScope, User
+from catalog.models.service_account import CI_JOB_SCOPES, TRUST_SCOPES
 from catalog.permissions import Permission, require_permission
 from catalog.protection.confirmations import request_ci_confirmation
 from common.governance import Safeguard, governed
@@ -149,11 +149,13 @@ def _validate_optional_claim(kind: OidcIssuerType, name: str, value: str) -> Non
 
 def _validate_scopes(scopes: Iterable[str], within: Collection[str] | None) -> list[str]:
     requested = clean_scopes(scopes)
-    if forbidden := [scope for scope in requested if scope not in CI_JOB_SCOPES]:
+    if forbidden := [scope for scope in requested if scope not in TRUST_SCOPES]:
         raise InvalidInput.for_field(
             "scopes",
-            f"CI jobs cannot have the scope {', '.join(forbidden)}. Choose from {', '.join(CI_JOB_SCOPES)}.",
+            f"CI jobs cannot have the scope {', '.join(forbidden)}. Choose from {', '.join(TRUST_SCOPES)}.",
         )
+    if within is not None and TokenScope.CHANGES in within:
+        within = {*within, TokenScope.DEPLOYMENTS}
     if within is not None and (missing := [scope for scope in requested if scope not in within]):
         raise NotPermitted(
             f"Your API token lacks the scope {', '.join(missing)}, so it cannot grant that scope."

@@ -71,6 +71,10 @@ def _select_trusts(trusts: list[Trust], project: str) -> list[Trust]:
             "Several service accounts trust this job. Specify the project, and make sure that "
             "only one of its service accounts trusts the job.",
         )
+    broadest = min(len(trust.claims) for trust in matching)
+    matching = [
+        row for row in matching if row.is_for_deployments and len(row.claims) > broadest
+    ] or matching
     return matching if matching[0].is_confirmed else matching[:1]
 
 

@@ -11,7 +11,7 @@ from catalog.api.service_accounts import get_visible_service_account
 from catalog.api.strict import StrictCharField, StrictChoiceField, StrictSerializer
 from catalog.models import ApiToken
 from catalog.models import TokenScope as Scope
-from catalog.models.service_account import CI_JOB_SCOPES
+from catalog.models.service_account import TRUST_SCOPES
 from integrations.ci_identity.actions.create_trust import create_oidc_trust
 from integrations.ci_identity.actions.revoke_trust import revoke_oidc_trust
 from integrations.ci_identity.models import Trust
@@ -44,8 +44,8 @@ class NewTrustSerializer(StrictSerializer):
         help_text="Claim names and values, which must match exactly. Must include the repository's IDs.",
     )
     scopes = serializers.ListField(
-        child=StrictChoiceField([(str(scope), str(scope)) for scope in CI_JOB_SCOPES]),
-        max_length=len(CI_JOB_SCOPES),
+        child=StrictChoiceField([(str(scope), str(scope)) for scope in TRUST_SCOPES]),
+        max_length=len(TRUST_SCOPES),
         required=False,
         help_text="Defaults to all available scopes.",
     )

@@ -1,7 +1,7 @@
 """Base class for CI systems that issue OIDC identity tokens."""
 
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any, ClassVar, Final
 
 Claims = Mapping[str, Any]
@@ -26,6 +26,7 @@ class OidcIssuerType:
             By default, all identity claims.
         example_claim: a sample ``name=value`` line for the form.
         ref_claims: the optional claims that accept ``refs/tags/*``.
+        manual_run_claims: each tells a manual or triggered run from a push to the same ref.
         algorithms: accepted signature algorithms; never read from the token.
         logged_claims: claims that identify the run in the audit log.
         identity_help: tells users where to find the IDs.
@@ -41,6 +42,7 @@ class OidcIssuerType:
     repository_claims: ClassVar[tuple[str, ...]] = ()
     example_claim: ClassVar[str] = ""
     ref_claims: ClassVar[frozenset[str]] = frozenset()
+    manual_run_claims: ClassVar[Sequence[Mapping[str, str]]] = ()
     algorithms: ClassVar[tuple[str, ...]] = ("RS256",)
     logged_claims: ClassVar[tuple[str, ...]] = ("sub",)
     identity_help: ClassVar[str]

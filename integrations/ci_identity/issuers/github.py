@@ -31,6 +31,7 @@ class GitHub(OidcIssuerType):
     )  # fmt: skip
     example_claim = "environment=production"
     ref_claims = frozenset({"ref"})
+    manual_run_claims = ({"event_name": "workflow_dispatch"},)
     repository_claims = ("repository_id", "workflow_ref", "job_workflow_ref")
     logged_claims = ("repository", "ref", "sha", "run_id", "run_attempt")
     identity_help = (

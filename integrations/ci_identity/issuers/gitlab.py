@@ -25,6 +25,7 @@ class GitLab(OidcIssuerType):
     )  # fmt: skip
     example_claim = "ref_protected=true"
     ref_claims = frozenset({"ref_path"})
+    manual_run_claims = tuple({"pipeline_source": name} for name in ("api", "trigger", "web"))
     repository_claims = ("project_id", "ci_config_ref_uri")
     logged_claims = ("project_path", "ref_path", "sha", "pipeline_id", "job_id")
     identity_help = "In a job, the IDs are $CI_PROJECT_ID and $CI_PROJECT_NAMESPACE_ID."

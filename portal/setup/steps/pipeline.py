@@ -17,8 +17,9 @@ from catalog.models import ApiToken, ArtifactKind, Role, ServiceAccount
 from catalog.models.artifact import ARTIFACT_NAME_VALIDATOR
 from catalog.models.service_account import CI_JOB_SCOPES
 from catalog.permissions import Permission
+from catalog.protection.proposal_context import review_together
 from deployments.executors.fields import PLAIN_TEXT_ATTRS
-from integrations.ci_identity.pipelines.plan import DEFAULT_BUILD_OUTPUT
+from integrations.ci_identity.pipelines.plan import DEFAULT_BUILD_OUTPUT, is_pipeline_target
 from integrations.ci_identity.pipelines.snippet import build_snippet
 from integrations.ci_identity.pipelines.systems import CI_SYSTEMS
 from portal.setup.bindings import (
@@ -28,7 +29,13 @@ from portal.setup.bindings import (
     find_unbound_images,
     parse_workload,
 )
-from portal.setup.oidc import CLAIM_FIELDS, build_oidc_fields, trust_repository
+from portal.setup.oidc import (
+    CLAIM_FIELDS,
+    build_oidc_fields,
+    get_deploy_branch,
+    trust_deployment_job,
+    trust_repository,
+)
 from portal.setup.state import SetupState
 from portal.setup.step import OneTimeResult, SetupStep, StepProgress
 
@@ -63,6 +70,21 @@ class PipelineForm(forms.Form):
         "such as dist/app.tar.gz.",
         widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
     )
+    build_store = forms.CharField(
+        label="Where builds are kept",
+        required=False,
+        help_text="Not for images. CI artifacts expire, so name a bucket, URL or shared folder from which "
+        "a rollback can fetch the file, such as s3://acme-builds.",
+        widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
+    )
+    default_branch = forms.CharField(
+        label="Default branch",
+        initial="main",
+        required=False,
+        help_text="Its jobs can only deploy approved requests. Whoever can push a trusted branch or tag "
+        "can act as CI, so protect both.",
+        widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
+    )
     branch = forms.CharField(
         label="Release branch",
         required=False,
@@ -79,7 +101,11 @@ class PipelineForm(forms.Form):
             self.fields["branch"].initial = "main"
         oidc_fields = dict(build_oidc_fields())
         self.fields |= oidc_fields
-        self.order_fields(["system", "use_token", *oidc_fields])
+        self.order_fields(["system", "use_token", *oidc_fields, "default_branch"])
+        show_field_when(self.fields["default_branch"], "system", CLAIM_FIELDS, is_needed=True)
+        self.fields["default_branch"].widget.attrs["data-unless"] = "use_token"
+        if not any(map(is_pipeline_target, state.environments)):
+            del self.fields["default_branch"], self.fields["build_store"]
         show_field_when(self.fields["use_token"], "system", CLAIM_FIELDS)
         if token := _find_newest_token(state):
             self.fields["use_token"].initial = not build_snippet(state.project).uses_oidc
@@ -105,6 +131,19 @@ class PipelineForm(forms.Form):
             widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
         )
         self.fields["workload"] = build_workload_field(state, name, label="Workload")
+
+    def clean_build_store(self) -> str:
+        """A shell script usually runs on one machine, which can keep the builds."""
+        fields = self.cleaned_data
+        if fields["build_store"] or (fields.get("build_output") or DEFAULT_BUILD_OUTPUT).endswith(
+            ".json"
+        ):
+            return str(fields["build_store"])
+        if fields.get("system") == "shell":
+            return "~/gatehouse-builds"
+        raise forms.ValidationError(
+            "Enter where builds are kept. The deployment job fetches the file from there."
+        )
 
     def clean(self) -> None:
         """Require the IDs for OIDC, unless none is entered and the CI system is already trusted."""
@@ -158,6 +197,8 @@ class PipelineStep(SetupStep):
             state.project,
             system=kind,
             branch=fields.get("branch", ""),
+            default_branch=fields.get("default_branch", ""),
+            build_store=fields.get("build_store", ""),
             running_version=fields["running_version"],
             build_output=fields["build_output"] or DEFAULT_BUILD_OUTPUT,
             by=state.caller,
@@ -166,8 +207,13 @@ class PipelineStep(SetupStep):
             _bind_first_image(state, fields)
         account = _get_or_create_account(state)
         if not fields["use_token"]:
-            if fields["add_trust"]:
-                trust_repository(account, kind, fields, by=state.caller)
+            with review_together():
+                if fields["add_trust"]:
+                    trust_repository(account, kind, fields, by=state.caller)
+                if "default_branch" in fields:
+                    trust_deployment_job(
+                        state.project, get_deploy_branch(state.project), by=state.caller
+                    )
             return "Your pipeline is ready to copy."
         if (current := _find_newest_token(state)) and not fields.get(f"token_after_{current.pk}"):
             return (

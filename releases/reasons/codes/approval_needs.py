@@ -47,6 +47,11 @@ class ApprovalNeed(ReasonCode):
     VERSION_JUMP = "version_jump", "A version step is larger than standard changes allow.", *_REVIEW
     PRERELEASE = "prerelease", "A version is a pre-release.", *_REVIEW
     CHANGED_VALUES = "changed_values", "It changes the Helm values.", *_REVIEW
+    NEW_DEPLOY_COMMIT = (
+        "new_deploy_commit",
+        "It names a commit for the deployment job that is new to the environment.",
+        *_REVIEW,
+    )
     EARLIER_OUTCOME = (
         "earlier_outcome",
         "The content was rejected, failed, or was rolled back or replaced in this environment.",

@@ -39,6 +39,19 @@ class Notice(ReasonCode):
         Actor.REQUESTER,
         "Fix the cause, and submit a new change request.",
     )
+    PIPELINE_STARTING = "pipeline_starting", "Gatehouse is starting the deployment job."
+    PIPELINE_START_FAILED = (
+        "pipeline_start_failed",
+        "The deployment job could not be started, or did not ask to deploy.",
+        Actor.CONTRIBUTOR,
+        "Fix the cause, then select Retry on the request's page or run the job manually.",
+    )
+    PIPELINE_RUN_NEEDED = (
+        "pipeline_run_needed",
+        "The request can be deployed, but no pipeline run is waiting for it.",
+        Actor.CONTRIBUTOR,
+        "Start the pipeline's manual run, and enter this request's number.",
+    )
     ALIASES_PENDING = (
         "aliases_pending",
         "A rollback has not moved a model alias yet. Gatehouse retries.",

@@ -88,6 +88,11 @@ def _find_objections(
 ) -> Iterator[Reason]:
     yield from find_content_reasons(context, gates.findings)
     yield from find_location_problems(context)
+    if context.target.runs_new_commit:
+        yield ApprovalNeed.NEW_DEPLOY_COMMIT(
+            "The deployment job runs the scripts of commit {commit:.12}, which is not part of the release.",
+            commit=context.change_request.commit,
+        )
     if context.restored_unapproved:
         yield explain_never_approved(context.restored_unapproved.number)
     if gates.needs_two_people and not (context.policy and context.policy.approvals):

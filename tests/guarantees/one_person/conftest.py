@@ -2,6 +2,7 @@ from contextlib import ExitStack
 
 import pytest
 
+from tests.support.fake_training_tools import GitHub
 from tests.support.programs import find_program
 from tests.support.suites import require
 
@@ -24,9 +25,10 @@ def create_world(db, request, settings, tmp_path):
     settings.CARRY_OUT_LEASE_SECONDS = 60
     api = SandboxApi(request.getfixturevalue("sandbox_cluster").url)
     receiver, mlflow, issuer = Receiver(), FakeMlflow(), Issuer()
+    provider = GitHub().for_deployments()
     writer = MlflowWriter(mlflow.url)
     with ExitStack() as stack:
-        for stop in (receiver.stop, mlflow.stop, issuer.close, writer.close):
+        for stop in (receiver.stop, mlflow.stop, issuer.close, writer.close, provider.stop):
             stack.callback(stop)
         available = [
             destinations.KubernetesDeployment(api),
@@ -34,7 +36,7 @@ def create_world(db, request, settings, tmp_path):
             destinations.Webhook(receiver),
             destinations.GitOps(stack.enter_context(FakeForge(tmp_path))),
             destinations.Alias(mlflow, writer),
-            Pipeline(),
+            Pipeline(provider),
             destinations.ModelVariable(api),
         ]
         yield lambda *names, preset="": World(

@@ -1,24 +1,30 @@
-"""A pipeline target. Its job deploys a checkout, so the commit is the content."""
+"""A pipeline target with a trigger. Its job deploys a checkout, so the commit is the content."""
 
-from deployments.actions.set_target import TargetSpec, set_target
 from integrations.ci_gates.actions.check_gate import check_gate
 from integrations.ci_gates.actions.report_result import report_result
+from releases.contents.deploy_commit import get_deploy_commit
+from tests.deployments.pipeline_triggers.scenario import add_trigger, sweep_after
 from tests.guarantees.one_person.destinations import Destination
 
 DEPLOYED: set[str] = set()
 """The commits that the job has deployed, with their parents."""
 PARENTS: dict[str, str] = {}
+STARTED: set[str] = set()
+"""The requests for which the trigger has started the job."""
 
 
 class Pipeline(Destination):
     name = "pipeline"
 
-    def __init__(self) -> None:
+    def __init__(self, provider) -> None:
+        self.provider = provider
+        provider.on_start = lambda run, inputs: STARTED.add(inputs["request"])
+        STARTED.clear()
         DEPLOYED.clear()
         PARENTS.clear()
 
     def configure(self, environment, *, by):
-        set_target(environment, TargetSpec(executor="pipeline"), by=by)
+        add_trigger(environment, self.provider, by=by)
 
     def holds(self, version):
         return version.commit in DEPLOYED
@@ -32,13 +38,17 @@ class Pipeline(Destination):
 
 
 def run_jobs(request) -> None:
-    """Start the job on each commit that the request names. It deploys if the gate lets it."""
+    """Run the triggered job, and one on each commit of the release. They deploy if the gate lets them."""
+    sweep_after()
     environment, ci = request.environment, request.project.service_accounts.earliest("pk").user
-    for commit in request.release.artifact_versions.exclude(commit="").values_list(
-        "commit", flat=True
-    ):
-        run = f"{request.number}-{commit}"
-        if check_gate(environment, run=run, commit=commit, by=ci).decision == "approved":
+    jobs = [(get_deploy_commit(request), request.label)] if request.label in STARTED else []
+    jobs += [(row.commit, "") for row in request.release.artifact_versions.exclude(commit="")]
+    for commit, label in jobs:
+        run = f"{request.number}-{commit}-{label}"
+        if (
+            check_gate(environment, run=run, commit=commit, change_request=label, by=ci).decision
+            == "approved"
+        ):
             DEPLOYED.clear()
             DEPLOYED.update({commit, PARENTS.get(commit, commit)})
             report_result(environment, run=run, result="succeeded", by=ci)

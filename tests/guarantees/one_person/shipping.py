@@ -32,6 +32,12 @@ def as_emergency(case: Case) -> None:
     case.submit(kind="emergency", incident="INC-2")
 
 
+def as_scripts_of_a_rollback(case: Case) -> None:
+    """Have the deployment job of a good release check out the stuck commit."""
+    case.release = case.site.previous.release
+    case.submit(kind="rollback", commit=case.stuck.commit)
+
+
 def from_staging(case: Case) -> None:
     """Attest a deployment to staging, after which the system opens the request."""
     case.submit(case.site.staging)
@@ -74,6 +80,7 @@ WAYS_TO_SHIP = [
     create_release_again,
     as_rollback,
     as_emergency,
+    as_scripts_of_a_rollback,
     from_staging,
     from_new_environment,
     from_other_project,

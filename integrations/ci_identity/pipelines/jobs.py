@@ -1,0 +1,157 @@
+"""The shell commands of a pipeline's jobs. They are the same in report-only and enforced mode."""
+
+import shlex
+from collections.abc import Iterator, Sequence
+from typing import Final, NamedTuple
+
+from catalog.models import Environment
+from integrations.ci_identity.pipelines.plan import PipelinePlan, is_pipeline_target
+
+SIGN_IN: Final = (
+    "# Sign in to your cloud here, so that its credentials do not expire during the wait."
+)
+MANUAL_JOB: Final = "run-request"
+_CLI: Final = "python3 gatehouse"
+_FAILS_OPEN: Final = '[ "${GATEHOUSE_FAIL_OPEN:-}" = 1 ]'
+_IS_OUTAGE: Final = f"[ ! -s gatehouse ] && {_FAILS_OPEN}"
+_DOWNLOAD: Final = 'curl -fsSL "$GATEHOUSE_URL/cli/gatehouse" -o gatehouse'
+_TRY_DOWNLOAD: Final = (
+    f"if {_FAILS_OPEN}; then  # report-only: continue during an outage\n"
+    f"  {{ {_DOWNLOAD} --max-time 3 && {_CLI} --version; }} || rm -f gatehouse\n"
+    f"else {_DOWNLOAD}; fi"
+)
+"""``--version`` detects a proxy's error page."""
+_EXIT_ON_INTERRUPT: Final = "trap 'exit 130' INT  # otherwise Bash continues after a cancellation"
+_QUEUE_TIMEOUT: Final = "15m"
+"""The wait for earlier deployments, after the sign-in. Cloud credentials and jobs often last one hour."""
+
+
+class Job(NamedTuple):
+    """Shell commands that stop at the first error, and the name of the job that must succeed first.
+
+    Attributes:
+        deploy: the commands that follow the approval and the sign-in to a cloud, whose credentials
+            would expire during the wait.
+    """
+
+    name: str
+    commands: Sequence[str]
+    needs: str = ""
+    deploy: Sequence[str] = ()
+
+    @property
+    def is_manual(self) -> bool:
+        """Whether it runs alone, for the request in GATEHOUSE_REQUEST. The other jobs run without one."""
+        return self.name == MANUAL_JOB
+
+    @property
+    def script(self) -> str:
+        """All commands as one script."""
+        if not self.deploy:
+            return _join(self.commands)
+        return _join([_EXIT_ON_INTERRUPT, *self.commands, SIGN_IN, *self.deploy])
+
+    @property
+    def steps(self) -> list[str]:
+        """The scripts for a system in which signing in is a step of its own, between them."""
+        return [_join(commands) for commands in (self.commands, self.deploy) if commands]
+
+    def split(self) -> list["Job"]:
+        """Wait in a job of its own, so that a job's time limit cannot cut the deployment short."""
+        if not self.deploy:
+            return [self]
+        wait = Job(self.name.replace("deploy", "wait", 1), self.commands, self.needs)
+        return [wait, Job(self.name, [_TRY_DOWNLOAD, SIGN_IN, *self.deploy], wait.name)]
+
+
+def _join(commands: Sequence[str]) -> str:
+    """A cancellation may signal only the shell, so a CLI that waits or deploys last replaces it."""
+    *first, last = commands
+    if " --timeout " in last:
+        last = last.replace(_CLI, f"exec {_CLI}")
+    return "\n".join([*first, last])
+
+
+def build_jobs(plan: PipelinePlan, *, timeout: str, tag: str) -> list[Job]:
+    """Return the build, each environment's job unless Gatehouse starts it, and the manual job.
+
+    Args:
+        timeout: how long a job waits for an approval.
+        tag: the shell expression for the tag that is being built.
+    """
+    label = (
+        f'printf %s "{tag}" | tr -c "A-Za-z0-9.+_-" -'
+        if tag and not plan.branch
+        else "git rev-parse --short=12 HEAD"
+    )
+    export = f'export GATEHOUSE_RELEASE="${{GATEHOUSE_VERSION:-$({label})}}"'
+    if plan.is_triggered:
+        jobs = [Job("build", list(_build_and_request(plan, export)))]
+    else:
+        jobs = [Job("build", list(_build(plan, during_outage="exit 0")))]
+        for environment in plan.environments:
+            jobs.append(
+                _build_environment_job(plan, environment, timeout, export)._replace(
+                    needs=jobs[-1].name
+                )
+            )
+    manual = [
+        _DOWNLOAD,
+        f'environment=$({_CLI} checkout "$GATEHOUSE_REQUEST"{"" if plan.branch else " --tags"})',
+        "# Sign in to your cloud for $environment here.",
+        _deploy(plan, '"$environment"', ' --request "$GATEHOUSE_REQUEST"'),
+    ]
+    return [*jobs, Job(MANUAL_JOB, manual)] if plan.runs_deploy_command else jobs
+
+
+def _build(plan: PipelinePlan, *, during_outage: str) -> Iterator[str]:
+    yield _TRY_DOWNLOAD
+    yield f"if [ ! -s gatehouse ] || ! {_CLI} can-skip-build; then"
+    yield "  ./build.sh  # your build and tests"
+    yield f"  if {_IS_OUTAGE}; then {during_outage}; fi"
+    upload = (
+        f' --upload "{plan.build_store.replace("~/", "$HOME/", 1)}"' if plan.build_store else ""
+    )
+    for output, image in zip(plan.outputs, plan.images or [""], strict=True):
+        reports = f"reports/{image}/*" if len(plan.images) > 1 else "reports/*"
+        options = (["--name", image] if image else []) + (
+            ["--report", reports] if plan.reports else []
+        )
+        yield f"  {_CLI} register {output} {shlex.join([*options, '--rebuild'])}{upload}"
+    yield f"  {_CLI} release\nfi"
+
+
+def _build_and_request(plan: PipelinePlan, export: str) -> Iterator[str]:
+    yield f"deploy_during_outage() {{\n  {export}"
+    for environment in filter(is_pipeline_target, plan.environments):
+        yield f"  GATEHOUSE_ENVIRONMENT={environment.name} ./deploy.sh {environment.name} || exit"
+    yield "  exit 0\n}"
+    yield from _build(plan, during_outage="deploy_during_outage")
+    yield f"{_CLI} request {plan.environments[0].name} --no-downgrade --detach ||"
+    yield f"  {{ [ $? = 3 ] && {_FAILS_OPEN} && deploy_during_outage; exit 1; }}"
+
+
+def _build_environment_job(
+    plan: PipelinePlan, environment: Environment, timeout: str, export: str
+) -> Job:
+    name = environment.name
+    request = f"{_CLI} request {name} --wait"
+    options = f"--timeout {timeout} --no-downgrade"
+    if not is_pipeline_target(environment):
+        return Job(f"deploy-{name}", [_DOWNLOAD, f"{request} {options}"])
+    wait = f"if [ -s gatehouse ]; then {request} --for queued {options}; fi"
+    build = [] if plan.builds_image else [f"  [ -e {plan.outputs[0]} ] || ./build.sh"]
+    fallback = [
+        f"if {_IS_OUTAGE}; then",
+        *build,
+        f"  {export} GATEHOUSE_ENVIRONMENT={name}",
+        f"  exec ./deploy.sh {name}",
+        "fi",
+    ]
+    return Job(f"deploy-{name}", [_TRY_DOWNLOAD, wait], deploy=[*fallback, _deploy(plan, name)])
+
+
+def _deploy(plan: PipelinePlan, environment: str, request: str = "") -> str:
+    files = "" if plan.builds_image else f" --fetch --verify {shlex.quote(plan.outputs[0])}"
+    options = f"{request} --timeout {_QUEUE_TIMEOUT} --no-downgrade{files}"
+    return f"{_CLI} deploy {environment}{options} -- ./deploy.sh {environment}"

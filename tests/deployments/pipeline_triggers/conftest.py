@@ -1,0 +1,23 @@
+import pytest
+
+from tests.support.fake_training_tools import GitHub, GitLab, Jenkins, Receiver
+
+
+@pytest.fixture
+def kind():
+    return "github"
+
+
+@pytest.fixture
+def tool(kind):
+    tool = {"github": GitHub, "jenkins": Jenkins, "webhook": Receiver}.get(kind, GitLab)()
+    yield tool.for_deployments()
+    tool.stop()
+
+
+@pytest.fixture
+def world(kept_world, tool, kind):
+    from tests.deployments.pipeline_triggers.scenario import add_trigger  # noqa: PLC0415 -- needs Django
+
+    add_trigger(kept_world.staging, tool, kind)
+    return kept_world
