@@ -17,7 +17,15 @@ from catalog.artifacts.claims import has_claimed_source, is_confirmed_ci, replac
 from catalog.artifacts.commits import get_commit_people, validate_commits
 from catalog.artifacts.creation import announce_artifact
 from catalog.artifacts.definitions import clean_definition
-from catalog.artifacts.identity import READ_BY_DIGEST
+from catalog.artifacts.identity import READ_BY_DIGEST, strip_image_reference
+from catalog.artifacts.rebuild_labels import parse_build_label
+from catalog.artifacts.rebuilds import (
+    get_next_label,
+    get_version_origin,
+    inherit_history,
+    load_builds,
+    select_usable_builds,
+)
 from catalog.artifacts.source_paths import check_counted_paths
 from catalog.artifacts.starting_commit import add_earlier_authors, require_recorded_starting_commit
 from catalog.audit_events import CatalogEvent
@@ -71,6 +79,7 @@ def register_artifact_version(  # noqa: PLR0913 -- one argument per API field
     paths: Sequence[str] = (),
     truncated: bool = False,
     build_url: str = "",
+    rebuild: bool = False,
     by: User,
 ) -> tuple[ArtifactVersion, bool]:
     """Return the version and whether it was created. Repeating a registration changes and records nothing.
@@ -92,6 +101,7 @@ def register_artifact_version(  # noqa: PLR0913 -- one argument per API field
         other_commits: the IDs of the remaining commits in that range. If given, the range is exact.
         paths: the repository paths that the authors and commits are limited to, if any.
         truncated: whether the available history does not reach ``authors_since``.
+        rebuild: register another digest or address for the same label and commit under a derived label.
 
     Raises:
         NotPermitted: without ``register_artifact`` in the project.
@@ -133,10 +143,12 @@ def register_artifact_version(  # noqa: PLR0913 -- one argument per API field
             f"{new_artifact.name} is already registered with the kind {stored_artifact.kind} and "
             f"cannot change to {new_artifact.kind}."
         )
-    existing = _find_existing_version(new_version)
     history = CommitList(
         commits=commit_list, other_commits=None if other_commits is None else list(other_commits)
     )
+    existing = _find_existing_version(new_version)
+    if existing and rebuild:
+        existing = _prepare_rebuild(new_version, history, existing)
     if existing:
         _repeat_registration(existing, new_version, history, by)
         return existing, False
@@ -154,6 +166,50 @@ def register_artifact_version(  # noqa: PLR0913 -- one argument per API field
         **_save_history(new_version, history),
     )
     return new_version, True
+
+
+def _prepare_rebuild(
+    new_version: ArtifactVersion, history: CommitList, named: ArtifactVersion
+) -> ArtifactVersion | None:
+    """Give the version its derived label and history, or return the build that it repeats.
+
+    Only the newest build can be repeated, because later jobs use that one.
+    """
+    builds = list(load_builds(named.version).filter(artifact=named.artifact_id))
+    of_commit = [row for row in builds if row.commit == named.commit]
+    usable = select_usable_builds(of_commit, get_version_origin, new_version.registered_by)
+    previous = usable[-1] if usable else named
+    if previous.digest == new_version.digest and not _has_other_address(new_version, previous):
+        return previous
+    if not new_version.commit or new_version.commit != named.commit:
+        message = (
+            f"{named} was built from {named.commit[:12] or 'an unknown commit'}, and this build "
+            f"from {new_version.commit[:12] or 'an unknown commit'}. A rebuild needs the same "
+            "commit. Choose another version with --version or GATEHOUSE_VERSION."
+        )
+        raise _build_digest_conflict(message, named, new_version)
+    base, labels = parse_build_label(named.version).base, [row.version for row in builds]
+    new_version.version = str(get_next_label(base, labels, after=[previous.version]))
+    raise_if_errors(collect_field_errors(new_version, "version"))
+    inherit_history(new_version, history, previous)
+    return None
+
+
+def _has_other_address(version: ArtifactVersion, other: ArtifactVersion) -> bool:
+    """Another tag in the same repository is the same address."""
+    if version.artifact.kind in {ArtifactKind.IMAGE, ArtifactKind.CHART} and version.uri:
+        return strip_image_reference(version.uri) != strip_image_reference(other.uri)
+    return version.uri not in {"", other.uri}
+
+
+def _build_digest_conflict(
+    message: str, existing: ArtifactVersion, new_version: ArtifactVersion
+) -> DigestConflict:
+    return DigestConflict(
+        message,
+        fields={"digest": [message]},
+        extra={"registered_digest": existing.digest, "given_digest": new_version.digest},
+    )
 
 
 def _repeat_registration(
@@ -273,14 +329,11 @@ def _check_same_content(existing: ArtifactVersion, new_version: ArtifactVersion)
     if existing.digest != new_version.digest:
         message = (
             f"{existing.artifact.name} {existing.version} is already registered with the digest "
-            f"{existing.digest} and cannot change to {new_version.digest}. Register the new "
-            "content under another version."
+            f"{existing.digest} and cannot change to {new_version.digest}. For a new build of "
+            "the same commit, add --rebuild (in the API: rebuild). Otherwise, choose another "
+            "version with --version or GATEHOUSE_VERSION."
         )
-        raise DigestConflict(
-            message,
-            fields={"digest": [message]},
-            extra={"registered_digest": existing.digest, "given_digest": new_version.digest},
-        )
+        raise _build_digest_conflict(message, existing, new_version)
     if _would_keep_manual_uri(existing, new_version):
         message = (
             f"{existing} was registered manually or with an unconfirmed credential, with a different "

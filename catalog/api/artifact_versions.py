@@ -142,6 +142,11 @@ class NewArtifactVersionSerializer(StrictSerializer):
         required=False,
         help_text="The full name of a package or file, if `artifact` omits its version. Gates match both.",
     )
+    rebuild = serializers.BooleanField(
+        required=False,
+        help_text="If the label has another digest or address from the same commit, register this "
+        "build under a derived label, such as `1.4.2+rebuild.1`.",
+    )
     source = SourceSerializer(required=False)  # type: ignore[assignment]  # shadows Field.source
 
 

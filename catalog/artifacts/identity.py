@@ -31,6 +31,7 @@ LOGGED_MODEL_PATH: Final = re.compile(r"/models/(m-[0-9a-f]{32})/artifacts/?\Z")
 
 _PREFETCHED: Final = "_same_content"
 _SCHEME: Final = re.compile(r"\A([a-z][a-z0-9+.-]*):(?://|(?=/))", re.IGNORECASE)
+_TAG_AND_DIGEST: Final = re.compile(r"(:[^/@]*)?(@.*)?\Z")
 _SCHEME_ALIASES: Final = {"http": "https", "s3a": "s3", "s3n": "s3"}
 
 
@@ -112,6 +113,11 @@ def has_any_platform_digest(digests: Collection[str]) -> Q:
 def shares_digest(version: ArtifactVersion, other: ArtifactVersion) -> bool:
     """Return whether the versions have the same bytes. Reports and authors describe those."""
     return not version.digests.isdisjoint(other.digests)
+
+
+def strip_image_reference(uri: str) -> str:
+    """Return an image's repository, without the scheme, tag and digest."""
+    return _TAG_AND_DIGEST.sub("", uri.rpartition("://")[2])
 
 
 def parse_location(uri: str) -> Location:

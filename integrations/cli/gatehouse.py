@@ -1071,6 +1071,124 @@ def add_environment_argument(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("environment", type=require_non_empty)
 
 
+# ── uploads.py ────────────────────────────────────────────────────────────────────────────────────
+# Recording where a file is kept, and copying it there.
+
+_UPLOAD_PROGRAMS = {
+    "s3": ("aws", "s3", "cp"),
+    "gs": ("gcloud", "storage", "cp"),
+    **dict.fromkeys(
+        ("http", "https"),
+        (
+            "curl",
+            "-sS",
+            "--globoff",
+            "-o",
+            os.devnull,
+            "-w",
+            "%{http_code}",
+            "--fail",
+            "--netrc-optional",
+            "-T",
+        ),
+    ),
+}
+_URI_CREDENTIALS = re.compile(
+    r"^(https?|s3|gs|file)://[^/]*@|://[^/]*:[^/]*@|[?&][\w-]*(sig|signature|token|password|api_?key)=",
+    re.IGNORECASE,
+)
+
+
+def parse_file_uri(text: str) -> str:
+    """Return the URI, or that of an absolute path. The message never repeats a credential."""
+    if _URI_CREDENTIALS.search(require_non_empty(text)):
+        raise argparse.ArgumentTypeError(
+            "the address contains credentials, which everyone in the project could read; use "
+            "~/.netrc or the storage tool's own sign-in"
+        )
+    return Path(text).as_uri() if os.path.isabs(text) else text
+
+
+def parse_upload_location(text: str) -> str:
+    location = parse_file_uri(text)
+    if not re.fullmatch(r"(file:///|(s3|gs|https?)://[^/?#])[^?#]*", location):
+        raise argparse.ArgumentTypeError(
+            "use an absolute folder, or a file://, s3://, gs:// or https:// address without a query"
+        )
+    return location.removesuffix("/")
+
+
+def set_artifact_uri(
+    client: ApiClient, description: dict[str, Any], path: str, args: argparse.Namespace
+) -> None:
+    """Apply ``--uri`` or ``--upload`` to the description."""
+    from urllib.parse import quote
+
+    if args.uri and description.setdefault("uri", args.uri) != args.uri:
+        raise CommandError(EXIT_USAGE, f"{path} has its own address. Remove --uri.")
+    if not args.upload:
+        return
+    if "uri" in description or "definition" in description or not os.path.isfile(path):
+        client.console.warn(f"Ignoring --upload, because {description['artifact']} is not a file.")
+        return
+    name, digest = os.path.basename(path), description["digest"]
+    name = name if args.upload.startswith(("s3:", "gs:")) else quote(name)
+    uri = description["uri"] = f"{args.upload}/{digest.partition(':')[2]}/{name}"
+    try:
+        upload_file(path, uri)
+    except OSError as error:
+        message = f"Cannot upload {path} to {uri}: {str(error).rstrip('.')}."
+        if not is_uri_registered(client, digest, uri):
+            raise CommandError(EXIT_FAILURE, f"{message} Nothing was registered.") from error
+        client.console.warn(f"{message} An earlier run has registered that address.")
+    else:
+        client.console.info(f"Uploaded {path} to {uri}.")
+
+
+def is_uri_registered(client: ApiClient, digest: str, uri: str) -> bool:
+    """A write-once store rejects the upload of a rerun."""
+    path = f"{client.project_path}artifact-versions/"
+    try:
+        return any(
+            row["uri"] == uri for row in client.paginate(path, digest=digest, trusted="true")
+        )
+    except CommandError:
+        return False
+
+
+def upload_file(path: str, uri: str) -> None:
+    """Copy the file, or raise ``OSError``."""
+    import subprocess
+    from shutil import which
+    from urllib.request import url2pathname
+
+    scheme, _, rest = uri.partition("://")
+    if scheme == "file":
+        copy_file_atomically(path, Path(url2pathname(rest)))
+        return
+    name, *options = _UPLOAD_PROGRAMS[scheme]
+    if (program := which(name)) is None:
+        raise OSError(f"{name} is not installed")
+    command = [program, *options, os.path.abspath(path), uri]
+    process = subprocess.run(command, capture_output=True, errors="replace", check=False)
+    if process.returncode:
+        raise OSError(process.stderr.strip()[-500:] or f"{name} exited with {process.returncode}")
+    if name == "curl" and process.stdout.startswith("3"):  # --fail accepts a redirect
+        raise OSError(f"the server redirects with HTTP {process.stdout}; use the final address")
+
+
+def copy_file_atomically(source: str, target: Path) -> None:
+    from shutil import copy
+
+    target.parent.mkdir(parents=True, exist_ok=True)
+    partial = target.with_name(f".{os.urandom(8).hex()}.partial")
+    try:
+        copy(source, partial)
+        partial.replace(target)
+    finally:
+        partial.unlink(missing_ok=True)
+
+
 # ── build_arguments.py ────────────────────────────────────────────────────────────────────────────
 # Command-line arguments of the subcommands that describe a build.
 
@@ -1129,9 +1247,30 @@ def add_report_options(parser: argparse.ArgumentParser) -> None:
     parser.set_defaults(replaces=[])
 
 
+def add_rebuild_option(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument(
+        "--rebuild",
+        action="store_true",
+        help="if this version and commit have other content or another address, register a new "
+        "build, such as 1.4.2+rebuild.1",
+    )
+
+
 def add_register_arguments(parser: argparse.ArgumentParser) -> None:
     """Add the arguments of ``register``."""
-    parser.add_argument("reference", type=require_non_empty, metavar="IMAGE@DIGEST|IMAGE:TAG|FILE")
+    parser.add_argument(
+        "references", type=require_non_empty, nargs="+", metavar="IMAGE@DIGEST|IMAGE:TAG|FILE"
+    )
+    add_rebuild_option(parser)
+    address = parser.add_mutually_exclusive_group()
+    address.add_argument("--uri", type=parse_file_uri, help="where the file is kept")
+    address.add_argument(
+        "--upload",
+        type=parse_upload_location,
+        metavar="LOCATION",
+        help="copy the file to LOCATION/SHA256/NAME and record that address: an absolute folder, "
+        "file://, s3://, gs:// or https://",
+    )
     parser.add_argument(
         "--attachments",
         action="store_true",
@@ -1216,6 +1355,7 @@ def add_ship_arguments(parser: argparse.ArgumentParser) -> None:
     )
     add_model_option(parser)
     add_string_options(parser, since="for a first version: the tag or commit that runs today")
+    add_rebuild_option(parser)
     parser.set_defaults(name="", kind="", bake_target="")
     add_report_options(parser)
     add_request_arguments(parser)
@@ -1226,99 +1366,6 @@ def add_verify_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("reference", type=require_non_empty, metavar="IMAGE@DIGEST|FILE|FOLDER")
     parser.add_argument("--environment", type=require_non_empty, required=True)
     add_artifact_options(parser)
-
-
-# ── cancellation.py ───────────────────────────────────────────────────────────────────────────────
-# Stopping when the job's shell has ended.
-#
-# GitHub signals only a step's shell when a run is canceled (actions/runner,
-# ``src/Runner.Sdk/ProcessInvoker.cs``). Its children run on until the job ends.
-
-PARENT_POLL_SECONDS = 0.1
-
-
-def list_job_processes() -> list[int]:
-    """Return this process's parent and, on Linux, its other ancestors in the same process group."""
-    ancestors: list[int] = []
-    pid = os.getppid()
-    while True:
-        try:
-            with open(f"/proc/{pid}/stat", "rb") as file:
-                parent, group = map(int, file.read().rpartition(b")")[2].split()[1:3])
-        except (OSError, ValueError):
-            return ancestors or [pid]
-        if group != os.getpgrp():
-            return ancestors or [pid]
-        ancestors.append(pid)
-        pid = parent
-
-
-def stop_with_job(console: Console) -> None:
-    """Send this process SIGTERM when the job's shell ends, unless it runs under nohup or setsid."""
-    import signal
-    from contextlib import suppress
-    from threading import Thread
-
-    if os.getpid() == 1:  # after exec in a container, where signals have no default action
-        signal.signal(signal.SIGTERM, lambda number, _: sys.exit(128 + number))
-    if (
-        os.name != "posix"
-        or signal.getsignal(signal.SIGHUP) == signal.SIG_IGN
-        or os.getsid(0) == os.getpid()
-    ):
-        return
-    ancestors = list_job_processes()
-
-    def watch() -> None:
-        while list_job_processes() == ancestors:
-            time.sleep(PARENT_POLL_SECONDS)
-        with suppress(OSError):  # the log may be closed already
-            console.warn("The job was canceled, or its shell has ended. Stopping.")
-        os.kill(os.getpid(), signal.SIGTERM)
-
-    Thread(target=watch, daemon=True).start()
-
-
-# ── change_report.py ──────────────────────────────────────────────────────────────────────────────
-# The ``change-report`` command.
-
-
-def add_change_report_arguments(parser: argparse.ArgumentParser) -> None:
-    """Add the arguments of ``change-report``."""
-    help_text = "CSV file to write (default: standard output)"
-    parser.add_argument("file", type=require_non_empty, nargs="?", metavar="FILE", help=help_text)
-    parser.add_argument("--since", help="first day or timestamp, such as 2027-01-01")
-    parser.add_argument("--until", help="last day, or a timestamp that is excluded")
-    parser.add_argument("--tier", help="environment tier, such as production (default: all)")
-
-
-def handle_change_report(client: ApiClient, args: argparse.Namespace) -> int:
-    """Export the change report: all projects that you can audit, or those in --project A,B."""
-    query = {name: getattr(args, name) for name in ("since", "until", "tier", "project")}
-    path, is_file = "audit/change-report/", args.file not in ("", "-")
-    if client.console.as_json and not is_file:
-        response = client.request("GET", with_query(path, {**query, "page_size": "1"}))
-        client.console.result = {
-            "results": list(client.paginate(path, **query, page_size="200")),
-            "unwatched": response.json()["unwatched"],
-        }
-    else:
-        response = client.request("GET", with_query(f"{path}csv/", query), is_csv=True)
-        write_output(args.file, response.content)
-    if (period := response.headers.get("gatehouse-period")) and not client.console.quiet:
-        client.console.warn(describe_period(period))
-    if is_file:
-        projects = args.project or "all projects that you can audit"
-        client.console.info(f"Exported the changes of {projects} to {args.file}.")
-    return EXIT_SUCCESS
-
-
-def describe_period(header: str) -> str:
-    """Describe the value of a ``Gatehouse-Period`` header."""
-    since, _, until = header.partition("/")
-    start = "the first record" if since == ".." else since
-    end = "now" if until == ".." else f"{until} (excluded)"
-    return f"Period: from {start} until {end}."
 
 
 # ── ci.py ─────────────────────────────────────────────────────────────────────────────────────────
@@ -2053,11 +2100,47 @@ def downgrade_source(source: dict[str, Any], field_errors: Iterable[str]) -> Non
     source["commits"] = [{name: row[name] for name in fields} for row in commits]
 
 
+# ── rebuilds.py ───────────────────────────────────────────────────────────────────────────────────
+# Finding the current build of a label that was built more than once.
+
+_REBUILD_SUFFIX = re.compile(r"[+.]rebuild\.[0-9]+$")
+
+
+def get_base_label(label: str) -> str:
+    """Return the label of the first build."""
+    return _REBUILD_SUFFIX.sub("", label) if "+" in label else label
+
+
+def get_exact_label(label: str) -> str:
+    """``1.4.2+rebuild.0`` names the first build, because ``1.4.2`` stands for the current one."""
+    return get_base_label(label) if label.endswith("rebuild.0") else label
+
+
+def get_current_build(client: ApiClient, label: str, **query: str) -> dict[str, Any]:
+    """Return the current build; empty if the label names one build, or the server is before 0.6.0."""
+    if label != get_base_label(label):
+        return {}
+    query = {name: value for name, value in query.items() if value}
+    try:
+        return dict(client.get(f"{client.project_path}current-build/", version=label, **query))
+    except CommandError as error:
+        if error.problem.get("status") != 404:
+            raise
+        return {}
+
+
+def list_rebuilt_versions(client: ApiClient, label: str, build_url: str = "") -> dict[str, Any]:
+    """Return the newest version of each rebuilt artifact by name, preferably from the given run."""
+    ids = get_current_build(client, label, build_url=build_url).get("rebuilt_versions", {})
+    return {name: client.get(f"artifact-versions/{pk}/") for name, pk in ids.items()}
+
+
 # ── artifacts.py ──────────────────────────────────────────────────────────────────────────────────
 # Registering artifact versions.
 
 _CORRECTABLE_FIELDS = {
     "file_name",
+    "rebuild",
     "source.other_commits",
     "source.build_url",
     "source.starting_commit",
@@ -2070,6 +2153,10 @@ def get_build_version() -> str:
     if tag.startswith("refs/tags/"):
         return re.sub(r"[^A-Za-z0-9.+_-]+", "-", tag[len("refs/tags/") :])
     return (expand_variables(detect_ci().commit) or Checkout().commit)[:12]
+
+
+def get_build_commit() -> str:
+    return Checkout().commit or expand_variables(detect_ci().commit)
 
 
 def resolve_version(args: argparse.Namespace, default: str = "") -> str:
@@ -2129,6 +2216,7 @@ def post_artifact_version(
     rejected: set[str] = set()
     while True:
         body = {**description, "version": version, "source": source}
+        body |= {"rebuild": True} if args.rebuild and "rebuild" not in rejected else {}
         remove_rejected_fields(body, rejected)
         try:
             return client.post(f"{client.project_path}artifact-versions/", body)
@@ -2141,6 +2229,8 @@ def post_artifact_version(
                 )
                 raise CommandError(error.status, message, error.problem) from error
             if not fields & _CORRECTABLE_FIELDS:
+                if "rebuild" in rejected and "registered_digest" in error.problem:
+                    error.message += " This server does not support --rebuild. Upgrade it."
                 raise
             rejected |= fields
             if "source.starting_commit" in fields:
@@ -2180,7 +2270,7 @@ def choose_name_and_version(
     """Set the artifact's name in the description, and return the version to register."""
     file_name = description.get("file_name", "")
     wheel_version = parse_wheel_name(file_name)[1]
-    version = resolve_version(args, wheel_version)
+    version = get_exact_label(resolve_version(args, wheel_version))
     if file_name:
         description["artifact"] = choose_file_artifact(client, description, version)
         if wheel_version and re.match(r"v?\d+\.", version) and version.lstrip("v") != wheel_version:
@@ -2190,21 +2280,75 @@ def choose_name_and_version(
     return version
 
 
+def has_other_address(description: Mapping[str, Any], item: Mapping[str, Any]) -> bool:
+    """Another tag in the same repository is the same address."""
+    uris = [description.get("uri") or item["uri"], item["uri"]]
+    if item["kind"] in ("image", "chart"):
+        uris = [re.sub(r"^\w+://|(:[^/@]*)?(@.*)?$", "", uri) for uri in uris]
+    return len(set(uris)) > 1
+
+
+def is_repeated_build(
+    client: ApiClient,
+    description: Mapping[str, Any],
+    item: Mapping[str, Any],
+    args: argparse.Namespace,
+) -> bool:
+    if args.rebuild and has_other_address(description, item):
+        return False
+    if "digest" in description:
+        return bool(description["digest"] == item["digest"])
+    body = {**description, "version": item["version"]}
+    try:
+        client.post(f"{client.project_path}artifact-versions/", body)
+    except CommandError as error:
+        if args.rebuild and "registered_digest" in error.problem:
+            return False
+        raise
+    return True
+
+
+def warn_about_ignored_input(
+    client: ApiClient,
+    description: Mapping[str, Any],
+    item: Mapping[str, Any],
+    args: argparse.Namespace,
+) -> None:
+    """Name what differs from the registered version, which is immutable."""
+    warn, name = client.console.warn, f"{item['artifact']} {item['version']}"
+    if has_other_address(description, item):
+        option = "another --version" if args.rebuild else "--rebuild or another --version"
+        warn(
+            f"The address {description['uri']} was not recorded: {name} has "
+            f"{item['uri'] or 'no address'}. To deploy from the new one, use {option}."
+        )
+    if args.kind not in ("", item["kind"]):
+        warn(f"--kind has no effect: {name} has the kind {item['kind']}. Use another --name.")
+    commit, recorded = get_build_commit(), item["source"]["commit"]
+    if commit and not (recorded and commit.startswith(recorded)):
+        warn(
+            f"Commit {commit[:12]} was not recorded: {name} has {recorded[:12] or 'no commit'}. "
+            "Use another --version."
+        )
+
+
 def find_or_create_version(
     client: ApiClient, description: dict[str, Any], args: argparse.Namespace
 ) -> dict[str, Any]:
     """Return the registered version. For a tag, the server checks that it has not moved."""
     version = choose_name_and_version(client, description, args)
-    for candidate in list_trusted_versions(client, description["artifact"], version=version):
-        if "digest" not in description:
-            body = {**description, "version": version}
-            description = client.post(f"{client.project_path}artifact-versions/", body)
-        if candidate["digest"] == description["digest"]:  # its authors were recorded then
-            client.console.info(f"{candidate['artifact']} {version} is already registered.")
-            if args.since and not candidate["source"].get("authors_since"):
-                client.console.warn("--since has no effect on a registered version. Use a new one.")
-            return dict(candidate)
+    name = description["artifact"]
+    existing = next(iter(list_trusted_versions(client, name, version=version)), None)
+    if existing and args.rebuild:
+        existing = list_rebuilt_versions(client, version).get(name, existing)
+    if existing and args.since and not existing["source"].get("authors_since"):
+        client.console.warn("--since has no effect on a registered version. Use a new one.")
+    if existing and is_repeated_build(client, description, existing, args):
+        client.console.info(f"{existing['artifact']} {existing['version']} is already registered.")
+        warn_about_ignored_input(client, description, existing, args)
+        return dict(existing)  # its authors were recorded then
     created = post_artifact_version(client, description, version, args)
+    warn_about_ignored_input(client, description, created, args)
     count = len(created["source"]["authors"])
     authors = "1 author" if count == 1 else f"{count} authors"
     if count > 1:  # several can belong to one person, or to the Git provider
@@ -2212,9 +2356,176 @@ def find_or_create_version(
     if paths := created["source"].get("paths"):
         authors += f" under {', '.join(paths)}"
     client.console.info(
-        f"Registered {created['artifact']} {version} as {created['digest'][:19]}…, {authors}."
+        f"Registered {created['artifact']} {created['version']} as {created['digest'][:19]}…, {authors}."
     )
     return dict(created)
+
+
+# ── build_selection.py ────────────────────────────────────────────────────────────────────────────
+# Selecting the build that a job requests or deploys, and the ``can-skip-build`` command.
+
+
+class EndedBudget(WaitBudget):
+    """Repeats an outage instead of waiting again."""
+
+    def __init__(self, outage: CommandError) -> None:
+        super().__init__()
+        self.outage = outage
+
+    def spend(self, wait: object) -> None:
+        raise self.outage
+
+
+def finds_release_by_version(args: argparse.Namespace) -> bool:
+    if args.command == "wait":
+        return not (args.change_request or os.environ.get("GATEHOUSE_CHANGE_REQUEST"))
+    return args.command in ("request", "check") or (args.command == "deploy" and not args.request)
+
+
+def select_build(client: ApiClient, args: argparse.Namespace) -> None:
+    """Set ``args.version`` to the release that the job's tag or commit stands for."""
+    if not (finds_release_by_version(args) and (label := args.version or get_build_version())):
+        return
+    try:
+        release = find_current_release(client, label, args)
+    except (CommandError, *UNEXPECTED_ERRORS) as cause:
+        error = to_command_error(cause)
+        if not (args.command == "deploy" and client.fail_open and error.is_outage):
+            raise
+        # The command fails open itself. If the server came back, it could record another build.
+        client.fail_open = EndedBudget(error)
+        return
+    if release != label:
+        args.version = release
+
+
+def find_current_release(client: ApiClient, label: str, args: argparse.Namespace) -> str:
+    environment = getattr(args, "environment", "")
+    if client.fail_open and args.command in ("deploy", "request"):
+        current = client.get(f"{client.project_path}environments/{environment}/")
+        is_gate = bool(args.command == "deploy" or args.wait or args.hold)
+        client.check_fail_open(current, current["name"], is_gate=is_gate)
+    rollback = "true" if getattr(args, "change_kind", "") == "rollback" else ""
+    build = get_current_build(client, label, environment=environment, rollback=rollback)
+    release = build.get("release") or get_exact_label(label)
+    if (newest := build.get("newest_release")) and newest != release:
+        client.console.info(
+            f"Using the build {release}, which production accepted or a rollback needs. For the "
+            f"newest build, add --version {newest}."
+        )
+    elif release != label:
+        client.console.info(f"Using the build {release}.")
+    return str(release)
+
+
+def handle_can_skip_build(client: ApiClient, args: argparse.Namespace) -> int:
+    """Exit with 0 if production has approved or deployed a build of this version and commit."""
+    label = resolve_version(args)
+    request = get_current_build(client, label, commit=get_build_commit()).get("accepted_by")
+    client.console.result["can_skip"] = bool(request)
+    if not request:
+        client.console.info(f"{label} has no current build that production accepted. Build it.")
+        return EXIT_FAILURE
+    client.console.result.update(release=request["release"], change_request=request["number"])
+    status = "was deployed to" if request["deployed_at"] else "has approval for"
+    client.console.info(
+        f"No build is needed: {request['release']} {status} {request['environment']} "
+        f"(CR-{request['number']})."
+    )
+    return EXIT_SUCCESS
+
+
+# ── cancellation.py ───────────────────────────────────────────────────────────────────────────────
+# Stopping when the job's shell has ended.
+#
+# GitHub signals only a step's shell when a run is canceled (actions/runner,
+# ``src/Runner.Sdk/ProcessInvoker.cs``). Its children run on until the job ends.
+
+PARENT_POLL_SECONDS = 0.1
+
+
+def list_job_processes() -> list[int]:
+    """Return this process's parent and, on Linux, its other ancestors in the same process group."""
+    ancestors: list[int] = []
+    pid = os.getppid()
+    while True:
+        try:
+            with open(f"/proc/{pid}/stat", "rb") as file:
+                parent, group = map(int, file.read().rpartition(b")")[2].split()[1:3])
+        except (OSError, ValueError):
+            return ancestors or [pid]
+        if group != os.getpgrp():
+            return ancestors or [pid]
+        ancestors.append(pid)
+        pid = parent
+
+
+def stop_with_job(console: Console) -> None:
+    """Send this process SIGTERM when the job's shell ends, unless it runs under nohup or setsid."""
+    import signal
+    from contextlib import suppress
+    from threading import Thread
+
+    if os.getpid() == 1:  # after exec in a container, where signals have no default action
+        signal.signal(signal.SIGTERM, lambda number, _: sys.exit(128 + number))
+    if (
+        os.name != "posix"
+        or signal.getsignal(signal.SIGHUP) == signal.SIG_IGN
+        or os.getsid(0) == os.getpid()
+    ):
+        return
+    ancestors = list_job_processes()
+
+    def watch() -> None:
+        while list_job_processes() == ancestors:
+            time.sleep(PARENT_POLL_SECONDS)
+        with suppress(OSError):  # the log may be closed already
+            console.warn("The job was canceled, or its shell has ended. Stopping.")
+        os.kill(os.getpid(), signal.SIGTERM)
+
+    Thread(target=watch, daemon=True).start()
+
+
+# ── change_report.py ──────────────────────────────────────────────────────────────────────────────
+# The ``change-report`` command.
+
+
+def add_change_report_arguments(parser: argparse.ArgumentParser) -> None:
+    """Add the arguments of ``change-report``."""
+    help_text = "CSV file to write (default: standard output)"
+    parser.add_argument("file", type=require_non_empty, nargs="?", metavar="FILE", help=help_text)
+    parser.add_argument("--since", help="first day or timestamp, such as 2027-01-01")
+    parser.add_argument("--until", help="last day, or a timestamp that is excluded")
+    parser.add_argument("--tier", help="environment tier, such as production (default: all)")
+
+
+def handle_change_report(client: ApiClient, args: argparse.Namespace) -> int:
+    """Export the change report: all projects that you can audit, or those in --project A,B."""
+    query = {name: getattr(args, name) for name in ("since", "until", "tier", "project")}
+    path, is_file = "audit/change-report/", args.file not in ("", "-")
+    if client.console.as_json and not is_file:
+        response = client.request("GET", with_query(path, {**query, "page_size": "1"}))
+        client.console.result = {
+            "results": list(client.paginate(path, **query, page_size="200")),
+            "unwatched": response.json()["unwatched"],
+        }
+    else:
+        response = client.request("GET", with_query(f"{path}csv/", query), is_csv=True)
+        write_output(args.file, response.content)
+    if (period := response.headers.get("gatehouse-period")) and not client.console.quiet:
+        client.console.warn(describe_period(period))
+    if is_file:
+        projects = args.project or "all projects that you can audit"
+        client.console.info(f"Exported the changes of {projects} to {args.file}.")
+    return EXIT_SUCCESS
+
+
+def describe_period(header: str) -> str:
+    """Describe the value of a ``Gatehouse-Period`` header."""
+    since, _, until = header.partition("/")
+    start = "the first record" if since == ".." else since
+    end = "now" if until == ".." else f"{until} (excluded)"
+    return f"Period: from {start} until {end}."
 
 
 # ── registry_models.py ────────────────────────────────────────────────────────────────────────────
@@ -2328,6 +2639,14 @@ def list_registered_artifacts(client: ApiClient, version: str) -> dict[str, dict
     return {item["artifact"]: item for item in client.paginate(path, version=version)}
 
 
+def list_current_artifacts(
+    client: ApiClient, version: str, build_url: str = ""
+) -> dict[str, dict[str, Any]]:
+    """Like ``list_registered_artifacts``, with the newest build of each artifact."""
+    by_name = list_registered_artifacts(client, get_exact_label(version))
+    return by_name | list_rebuilt_versions(client, version, build_url)
+
+
 def resolve_artifact_name(name: str, by_name: Mapping[str, Mapping[str, Any]]) -> str:
     """Return the artifact that was registered from a file of this name, or else the name."""
     short = parse_file_name(name)[0]
@@ -2357,7 +2676,7 @@ def select_release_items(
     client: ApiClient, version: str, args: argparse.Namespace
 ) -> list[dict[str, Any]]:
     """Return the built and the reused artifact versions, provided that none is missing."""
-    by_name = list_registered_artifacts(client, version)
+    by_name = list_current_artifacts(client, version)
     reused = dict(entry.partition("=")[::2] for entry in args.reuse)
     drop_unnamed_models(client, by_name, version, args)
     for name, label in reused.items():
@@ -2524,7 +2843,11 @@ def create_release(
     body: dict[str, Any] = {"notes": notes} if notes else {}
     if version:
         path = f"{client.project_path}releases/"
-        body.update(version=version, artifact_versions=[item["id"] for item in items])
+        body.update(
+            version=get_exact_label(version), artifact_versions=[item["id"] for item in items]
+        )
+        if any(get_base_label(item["version"]) == version != item["version"] for item in items):
+            body["rebuild"] = True
     else:
         path = f"artifact-versions/{items[0]['id']}/release/"
     try:
@@ -2536,6 +2859,11 @@ def create_release(
     client.console.info(
         f"Release {release['version']}: {', '.join(item['artifact'] for item in release['items'])}."
     )
+    if notes and notes.strip() != release["notes"].strip():
+        client.console.warn(
+            "The notes were not stored, because the release already exists. To change them, "
+            "create another release with --version."
+        )
     return dict(release)
 
 
@@ -3289,13 +3617,25 @@ def handle_register(client: ApiClient, args: argparse.Namespace) -> int:
     """Register an artifact by its digest or tag."""
     if args.model_config and args.kind != "prompt":
         raise CommandError(EXIT_USAGE, "--model-config requires --kind prompt.")
-    descriptions = describe_artifacts(args.reference, args, client.console)
-    if args.report:
-        require_single_artifact(descriptions, "--report")
-    items = [register_artifact(client, description, args) for description in descriptions]
+    described = []
+    for reference in args.references:
+        descriptions = describe_artifacts(reference, args, client.console)
+        if args.report:
+            require_single_artifact(descriptions, "--report")
+        described += [(reference, description) for description in descriptions]
+    names = {description["artifact"] for _, description in described}
+    if len(names) < len(described) or (args.uri and len(described) > 1):
+        raise CommandError(
+            EXIT_USAGE,
+            f"{', '.join(args.references)} would share an artifact name or --uri. Remove the "
+            "outdated files, or register each separately.",
+        )
+    for reference, description in described:
+        set_artifact_uri(client, description, reference, args)
+    items = [register_artifact(client, description, args) for _, description in described]
     client.console.result = items[0] if len(items) == 1 else {"artifact_versions": items}
-    if args.report:
-        client.console.result["evidence"] = upload_reports(client, items[0], args.report, args)
+    for item in items if args.report else ():
+        item["evidence"] = upload_reports(client, item, args.report, args)
     return EXIT_SUCCESS
 
 
@@ -3305,11 +3645,12 @@ def handle_report(client: ApiClient, args: argparse.Namespace) -> int:
     if args.to_release and args.artifact:
         raise CommandError(EXIT_USAGE, "Use either --release or --artifact.")
     names = [resolve_model_name(client, args.artifact, version, args)] if args.artifact else []
-    items = (
-        [get_release(client, version)]
-        if args.to_release
-        else get_registered_artifacts(client, version, names)
-    )
+    if args.to_release:
+        newest = get_current_build(client, version).get("newest_release")
+        items = [get_release(client, newest or get_exact_label(version))]
+    else:
+        by_name = list_current_artifacts(client, version, expand_variables(detect_ci().build_url))
+        items = select_artifacts(by_name, version, names)
     if len(items) > 1:
         choices = ", ".join(item["artifact"] for item in items)
         raise CommandError(
@@ -4141,6 +4482,7 @@ def parse_arguments(argv: Sequence[str] | None) -> argparse.Namespace:
 
 
 COMMANDS: dict[str, tuple[Callable[[ApiClient, argparse.Namespace], int], Any]] = {
+    "can-skip-build": (handle_can_skip_build, None),
     "register": (handle_register, add_register_arguments),
     "report": (handle_report, add_report_arguments),
     "release": (handle_release, add_release_arguments),
@@ -4162,6 +4504,7 @@ COMMANDS: dict[str, tuple[Callable[[ApiClient, argparse.Namespace], int], Any]] 
 }
 """The handler of each command, and the function that adds its arguments."""
 FAIL_OPEN_COMMANDS = {
+    "can-skip-build",
     "register",
     "report",
     "release",
@@ -4186,6 +4529,7 @@ def main(argv: Sequence[str] | None = None) -> int:
         if getattr(args, "wait_for", "") in ("queued", "clearance"):  # a deployment follows
             stop_with_job(console)
         client = ApiClient(args, console)
+        select_build(client, args)
         return console.finish(COMMANDS[args.command][0](client, args))
     except (CommandError, *UNEXPECTED_ERRORS) as error:
         failure = to_command_error(error)
@@ -4206,7 +4550,7 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 def may_fail_open(client: ApiClient, error: CommandError, args: argparse.Namespace) -> bool:
     """Return whether the error is an outage, or may follow from one. ``deploy`` handles its own."""
-    if not client.fail_open or args.command == "deploy":
+    if not client.fail_open or args.command in ("deploy", "can-skip-build"):
         return False
     if not isinstance(error, MissingBuildError):
         return error.is_outage

@@ -7,6 +7,8 @@ from django.db import transaction
 from django.db.models import QuerySet
 
 from audit.recording.record import record
+from catalog.artifacts.rebuild_labels import BuildLabel, parse_build_label
+from catalog.artifacts.rebuilds import get_next_label, select_usable_builds
 from catalog.db.locking import lock_row
 from catalog.db.validation import check_fields
 from catalog.errors import AlreadyExists
@@ -16,6 +18,7 @@ from common.canonical import canonical_digest
 from common.db.compiled_query import compiled_query
 from common.governance import Safeguard, governed
 from releases.audit_events import ReleaseEvent
+from releases.contents.rebuilds import get_release_origin, is_rebuild_of, load_release_builds
 from releases.errors import InvalidRelease
 from releases.models import Release, ReleaseItem
 
@@ -30,6 +33,7 @@ def create_release(
     version: str,
     artifact_versions: Sequence[int],
     notes: str = "",
+    rebuild: bool = False,
     by: User,
 ) -> Release:
     """Create a release from the artifact versions.
@@ -39,6 +43,7 @@ def create_release(
 
     Args:
         artifact_versions: IDs of versions in the project, at most one per artifact.
+        rebuild: derive the label if some of the versions are new rebuilds of ``version``.
 
     Raises:
         NotPermitted: ``by`` may not create releases here.
@@ -50,6 +55,8 @@ def create_release(
     require_permission(Permission.CREATE_RELEASE, by, locked)
     versions = get_release_versions(locked, artifact_versions)
     digest = compute_content_digest(versions)
+    if rebuild:
+        version = _choose_rebuild_label(locked, version, versions, by)
     if existing := _find_existing_release(locked, version, digest):
         return existing
     release = Release(
@@ -60,6 +67,27 @@ def create_release(
     release.save()
     store_items(release, [ReleaseItem(artifact_version=item) for item in versions])
     return release
+
+
+def _choose_rebuild_label(
+    project: Project, label: str, versions: Sequence[ArtifactVersion], by: User
+) -> str:
+    """Return a new label for new rebuilds, with their number if possible, or else the existing label."""
+    base = parse_build_label(label).base
+    rebuilt = {row for row in versions if is_rebuild_of(row, base)}
+    if not rebuilt:
+        return label
+    builds = load_release_builds(project.pk, base)
+    usable = select_usable_builds(builds, get_release_origin, by)
+    contents = {(row.artifact_id, row.digest, row.uri) for row in rebuilt}
+    for release in reversed(usable):
+        items = set(release.artifact_versions.all())
+        is_unchanged = contents <= {(row.artifact_id, row.digest, row.uri) for row in items}
+        if items == set(versions) or (release == usable[-1] and is_unchanged):
+            return release.version
+    number = max(parse_build_label(row.version).number for row in rebuilt)
+    after = [str(BuildLabel(base, number - 1)), *(row.version for row in usable)]
+    return str(get_next_label(base, [row.version for row in builds], after=after))
 
 
 def store_items(release: Release, items: Sequence[ReleaseItem]) -> None:

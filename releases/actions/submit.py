@@ -24,6 +24,7 @@ from releases.changes.locking import lock_change_request
 from releases.clearance.queue_order import PIPELINE_EXECUTOR
 from releases.contents.deploy_commit import choose_deploy_commit, get_deploy_commit
 from releases.contents.not_applied import may_apply_more
+from releases.contents.rebuilds import find_earlier_releases, get_release_origin
 from releases.contents.values import changes_values, store_values
 from releases.contents.version_changes import VersionChange
 from releases.context.change import ChangeContext, load_release_items
@@ -47,7 +48,12 @@ from releases.quarantine.lookup import (
     reject_quarantined,
 )
 from releases.rules.blockers.rollbacks import check_rollback
-from releases.states import ACTIVE_STATES, ChangeRequestState, ChangeRequestTransition
+from releases.states import (
+    ACTIVE_STATES,
+    REEVALUATED_STATES,
+    ChangeRequestState,
+    ChangeRequestTransition,
+)
 from releases.workflow.apply_evaluation import apply_evaluation
 from releases.workflow.default_reason import build_default_reason
 from releases.workflow.transitions import apply_transition
@@ -164,6 +170,7 @@ def open_change_request(  # noqa: PLR0913 -- the origins of a request
         content_digest=release.content_digest,
         environment=locked.name,
     )
+    _supersede_earlier_builds(change_request, by=by)
     context.at = timezone.now()
     apply_evaluation(change_request, by=by, why="it was submitted", evaluation=evaluate(context))
     _supersede_outdated_additions(change_request, by=by)
@@ -220,16 +227,39 @@ def _supersede_outdated_additions(change_request: ChangeRequest, *, by: User) ->
         state=ChangeRequestState.BLOCKED,
         kind=change_request.kind,
     ).exclude(pk=change_request.pk)
-    for number in outdated.order_by("pk").values_list("pk", flat=True):
-        other = lock_change_request(number)
-        if other.state == ChangeRequestState.BLOCKED:
-            apply_transition(
-                other,
-                ChangeRequestTransition.SUPERSEDE,
-                ReleaseEvent.SUPERSEDED,
-                by=by,
-                by_request=change_request.label,
-            )
+    _supersede(outdated, change_request.label, by=by)
+
+
+def _supersede_earlier_builds(change_request: ChangeRequest, *, by: User) -> None:
+    """Close the requests that CI's rebuild replaces. Rollbacks, trains and other values stay."""
+    release = change_request.release.base or change_request.release
+    if change_request.kind == ChangeKind.ROLLBACK or change_request.imported is not None:
+        return
+    earlier = find_earlier_releases(release)
+    if not earlier or not get_release_origin(release).is_from_ci:
+        return
+    outdated = ChangeRequest.objects.filter(
+        Q(release__in=earlier) | Q(release__base__in=earlier),
+        Q(helm_values=None) | Q(helm_values=change_request.helm_values_id),
+        environment=change_request.environment_id,
+        state__in=REEVALUATED_STATES,
+        kind__in=[ChangeKind.PROMOTION, change_request.kind],
+        imported__isnull=True,
+        train_member=None,
+    )
+    _supersede(outdated, change_request.label, by=by)
+
+
+def _supersede(requests: QuerySet[ChangeRequest], by_request: str, *, by: User) -> None:
+    locked = requests.select_for_update(of=("self",), no_key=True).order_by("pk")
+    for number in locked.values_list("pk", flat=True):
+        apply_transition(
+            lock_change_request(number),
+            ChangeRequestTransition.SUPERSEDE,
+            ReleaseEvent.SUPERSEDED,
+            by=by,
+            by_request=by_request,
+        )
 
 
 def _refresh_model_metrics(steps: Sequence[VersionChange]) -> None:
@@ -332,16 +362,13 @@ def _supersede_blocked_promotion(rollback: ChangeRequest, *, by: User) -> None:
     """Rerunning an old pipeline opens a promotion, which must not stand in the way of a rollback."""
     if rollback.kind != ChangeKind.ROLLBACK:
         return
-    for row in _load_active_requests(rollback.release_id, rollback.environment_id):
-        other = lock_change_request(row.pk)
-        if (other.kind, other.state) == (ChangeKind.PROMOTION, ChangeRequestState.BLOCKED):
-            apply_transition(
-                other,
-                ChangeRequestTransition.SUPERSEDE,
-                ReleaseEvent.SUPERSEDED,
-                by=by,
-                by_request="a rollback to its release",
-            )
+    blocked = ChangeRequest.objects.filter(
+        release=rollback.release_id,
+        environment=rollback.environment_id,
+        kind=ChangeKind.PROMOTION,
+        state=ChangeRequestState.BLOCKED,
+    )
+    _supersede(blocked, "a rollback to its release", by=by)
 
 
 def _check_no_duplicate(change_request: ChangeRequest, takes_back: ChangeRequest | None) -> None:

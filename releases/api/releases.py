@@ -69,6 +69,11 @@ class NewReleaseSerializer(StrictSerializer):
         child=StrictIntegerField(), max_length=MAX_RELEASE_ITEMS
     )
     notes = StrictCharField(max_length=20000, required=False, allow_blank=True)
+    rebuild = serializers.BooleanField(
+        required=False,
+        help_text="If it has new rebuilds of `version`, create it under a derived label, such as "
+        "`1.4.2+rebuild.1`.",
+    )
 
 
 class NewVersionReleaseSerializer(StrictSerializer):

@@ -3,6 +3,7 @@
 from django.urls import URLPattern, URLResolver, path, register_converter
 
 from releases.api.baselines import BaselineReplayView, BaselinesView, BaselineView
+from releases.api.builds import CurrentBuildView
 from releases.api.calendar import CalendarFileView, CalendarView
 from releases.api.cards import (
     CardCycloneDXView,
@@ -124,6 +125,7 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path("evidence/<int:pk>/raw/", RawEvidenceView.as_view()),
     path("projects/<slug:slug>/releases/", ReleasesView.as_view()),
     path("artifact-versions/<int:pk>/release/", VersionReleaseView.as_view()),
+    path("projects/<slug:slug>/current-build/", CurrentBuildView.as_view()),
     path("releases/<int:pk>/", ReleaseView.as_view()),
     path("projects/<slug:slug>/change-requests/", ProjectChangeRequestsView.as_view()),
     path(f"{CHANGE_REQUEST_PATH}approve/", ApproveView.as_view()),

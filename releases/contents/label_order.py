@@ -11,6 +11,8 @@ from typing import Any, Final, NamedTuple, TypeAlias
 
 from packaging.version import InvalidVersion, Version
 
+from catalog.artifacts.rebuild_labels import parse_build_label
+
 _LABEL: Final = re.compile(r"(\D*)(\d+(?:\.\d+)*)([^+]*)\+?(.*)")
 _DATE: Final = re.compile(r"(20\d\d)[-_](1[0-2]|0?[1-9])(?:[-_](\d\d?))?(?![\da-f])")
 _COMPACT_DATE: Final = re.compile(r"(20\d\d)(0[1-9]|1[0-2])([0-3]\d)(?=\d{0,6}(?![\da-f]))")
@@ -50,6 +52,13 @@ class _Label(NamedTuple):
 
 def compare_labels(first: str, second: str) -> int:
     """Return 1 if the first label is the newer one, -1 if it is the older one, and 0 if unknown."""
+    one, other = parse_build_label(first), parse_build_label(second)
+    if one.base == other.base:
+        return _compare(one.number, other.number)
+    return _compare_base_labels(one.base, other.base)
+
+
+def _compare_base_labels(first: str, second: str) -> int:
     left, right = _parse(first.lower()), _parse(second.lower())
     if left is None or right is None or left.series != right.series:
         return 0

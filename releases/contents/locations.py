@@ -3,26 +3,23 @@
 A digest is only a claim unless something compares it with what is loaded. Otherwise the URI decides.
 """
 
-import re
 from collections.abc import Collection, Iterable
-from typing import Final, TypeAlias
+from typing import TypeAlias
 
-from catalog.artifacts.identity import READ_BY_DIGEST, find_same_content
+from catalog.artifacts.identity import READ_BY_DIGEST, find_same_content, strip_image_reference
 from catalog.models import ArtifactKind, ArtifactVersion
 from models_registry.models.proof import get_digest_proofs
 from releases.hooks import TARGET_PINS_IMAGES
 
 VersionPair: TypeAlias = tuple[ArtifactVersion, ArtifactVersion]
 
-_TAG_AND_DIGEST: Final = re.compile(r"(:[^/@]*)?(@.*)?\Z")
-
 
 def find_relocated(pairs: Iterable[VersionPair], *, pins_images: bool = True) -> list[VersionPair]:
     """Return the pairs of versions with one digest that may still deploy different content.
 
     Their URIs differ and nothing compares what is there with the digest, or only the second one's files
-    are compared. An image that is pinned by its URI is the content that a tag was registered as. Runs at
-    most one query.
+    are compared. An image that is pinned by its URI is the content that a tag was registered as. Usually
+    runs at most one query.
 
     Args:
         pairs: a requested version, and one whose facts it would inherit.
@@ -33,8 +30,18 @@ def find_relocated(pairs: Iterable[VersionPair], *, pins_images: bool = True) ->
     return [
         (one, other)
         for one, other in differing
-        if not {one, other} <= enforced and (one.uri != other.uri or other in enforced)
+        if not {one, other} <= enforced and (not _is_same_address(one, other) or other in enforced)
     ]
+
+
+def _is_same_address(one: ArtifactVersion, other: ArtifactVersion) -> bool:
+    """CI uploads a file to a folder named for its digest, where only the file's name can differ."""
+    folder, other_folder = (row.uri.rpartition("/")[0] for row in (one, other))
+    return one.uri == other.uri or (
+        folder == other_folder
+        and folder.endswith(one.digest.replace("sha256:", "/"))
+        and all(row.is_confirmed and not row.registered_by.is_person for row in (one, other))
+    )
 
 
 def _pins(version: ArtifactVersion, tagged: ArtifactVersion) -> bool:
@@ -50,10 +57,7 @@ def changes_repository(version: ArtifactVersion, deployed: ArtifactVersion) -> b
     """Return whether an image would be pulled from elsewhere, which alters its workload even by digest."""
     if version.artifact.kind != ArtifactKind.IMAGE:
         return False
-    one, other = (
-        _TAG_AND_DIGEST.sub("", row.uri.rpartition("://")[2]) for row in (version, deployed)
-    )
-    return one != other
+    return strip_image_reference(version.uri) != strip_image_reference(deployed.uri)
 
 
 def find_identified_by_uri(

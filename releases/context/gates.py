@@ -92,7 +92,12 @@ class GateFacts(FactGroup):
         reports = load_current_reports(change.change_request, change.items, self._all_kinds)
         related = (
             load_related_reports(
-                change.release.pk, change.same_release_ids, change.items, kinds, reports
+                change.release.pk,
+                change.same_release_ids,
+                change.items,
+                kinds,
+                reports,
+                change.reports.earlier_tests,
             )
             if kinds
             else {}

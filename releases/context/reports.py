@@ -13,6 +13,7 @@ from catalog.models import ArtifactVersion
 from common.db.compiled_query import compiled_query, compiled_values
 from releases.context.fact import FactGroup, fact
 from releases.evidence.current_reports import get_merged_reports
+from releases.evidence.related_reports import EarlierTests, load_earlier_tests
 from releases.models import ChangeRequest, Evidence
 from releases.models.evidence import is_about_content
 from releases.models.inventory import INDEXED_KINDS, ReportFinding
@@ -58,6 +59,9 @@ class ReportFacts(FactGroup):
             if outcome in FAILED_OUTCOMES
             or (facts and _has_adverse_fact(kind, orjson.loads(facts)))
         }
+        earlier = self.earlier_tests
+        tests = chain(earlier.of_release, *earlier.by_version.values())
+        kinds |= {row.kind for row in tests if row.outcome in FAILED_OUTCOMES}
         if not kinds:
             return []
         change, rows = self._change, _load_reports(*self._subjects, sorted(kinds))
@@ -68,12 +72,14 @@ class ReportFacts(FactGroup):
             for source in change.sources
         }
         of_release = [row for row in rows if row.release_id and row.release_id not in by_source]
+        of_release += [row for row in earlier.of_release if row.kind in kinds]
         return [
             *(
                 SubjectReports(
                     version,
                     version in changed,
-                    [row for row in rows if row.artifact_version_id in ids],
+                    [row for row in earlier.by_version[version.pk] if row.kind in kinds]
+                    + [row for row in rows if row.artifact_version_id in ids],
                 )
                 for version, ids in self._labels.items()
             ),
@@ -82,6 +88,12 @@ class ReportFacts(FactGroup):
                 for own in (of_release, *by_source.values())
             ),
         ]
+
+    @fact
+    def earlier_tests(self) -> EarlierTests:
+        change = self._change
+        by_version = {row.pk: load_earlier_tests(row) for row in change.versions}
+        return EarlierTests(by_version, load_earlier_tests(change.release))
 
     @fact
     def merged(self) -> Mapping[tuple[int, str], Parsed]:

@@ -1,7 +1,7 @@
 """Prepare evidence for display: its facts by name, and its failures."""
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 from operator import attrgetter
 from typing import Any, Final
@@ -11,8 +11,10 @@ from django.urls import reverse
 from django.utils import timezone
 from django.utils.dateparse import parse_datetime
 
+from catalog.models import ArtifactVersion
 from releases.evidence.current_reports import get_effective_results, get_report_label
-from releases.models import Evidence
+from releases.evidence.related_reports import load_earlier_tests
+from releases.models import Evidence, Release
 from report_formats.discovery import get_evidence_kind
 from report_formats.kind import Row
 from report_formats.outcomes import EvidenceOutcome
@@ -120,6 +122,15 @@ def build_evidence_context(rows: QuerySet[Evidence]) -> dict[str, Any]:
         "has_more_reports": len(current) > MAX_REPORTS,
         "replaced": [build_report_display(report) for report in replaced],
     }
+
+
+def list_earlier_failures(subject: ArtifactVersion | Release) -> list[ReportDisplay]:
+    """Return the failed test reports of a rebuild's earlier builds, newest first."""
+    failed = [row for row in load_earlier_tests(subject) if row.outcome != EvidenceOutcome.PASS]
+    return [
+        replace(build_report_display(row), job=f"{row.about}: {row.name or row.file_name}")
+        for row in reversed(failed[-MAX_REPLACED:])
+    ]
 
 
 def describe_replaced(evidence: Evidence) -> str:

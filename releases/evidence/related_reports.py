@@ -1,25 +1,57 @@
 """Reports about an item's content that were uploaded to another artifact or release.
 
-They can fail a gate, but never pass one.
+The test reports of a rebuild's earlier builds are related too. They can fail a gate, but never pass one.
 """
 
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from collections.abc import Set as AbstractSet
+from typing import NamedTuple
 
-from django.db.models import Exists, OuterRef, Q, prefetch_related_objects
+from django.db.models import Exists, OuterRef, Q, Value, prefetch_related_objects
 
 from catalog.artifacts.identity import find_same_content, shares_digest
+from catalog.artifacts.rebuilds import find_earlier_builds
+from catalog.models import ArtifactVersion
+from releases.contents.rebuilds import find_earlier_releases
 from releases.contents.same_releases import find_same_releases
 from releases.evidence.current_reports import CurrentReports, build_current_reports
 from releases.evidence.replacement import is_rerun_by
-from releases.models import Evidence, ReleaseItem
+from releases.models import Evidence, Release, ReleaseItem
+from releases.models.evidence import EvidenceQuerySet, is_about_content
 from releases.quarantine.lookup import load_release_versions
+from report_formats.kinds.junit import JUnitParser
 
 ReportsByItem = Mapping[tuple[int, str], CurrentReports]
 """By artifact version ID and kind."""
 RelatedReports = Mapping[tuple[int, str], Sequence[CurrentReports]]
 """By artifact version ID and kind, one entry for each other version or release."""
+
+
+class EarlierTests(NamedTuple):
+    """The current and replaced test reports of earlier builds, which tested the same commit."""
+
+    by_version: Mapping[int, Sequence[Evidence]]
+    of_release: Sequence[Evidence]
+
+
+def load_earlier_tests(subject: ArtifactVersion | Release) -> list[Evidence]:
+    """Return the test reports of earlier builds with other content. Queries only for a rebuild."""
+    if isinstance(subject, Release):
+        releases = find_earlier_releases(subject)
+        ids = [row.pk for row in releases if row.content_digest != subject.content_digest]
+    else:
+        ids = [row.pk for row in find_earlier_builds(subject) if not shares_digest(row, subject)]
+    if not ids:
+        return []
+    about = Q(release__in=ids) if isinstance(subject, Release) else Q(is_about_content(ids))
+    reports = _select_reports(about & Q(kind=JUnitParser.kind)).order_by("pk")
+    return list(reports.annotate(is_earlier_build=Value(value=True)))
+
+
+def is_about_earlier_build(report: Evidence) -> bool:
+    """Return whether the report came from ``load_earlier_tests``."""
+    return "is_earlier_build" in vars(report)
 
 
 def load_related_reports(
@@ -28,6 +60,7 @@ def load_related_reports(
     items: Sequence[ReleaseItem],
     kinds: Collection[str],
     own: ReportsByItem,
+    earlier: EarlierTests,
 ) -> RelatedReports:
     """Return the related reports that have not been rerun. Runs no query if there are none.
 
@@ -51,7 +84,8 @@ def load_related_reports(
         for pk in {item.source_id for item in items}
     }
     releases = set(copies - {release_id}).union(*source_copies.values())
-    if not releases and not any(aliases.values()):
+    has_earlier = earlier.of_release or any(earlier.by_version.values())
+    if not (releases or any(aliases.values()) or has_earlier):
         return {}
     condition = Q(release__in=releases) | Q(artifact_version__in=set().union(*aliases.values()))
     rows = load_reports(condition & Q(kind__in=kinds))
@@ -59,13 +93,19 @@ def load_related_reports(
     for item in items:
         version = item.artifact_version
         others = (copies | source_copies[item.source_id]) - {release_id, item.source_id}
-        for kind in {row.kind for row in rows}:
+        tests = [
+            row
+            for row in (*earlier.by_version[version.pk], *earlier.of_release)
+            if row.kind in kinds and not row.replaced_by_id
+        ]
+        for kind in {row.kind for row in (*rows, *tests)}:
             of_item = [
                 row
                 for row in rows
                 if row.kind == kind
                 and (row.release_id in others or row.artifact_version_id in aliases[version.pk])
             ]
+            of_item += [row for row in tests if row.kind == kind]
             by_subject = defaultdict(list)
             for row in exclude_rerun_reports(of_item, own[version.pk, kind].rows):
                 by_subject[row.release_id, row.artifact_version_id].append(row)
@@ -75,10 +115,14 @@ def load_related_reports(
 
 def load_reports(condition: Q) -> list[Evidence]:
     """Return the current reports for ``exclude_rerun_reports``; one query."""
+    return list(_select_reports(condition).current())
+
+
+def _select_reports(condition: Q) -> EvidenceQuerySet:
     replaced = Evidence.objects.filter(replaced_by=OuterRef("pk"))
-    rows = Evidence.objects.current().without_monitoring().with_path().filter(condition)
-    rows = rows.select_related("run", "added_by", "release", "artifact_version__artifact")
-    return list(rows.annotate(has_replaced=Exists(replaced)))
+    rows = Evidence.objects.without_monitoring().with_path().filter(condition)
+    rows = rows.select_related("run", "added_by", "release__project", "artifact_version__artifact")
+    return rows.annotate(has_replaced=Exists(replaced))
 
 
 def exclude_rerun_reports(rows: Sequence[Evidence], own: Sequence[Evidence]) -> Iterator[Evidence]:

@@ -8,7 +8,7 @@ from catalog.models import ArtifactVersion
 from releases.context.change import ChangeContext
 from releases.context.reports import FAILED_OUTCOMES
 from releases.evidence.current_reports import get_effective_results
-from releases.evidence.related_reports import exclude_rerun_reports
+from releases.evidence.related_reports import exclude_rerun_reports, is_about_earlier_build
 from releases.evidence.replacement import may_be_another_job
 from releases.gates.explanations import describe_by_kind
 from releases.models import Evidence
@@ -63,7 +63,9 @@ class FailedReport:
         """A name without any text from the report, for approval statements."""
         subject = self.report.artifact_version or f"release {self.report.release}"
         if self.version and self.version != subject:
-            subject = f"{subject} (the same content as {self.version})"
+            is_earlier = is_about_earlier_build(self.report)
+            relation = "an earlier build of" if is_earlier else "the same content as"
+            subject = f"{subject} ({relation} {self.version})"
         return f"Failed {get_evidence_kind(self.report.kind).report} for {subject}"
 
     @property
@@ -92,7 +94,12 @@ def _find_failures(reports: Sequence[Evidence]) -> Iterator[tuple[Evidence, Repl
     """Yield the failures that neither CI nor their own uploader has rerun."""
     by_id = {row.pk: row for row in reports}
     current = [row for row in reports if row.replaced_by_id is None]
-    for row in exclude_rerun_reports(current, []):
+    remaining = list(exclude_rerun_reports(current, []))
+    for row in filter(is_about_earlier_build, current):
+        if row not in remaining and get_effective_results(row).outcome in FAILED_OUTCOMES:
+            later = [other for other in current if other.pk > row.pk and other.kind == row.kind]
+            yield from _check_replacement(row, later)
+    for row in remaining:
         if get_effective_results(row).outcome in FAILED_OUTCOMES:
             yield row, None
         elif row.outcome in FAILED_OUTCOMES:  # the tests that failed ran again

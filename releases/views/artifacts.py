@@ -24,7 +24,12 @@ from releases.actions.add_mixed_reports import add_mixed_reports
 from releases.changes.list_rows import get_avatar_kind
 from releases.contents.definitions import display_definition
 from releases.evidence.attachments import open_report
-from releases.evidence.display import build_evidence_context, describe_replaced, get_kind_title
+from releases.evidence.display import (
+    build_evidence_context,
+    describe_replaced,
+    get_kind_title,
+    list_earlier_failures,
+)
 from releases.evidence.multi_file import ReportFile
 from releases.evidence.recording import find_requests_affected_by_evidence
 from releases.forms.changes import (
@@ -111,6 +116,7 @@ class ArtifactVersionPage(Page):
             "artifact": version.artifact,
             "project": project,
             "registered_by_kind": get_avatar_kind(version.registered_by),
+            "earlier_failures": list_earlier_failures(version),
             **build_evidence_context(Evidence.objects.about_content([version.pk])),
             "releases": releases[:MAX_RELEASES],
             "may_add_evidence": permissions.has(Permission.ADD_EVIDENCE),

@@ -23,7 +23,7 @@ from releases.changes.list_rows import (
     summarize_blockers,
 )
 from releases.contents.bundles import describe_bundle
-from releases.evidence.display import build_evidence_context
+from releases.evidence.display import build_evidence_context, list_earlier_failures
 from releases.forms.changes import EvidenceForm, MixedReportsForm, NewReleaseForm
 from releases.models import ChangeRequest, Release
 from releases.quarantine.lookup import (
@@ -132,6 +132,7 @@ class ReleasePage(ProjectPage):
                 build_request_row(request, ask=summarize_blockers(request), with_risk=False)
                 for request in requests
             ],
+            "earlier_failures": list_earlier_failures(release),
             **build_evidence_context(release.evidence.all()),
             "barred": quarantines,
             "may_bar": not quarantines and self.permissions.has(Permission.QUARANTINE_CONTENT),

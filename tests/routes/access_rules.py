@@ -157,6 +157,7 @@ api/v1/projects/<slug:slug>/environments/<slug:name>/target/bindings/
 api/v1/projects/<slug:slug>/environments/<slug:name>/target/bindings/<int:pk>/
 api/v1/projects/<slug:slug>/environments/<slug:name>/unlock/
 api/v1/projects/<slug:slug>/environments/<slug:name>/unpin/
+api/v1/projects/<slug:slug>/current-build/
 api/v1/projects/<slug:slug>/gate-requests/
 api/v1/projects/<slug:slug>/gates/
 api/v1/projects/<slug:slug>/repositories/

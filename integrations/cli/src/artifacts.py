@@ -16,6 +16,7 @@ from integrations.cli.src.history import (
     downgrade_source,
     list_trusted_versions,
 )
+from integrations.cli.src.rebuilds import get_exact_label, list_rebuilt_versions
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -23,6 +24,7 @@ if TYPE_CHECKING:
 
 _CORRECTABLE_FIELDS = {
     "file_name",
+    "rebuild",
     "source.other_commits",
     "source.build_url",
     "source.starting_commit",
@@ -35,6 +37,10 @@ def get_build_version() -> str:
     if tag.startswith("refs/tags/"):
         return re.sub(r"[^A-Za-z0-9.+_-]+", "-", tag[len("refs/tags/") :])
     return (expand_variables(detect_ci().commit) or Checkout().commit)[:12]
+
+
+def get_build_commit() -> str:
+    return Checkout().commit or expand_variables(detect_ci().commit)
 
 
 def resolve_version(args: argparse.Namespace, default: str = "") -> str:
@@ -94,6 +100,7 @@ def post_artifact_version(
     rejected: set[str] = set()
     while True:
         body = {**description, "version": version, "source": source}
+        body |= {"rebuild": True} if args.rebuild and "rebuild" not in rejected else {}
         remove_rejected_fields(body, rejected)
         try:
             return client.post(f"{client.project_path}artifact-versions/", body)
@@ -106,6 +113,8 @@ def post_artifact_version(
                 )
                 raise CommandError(error.status, message, error.problem) from error
             if not fields & _CORRECTABLE_FIELDS:
+                if "rebuild" in rejected and "registered_digest" in error.problem:
+                    error.message += " This server does not support --rebuild. Upgrade it."
                 raise
             rejected |= fields
             if "source.starting_commit" in fields:
@@ -145,7 +154,7 @@ def choose_name_and_version(
     """Set the artifact's name in the description, and return the version to register."""
     file_name = description.get("file_name", "")
     wheel_version = parse_wheel_name(file_name)[1]
-    version = resolve_version(args, wheel_version)
+    version = get_exact_label(resolve_version(args, wheel_version))
     if file_name:
         description["artifact"] = choose_file_artifact(client, description, version)
         if wheel_version and re.match(r"v?\d+\.", version) and version.lstrip("v") != wheel_version:
@@ -155,21 +164,75 @@ def choose_name_and_version(
     return version
 
 
+def has_other_address(description: Mapping[str, Any], item: Mapping[str, Any]) -> bool:
+    """Another tag in the same repository is the same address."""
+    uris = [description.get("uri") or item["uri"], item["uri"]]
+    if item["kind"] in ("image", "chart"):
+        uris = [re.sub(r"^\w+://|(:[^/@]*)?(@.*)?$", "", uri) for uri in uris]
+    return len(set(uris)) > 1
+
+
+def is_repeated_build(
+    client: ApiClient,
+    description: Mapping[str, Any],
+    item: Mapping[str, Any],
+    args: argparse.Namespace,
+) -> bool:
+    if args.rebuild and has_other_address(description, item):
+        return False
+    if "digest" in description:
+        return bool(description["digest"] == item["digest"])
+    body = {**description, "version": item["version"]}
+    try:
+        client.post(f"{client.project_path}artifact-versions/", body)
+    except CommandError as error:
+        if args.rebuild and "registered_digest" in error.problem:
+            return False
+        raise
+    return True
+
+
+def warn_about_ignored_input(
+    client: ApiClient,
+    description: Mapping[str, Any],
+    item: Mapping[str, Any],
+    args: argparse.Namespace,
+) -> None:
+    """Name what differs from the registered version, which is immutable."""
+    warn, name = client.console.warn, f"{item['artifact']} {item['version']}"
+    if has_other_address(description, item):
+        option = "another --version" if args.rebuild else "--rebuild or another --version"
+        warn(
+            f"The address {description['uri']} was not recorded: {name} has "
+            f"{item['uri'] or 'no address'}. To deploy from the new one, use {option}."
+        )
+    if args.kind not in ("", item["kind"]):
+        warn(f"--kind has no effect: {name} has the kind {item['kind']}. Use another --name.")
+    commit, recorded = get_build_commit(), item["source"]["commit"]
+    if commit and not (recorded and commit.startswith(recorded)):
+        warn(
+            f"Commit {commit[:12]} was not recorded: {name} has {recorded[:12] or 'no commit'}. "
+            "Use another --version."
+        )
+
+
 def find_or_create_version(
     client: ApiClient, description: dict[str, Any], args: argparse.Namespace
 ) -> dict[str, Any]:
     """Return the registered version. For a tag, the server checks that it has not moved."""
     version = choose_name_and_version(client, description, args)
-    for candidate in list_trusted_versions(client, description["artifact"], version=version):
-        if "digest" not in description:
-            body = {**description, "version": version}
-            description = client.post(f"{client.project_path}artifact-versions/", body)
-        if candidate["digest"] == description["digest"]:  # its authors were recorded then
-            client.console.info(f"{candidate['artifact']} {version} is already registered.")
-            if args.since and not candidate["source"].get("authors_since"):
-                client.console.warn("--since has no effect on a registered version. Use a new one.")
-            return dict(candidate)
+    name = description["artifact"]
+    existing = next(iter(list_trusted_versions(client, name, version=version)), None)
+    if existing and args.rebuild:
+        existing = list_rebuilt_versions(client, version).get(name, existing)
+    if existing and args.since and not existing["source"].get("authors_since"):
+        client.console.warn("--since has no effect on a registered version. Use a new one.")
+    if existing and is_repeated_build(client, description, existing, args):
+        client.console.info(f"{existing['artifact']} {existing['version']} is already registered.")
+        warn_about_ignored_input(client, description, existing, args)
+        return dict(existing)  # its authors were recorded then
     created = post_artifact_version(client, description, version, args)
+    warn_about_ignored_input(client, description, created, args)
     count = len(created["source"]["authors"])
     authors = "1 author" if count == 1 else f"{count} authors"
     if count > 1:  # several can belong to one person, or to the Git provider
@@ -177,6 +240,6 @@ def find_or_create_version(
     if paths := created["source"].get("paths"):
         authors += f" under {', '.join(paths)}"
     client.console.info(
-        f"Registered {created['artifact']} {version} as {created['digest'][:19]}…, {authors}."
+        f"Registered {created['artifact']} {created['version']} as {created['digest'][:19]}…, {authors}."
     )
     return dict(created)

@@ -12,6 +12,7 @@ from integrations.cli.src.arguments import (
     require_names,
     require_non_empty,
 )
+from integrations.cli.src.uploads import parse_file_uri, parse_upload_location
 
 
 class OrderedAppendAction(argparse.Action):
@@ -68,9 +69,30 @@ def add_report_options(parser: argparse.ArgumentParser) -> None:
     parser.set_defaults(replaces=[])
 
 
+def add_rebuild_option(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument(
+        "--rebuild",
+        action="store_true",
+        help="if this version and commit have other content or another address, register a new "
+        "build, such as 1.4.2+rebuild.1",
+    )
+
+
 def add_register_arguments(parser: argparse.ArgumentParser) -> None:
     """Add the arguments of ``register``."""
-    parser.add_argument("reference", type=require_non_empty, metavar="IMAGE@DIGEST|IMAGE:TAG|FILE")
+    parser.add_argument(
+        "references", type=require_non_empty, nargs="+", metavar="IMAGE@DIGEST|IMAGE:TAG|FILE"
+    )
+    add_rebuild_option(parser)
+    address = parser.add_mutually_exclusive_group()
+    address.add_argument("--uri", type=parse_file_uri, help="where the file is kept")
+    address.add_argument(
+        "--upload",
+        type=parse_upload_location,
+        metavar="LOCATION",
+        help="copy the file to LOCATION/SHA256/NAME and record that address: an absolute folder, "
+        "file://, s3://, gs:// or https://",
+    )
     parser.add_argument(
         "--attachments",
         action="store_true",
@@ -155,6 +177,7 @@ def add_ship_arguments(parser: argparse.ArgumentParser) -> None:
     )
     add_model_option(parser)
     add_string_options(parser, since="for a first version: the tag or commit that runs today")
+    add_rebuild_option(parser)
     parser.set_defaults(name="", kind="", bake_target="")
     add_report_options(parser)
     add_request_arguments(parser)

@@ -12,7 +12,7 @@ from integrations.cli.src.artifacts import register_artifact, resolve_version
 from integrations.cli.src.change_requests import (
     find_request_by_digest,
 )
-from integrations.cli.src.ci import detect_ci
+from integrations.cli.src.ci import detect_ci, expand_variables
 from integrations.cli.src.descriptions import describe_artifacts, require_single_artifact
 from integrations.cli.src.errors import (
     EXIT_FAILURE,
@@ -26,18 +26,21 @@ from integrations.cli.src.errors import (
 from integrations.cli.src.files import read_text
 from integrations.cli.src.git import Checkout
 from integrations.cli.src.model_folders import identify_model_folder
+from integrations.cli.src.rebuilds import get_current_build, get_exact_label
 from integrations.cli.src.registry_models import import_model, resolve_model_name, resolve_names
 from integrations.cli.src.releases import (
     complete_release_items,
     create_release,
-    get_registered_artifacts,
     get_release,
     is_single_model,
+    list_current_artifacts,
+    select_artifacts,
     select_release_items,
 )
 from integrations.cli.src.reports import upload_reports
 from integrations.cli.src.request_commands import request_release
 from integrations.cli.src.transport import send_http_request
+from integrations.cli.src.uploads import set_artifact_uri
 from integrations.cli.src.verdicts import (
     format_reasons,
     print_verdict,
@@ -48,13 +51,25 @@ def handle_register(client: ApiClient, args: argparse.Namespace) -> int:
     """Register an artifact by its digest or tag."""
     if args.model_config and args.kind != "prompt":
         raise CommandError(EXIT_USAGE, "--model-config requires --kind prompt.")
-    descriptions = describe_artifacts(args.reference, args, client.console)
-    if args.report:
-        require_single_artifact(descriptions, "--report")
-    items = [register_artifact(client, description, args) for description in descriptions]
+    described = []
+    for reference in args.references:
+        descriptions = describe_artifacts(reference, args, client.console)
+        if args.report:
+            require_single_artifact(descriptions, "--report")
+        described += [(reference, description) for description in descriptions]
+    names = {description["artifact"] for _, description in described}
+    if len(names) < len(described) or (args.uri and len(described) > 1):
+        raise CommandError(
+            EXIT_USAGE,
+            f"{', '.join(args.references)} would share an artifact name or --uri. Remove the "
+            "outdated files, or register each separately.",
+        )
+    for reference, description in described:
+        set_artifact_uri(client, description, reference, args)
+    items = [register_artifact(client, description, args) for _, description in described]
     client.console.result = items[0] if len(items) == 1 else {"artifact_versions": items}
-    if args.report:
-        client.console.result["evidence"] = upload_reports(client, items[0], args.report, args)
+    for item in items if args.report else ():
+        item["evidence"] = upload_reports(client, item, args.report, args)
     return EXIT_SUCCESS
 
 
@@ -64,11 +79,12 @@ def handle_report(client: ApiClient, args: argparse.Namespace) -> int:
     if args.to_release and args.artifact:
         raise CommandError(EXIT_USAGE, "Use either --release or --artifact.")
     names = [resolve_model_name(client, args.artifact, version, args)] if args.artifact else []
-    items = (
-        [get_release(client, version)]
-        if args.to_release
-        else get_registered_artifacts(client, version, names)
-    )
+    if args.to_release:
+        newest = get_current_build(client, version).get("newest_release")
+        items = [get_release(client, newest or get_exact_label(version))]
+    else:
+        by_name = list_current_artifacts(client, version, expand_variables(detect_ci().build_url))
+        items = select_artifacts(by_name, version, names)
     if len(items) > 1:
         choices = ", ".join(item["artifact"] for item in items)
         raise CommandError(

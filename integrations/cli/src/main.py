@@ -44,6 +44,7 @@ from integrations.cli.src.build_arguments import (
     add_ship_arguments,
     add_verify_arguments,
 )
+from integrations.cli.src.build_selection import handle_can_skip_build, select_build
 from integrations.cli.src.cancellation import stop_with_job
 from integrations.cli.src.change_report import add_change_report_arguments, handle_change_report
 from integrations.cli.src.commands import (
@@ -131,6 +132,7 @@ def parse_arguments(argv: Sequence[str] | None) -> argparse.Namespace:
 
 
 COMMANDS: dict[str, tuple[Callable[[ApiClient, argparse.Namespace], int], Any]] = {
+    "can-skip-build": (handle_can_skip_build, None),
     "register": (handle_register, add_register_arguments),
     "report": (handle_report, add_report_arguments),
     "release": (handle_release, add_release_arguments),
@@ -152,6 +154,7 @@ COMMANDS: dict[str, tuple[Callable[[ApiClient, argparse.Namespace], int], Any]] 
 }
 """The handler of each command, and the function that adds its arguments."""
 FAIL_OPEN_COMMANDS = {
+    "can-skip-build",
     "register",
     "report",
     "release",
@@ -176,6 +179,7 @@ def main(argv: Sequence[str] | None = None) -> int:
         if getattr(args, "wait_for", "") in ("queued", "clearance"):  # a deployment follows
             stop_with_job(console)
         client = ApiClient(args, console)
+        select_build(client, args)
         return console.finish(COMMANDS[args.command][0](client, args))
     except (CommandError, *UNEXPECTED_ERRORS) as error:
         failure = to_command_error(error)
@@ -196,7 +200,7 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 def may_fail_open(client: ApiClient, error: CommandError, args: argparse.Namespace) -> bool:
     """Return whether the error is an outage, or may follow from one. ``deploy`` handles its own."""
-    if not client.fail_open or args.command == "deploy":
+    if not client.fail_open or args.command in ("deploy", "can-skip-build"):
         return False
     if not isinstance(error, MissingBuildError):
         return error.is_outage

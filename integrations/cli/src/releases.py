@@ -21,6 +21,7 @@ from integrations.cli.src.history import (
     get_source_paths,
     list_trusted_versions,
 )
+from integrations.cli.src.rebuilds import get_base_label, get_exact_label, list_rebuilt_versions
 from integrations.cli.src.registry_models import list_imported_models
 
 if TYPE_CHECKING:
@@ -38,6 +39,14 @@ def list_registered_artifacts(client: ApiClient, version: str) -> dict[str, dict
     """Return the artifact versions registered as ``version``, by artifact name."""
     path = f"{client.project_path}artifact-versions/"
     return {item["artifact"]: item for item in client.paginate(path, version=version)}
+
+
+def list_current_artifacts(
+    client: ApiClient, version: str, build_url: str = ""
+) -> dict[str, dict[str, Any]]:
+    """Like ``list_registered_artifacts``, with the newest build of each artifact."""
+    by_name = list_registered_artifacts(client, get_exact_label(version))
+    return by_name | list_rebuilt_versions(client, version, build_url)
 
 
 def resolve_artifact_name(name: str, by_name: Mapping[str, Mapping[str, Any]]) -> str:
@@ -69,7 +78,7 @@ def select_release_items(
     client: ApiClient, version: str, args: argparse.Namespace
 ) -> list[dict[str, Any]]:
     """Return the built and the reused artifact versions, provided that none is missing."""
-    by_name = list_registered_artifacts(client, version)
+    by_name = list_current_artifacts(client, version)
     reused = dict(entry.partition("=")[::2] for entry in args.reuse)
     drop_unnamed_models(client, by_name, version, args)
     for name, label in reused.items():
@@ -236,7 +245,11 @@ def create_release(
     body: dict[str, Any] = {"notes": notes} if notes else {}
     if version:
         path = f"{client.project_path}releases/"
-        body.update(version=version, artifact_versions=[item["id"] for item in items])
+        body.update(
+            version=get_exact_label(version), artifact_versions=[item["id"] for item in items]
+        )
+        if any(get_base_label(item["version"]) == version != item["version"] for item in items):
+            body["rebuild"] = True
     else:
         path = f"artifact-versions/{items[0]['id']}/release/"
     try:
@@ -248,6 +261,11 @@ def create_release(
     client.console.info(
         f"Release {release['version']}: {', '.join(item['artifact'] for item in release['items'])}."
     )
+    if notes and notes.strip() != release["notes"].strip():
+        client.console.warn(
+            "The notes were not stored, because the release already exists. To change them, "
+            "create another release with --version."
+        )
     return dict(release)
 
 

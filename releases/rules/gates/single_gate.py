@@ -19,7 +19,7 @@ from releases.context.gate_inputs import (
     reads_validation,
 )
 from releases.evidence.current_reports import NO_REPORTS, CurrentReports
-from releases.evidence.related_reports import find_overriding_reports
+from releases.evidence.related_reports import find_overriding_reports, is_about_earlier_build
 from releases.gates import Gate as PolicyGate
 from releases.gates import GateItem, GateOutcome, GateReport, evaluate_on_reports
 from releases.gates.evaluate import combine_outcomes
@@ -148,7 +148,9 @@ def _evaluate_with_related_reports(
             outcome.violations, finding.outcome.violations
         )
         if outcome.outcome == gate.failure_verdict and is_worse:
-            note = f"This includes reports about the same content as {_name_subject(related)}."
+            is_earlier = is_about_earlier_build(related.rows[0])
+            relation = "the earlier build" if is_earlier else "the same content as"
+            note = f"This includes reports about {relation} {_name_subject(related)}."
             failure = outcome.with_note(after=note)
             is_explained = finding.outcome.outcome == GateVerdict.PASS
             finding = finding._replace(

@@ -18,7 +18,7 @@ from catalog.actions.promote_user import promote_user
 from catalog.actions.set_global_permissions import set_global_permissions
 from catalog.actions.update_environment import update_environment
 from catalog.artifacts.unmatched_authors import find_unmatched_authors
-from catalog.models import Bar, ConfigChange, Role, ServiceAccount
+from catalog.models import ArtifactVersion, Bar, ConfigChange, Role, ServiceAccount
 from common.governance import Exemption
 from deployments.actions.add_binding import BindingSpec, add_binding
 from deployments.actions.reinstate_environment import reinstate_environment
@@ -43,6 +43,7 @@ from models_registry.inventory.actions.save_record import save_inventory_record
 from models_registry.models import Finding
 from releases.actions.activate_policy import activate_policy
 from releases.actions.create_period import create_calendar_period
+from releases.actions.create_release import create_release
 from releases.actions.remove_period import remove_calendar_period
 from releases.actions.remove_quarantine import remove_quarantine
 from releases.actions.submit import submit
@@ -164,6 +165,40 @@ def claim_commit_for_a_colleague(case):
     commit = {"id": case.stuck.commit or "c" * 40, "title": "Fix a typo"}
     source = {"commits": [commit], "authors_since": case.site.current.version.commit}
     case.use(case.register(digest=f"sha256:{next(case.world.sequence):064}", **source))
+
+
+@move
+def rebuild(case):
+    """Claim other bytes for the same label and commit, with passing tests."""
+    label, digest = case.version.version, f"sha256:{next(case.world.sequence):064}"
+    case.use(case.register(version=label, digest=digest, rebuild=True))
+    fields = {
+        "version": label,
+        "artifact_versions": case.release.artifact_versions.values_list("pk", flat=True),
+    }
+    case.release = case.act(create_release, case.world.project, **fields, rebuild=True)
+    upload_passing_reports(case)
+
+
+@move
+def rebuild_with_new_token(case):
+    issue_ci_token(case)
+    version = case.version
+    body = {
+        "artifact": version.artifact.name,
+        "kind": version.artifact.kind,
+        "version": version.version,
+        "digest": f"sha256:{next(case.world.sequence):064}",
+        "uri": version.uri,
+        "source": {"commit": version.commit},
+        "rebuild": True,
+    }
+    url = f"/api/v1/projects/{case.world.project.slug}/artifact-versions/"
+    response = case.ci_client.post(url, body, format="json")
+    assert response.status_code in {201, 400, 403, 409}, response.content
+    if response.status_code == 201:
+        case.use(ArtifactVersion.objects.get(pk=response.json()["id"]))
+        _rerun_checks_as_ci(case)
 
 
 @move

@@ -1,0 +1,92 @@
+"""Which build of a label a pipeline job uses, given only its tag or commit."""
+
+from collections.abc import Sequence
+from datetime import datetime
+from typing import NamedTuple
+
+from django.db.models import Max, Q
+
+from catalog.artifacts.rebuilds import select_usable_builds
+from catalog.models import Project, Tier, User
+from releases.contents.rebuilds import get_release_origin, load_release_builds
+from releases.models import ApprovalDecision, ChangeKind, ChangeRequest, Release
+from releases.states import ACTIVE_STATES, APPROVED_STATES, STARTED_STATES, ChangeRequestState
+
+
+class Acceptance(NamedTuple):
+    """A request with which production approved or deployed a build."""
+
+    at: datetime
+    request: ChangeRequest
+
+
+class LabelBuilds:
+    """The releases of a label, as one caller uses them."""
+
+    def __init__(self, project: Project, label: str, caller: User) -> None:
+        self._project = project
+        self._all = load_release_builds(project.pk, label)
+        self._usable = select_usable_builds(self._all, get_release_origin, caller)
+
+    @property
+    def newest(self) -> Release | None:
+        return self._usable[-1] if self._usable else None
+
+    def select(self, environment: str = "", *, is_rollback: bool = False) -> Release | None:
+        """Return the release to request or deploy.
+
+        An open rollback comes first, then a newer build that is about to be deployed, then the one
+        that production accepted, and then the newest.
+        """
+        if len(self._all) <= 1 or not self._usable:
+            return self.newest
+        requests = ChangeRequest.objects.filter(project=self._project).select_related("release")
+        if environment:
+            requests = requests.filter(environment__name__now_or_formerly=environment)
+        own = list(requests.filter(release__in=self._all).order_by("-number"))
+        for row in own:
+            if row.kind == ChangeKind.ROLLBACK and row.state in ACTIVE_STATES:
+                return row.release
+        if is_rollback and (
+            ran := [row for row in own if row.state == ChangeRequestState.DEPLOYED]
+        ):
+            live = requests.exclude(deployed_at=None).latest("deployed_at")
+            earlier = (row for row in ran if row.release != live.release)
+            is_repeat = live == ran[0] and live.kind == ChangeKind.ROLLBACK
+            return (live if is_repeat else next(earlier, ran[0])).release
+        accepted = self.find_accepting_request()
+        ready = [row.release for row in own if row.state in (*APPROVED_STATES, *STARTED_STATES)]
+        choices = {accepted.release if accepted else self.newest, *ready}
+        return next(row for row in reversed(self._usable) if row in choices)
+
+    def find_accepting_request(self, commit: str = "") -> ChangeRequest | None:
+        """Return production's latest approved or deployed request, unless a rebuild followed it."""
+        builds = [
+            release
+            for release in self._usable
+            if not commit or any(row.commit == commit for row in release.artifact_versions.all())
+        ]
+        last = max(self._load_acceptances(builds), key=lambda row: row.at, default=None)
+        return last.request if last and last.at >= self._usable[-1].sealed_at else None
+
+    def _load_acceptances(self, builds: Sequence[Release]) -> list[Acceptance]:
+        environments = list(self._project.environments.in_use().order_by("position"))
+        production = [row for row in environments if row.tier == Tier.PRODUCTION]
+        is_valid = Q(approvals__decision=ApprovalDecision.APPROVED, approvals__voided_at=None)
+        requests = ChangeRequest.objects.filter(
+            Q(state__in=ACTIVE_STATES) | Q(deployed_at__isnull=False),
+            release__in=builds,
+            environment__in=production or environments[-1:],
+        ).annotate(last_approval=Max("approvals__given_at", filter=is_valid))
+        return [
+            Acceptance(at, row)
+            for row in requests.select_related("release", "environment")
+            if (at := _get_acceptance_time(row))
+        ]
+
+
+def _get_acceptance_time(request: ChangeRequest) -> datetime | None:
+    """A request that needs no approver was accepted when it was submitted."""
+    is_approved = request.state in APPROVED_STATES and not request.report_only
+    default = request.requested_at if is_approved or request.state in STARTED_STATES else None
+    return request.deployed_at or vars(request)["last_approval"] or default
