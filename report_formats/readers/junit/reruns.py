@@ -143,10 +143,16 @@ def _apply_rerun(
             previous.suite and previous.suite == later.suite and len(remaining) <= MAX_RENAMED_TESTS
         )
         return replace(previous, tests=()) if was_renamed else previous
-    if _has_passes(previous.tests) and not _has_passes(remaining):
-        # Every passed test ran again, so this is a full rerun and the missing tests were deleted.
+    not_rerun = frozenset(previous.location_ids).difference(later.location_ids)
+    # An error may stand for a whole module that failed to load.
+    may_omit_failures = any(
+        test.verdict == Verdict.ERROR or (not_rerun and test.verdict.is_failure)
+        for test in remaining
+    )
+    if _has_passes(previous.tests) and not _has_passes(remaining) and not may_omit_failures:
+        # Every passed test and every module ran again, so the missing tests were deleted.
         return replace(previous, tests=())
-    return replace(previous, tests=remaining)
+    return replace(previous, tests=remaining, location_ids=not_rerun)
 
 
 def _has_passes(tests: Collection[CaseResult]) -> bool:

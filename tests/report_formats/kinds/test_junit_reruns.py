@@ -11,12 +11,13 @@ from report_formats.readers.junit.summary import CaseResult, Verdict
 OK, BAD = Verdict.PASSED, Verdict.FAILED
 
 
-def make_run(*, suite="", started=0, ended=0, **tests):
+def make_run(*, suite="", started=0, ended=0, modules=(), **tests):
     return JUnitRunRecord(
         started_at=started,
         ended_at=ended,
         suite=compute_test_id(suite) if suite else 0,
         tests=[CaseResult(compute_test_id(name), verdict) for name, verdict in tests.items()],
+        location_ids=frozenset(modules),
     )
 
 
@@ -62,3 +63,10 @@ def test_small_suite_is_superseded_even_if_all_tests_were_renamed():
     assert remaining_tests([make_run(a=BAD)], make_run(b=OK)) == [["a"]]
     many = make_run(suite="unit", **dict.fromkeys("abcdefghij"[: MAX_RENAMED_TESTS + 1], BAD))
     assert remaining_tests([many], make_run(suite="unit", j=OK)) == [list("abcdef")]
+
+
+def test_passing_module_does_not_end_failures_of_other_modules():
+    earlier, passing = make_run(modules=[1, 2], a=OK, b=BAD), make_run(modules=[1], a=OK)
+    assert remaining_tests([earlier], passing) == [["b"]]
+    assert remaining_tests([make_run(modules=[1], a=OK, b=Verdict.ERROR)], passing) == [["b"]]
+    assert remaining_tests([earlier], make_run(modules=[1, 2], a=OK, c=OK)) == [[]]
