@@ -39,6 +39,7 @@ from releases.changes.list_rows import (
     get_change_request_url,
     summarize_blockers,
 )
+from releases.changes.pinning import describe_who_can_unpin
 from releases.forms.calendar import LockForm
 from releases.history import DeployedChange, DeploymentHistory
 from releases.history.rollback_plans import describe_rollback
@@ -105,6 +106,9 @@ class EnvironmentPage(BaseTargetPage):
             if rollback
             else "",
             "back_form": ReasonForm(auto_id="id_back_%s"),
+            "unpin_advice": describe_who_can_unpin(environment)
+            if pinned and not may_deploy
+            else "",
             "unpin_form": ReasonForm(auto_id="id_unpin_%s"),
             "may_deploy": may_deploy,
             "again_url": self._get_redeploy_url(state, waiting) if may_submit else "",

@@ -7,11 +7,12 @@ from django.utils import timezone
 from audit.recording.record import record
 from catalog.db.locking import lock_row
 from catalog.db.validation import check_text
-from catalog.errors import InvalidInput, InvalidState
+from catalog.errors import InvalidInput, InvalidState, NotPermitted
 from catalog.models import Environment, User
-from catalog.permissions import Permission, require_permission
+from catalog.permissions import Permission, has_permission, require_permission
 from common.governance import Exemption, governed
 from releases.audit_events import ReleaseEvent
+from releases.changes.pinning import describe_who_can_unpin
 from releases.changes.reevaluation import mark_for_evaluation
 from releases.models import Pin
 from releases.protection.lifted_blocks import record_lifted_restriction
@@ -30,7 +31,14 @@ def unpin_environment(environment: Environment, *, reason: str, by: User) -> Pin
         InvalidInput: the reason is missing.
     """
     environment = lock_row(environment)
-    require_permission(Permission.DEPLOY, by, environment)
+    try:
+        require_permission(Permission.DEPLOY, by, environment)
+    except NotPermitted as error:
+        if not has_permission(by, Permission.VIEW_PROJECT, environment.project):
+            raise
+        advice = describe_who_can_unpin(environment)
+        message = f"You do not have permission to unpin {environment}. {advice}"
+        raise NotPermitted(message, extra=error.extra) from None
     pinned = Pin.objects.active().filter(environment=environment).first()
     if pinned is None:
         raise InvalidState(f"{environment} is not pinned.")

@@ -83,3 +83,16 @@ def test_rollback_form_requires_reason(deployed, two):
     assert invalid.status_code == 422
     response = browser.post(f"{url}rollback/", {"reason": "It fails."})
     assert response["Location"].startswith("/change-requests/")
+
+
+def test_users_who_can_unpin_are_named_and_get_a_task(deployed, rolled_back, client):
+    developer, manager = factories.person("tom"), factories.person("priya")
+    with pytest.raises(NotPermitted, match=r"permission to unpin .* Ask .*Priya Raman"):
+        unpin_environment(deployed.staging, reason="Fixed.", by=developer)
+    client.force_login(developer)
+    assert "to unpin it." in client.get("/projects/payments/environments/staging/").text
+    assert "Pinned environments" not in client.get("/").text
+    client.force_login(manager)
+    assert "Pinned environments" in client.get("/").text
+    unpin_environment(deployed.staging, reason="Fixed.", by=manager)
+    assert "Pinned environments" not in client.get("/").text
