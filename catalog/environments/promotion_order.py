@@ -3,7 +3,7 @@
 from django.db.models import Case, F, Value, When
 
 from catalog.errors import InvalidInput
-from catalog.models import Environment
+from catalog.models import Environment, Tier
 
 MAX_POSITION = 999
 _TEMPORARY_OFFSET = 10_000
@@ -43,3 +43,11 @@ def _set_positions(environment: Environment, positions: dict[int, int]) -> None:
     rows.update(
         position=Case(*(When(pk=pk, then=Value(position)) for pk, position in positions.items()))
     )
+
+
+def list_production_environments(project_id: int) -> list[Environment]:
+    """Return the environments with the production tier or, if there are none, the last one."""
+    environments = list(
+        Environment.objects.in_use().filter(project=project_id).order_by("position")
+    )
+    return [row for row in environments if row.tier == Tier.PRODUCTION] or environments[-1:]

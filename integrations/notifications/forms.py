@@ -75,7 +75,11 @@ class SubscriptionForm(forms.Form):
         events, project = self.fields["events"], self.fields["project"]
         environment = self.fields["environment"]
         if isinstance(events, forms.MultipleChoiceField):
-            events.choices = [(name, kind.title) for name, kind in get_notification_types().items()]
+            events.choices = [
+                (name, kind.title)
+                for name, kind in get_notification_types().items()
+                if not kind.variant_of
+            ]
         if isinstance(project, forms.ModelChoiceField):
             project.queryset = projects
         if isinstance(environment, forms.ModelChoiceField):

@@ -11,7 +11,7 @@ from integrations.outbound.text import build_absolute_url, to_single_line, trunc
 from releases.changes.list_rows import get_change_request_url
 from releases.evaluation.gate_summary import summarize_gates
 from releases.models import ChangeKind, ChangeRequest
-from releases.reasons import Effect, Reason
+from releases.reasons import Effect, Reason, Risk
 from releases.reasons.explanation import describe_reasons, get_reason_urls
 from releases.reasons.stored import get_reasons
 from releases.states import OPEN_STATES
@@ -29,6 +29,7 @@ class NotificationType(ABC):
         events: the audit event types that can trigger it.
         rescheduling_events: those of ``events`` that change when the message is due.
         is_default: whether it is enabled until the user changes their preferences.
+        variant_of: a type that includes this one. A subscription to both gets one message.
         is_mandatory: whether it is sent regardless of preferences.
         is_urgent: whether it is sent immediately and never in a digest.
         needs_action: whether it asks the recipient to act. Other types never delay it.
@@ -43,6 +44,7 @@ class NotificationType(ABC):
     events: ClassVar[Collection[str]]
     rescheduling_events: ClassVar[Collection[str]] = ()
     is_default: ClassVar[bool] = True
+    variant_of: ClassVar[str] = ""
     is_mandatory: ClassVar[bool] = False
     is_urgent: ClassVar[bool] = False
     needs_action: ClassVar[bool] = False
@@ -116,11 +118,14 @@ class ChangeRequestNotification(NotificationType):
         """Build the message from the headline, body and change request details."""
         request = _require_change_request(context)
         environment, release = request.environment.name, request.release.version
-        title = f"[{request.project.slug}] {request.label} {self.get_headline(request)}"
+        kind = "Rollback " if request.kind == ChangeKind.ROLLBACK else ""
+        title = f"[{request.project.slug}] {kind}{request.label} {self.get_headline(request)}"
         title += " (report-only)" if request.report_only else ""
         review = list(_list_review_facts(request)) if self.shows_risks else []
         text = self.get_body(context, request)
-        if review and request.risks:  # a chat digest shows only the start of the text
+        if review and _list_unexpected_risks(
+            request
+        ):  # a chat digest shows only the start of the text
             text = f"{': '.join(review.pop(0))} {text}"
         return Message(
             id=message_id,
@@ -169,8 +174,15 @@ def explain_reasons(reasons: Sequence[Reason]) -> str:
     return " ".join([describe_reasons(reasons), *get_reason_urls(reasons[0]), help_link])
 
 
+def _list_unexpected_risks(request: ChangeRequest) -> list[Reason]:
+    """Returning to an older version is the purpose of a rollback."""
+    is_rollback = request.kind == ChangeKind.ROLLBACK
+    expected = (Risk.DOWNGRADE, Risk.BUILT_LATER) if is_rollback else ()
+    return [risk for risk in get_reasons(request, Effect.RISK) if risk.code not in expected]
+
+
 def _list_review_facts(request: ChangeRequest) -> Iterator[tuple[str, str]]:
-    risks = get_reasons(request, Effect.RISK)
+    risks = _list_unexpected_risks(request)
     for risk in risks[:MAX_RISKS]:
         label = "Serious risk" if risk.is_serious else "Risk"
         text = truncate_text(to_single_line(risk.text), 400)

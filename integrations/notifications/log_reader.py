@@ -189,7 +189,8 @@ def _build_deliveries(
     subscription: Subscription, kind: NotificationType, context: EventContext
 ) -> Iterator[Delivery]:
     now = timezone.now()
-    message_id, dedup_key = f"{context.event.uid}.{kind.name}", kind.get_dedup_key(context)
+    message_id = f"{context.event.uid}.{kind.variant_of or kind.name}"
+    dedup_key = kind.get_dedup_key(context)
     if subscription.channel == "webhook" and not kind.deduplicates_webhooks:
         dedup_key = ""
     due_at = kind.get_due_at(context) or now

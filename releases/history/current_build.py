@@ -7,7 +7,8 @@ from typing import NamedTuple
 from django.db.models import Max, Q
 
 from catalog.artifacts.rebuilds import select_usable_builds
-from catalog.models import Project, Tier, User
+from catalog.environments.promotion_order import list_production_environments
+from catalog.models import Project, User
 from releases.contents.rebuilds import get_release_origin, load_release_builds
 from releases.models import ApprovalDecision, ChangeKind, ChangeRequest, Release
 from releases.states import ACTIVE_STATES, APPROVED_STATES, STARTED_STATES, ChangeRequestState
@@ -70,13 +71,11 @@ class LabelBuilds:
         return last.request if last and last.at >= self._usable[-1].sealed_at else None
 
     def _load_acceptances(self, builds: Sequence[Release]) -> list[Acceptance]:
-        environments = list(self._project.environments.in_use().order_by("position"))
-        production = [row for row in environments if row.tier == Tier.PRODUCTION]
         is_valid = Q(approvals__decision=ApprovalDecision.APPROVED, approvals__voided_at=None)
         requests = ChangeRequest.objects.filter(
             Q(state__in=ACTIVE_STATES) | Q(deployed_at__isnull=False),
             release__in=builds,
-            environment__in=production or environments[-1:],
+            environment__in=list_production_environments(self._project.pk),
         ).annotate(last_approval=Max("approvals__given_at", filter=is_valid))
         return [
             Acceptance(at, row)

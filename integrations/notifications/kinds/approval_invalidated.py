@@ -28,12 +28,20 @@ class ApprovalInvalidatedNotification(ChangeRequestNotification):
         approvals = context.request.approvals.all() if context.request else ()
         return {approval.person_id for approval in approvals if approval.pk in approval_ids}
 
+    def is_still_relevant(self, context: EventContext, user_id: int | None) -> bool:
+        """Nobody is asked to approve a request that has ended."""
+        request = context.request
+        return user_id is None or (request is not None and not request.is_final)
+
     def get_headline(self, request: ChangeRequest) -> str:
         return "changed after it was approved"
 
     def get_body(self, context: EventContext, request: ChangeRequest) -> str:
         changed = context.data.get("what", "the request")
-        return f"An approval was invalidated because {changed} changed. Approve again if it is still needed."
+        advice = (
+            "The request has ended." if request.is_final else "Approve again if it is still needed."
+        )
+        return f"An approval was invalidated because {changed} changed. {advice}"
 
 
 KIND: Final = ApprovalInvalidatedNotification()

@@ -8,7 +8,7 @@ from integrations.notifications.kind import ChangeRequestNotification, explain_r
 from integrations.notifications.message import EventContext
 from releases.audit_events import ReleaseEvent
 from releases.changes.list_rows import summarize_blockers
-from releases.models import ChangeRequest
+from releases.models import ChangeKind, ChangeRequest
 from releases.reasons import Effect
 from releases.reasons.explanation import select_stops
 from releases.reasons.stored import get_reasons, render_notices
@@ -51,7 +51,9 @@ class ApprovalNeededNotification(ChangeRequestNotification):
     def get_body(self, context: EventContext, request: ChangeRequest) -> str:
         """List the unmet rules, and why the change is not exempt from them."""
         reasons = get_reasons(request, Effect.APPROVAL)
-        causes = render_notices(reasons)
+        causes = list(render_notices(reasons))
+        if request.kind == ChangeKind.ROLLBACK:
+            causes.insert(0, f"This rolls {request.environment.name} back to {request.release}.")
         stops = explain_reasons(select_stops(request.state, reasons))
         return " ".join([*causes, stops or summarize_blockers(request) or "Waiting for approval."])
 

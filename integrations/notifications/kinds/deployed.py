@@ -7,7 +7,7 @@ from deployments.status.summary import describe_deployment
 from integrations.notifications.kind import ChangeRequestNotification
 from integrations.notifications.message import EventContext
 from releases.audit_events import ReleaseEvent
-from releases.models import ChangeRequest
+from releases.models import ChangeKind, ChangeRequest
 
 
 class RequestDeployedNotification(ChangeRequestNotification):
@@ -17,6 +17,7 @@ class RequestDeployedNotification(ChangeRequestNotification):
     title = "Release deployed"
     position = 60
     events = (ReleaseEvent.DEPLOYED,)
+    is_default = False
     verb = "deployed"
 
     def get_headline(self, request: ChangeRequest) -> str:
@@ -24,8 +25,14 @@ class RequestDeployedNotification(ChangeRequestNotification):
         return f"{headline} (items not applied)" if request.not_applied else headline
 
     def get_body(self, context: EventContext, request: ChangeRequest) -> str:
-        """Describe how each artifact was verified."""
-        return describe_deployment(request)
+        """Name what was deployed, who approved it and how each artifact was verified."""
+        release, environment = request.release, request.environment.name
+        outcome = f"Release {release} was {'partly ' if request.not_applied else ''}deployed to {environment}"
+        if request.kind == ChangeKind.ROLLBACK and not request.not_applied:
+            outcome = f"{environment} was rolled back to {release}"
+        if names := [row.person_name for row in request.approvals.all() if not row.voided_at]:
+            outcome += f", approved by {', '.join(names)}"
+        return f"{outcome}. {describe_deployment(request)}".strip()
 
     def build_payload(self, request: ChangeRequest) -> dict[str, Any]:
         payload = super().build_payload(request)

@@ -117,7 +117,7 @@ class NewSubscriptionPage(CredentialFormPage):
         """Offer all visible projects. The action checks the permission."""
         projects = Project.objects.visible_to(self.caller).order_by("slug")
         default_events = [
-            name for name, kind in get_notification_types().items() if kind.is_default
+            name for name, kind in get_notification_types().items() if not kind.variant_of
         ]
         return SubscriptionForm(self.channel, projects, data, initial={"events": default_events})
 

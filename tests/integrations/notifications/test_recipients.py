@@ -2,10 +2,16 @@
 
 from django.core import mail
 
+from catalog.actions.update_environment import update_environment
+from deployments.actions.set_target import TargetSpec, set_target
 from integrations.notifications.actions.set_preferences import set_notification_preferences
 from integrations.notifications.actions.subscribe import subscribe
-from integrations.notifications.models import Delivery, Subscription
+from integrations.notifications.models import Delivery, Frequency, Subscription
+from releases.actions.auto_promote import auto_promote
+from releases.actions.reevaluate import reevaluate
 from releases.actions.withdraw import withdraw
+from releases.models import AutoPromotion
+from tests import factories
 from tests.integrations.notifications.helpers import (
     advance_time,
     get_email_subjects,
@@ -54,7 +60,56 @@ def test_approver_is_notified_once_and_reminded_once(world):
     assert "tom" not in queue_and_send()
 
 
-def test_requester_is_notified_of_approval_and_deployment(world):
+def test_author_gets_one_message_for_automatically_promoted_release(world):
+    update_environment(world.production, auto_promote=True, by=world.oskar)
+    dana, ci = (
+        factories.member("dana", world.project, "auditor"),
+        factories.service_account(world.project),
+    )
+    release = world.release(world.version(authors=[{"email": dana.email}]))
+    world.deployed(world.request(release, by=ci.user))
+    world.deployed(auto_promote(AutoPromotion.objects.get().pk))
+    assert queue_and_send()["dana"] == ["[payments] CR-N deployed 2026.2 to production"]
+    assert mail.outbox[0].body.startswith(
+        "Release 2026.2 was deployed to production, approved by Tom"
+    )
+
+
+def test_both_deployment_types_give_one_message(world):
+    events = ["deployed", "deployed_to_production"]
+    set_notification_preferences(events=events, pace=Frequency.IMMEDIATE, by=world.priya)
+    world.deployed(world.request(environment=world.production))
+    assert len(queue_and_send()["priya"]) == 1
+
+
+def test_rollback_is_not_presented_as_a_downgrade(world):
+    first, _ = world.deployed(), world.deployed()
+    world.request(first.release, kind="rollback")
+    assert queue_and_send()["tom"] == ["[payments] Rollback CR-N needs approval for staging"]
+    assert "This rolls staging back to 2026.2." in mail.outbox[0].body
+    assert "downgrade" not in mail.outbox[0].body
+
+
+def test_approver_is_not_asked_to_approve_ended_request_again(world):
+    request = world.signed(world.request(), "tom")
+    world.deployed()
+    reevaluate(request.number, by=world.priya)
+    assert request.approvals.get().voided_at
+    withdraw(request.number, by=world.priya)
+    assert "tom" not in queue_and_send()
+
+
+def test_approval_for_pipeline_target_names_who_starts_the_job(world):
+    set_notification_preferences(events=["approved"], pace=Frequency.IMMEDIATE, by=world.priya)
+    set_target(world.staging, TargetSpec(executor="pipeline"), by=world.oskar)
+    world.signed(world.request())
+    queue_and_send()
+    assert any("start its deployment job" in message.body for message in mail.outbox)
+
+
+def test_stored_preferences_cover_every_environment(world):
+    events = ["approved", "deployed"]
+    set_notification_preferences(events=events, pace=Frequency.IMMEDIATE, by=world.priya)
     world.deployed()
     subjects = queue_and_send()["priya"]
     assert subjects == [

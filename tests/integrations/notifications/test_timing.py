@@ -12,7 +12,7 @@ from catalog.actions.update_user import update_user
 from catalog.zones import format_time
 from integrations.notifications.actions.set_preferences import set_notification_preferences
 from integrations.notifications.actions.subscribe import subscribe
-from integrations.notifications.models import Delivery, Subscription
+from integrations.notifications.models import Delivery, Frequency, Subscription
 from releases.actions.reschedule import reschedule
 from tests.integrations.notifications.helpers import advance_time, queue_all, queue_and_send
 
@@ -106,6 +106,7 @@ def test_daily_digest_follows_the_browser_time_zone(world, client):
 
 
 def test_times_are_local_in_own_email_and_utc_in_chat(world, secrets, receiver):
+    set_notification_preferences(events=["approved"], pace=Frequency.IMMEDIATE, by=world.priya)
     for user in (world.priya, world.oskar):
         update_user(user, time_zone=LOS_ANGELES.key, by=user)
     subscribe(
