@@ -84,6 +84,7 @@ READS = {
     "change_requests_list": "change-requests/",
     "artifact_versions_list": "projects/payments/artifact-versions/",
     "artifact_versions_read": "artifact-versions/{version}/",
+    "releases_current_build": "projects/payments/current-build/?version=1.0.0",
     "releases_read": "releases/{release}/",
     "releases_list": "projects/payments/releases/",
     "environments_read": "projects/payments/environments/staging/",
