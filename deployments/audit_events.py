@@ -55,6 +55,14 @@ class DeploymentEvent(EventName):
         "deployments.taken_over",
         "{worker} took over the {object} from {from_worker}, whose lease expired.",
     )
+    FILE_VERIFIED = (
+        "deployments.file_verified",
+        "The pipeline job verified that its copy of {artifact} is {digest}.",
+    )
+    FILE_DIFFERED = (
+        "deployments.file_differed",
+        "The pipeline job's copy of {artifact} was {local}, but the release has {digest}.",
+    )
     MIGRATED = "deployments.migrated", "The migration Job {job} completed with {images}.", "done"
     APPLIED = "deployments.applied", "{workload} was updated to {images}.", "done"
     ROLLED_OUT = "deployments.rolled_out", "{workload} was rolled out.", "done"

@@ -10,7 +10,7 @@ class InvalidTarget(InvalidInput):
 
 
 class DeploymentInProgress(InvalidState):
-    """The target cannot change while a deployment is using it."""
+    """The action must wait until the environment's deployment has ended."""
 
     code = "being_carried_out"
 
@@ -19,6 +19,12 @@ class NotAwaitingResult(InvalidState):
     """The deployment is not waiting for a result, or has already received one."""
 
     code = "not_waiting"
+
+
+class RequestEnded(InvalidState):
+    """A job tried to deploy a change request that has ended."""
+
+    code = "request_ended"
 
 
 class EnvironmentEnforced(InvalidState):

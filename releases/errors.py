@@ -128,6 +128,12 @@ class EvidenceLost(NotFound):
     code = "evidence_lost"
 
 
+class OutdatedBuild(InvalidState):
+    """A later build has overtaken or replaced the release, and the caller wants no downgrade."""
+
+    code = "outdated_build"
+
+
 class InvalidPolicy(InvalidInput):
     """The policy document is invalid or can never be satisfied."""
 

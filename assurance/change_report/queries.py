@@ -8,6 +8,7 @@ from assurance.controls.checks import changes, deployments
 from assurance.rules import no_self_approval, production_approved, tested_and_reviewed
 from assurance.rules.exceptions_used import EXCEPTIONS_USED_SQL
 from assurance.rules.outside_changes import OUTSIDE_CHANGES_SQL
+from deployments.lifecycle.job_inputs import FILE_WARNINGS_KEY
 from releases.contents.not_applied import NOT_APPLIED_SQL
 
 _SHARED: Final = {**deployments.SOURCE.shared, **changes.SOURCE.shared}
@@ -78,6 +79,8 @@ SELECT to_json(row)::text FROM (
                     WHERE stream = 'change-request/' || cr.number) AS has_token_issuer,
                 ARRAY(SELECT t.number FROM tickets_ticket t WHERE t.change_request_id = cr.number) AS tickets,
                 {NOT_APPLIED_SQL} AS not_applied,
+                ARRAY(SELECT jsonb_array_elements_text(s.record -> '{FILE_WARNINGS_KEY}')
+                    FROM deployments_deploymentstep s WHERE s.deployment_id = c.deployment) AS file_warnings,
                 ARRAY(SELECT (
                         SELECT json_build_array((SELECT coalesce(nullif(registry_name, ''), name)
                             FROM catalog_artifact WHERE id = v.artifact_id), v.commit)

@@ -78,6 +78,7 @@ def _build_deployment(key: int, at: datetime, record: Record, people: People) ->
         and any(row.person in authors for row in approvers)
     )
     notes = {
+        **dict.fromkeys(record["file_warnings"], True),
         f"Not applied: {record['not_applied']}.": record["not_applied"],
         CROSS_REVIEW_NOTE: is_cross_review,
         FORMER_AUTHORS_NOTE: summary.get("has_former_authors"),

@@ -78,6 +78,7 @@ STATUS_STYLES: Final[dict[str, StatusStyle]] = {
     "compared": StatusStyle("good", "shield-check", "Digest verified"),
     "address_pinned": StatusStyle("good", "shield-check", "Pinned to a commit"),
     "digest_unverified": StatusStyle("unknown", "help-octagon", "Digest not verified"),
+    "verified_by_job": StatusStyle("neutral", "shield-check", "Verified by the job"),
     "not_compared": StatusStyle("unknown", "eye-off", "Not verified"),
     "not_applied": StatusStyle("warn", "circle-minus", "Not applied"),
     "items_not_applied": StatusStyle("warn", "circle-minus", "Items not applied"),

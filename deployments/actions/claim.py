@@ -95,7 +95,7 @@ def start_deployment_if_allowed(
         _enqueue_blocking_request(clearance.blocked_by)
         return None
     system_user = get_system_user()
-    if recheck_before_start(change_request, clearance.evaluation, by=system_user) is not None:
+    if not recheck_before_start(change_request, clearance.evaluation, by=system_user):
         enqueue_next_deployment(change_request.environment_id)
         return None
     if not clearance.granted:

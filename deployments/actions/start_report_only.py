@@ -1,6 +1,7 @@
 """Record that a pipeline job deploys to a report-only environment now."""
 
 from django.db import transaction
+from django.utils import timezone
 
 from audit.recording.record import record
 from catalog.db.locking import lock_row
@@ -10,15 +11,22 @@ from catalog.permissions import Permission, require_permission
 from common.governance import Exemption, governed
 from deployments.actions.claim import start_deployment_if_allowed
 from deployments.audit_events import DeploymentEvent
-from deployments.errors import EnvironmentEnforced, NotAwaitingResult
+from deployments.errors import (
+    DeploymentInProgress,
+    EnvironmentEnforced,
+    NotAwaitingResult,
+    RequestEnded,
+)
 from deployments.lifecycle import transitions
 from deployments.lifecycle.job_claims import store_claim
+from deployments.lifecycle.job_inputs import JobInputs
 from deployments.lifecycle.pipeline_runs import assign_to_pipeline_run
 from deployments.models import Deployment
 from releases.actions.submit import open_change_request
 from releases.calendar.advisory_lock import lock_calendar_shared
 from releases.changes.locking import lock_change_request
 from releases.clearance import check_clearance
+from releases.history.outdated_builds import check_not_outdated
 from releases.models import ChangeRequest, Release
 
 
@@ -30,6 +38,8 @@ def start_report_only(
     release: str = "",
     change_request: int | None = None,
     token: str,
+    inputs: JobInputs | None = None,
+    no_downgrade: bool = False,
     by: User,
 ) -> Deployment | None:
     """Start and claim a deployment without waiting. A rerun gets a new change request.
@@ -40,11 +50,13 @@ def start_report_only(
         release: the version that the job deploys.
         change_request: names the release instead.
         token: authenticates the job's reports.
+        no_downgrade: deploy in order, and deploy a named request only if it is still open.
 
     Raises:
         NotPermitted: without ``submit_change``.
         EnvironmentEnforced: the environment is not report-only.
         NotFound: the environment has no such change request.
+        DeploymentInProgress, OutdatedBuild, RequestEnded: only with ``no_downgrade``.
     """
     lock_calendar_shared()
     environment = lock_row(environment)
@@ -55,6 +67,8 @@ def start_report_only(
             "GATEHOUSE_FAIL_OPEN from the pipeline, and run it again."
         )
     deployed = _find_release(environment, release, change_request)
+    if no_downgrade:
+        _check_none_in_progress(environment)
     if deployed is None:
         record(
             DeploymentEvent.REPORT_ONLY_UNREGISTERED,
@@ -64,16 +78,18 @@ def start_report_only(
         )
         return None
     _end_unfinished(environment)
-    request = _lock_open_request(environment, deployed) or open_change_request(
-        deployed, environment, by=by
-    )
+    request = _lock_open_request(environment, deployed)
+    if no_downgrade:
+        check_not_outdated(deployed, environment)
+        if change_request and (request is None or request.pk != change_request):
+            raise RequestEnded(f"CR-{change_request} has ended, and cannot be deployed again.")
+    request = request or open_change_request(deployed, environment, by=by)
     clearance = check_clearance(request)
     work = start_deployment_if_allowed(request, clearance) if request.is_report_only else None
     if work is None:
         raise NotAwaitingResult(f"{request.label} imports this release. Withdraw it first.")
     assign_to_pipeline_run(request, by)
-    store_claim(work.deployment, token)
-    record(DeploymentEvent.CLAIMED, subject=work.deployment, by=by)
+    store_claim(work.deployment, token, inputs, by=by)
     return work.deployment
 
 
@@ -90,6 +106,15 @@ def _lock_open_request(environment: Environment, release: Release) -> ChangeRequ
     request = ChangeRequest.objects.open().filter(environment=environment, release=release).first()
     locked = lock_change_request(request.pk) if request else None
     return locked if locked and not locked.is_final else None
+
+
+def _check_none_in_progress(environment: Environment) -> None:
+    """A job that has stopped sending heartbeats does not count."""
+    unfinished = Deployment.objects.unfinished().filter(environment=environment)
+    if other := unfinished.filter(give_up_at__gt=timezone.now()).first():
+        raise DeploymentInProgress(
+            f"The deployment of CR-{other.change_request_id} to {environment.name} is in progress."
+        )
 
 
 def _end_unfinished(environment: Environment) -> None:

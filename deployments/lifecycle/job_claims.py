@@ -11,7 +11,11 @@ from django.conf import settings
 from django.db.models import QuerySet
 from django.utils import timezone
 
+from audit.recording.record import record
+from catalog.models import User
+from deployments.audit_events import DeploymentEvent
 from deployments.executors.callback import hash_token
+from deployments.lifecycle.job_inputs import JobInputs, record_job_inputs
 from deployments.models import Deployment, DeploymentStep, StepType
 from deployments.models.deployment import load_steps
 
@@ -32,9 +36,11 @@ def is_claimed_with(deployment_id: int, token: str) -> bool:
     return _get_step(deployment_id).filter(record__contains=claim).exists()
 
 
-def store_claim(deployment: Deployment, token: str) -> None:
+def store_claim(deployment: Deployment, token: str, inputs: JobInputs | None, *, by: User) -> None:
     """Reserve a locked deployment for the job that holds the token."""
-    _get_step(deployment.pk).update(record={_CLAIM_KEY: hash_token(token)})
+    record(DeploymentEvent.CLAIMED, subject=deployment, by=by)
+    values = record_job_inputs(deployment, inputs or {}, by=by)
+    _get_step(deployment.pk).update(record={_CLAIM_KEY: hash_token(token), **values})
     record_heartbeat(deployment)
 
 

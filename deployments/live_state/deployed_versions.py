@@ -63,7 +63,11 @@ SELECT d.id, d.environment_id, d.finished_at, d.change_request_id, r.version, r.
         WHERE s.deployment_id = d.id AND s.record -> 'uncompared' ? a.name
     ),
     {MODEL_VERIFICATION_SQL}, v.uri, ARRAY(SELECT jsonb_object_keys(v.platform_digests)), a.registry_name,
-    cr.report_only
+    cr.report_only,
+    EXISTS (
+        SELECT FROM deployments_deploymentstep s
+        WHERE s.deployment_id = d.id AND s.record -> 'verified_digests' ? v.digest
+    )
 FROM unnest(%(environments)s::bigint[]) AS env (id)
 CROSS JOIN LATERAL (
     SELECT * FROM (
@@ -136,6 +140,7 @@ class _Item(NamedTuple):
     platform_digests: list[str]
     registry_name: str
     report_only: bool
+    was_verified_by_job: bool
 
     @property
     def was_applied(self) -> bool:
@@ -249,6 +254,13 @@ class DeployedState:
     def items(self) -> list[DeployedVersion]:
         """The applied versions, then those that were not."""
         return [*self.applied, *self.not_applied]
+
+    @property
+    def verified_by_job(self) -> list[DeployedVersion]:
+        """The versions whose files the pipeline job verified, and that were not observed."""
+        return [
+            run for run in self.runs if run.verification == DigestVerificationStatus.VERIFIED_BY_JOB
+        ]
 
     @property
     def all_compared(self) -> bool:
@@ -404,7 +416,9 @@ def _latest_versions(
             release=item.release,
             number=item.number,
             verified=verified,
-            verification=_verification(item, is_compared=verified),
+            verification=_verification(
+                item, is_compared=verified, is_unknown=item.artifact in unknown_artifacts
+            ),
             uri=item.uri,
             platform_digests=tuple(item.platform_digests),
             registry_name=item.registry_name,
@@ -412,9 +426,11 @@ def _latest_versions(
         )
 
 
-def _verification(item: _Item, *, is_compared: bool) -> DigestVerificationStatus:
+def _verification(item: _Item, *, is_compared: bool, is_unknown: bool) -> DigestVerificationStatus:
     if item.was_skipped:
         return DigestVerificationStatus.NOT_APPLIED
+    if item.was_verified_by_job and not is_compared and not is_unknown:
+        return DigestVerificationStatus.VERIFIED_BY_JOB
     return (
         DigestVerificationStatus(item.if_compared)
         if is_compared

@@ -11,6 +11,7 @@ class DigestVerificationStatus(TextChoices):
     COMPARED = "compared", "Compared by digest"
     PINNED = "address_pinned", "Pinned to a commit"
     UNVERIFIED_DIGEST = "digest_unverified", "Digest not verified"
+    VERIFIED_BY_JOB = "verified_by_job", "Verified by the job"
     NOT_COMPARED = "not_compared", "Not verified"
     NOT_APPLIED = "not_applied", "Not applied"
     DRIFTED = "drifted", "Not running as approved"
@@ -33,6 +34,9 @@ _REASONS: Final = {
         "URI can change: import the model from a registry with readable files, or pin the URI."
     ),
     DigestVerificationStatus.NOT_COMPARED: "The deployed content was not compared with the approved digest.",
+    DigestVerificationStatus.VERIFIED_BY_JOB: (
+        "The pipeline job verified the file's digest before it deployed. The live state was not observed."
+    ),
     DigestVerificationStatus.DRIFTED: (
         "This version was deployed, but was later observed replaced or not running. See the findings."
     ),

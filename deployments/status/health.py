@@ -16,6 +16,7 @@ from django.utils.http import urlencode
 
 from catalog.models import Environment
 from catalog.templatetags.status_styles import StatusStyle, get_status_style
+from common.text_lists import join_first
 from deployments.executors.registry import get_executor
 from deployments.findings.registry import get_finding_kinds
 from deployments.live_state.deployed_versions import DeployedState
@@ -244,8 +245,13 @@ def _explain_verification(
         return
     executor = get_executor(target)
     if not state.verified and not executor.compares_digests:
-        message = f"Deployed {executor.adverb}. Digests were not verified."
-        yield Condition("not_compared", StatusStyle("neutral", "eye-off", "Not verified"), message)
+        label, detail = "Not verified", "Digests were not verified."
+        if names := [run.display_name for run in state.verified_by_job]:
+            only = "only " if len(names) < len(state.applied) else ""
+            label = "Not observed"
+            detail = f"The job verified {only}{join_first(names)}. The live state was not observed."
+        message = f"Deployed {executor.adverb}. {detail}"
+        yield Condition("not_compared", StatusStyle("neutral", "eye-off", label), message)
         return
     if live.why_not:
         yield Condition("not_observed", get_status_style("not_seen"), live.why_not)

@@ -111,10 +111,8 @@ def _apply_clearance(gate_request: GateRequest, request: ChangeRequest) -> GateM
     if not clearance.granted:
         text = " ".join(clearance.reasons)
         if clearance.blocked_by:
-            text += (
-                f" See {build_absolute_url(get_change_request_url(clearance.blocked_by))} for the "
-                "blocker."
-            )
+            url = build_absolute_url(get_change_request_url(clearance.blocked_by))
+            text += f" Waiting for {url} to finish."
         if clearance.is_final:
             return GateMatch(text, request, approved=False, audit_text=clearance.reasons[-1])
         return GateMatch(f"{request.label}: {text}", request)

@@ -10,6 +10,7 @@ from common.text_lists import join_with_and
 from integrations.ci_gates.commits import describe_commit_mismatch
 from integrations.ci_gates.models import GateRequest
 from releases.changes.list_rows import summarize_blockers
+from releases.history.superseding import get_superseded_by
 from releases.models import ChangeRequest, ReleaseItem
 from releases.states import APPROVED_STATES, FINAL_STATES, STARTED_STATES, ChangeRequestState
 
@@ -112,6 +113,8 @@ def _build_match(gate_request: GateRequest, request: ChangeRequest) -> GateMatch
         return GateMatch(f"{request.label} is approved.", request, needs_clearance=True)
     if state in FINAL_STATES:
         text = f"{request.label} is {state.label.lower()}. Submit a new change request."
+        if state == ChangeRequestState.SUPERSEDED:
+            text = f"{request.label} is superseded by {get_superseded_by(request)}."
         return GateMatch(text, request, approved=False)
     blockers = summarize_blockers(request) or f"Status: {state.label.lower()}."
     return GateMatch(f"{request.label}: {blockers}", request)

@@ -338,13 +338,31 @@ def describe_identity(identity: str) -> str:
     return ", ".join([f"issuer {claims.get('iss')}", *identifying])
 
 
+class IdentityTokenError(CommandError):
+    """The CI system issued no token. Gatehouse is up, so this is no outage for ``--fail-open``."""
+
+    def __init__(self, source: str, reason: str, *, is_refusal: bool = True) -> None:
+        super().__init__(
+            EXIT_FORBIDDEN if is_refusal else EXIT_UNKNOWN,
+            f"Cannot get an identity token from {source}: {reason}.",
+            {"code": "identity_not_issued"} if is_refusal else None,
+        )
+        self.is_outage = False
+
+
 class IdentityProvider:
     """A CI system's way of providing identity tokens."""
 
     def __init__(self, job_key: str, token: Callable[[str], str]) -> None:
         self.job_key = job_key
         """A value that is unique to the job. Only its hash is written to disk."""
-        self.get_token = token
+        self._fetch = token
+
+    def get_token(self, audience: str) -> str:
+        try:
+            return self._fetch(audience)
+        except UNEXPECTED_ERRORS as error:  # such as a variable that is not set
+            raise IdentityTokenError("the CI system", f"{type(error).__name__}: {error}") from error
 
 
 def detect_identity_provider() -> IdentityProvider | None:
@@ -400,10 +418,12 @@ def fetch_identity_token(url: str, method: str, bearer: str, field: str) -> str:
             if response.status < 300:
                 return str(response.json()[field])
             reason = f"HTTP {response.status}"
+            if response.status < 500 and response.status not in (408, 429):
+                raise IdentityTokenError("the CI system", f"{reason}. Check the job's permissions")
         except (OSError, KeyError, TypeError) as error:
             reason = str(error)
         time.sleep(delay)
-    raise CommandError(EXIT_UNKNOWN, f"Cannot get an identity token from the CI system: {reason}.")
+    raise IdentityTokenError("the CI system", reason, is_refusal=False)
 
 
 def fetch_circleci_token(audience: str) -> str:
@@ -431,9 +451,7 @@ def run_token_command(*command: str) -> str:
     process = run_process(*command)
     if process is None or process.returncode or not process.stdout.strip():
         reason = process.stderr.strip() if process else "it is not installed"
-        raise CommandError(
-            EXIT_UNKNOWN, f"Cannot get an identity token from {command[0]}: {reason}."
-        )
+        raise IdentityTokenError(command[0], reason)
     return str(process.stdout).strip()
 
 
@@ -697,7 +715,7 @@ class ApiClient:
         if etag:
             headers["If-None-Match"] = etag
         if not anonymous:
-            headers["Authorization"] = f"Bearer {self.wait(self.authenticator.get_token)}"
+            headers["Authorization"] = f"Bearer {self.authenticator.get_token()}"
         response: HttpResponse = self.wait(
             lambda: self._send_with_retries(method, path, body, headers, hold)
         )
@@ -985,6 +1003,14 @@ def read_values_file(path: str) -> str:
         raise argparse.ArgumentTypeError(f"cannot read {path} ({type(error).__name__})") from None
 
 
+def add_rerun_options(parser: argparse.ArgumentParser) -> None:
+    """Add the options for a build that is already deployed, or outdated."""
+    help_text = "deploy the running version again, under a new change request"
+    parser.add_argument("--redeploy", action="store_true", help=help_text)
+    help_text = "do nothing and exit with 0 if a later build has overtaken or replaced this one"
+    parser.add_argument("--no-downgrade", action="store_true", help=help_text)
+
+
 def add_change_request_options(parser: argparse.ArgumentParser) -> None:
     """Add the options that describe a change request."""
     parser.add_argument("environment", type=require_non_empty)
@@ -1000,6 +1026,7 @@ def add_change_request_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--values", type=read_values_file, help=help_text, metavar="FILE")
     kinds = ("promotion", "rollback", "emergency")
     parser.add_argument("--change-kind", choices=kinds, default="promotion")
+    add_rerun_options(parser)
     exclusive = parser.add_mutually_exclusive_group()
     exclusive.add_argument("--wait", action="store_true", help="wait for the verdict")
     help_text = "name of the next CircleCI approval job, which Gatehouse will approve"
@@ -2871,6 +2898,145 @@ def is_single_model(items: Sequence[Mapping[str, Any]]) -> bool:
     return len(items) == 1 and items[0]["kind"] in ("model", "prompt")
 
 
+# ── reruns.py ─────────────────────────────────────────────────────────────────────────────────────
+# Telling a rerun from a new instruction, and skipping an outdated build.
+
+OUTDATED_BUILD = "outdated_build"
+
+
+def skip_if_outdated(
+    client: ApiClient, args: argparse.Namespace, command: Callable[[], int]
+) -> int:
+    """Run the command. With ``--no-downgrade``, an outdated or superseded build is no failure."""
+    try:
+        status = command()
+        if not (args.no_downgrade and client.console.result.get("state") == "superseded"):
+            return status
+        reason = " ".join(client.console.result["reasons"][:1])
+    except CommandError as error:
+        if error.problem.get("code") != OUTDATED_BUILD:
+            raise
+        reason = error.message
+    client.console.result.update(skipped=True, detail=reason)
+    client.console.info(f"Skipping {args.environment} because of --no-downgrade. {reason}")
+    return EXIT_SUCCESS
+
+
+def get_build_status(client: ApiClient, args: argparse.Namespace, **query: str) -> Any:
+    """Return what the environment's history says about a release. Empty before Gatehouse 0.6.0."""
+    try:
+        return client.get(
+            f"{client.project_path}environments/{args.environment}/gate/build/", **query
+        )
+    except CommandError as error:
+        if error.problem.get("status") != 404:
+            raise
+        if args.no_downgrade:
+            raise CommandError(EXIT_USAGE, "--no-downgrade requires Gatehouse 0.6.0.") from error
+        return {}
+
+
+def check_not_outdated(client: ApiClient, version: str, args: argparse.Namespace) -> None:
+    """Stop before any file is fetched or verified. The server checks again when the job starts."""
+    if args.no_downgrade and (
+        reason := get_build_status(client, args, release=version)["outdated"]
+    ):
+        raise CommandError(EXIT_FAILURE, reason, {"code": OUTDATED_BUILD})
+
+
+def fingerprint_command(args: argparse.Namespace) -> str:
+    """Identify the deployment command. It may contain secrets, so the hash is slow and short."""
+    from hashlib import pbkdf2_hmac
+
+    command = json.dumps(args.program).encode()
+    return pbkdf2_hmac("sha256", command, args.project.encode(), 100_000, 4).hex()
+
+
+def check_still_deployed(client: ApiClient, request: Mapping[str, Any]) -> None:
+    """Fail if another release has replaced the one of a deployed request."""
+    environment = client.get(f"{client.project_path}environments/{request['environment']}/")
+    is_running = any(
+        row["change_request"] == request["number"] for row in environment["should_run"]
+    )
+    if not is_running and environment["release"] != request["release"]["version"]:
+        raise CommandError(
+            EXIT_FAILURE,
+            f"CR-{request['number']} was deployed, but {environment['release']} has replaced it. "
+            "Submit a rollback to return to it.",
+        )
+
+
+def skip_deployed_request(
+    client: ApiClient, request: Mapping[str, Any], args: argparse.Namespace
+) -> int:
+    """Succeed without deploying again, unless the environment or the command has changed since."""
+    check_still_deployed(client, request)
+    client.console.result["state"] = "deployed"
+    query = {"release": request["release"]["version"], "command": fingerprint_command(args)}
+    if get_build_status(client, args, **query).get("is_new_command"):
+        raise CommandError(
+            EXIT_FAILURE,
+            f"CR-{request['number']} was already deployed with another command, so this one was not "
+            "run. Put all steps in one script, or add --redeploy to run it under a new change request.",
+        )
+    client.console.info(
+        f"CR-{request['number']} is already deployed. The command was not run. To deploy again, "
+        "add --redeploy."
+    )
+    return EXIT_SUCCESS
+
+
+def list_ignored_options(request: Mapping[str, Any], args: argparse.Namespace) -> list[str]:
+    """Return the given options that an existing change request does not reflect."""
+    start = request.get("not_before")
+    differs = {
+        f"--{name}": getattr(args, name).strip() not in ("", request.get(name))
+        for name in ("reason", "ticket", "incident")
+    }
+    differs["--not-before"] = bool(args.not_before) and not is_same_time(
+        args.not_before, start or ""
+    )
+    differs["--when"] = bool(args.when) and not start
+    differs["--change-kind"] = args.change_kind not in ("promotion", request.get("kind"))
+    return [option for option, is_different in differs.items() if is_different]
+
+
+def is_same_time(first: str, second: str) -> bool:
+    """Compare two ISO 8601 times to the second."""
+    from datetime import datetime
+
+    def parse(text: str) -> datetime:  # Python 3.9 reads only the form that it writes
+        text = re.sub(r"\.\d+", "", text.strip()).replace("Z", "+00:00")
+        return datetime.fromisoformat(re.sub(r"([+-]\d\d)(\d\d)$", r"\1:\2", text))
+
+    try:
+        return parse(first) == parse(second)
+    except ValueError:
+        return False
+
+
+def check_repeated_request(client: ApiClient, number: int, args: argparse.Namespace) -> None:
+    """Accept a request for the running release only if it repeats one that was deployed."""
+    message = f"{args.release_version} is already deployed to {args.environment}."
+    if list_ignored_options({}, args):
+        current = client.get(f"change-requests/{number}/")
+        earlier = client.paginate(
+            f"{client.project_path}change-requests/",
+            release=current["release"]["version"],
+            environment=current["environment"],
+            state="deployed",
+        )
+        details = (client.get(f"change-requests/{row['number']}/") for row in earlier)
+        ignored = list_ignored_options(current, args)
+        if ignored and all(list_ignored_options(row, args) for row in details):
+            raise CommandError(
+                EXIT_FAILURE,
+                f"{message} No request was created, so {', '.join(ignored)} had no effect. To "
+                "deploy it again, add --redeploy.",
+            )
+    client.console.info(f"{message} To deploy it again, add --redeploy.")
+
+
 # ── change_requests.py ────────────────────────────────────────────────────────────────────────────
 # Submitting and finding change requests.
 
@@ -2889,28 +3055,45 @@ def submit_change_request(client: ApiClient, release: int | str, args: argparse.
     if client.fail_open and isinstance(release, str):
         get_release(client, release)
     deployed_by = find_deploying_request(client, current, release, version)
-    if deployed_by and not current["doubts"] and not args.values:
-        client.console.info(f"{version} is already deployed to {args.environment}.")
+    if deployed_by and not current["doubts"] and not args.values and not args.redeploy:
+        check_repeated_request(client, deployed_by, args)
         return deployed_by
     body = {
         "release": release,
         "environment": args.environment,
         "kind": args.change_kind,
     }
-    names = ("reason", "not_before", "when", "ticket", "incident", "values")
+    names = ("reason", "not_before", "when", "ticket", "incident", "values", "no_downgrade")
     body.update({name: getattr(args, name) for name in names if getattr(args, name)})
+    request, is_new = create_or_get_request(client, body, version)
+    if not is_new and request["state"] == "deployed" and args.redeploy:
+        body.pop("values", None)  # they are the deployed ones, which carry over
+        body["release"] = request["release"]["id"]
+        request, is_new = create_or_get_request(client, body, version)
+    number = int(request["number"])
+    if is_new:
+        print_warnings(client, request)
+    elif request["state"] == "deployed":
+        check_repeated_request(client, number, args)
+    elif ignored := list_ignored_options(request, args):
+        client.console.warn(
+            f"No {args.change_kind} request was created, because CR-{number} is already open, so "
+            f"{', '.join(ignored)} had no effect. To replace it, run gatehouse withdraw CR-{number} "
+            "and repeat this command."
+        )
+    return number
+
+
+def create_or_get_request(
+    client: ApiClient, body: dict[str, Any], version: str
+) -> tuple[Any, bool]:
+    """Return the new request or the one that it would duplicate, and whether it is new."""
     try:
-        created = post_change_request(client, body, version)
+        return post_change_request(client, body, version), True
     except CommandError as error:
         if "change_request" not in error.problem:
             raise
-        number = int(error.problem["change_request"])
-        kind = args.change_kind
-        if kind != "promotion" and client.get(f"change-requests/{number}/")["kind"] != kind:
-            client.console.warn(f"No {kind} request was created. {error.message}")
-        return number
-    print_warnings(client, created)
-    return int(created["number"])
+        return client.get(f"change-requests/{error.problem['change_request']}/"), False
 
 
 def print_serious_risks(client: ApiClient, request: dict[str, Any]) -> None:
@@ -3398,23 +3581,25 @@ def wait_for_verdict(client: ApiClient, number: int, args: argparse.Namespace) -
             return status
 
 
-def wait_for_clearance(client: ApiClient, number: int, args: argparse.Namespace) -> int:
+def wait_for_clearance(
+    client: ApiClient,
+    number: int,
+    args: argparse.Namespace,
+    check: Callable[[], object] = lambda: None,
+) -> int:
     """Wait until the environment's gate clears this run, which uses up the approval.
 
     A call to the gate costs the server far more than a verdict, so this waits for the verdict to
-    change between calls.
+    change between calls. ``check`` runs before each call, and can raise to leave the approval unused.
     """
     deadline = time.monotonic() + args.timeout
-    request = client.retry(deadline, client.get, f"change-requests/{number}/")
-    gate = f"projects/{request['project']}/environments/{request['environment']}/gate/"
-    is_reused = client.retry(deadline, is_built_by_earlier_runs, client, request["release"])
-    source = {} if is_reused else get_checked_out_commit()
-    body = {"run": get_run_id(args), "change_request": f"CR-{number}", **source}
+    gate, body = client.retry(deadline, build_gate_call, client, number, args)
     poller = VerdictPoller(client, number)
     summary, next_call = "", 0.0
     printed: set[str] = set()
 
     def call_gate() -> tuple[Any, bool]:
+        check()
         return client.post(gate, body), poller.wait_for_change(0)
 
     while True:
@@ -3436,6 +3621,20 @@ def wait_for_clearance(client: ApiClient, number: int, args: argparse.Namespace)
         if time.monotonic() >= deadline:
             return EXIT_PENDING
         next_call = 0.0 if changed_during_call else time.monotonic() + get_gate_interval(verdict)
+
+
+def build_gate_call(
+    client: ApiClient, number: int, args: argparse.Namespace
+) -> tuple[str, dict[str, Any]]:
+    """Return the path and body with which this run calls the gate."""
+    request = client.get(f"change-requests/{number}/")
+    gate = f"projects/{request['project']}/environments/{request['environment']}/gate/"
+    is_reused = is_built_by_earlier_runs(client, request["release"])
+    source = {} if is_reused else get_checked_out_commit()
+    body: dict[str, Any] = {"run": get_run_id(args), "change_request": f"CR-{number}", **source}
+    if getattr(args, "no_downgrade", False):
+        body["no_downgrade"] = True
+    return gate, body
 
 
 def get_gate_interval(verdict: Mapping[str, Any]) -> float:
@@ -3530,7 +3729,17 @@ def handle_request(client: ApiClient, args: argparse.Namespace) -> int:
 
 
 def request_release(client: ApiClient, release: int | str, args: argparse.Namespace) -> int:
-    return track_change_request(client, submit_change_request(client, release, args), args)
+    if args.no_downgrade and args.wait and args.wait_for in ("approved", "clearance"):
+        raise CommandError(
+            EXIT_USAGE,
+            f"--no-downgrade cannot be used with --for {args.wait_for}, because a skipped build "
+            "also exits with 0. Use --for queued, then gatehouse deploy --no-downgrade.",
+        )
+    return skip_if_outdated(
+        client,
+        args,
+        lambda: track_change_request(client, submit_change_request(client, release, args), args),
+    )
 
 
 def handle_rollback(client: ApiClient, args: argparse.Namespace) -> int:
@@ -4061,6 +4270,289 @@ def print_config_summary(
     console.info(f"{title}: {counts}.")
 
 
+# ── deploy_requests.py ────────────────────────────────────────────────────────────────────────────
+# Choosing the change request that ``deploy`` runs its command under.
+
+
+def find_named_request(client: ApiClient, environment: str, args: argparse.Namespace) -> Any:
+    """Return the environment's change request that the option or variable names, or None."""
+    reference = args.request or os.environ.get("GATEHOUSE_CHANGE_REQUEST")
+    if not reference:
+        return None
+    request = client.get(f"change-requests/{parse_request_number(reference)}/")
+    if (request["project"], request["environment"]) == (args.project, environment):
+        return request
+    if args.request:  # the variable may be left from the job for an earlier environment
+        raise CommandError(
+            EXIT_USAGE,
+            f"CR-{request['number']} is for {request['project']}/{request['environment']}, "
+            f"not {args.project}/{environment}.",
+        )
+    return None
+
+
+def find_request_to_deploy(client: ApiClient, environment: str, args: argparse.Namespace) -> Any:
+    """Return the named change request, or else this version's open or newest one."""
+    request = find_named_request(client, environment, args)
+    version = request["release"]["version"] if request else resolve_version(args)
+    check_not_outdated(client, version, args)
+    if request and (args.request or request["state"] in UNFINISHED_STATES):
+        return request
+    # A rerun keeps the first run's variable, but is meant for a rollback or a retry.
+    path = f"{client.project_path}change-requests/"
+    requests = list(client.paginate(path, release=version, environment=environment))
+    if not requests:
+        raise CommandError(
+            EXIT_USAGE,
+            f"Release {version} has no change request for {environment}. Run gatehouse request "
+            f"{environment} first, or use --request.",
+        )
+    return next((item for item in requests if item["state"] in UNFINISHED_STATES), requests[0])
+
+
+def request_redeployment(client: ApiClient, ended: dict[str, Any], args: argparse.Namespace) -> Any:
+    """Return a new request for the release of one that has ended."""
+    if ended["state"] in ("deployed", "rolled_back"):
+        check_still_deployed(client, ended)
+    release = ended["release"]
+    body = {
+        "release": release["id"],
+        "environment": ended["environment"],
+        "reason": f"Redeploy {release['version']} after CR-{ended['number']}.",
+        **({"no_downgrade": True} if args.no_downgrade else {}),
+    }
+    return create_or_get_request(client, body, release["version"])[0]
+
+
+# ── downloads.py ──────────────────────────────────────────────────────────────────────────────────
+# Downloading a file from its registered URI, with the job's own tools and credentials.
+
+_CURL_DOWNLOAD = ("curl", "--fail", "--netrc-optional", "-L", "-sS", "--globoff")
+
+
+def download_file(uri: str, path: str) -> None:
+    """Write the URI's content to an absolute path."""
+    scheme = uri.partition("://")[0].lower()
+    commands = {
+        "s3": ("aws", "s3", "cp", uri, path),
+        "gs": ("gcloud", "storage", "cp", uri, path),
+        **dict.fromkeys(("http", "https"), (*_CURL_DOWNLOAD, "--output", path, uri)),
+    }
+    if scheme == "file":
+        problem = copy_from_file_uri(uri, path)
+    elif scheme in commands:
+        problem = run_download_command(*commands[scheme])
+    else:
+        problem = "--fetch supports only file://, s3://, gs://, http:// and https://"
+    if problem:
+        without_credentials = re.sub(r"(?<=://)[^/]*@|\?.*", "", uri)
+        raise CommandError(
+            EXIT_FAILURE,
+            f"Cannot download {without_credentials}: {problem.rstrip('.')}. Nothing was deployed.",
+        )
+
+
+def copy_from_file_uri(uri: str, path: str) -> str:
+    """Copy the file, and return the problem if there is one."""
+    from shutil import copy
+    from urllib.request import url2pathname
+
+    source = url2pathname(re.sub(r"(?i)^file://(localhost(?=/))?", "", uri))
+    if not os.path.isfile(source):
+        return "the file does not exist on this machine"
+    copy(source, path)
+    return ""
+
+
+def run_download_command(program: str, *arguments: str) -> str:
+    """Run the program, and return the problem if there is one."""
+    from shutil import which
+
+    process = run_process(which(program) or program, *arguments)  # gcloud.cmd on Windows
+    if process is None:
+        return f"{program} is not installed"
+    if process.returncode:
+        return process.stderr.strip()[-500:] or f"{program} exited with status {process.returncode}"
+    return ""
+
+
+# ── release_files.py ──────────────────────────────────────────────────────────────────────────────
+# Comparing the files of a deployment job with those of the release.
+
+MAX_SEARCH_DEPTH = 4
+MAX_SEARCH_ENTRIES = 20_000
+_UNSEARCHED_FOLDERS = ("node_modules", "venv", "vendor", "__pycache__")
+
+
+class UnverifiedFileError(CommandError):
+    """A file cannot be shown to be in the release. This is neither retried nor an outage."""
+
+    def __init__(self, message: str) -> None:
+        super().__init__(
+            EXIT_FAILURE, f"{message} Nothing was deployed.", {"code": "file_not_verified"}
+        )
+
+
+class ReleaseFiles:
+    """Implements ``--verify`` and ``--fetch``, and the warning for files that neither covers."""
+
+    def __init__(
+        self, release: Mapping[str, Any], args: argparse.Namespace, console: Console
+    ) -> None:
+        self.version = release["version"]
+        self.items = [item for item in release["items"] if item["kind"] != "image"]
+        self.args = args
+        self.console = console
+        self._digests: dict[tuple[object, ...], str] = {}
+        self._verified: set[str] = set()
+        self._warned: set[str] = set()
+
+    def prepare(self) -> None:
+        """Download the files if requested, and verify them."""
+        for pattern in self.args.verify if self.args.fetch else ():
+            try:
+                for path, item in self._match_items(pattern).items():
+                    if not os.path.isfile(path) or self._hash(path) != item["digest"]:
+                        self._fetch(item, path)
+            except (OSError, ValueError) as error:
+                raise UnverifiedFileError(f"Cannot fetch {pattern}: {error}.") from error
+        for path, digest in self.verify().items():
+            self.console.info(f"Verified {path}: {digest[:19]}… is in release {self.version}.")
+
+    def verify(self) -> dict[str, str]:
+        """Return the digests by path, provided that all are in the release."""
+        try:
+            paths = expand_file_patterns(self.args.verify, "Download it first, or add --fetch.")
+            digests = {path: self._hash(path) for path in paths}
+        except (CommandError, OSError) as error:
+            raise UnverifiedFileError(f"{str(error).rstrip('.')}.") from error
+        for path, digest in digests.items():
+            named = [item for item in self.items if os.path.basename(path) in list_file_names(item)]
+            if all(item["digest"] != digest for item in named or self.items):
+                expected = f", which has {named[0]['digest'][:19]}…" if named else ""
+                advice = (
+                    "Remove it" if self.args.fetch else "Use --fetch to get the registered file"
+                )
+                raise UnverifiedFileError(
+                    f"{path} ({digest[:19]}…) is not in release {self.version}{expected}. {advice}."
+                )
+        self._verified = set(digests.values())
+        return digests
+
+    def describe(self) -> dict[str, Any]:
+        """Return the verified digests and the differing files, for the job's claim."""
+        return {"verified": sorted(self._verified), "differing": self._find_differing()}
+
+    def _find_differing(self) -> dict[str, str]:
+        """Warn about local files that only have the name of an item. Return their digests by artifact."""
+        by_name = {
+            name: item
+            for item in self.items
+            for name in list_file_names(item)
+            if item["digest"] not in self._verified
+            and (item["kind"] in ("package", "file") or "." in name)
+        }
+        known, differing = {item["digest"] for item in self.items}, {}
+        for path in map(
+            os.path.normpath, (*self.args.program, *iter_nearby_paths()) if by_name else ()
+        ):
+            item = by_name.get(os.path.basename(path))
+            try:
+                if not item or not os.path.isfile(path) or (digest := self._hash(path)) in known:
+                    continue
+            except OSError:  # the command cannot read it either
+                continue
+            differing[item["artifact"]] = digest
+            if path not in self._warned:
+                self._warned.add(path)
+                self.console.warn(
+                    f"{path} ({digest[:19]}…) differs from the file in release {self.version} "
+                    f"({item['digest'][:19]}…). To deploy the registered file, add --fetch --verify {path}."
+                )
+        return differing
+
+    def _match_items(self, pattern: str) -> dict[str, Any]:
+        """Return the items that belong at the path or pattern, by destination."""
+        from fnmatch import fnmatchcase
+        from glob import has_magic
+
+        folder, wanted = os.path.split(pattern)
+        if has_magic(folder) and not os.path.isdir(folder):
+            raise UnverifiedFileError(
+                f"Cannot fetch {pattern}: only the file name can be a pattern."
+            )
+        matches = {}
+        for item in self.items:
+            names = [n for n in list_file_names(item) if n == wanted or fnmatchcase(n, wanted)]
+            if names:
+                matches[os.path.join(folder, names[0])] = item
+        if matches:
+            return matches
+        if len(self.items) == 1 and not has_magic(wanted):
+            return {pattern: self.items[0]}
+        files = ", ".join(list_file_names(item)[0] for item in self.items) or "none"
+        raise UnverifiedFileError(
+            f"No file in release {self.version} matches {pattern}. Its files: {files}."
+        )
+
+    def _fetch(self, item: Mapping[str, Any], path: str) -> None:
+        """Replace the path only with a complete download that has the right digest."""
+        from tempfile import TemporaryDirectory
+
+        name = f"{item['artifact']} {item['version']}"
+        if not item["uri"]:
+            raise UnverifiedFileError(
+                f"Cannot fetch {name}, because it has no URI. Put the file at {path}, and register "
+                "builds with --upload or --uri."
+            )
+        folder = os.path.dirname(os.path.abspath(path))
+        os.makedirs(folder, exist_ok=True)
+        with TemporaryDirectory(prefix=".gatehouse-", dir=folder) as temporary:
+            download = os.path.join(temporary, "download")
+            download_file(item["uri"], download)
+            if (digest := self._hash(download)) != item["digest"]:
+                raise UnverifiedFileError(
+                    f"The file at the URI of {name} is {digest[:19]}…, but {item['digest'][:19]}… "
+                    "was registered. Restore the stored file."
+                )
+            os.replace(download, path)
+        self.console.info(f"Downloaded {name} to {path}.")
+
+    def _hash(self, path: str) -> str:
+        """Return the file's digest. It is read again only after a change."""
+        stat = os.stat(path)
+        key = (path, stat.st_ino, stat.st_size, stat.st_mtime_ns, stat.st_ctime_ns)
+        if key not in self._digests or os.name != "posix":  # on Windows, ctime is the creation time
+            self._digests[key] = describe_file(path)["digest"]
+        return self._digests[key]
+
+
+def list_file_names(item: Mapping[str, Any]) -> list[str]:
+    """Return the names that an item's file may have, the most specific first."""
+    from urllib.parse import unquote
+
+    names = (item.get("file_name"), item["artifact"], unquote(item["uri"].partition("?")[0]))
+    return [os.path.basename(name) for name in names if name]
+
+
+def iter_nearby_paths() -> Iterator[str]:
+    """Yield a limited number of paths under the working directory, the nearest first."""
+    from contextlib import suppress
+    from itertools import islice
+
+    folders, remaining = [(".", 0)], MAX_SEARCH_ENTRIES
+    while folders and remaining:
+        folder, depth = folders.pop(0)
+        with suppress(OSError), os.scandir(folder) as entries:
+            for entry in islice(entries, remaining):
+                remaining -= 1
+                is_searched = entry.name[0] != "." and entry.name not in _UNSEARCHED_FOLDERS
+                if not entry.is_dir():
+                    yield entry.path
+                elif is_searched and depth < MAX_SEARCH_DEPTH:
+                    folders.append((entry.path, depth + 1))
+
+
 # ── supervisor.py ─────────────────────────────────────────────────────────────────────────────────
 # Running a deployment command and forwarding signals to it.
 
@@ -4177,6 +4669,25 @@ def run_deploy_command(
     return "failed" if code else "succeeded", code
 
 
+def post_claim(
+    client: ApiClient,
+    route: str,
+    body: Mapping[str, Any],
+    files: Mapping[str, Any],
+    args: argparse.Namespace,
+) -> Any:
+    """Claim the deployment. Servers before 0.6.0 do not record the job's inputs."""
+    path = f"{client.project_path}environments/{args.environment}/gate/{route}/"
+    try:
+        return client.post(
+            path, {**body, "inputs": {"command": fingerprint_command(args), **files}}
+        )
+    except CommandError as error:
+        if "inputs" not in error.problem.get("errors", {}):
+            raise
+    return client.post(path, body)
+
+
 class DeploymentJob:
     """Runs the command of a claimed deployment. Reports use the claim token, which does not expire."""
 
@@ -4189,10 +4700,16 @@ class DeploymentJob:
         self.report_only = report_only
         self.supervisor = Supervisor()
 
-    def run(self, command: Sequence[str], environment: str) -> int:
+    def run(self, command: Sequence[str], environment: str, files: ReleaseFiles | None) -> int:
         """Run the command, report its result and return its exit status."""
         from threading import Event, Thread
 
+        try:
+            if files:
+                files.verify()  # an outage can delay the claim
+        except UnverifiedFileError:
+            self._report("failed", "A verified file changed, so the command was not run.")
+            raise
         console, has_ended = self.client.console, Event()
         variables = {
             **{k: v for k, v in os.environ.items() if not _ARTIFACT_VARIABLE.fullmatch(k)},
@@ -4260,6 +4777,127 @@ class DeploymentJob:
                 time.sleep(self.claim["heartbeat_seconds"])
 
 
+# ── report_only.py ────────────────────────────────────────────────────────────────────────────────
+# ``deploy`` in a report-only environment, which needs no approval.
+
+TURN_POLL_SECONDS = 3.0
+
+
+def prepare_report_only(
+    client: ApiClient, environment: str, token: str, args: argparse.Namespace
+) -> Callable[[], int]:
+    """Record the start of the deployment. Return the remaining work, which must not fail open."""
+    client.console.result["report_only"] = True
+    args.environment = environment  # the job may use a former name
+    request = find_named_request(client, environment, args)
+    version = (
+        request["release"]["version"] if request else (args.version or get_build_version())[:200]
+    )
+    body = {"token": token, "release": version}
+    if request and (args.request or not args.no_downgrade):
+        body["change_request"] = request["number"]
+    if args.no_downgrade:
+        body["no_downgrade"] = True
+    check_not_outdated(client, version, args)
+    if args.request and args.no_downgrade and request["state"] not in UNFINISHED_STATES:
+        return lambda: report_ended_request(client, request["number"], args)
+    files = prepare_report_only_files(client, version, args)
+    try:
+        claim = claim_in_turn(client, body, files, args)
+    except CommandError as error:
+        if error.is_outage and files:
+            files.verify()  # the release is known, so failing open excuses no other file
+        if error.problem.get("code") != "request_ended":
+            raise
+        return lambda: report_ended_request(client, request["number"], args)
+    return lambda: run_report_only(client, claim, token, files, args)
+
+
+def run_report_only(
+    client: ApiClient, claim: Any, token: str, files: ReleaseFiles | None, args: argparse.Namespace
+) -> int:
+    if claim is None:
+        reason = "This version has no release. Deploying in report-only mode."
+        return deploy_unrecorded(client, reason, args)
+    export_change_request(client, claim["change_request"], args)
+    client.console.result["would_block"] = claim["would_block"]
+    client.console.info(f"{args.environment} is report-only, so no approval is requested.")
+    for message in dict.fromkeys(row["message"] for row in claim["would_block"]):
+        client.console.item(f"Would block: {message}")
+    job = DeploymentJob(client, claim, token, report_only=True)
+    return job.run(args.program, args.environment, files)
+
+
+def prepare_report_only_files(
+    client: ApiClient, version: str, args: argparse.Namespace
+) -> ReleaseFiles | None:
+    """Fetch and verify the release's files. A build that failed open has no release."""
+    releases = version and client.get(f"{client.project_path}releases/", version=version)["results"]
+    if releases:
+        files = ReleaseFiles(client.get(f"releases/{releases[0]['id']}/"), args, client.console)
+        files.prepare()
+        return files
+    if args.verify and not client.fail_open:
+        raise UnverifiedFileError(
+            f"Cannot verify {args.verify[0]}, because release {version} does not exist. Run "
+            "gatehouse release first."
+        )
+    return None
+
+
+def claim_in_turn(
+    client: ApiClient, body: dict[str, Any], files: ReleaseFiles | None, args: argparse.Namespace
+) -> Any:
+    """Return the claim, or None without a release. ``--no-downgrade`` waits for other deployments."""
+    deadline, waiting_for = time.monotonic() + args.timeout, ""
+
+    def claim() -> Any:
+        if files:
+            files.verify()
+        return post_claim(client, "report-only", body, files.describe() if files else {}, args)
+
+    while True:
+        try:
+            return (client.retry(deadline, claim) if waiting_for else claim())["claim"]
+        except CommandError as error:
+            if error.problem.get("code") != "being_carried_out":
+                raise
+            if (remaining := deadline - time.monotonic()) <= 0:
+                raise CommandError(EXIT_PENDING, f"Timed out. {error.message}") from error
+            if error.message != waiting_for:
+                waiting_for = error.message
+                client.console.info(f"{waiting_for} Waiting for it to end.")
+        client.fail_open = WaitBudget() if client.fail_open else None  # this wait is no outage
+        time.sleep(min(TURN_POLL_SECONDS, remaining))
+
+
+def report_ended_request(client: ApiClient, number: int, args: argparse.Namespace) -> int:
+    """Say why the named request is not deployed again."""
+    export_change_request(client, number, args)
+    request = client.get(f"change-requests/{number}/")
+    if request["state"] == "deployed":
+        return skip_deployed_request(client, request, args)
+    return report_current_verdict(client, number, args)
+
+
+def deploy_unrecorded(client: ApiClient, reason: str, args: argparse.Namespace) -> int:
+    """Run the command without a deployment to report on, and without the artifact variables."""
+    client.console.warn(f"{reason} The result will not be recorded.")
+    unchecked = {
+        "--fetch": args.fetch,
+        "--verify": args.verify,
+        "--no-downgrade": args.no_downgrade,
+    }
+    if options := ", ".join(option for option, is_given in unchecked.items() if is_given):
+        client.console.warn(f"The command runs without the protection of {options}.")
+    variables = {
+        **os.environ,
+        "GATEHOUSE_ENVIRONMENT": args.environment,
+        "GATEHOUSE_RELEASE": args.version or get_build_version(),
+    }
+    return run_deploy_command(Supervisor(), args.program, variables, client.console)[1]
+
+
 # ── deploy.py ─────────────────────────────────────────────────────────────────────────────────────
 # The ``deploy`` command: run the team's own deployment step under an approved change request.
 
@@ -4284,6 +4922,19 @@ def add_deploy_arguments(parser: argparse.ArgumentParser) -> None:
         "--through-blocks", action="store_true", help="keep waiting while a gate fails"
     )
     parser.add_argument(
+        "--verify",
+        type=require_non_empty,
+        action="append",
+        metavar="PATH",
+        help="refuse to deploy unless this file is in the release; can be a pattern or repeated",
+    )
+    parser.add_argument(
+        "--fetch",
+        action="store_true",
+        help="first download the files for --verify from their registered URIs",
+    )
+    add_rerun_options(parser)
+    parser.add_argument(
         "program",
         nargs="+",
         metavar="COMMAND",
@@ -4300,13 +4951,27 @@ def handle_deploy(client: ApiClient, args: argparse.Namespace) -> int:
         raise CommandError(
             EXIT_USAGE, f"Cannot run {args.program[0]}: it does not exist or is not executable."
         )
+    if args.fetch and not args.verify:
+        raise CommandError(
+            EXIT_USAGE, "--fetch requires --verify PATH, which names the destination."
+        )
+    if args.redeploy and args.request and args.no_downgrade:
+        raise CommandError(
+            EXIT_USAGE,
+            "--request with --no-downgrade deploys only that request. To redeploy, omit one of them.",
+        )
+    return skip_if_outdated(client, args, lambda: deploy_to_environment(client, args))
+
+
+def deploy_to_environment(client: ApiClient, args: argparse.Namespace) -> int:
+    """Deploy in the environment's mode, or fail open."""
     path = f"{client.project_path}environments/{args.environment}/"
     token = os.urandom(32).hex()
     try:
         environment = client.get(path)
         client.check_fail_open(environment, environment["name"])
-        claim = (
-            claim_report_only(client, environment["name"], token, args)
+        finish = (
+            prepare_report_only(client, environment["name"], token, args)
             if environment.get("report_only")
             else None
         )
@@ -4316,46 +4981,7 @@ def handle_deploy(client: ApiClient, args: argparse.Namespace) -> int:
             raise
         client.console.result["failed_open"] = True
         return deploy_unrecorded(client, f"{error.message} Deploying because of --fail-open.", args)
-    if not environment.get("report_only"):
-        return deploy_with_clearance(client, environment, token, args)
-    if claim is None:
-        return deploy_unrecorded(
-            client, "This version has no release. Deploying in report-only mode.", args
-        )
-    return DeploymentJob(client, claim, token, report_only=True).run(
-        args.program, environment["name"]
-    )
-
-
-def claim_report_only(
-    client: ApiClient, environment: str, token: str, args: argparse.Namespace
-) -> Any:
-    """Record the start of a report-only deployment. Return its claim, or None if there is no release."""
-    body = {"token": token, "release": (args.version or get_build_version())[:200]}
-    if request := find_named_request(client, environment, args):
-        body["change_request"] = request["number"]
-    claim = client.post(f"{client.project_path}environments/{environment}/gate/report-only/", body)[
-        "claim"
-    ]
-    client.console.result["report_only"] = True
-    if claim:
-        export_change_request(client, claim["change_request"], args)
-        client.console.result["would_block"] = claim["would_block"]
-        client.console.info(f"{environment} is report-only, so no approval is requested.")
-        for message in dict.fromkeys(row["message"] for row in claim["would_block"]):
-            client.console.item(f"Would block: {message}")
-    return claim
-
-
-def deploy_unrecorded(client: ApiClient, reason: str, args: argparse.Namespace) -> int:
-    """Run the command without a deployment to report on, and without the artifact variables."""
-    client.console.warn(f"{reason} The result will not be recorded.")
-    variables = {
-        **os.environ,
-        "GATEHOUSE_ENVIRONMENT": args.environment,
-        "GATEHOUSE_RELEASE": args.version or get_build_version(),
-    }
-    return run_deploy_command(Supervisor(), args.program, variables, client.console)[1]
+    return finish() if finish else deploy_with_clearance(client, environment, token, args)
 
 
 def deploy_with_clearance(
@@ -4370,70 +4996,27 @@ def deploy_with_clearance(
             "Pipeline, or use gatehouse wait.",
         )
     request = find_request_to_deploy(client, environment["name"], args)
+    if args.redeploy and request["state"] not in UNFINISHED_STATES:
+        request = request_redeployment(client, request, args)
     number = int(request["number"])
     export_change_request(client, number, args)
     if request["state"] == "deployed":
-        return skip_deployed_request(client, number, client.get(path))
+        return skip_deployed_request(client, request, args)
+    if request["state"] not in UNFINISHED_STATES:
+        return wait_for_clearance(client, number, args) or EXIT_FAILURE  # the gate says why
+    files = ReleaseFiles(client.get(f"releases/{request['release']['id']}/"), args, client.console)
+    files.prepare()
     args.run = get_run_id(args)  # under nohup, the parent process can change during the wait
     # A report may have arrived after the approval. Lists do not include risks.
     print_serious_risks(client, client.get(f"change-requests/{number}/"))
-    status = wait_for_clearance(client, number, args)
+    status = wait_for_clearance(client, number, args, files.verify)
     if status != EXIT_SUCCESS:
         return status
     body = {"run": args.run, "change_request": number, "token": token}
     deadline = time.monotonic() + REPORT_RETRY_SECONDS  # the approval is used up by now
-    claim = client.retry(deadline, client.post, f"{path}gate/claim/", body)
+    claim = client.retry(deadline, post_claim, client, "claim", body, files.describe(), args)
     claim.update(change_request=number, kind=request["kind"])
-    return DeploymentJob(client, claim, token).run(args.program, environment["name"])
-
-
-def find_named_request(client: ApiClient, environment: str, args: argparse.Namespace) -> Any:
-    """Return the environment's change request that the option or variable names, or None."""
-    reference = args.request or os.environ.get("GATEHOUSE_CHANGE_REQUEST")
-    if not reference:
-        return None
-    request = client.get(f"change-requests/{parse_request_number(reference)}/")
-    if (request["project"], request["environment"]) == (args.project, environment):
-        return request
-    if args.request:  # the variable may be left from the job for an earlier environment
-        raise CommandError(
-            EXIT_USAGE,
-            f"CR-{request['number']} is for {request['project']}/{request['environment']}, "
-            f"not {args.project}/{environment}.",
-        )
-    return None
-
-
-def find_request_to_deploy(client: ApiClient, environment: str, args: argparse.Namespace) -> Any:
-    """Return the named change request, or else this version's open or newest one."""
-    request = find_named_request(client, environment, args)
-    if request and (args.request or request["state"] in UNFINISHED_STATES):
-        return request
-    # A rerun keeps the first run's variable, but is meant for a rollback or a retry.
-    version = request["release"]["version"] if request else resolve_version(args)
-    path = f"{client.project_path}change-requests/"
-    requests = list(client.paginate(path, release=version, environment=environment))
-    if not requests:
-        raise CommandError(
-            EXIT_USAGE,
-            f"Release {version} has no change request for {environment}. Run gatehouse request "
-            f"{environment} first, or use --request.",
-        )
-    return next((item for item in requests if item["state"] in UNFINISHED_STATES), requests[0])
-
-
-def skip_deployed_request(client: ApiClient, number: int, environment: Mapping[str, Any]) -> int:
-    """Succeed without deploying again, unless the environment has changed since."""
-    current = {item["change_request"] for item in environment["should_run"]}
-    if number not in {environment["change_request"], *current}:
-        raise CommandError(
-            EXIT_FAILURE,
-            f"CR-{number} was deployed, but {environment['release']} has replaced it. Submit a "
-            "rollback to return to it.",
-        )
-    client.console.result["state"] = "deployed"
-    client.console.info(f"CR-{number} is already deployed. The command was not run.")
-    return EXIT_SUCCESS
+    return DeploymentJob(client, claim, token).run(args.program, environment["name"], files)
 
 
 # ── main.py ───────────────────────────────────────────────────────────────────────────────────────

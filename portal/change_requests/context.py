@@ -13,6 +13,7 @@ from django.utils.text import Truncator
 from catalog.permissions import Permission
 from deployments.forms import ReportResultForm
 from deployments.lifecycle.dispatch_queue import has_waiting_run
+from deployments.lifecycle.job_inputs import get_file_warnings
 from portal.change_requests.contents import build_contents, get_ticket_url
 from portal.change_requests.decision import build_decision_panel
 from portal.change_requests.detail import ChangeRequestDetail
@@ -163,6 +164,7 @@ def _build_overview_tab(detail: ChangeRequestDetail) -> dict[str, Any]:
         "contents": build_contents(detail),
         "previous_request": detail.data.previous_request,
         "doubts": detail.unknown_states,
+        "file_warnings": get_file_warnings(detail.steps),
         "taken_back_by": detail.data.rolled_back_by,
         "takes_back": detail.data.rolls_back,
         "rows": select_summary_rows(rows),

@@ -13,6 +13,7 @@ from releases.changes.locking import lock_change_request
 from releases.clearance.tracking import refresh_clearance
 from releases.contents.values import changes_values
 from releases.evaluation.result import ChangeRequestEvaluation
+from releases.history.later_builds import has_earlier_build
 from releases.history.superseding import find_superseding_request
 from releases.models import ChangeKind, ChangeRequest
 from releases.policy.baselines.effective import get_effective_policy
@@ -90,25 +91,25 @@ def _supersede_if_obsolete(change_request: ChangeRequest, *, by: User) -> bool:
 @governed(Safeguard.SYSTEM_ONLY)
 def recheck_before_start(
     change_request: ChangeRequest, evaluation: ChangeRequestEvaluation | None = None, *, by: User
-) -> ChangeRequestEvaluation | None:
+) -> bool:
     """Run the pre-deployment check on a queued, locked change request.
 
-    Returns None if the request is still approved for the current statement and may start. Otherwise
-    returns the evaluation that moved it back or superseded it, and the caller must not deploy it.
+    Returns whether the request is still approved for the current statement and may start. Otherwise
+    it was moved back or superseded, and the caller must not deploy it.
     """
+    # An evaluation would first invalidate its approvals, and ask for new ones.
+    if not change_request.is_report_only and _supersede_if_obsolete(change_request, by=by):
+        return False
     evaluation = apply_evaluation(
         change_request, by=by, why="its deployment was about to start", evaluation=evaluation
     )
     if change_request.report_only:
-        return None
-    if (
-        _supersede_if_obsolete(change_request, by=by)
-        or change_request.state != ChangeRequestState.QUEUED
-    ):
-        return evaluation
+        return True
+    if change_request.state != ChangeRequestState.QUEUED:
+        return False
     newer = _find_newer_superset(change_request) if _allows_superseding(evaluation) else None
     if newer is None:
-        return None
+        return True
     apply_transition(
         change_request,
         ChangeRequestTransition.SUPERSEDE,
@@ -116,7 +117,7 @@ def recheck_before_start(
         by=by,
         by_request=f"CR-{newer}",
     )
-    return evaluation
+    return False
 
 
 def _allows_superseding(evaluation: ChangeRequestEvaluation) -> bool:
@@ -143,7 +144,15 @@ def _find_newer_superset(change_request: ChangeRequest) -> int | None:
         (
             number
             for number, other_artifacts in artifacts.items()
-            if own_artifacts <= other_artifacts
+            if own_artifacts <= other_artifacts and not _is_late_build(number, change_request)
         ),
         None,
+    )
+
+
+def _is_late_build(number: int, change_request: ChangeRequest) -> bool:
+    """Return whether a request that was submitted later promotes an earlier build."""
+    other = ChangeRequest.objects.get(pk=number)
+    return other.kind == ChangeKind.PROMOTION and has_earlier_build(
+        other.release_id, change_request.release_id
     )

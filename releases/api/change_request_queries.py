@@ -63,6 +63,9 @@ _STATUS_COLUMNS: Final = f"""CASE WHEN cr.report_only AND cr.state = 'queued'
                 AND d.state = 'running' AND d.tries > 0
         )) FROM deployments_deployment d
         WHERE d.change_request_id = cr.number ORDER BY d.id DESC LIMIT 1
+    ) WHEN cr.state = 'superseded' THEN (
+        SELECT max(facts -> 'data' ->> 'by_request') FROM audit_event
+        WHERE stream = 'change-request/' || cr.number AND type = 'releases.superseded'
     ) WHEN cr.state = 'deployed'
         THEN nullif(concat_ws(' ', cr.notices ->> 0, 'Not applied: ' || {NOT_APPLIED_SQL} || '.'), '') END,
     CASE WHEN cr.state IN ('queued', 'deploying') THEN cr.check_again_at END,
@@ -95,7 +98,7 @@ class RequestStatusRow(NamedTuple):
     held_by: Any
     rejection: list[str] | None
     deployment_reason: str | None
-    """The deployment's progress or failure, or the parts that were rolled back or not applied."""
+    """The deployment's progress or failure, what was rolled back or not applied, or what superseded it."""
     check_again_at: datetime | None = None
     blocked_by: int | None = None
     environment_id: int = 0

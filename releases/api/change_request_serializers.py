@@ -46,6 +46,11 @@ class ValuesField(serializers.Field[Any, Any, Any, Any]):
         raise serializers.ValidationError("Enter an object, or the text of a Helm values file.")
 
 
+NO_DOWNGRADE_HELP = (
+    "Return 409 `outdated_build` if a later build has overtaken or replaced the release."
+)
+
+
 class NewChangeRequestSerializer(StrictSerializer):
     """A change request to submit. ``release`` is an ID or a version, and ``environment`` is a name."""
 
@@ -56,6 +61,7 @@ class NewChangeRequestSerializer(StrictSerializer):
         required=False,
         help_text="Start when the next change window opens. Use instead of `not_before`.",
     )
+    no_downgrade = serializers.BooleanField(required=False, help_text=NO_DOWNGRADE_HELP)
     values = ValuesField(
         required=False,
         help_text=(

@@ -28,6 +28,7 @@ from releases.actions.reject import reject
 from releases.actions.reschedule import reschedule
 from releases.actions.review_emergency import review_emergency
 from releases.actions.submit import submit
+from releases.actions.submit_unless_outdated import submit_unless_outdated
 from releases.actions.withdraw import withdraw
 from releases.api.change_request_list import ChangeRequestFilter, build_change_request_query
 from releases.api.change_request_queries import fetch_change_request_json
@@ -148,7 +149,8 @@ class ProjectChangeRequestsView(ChangeRequestEndpoint):
                 "environment", f"Project {slug} has no environment {fields['environment']!r:.80}."
             )
         fields["environment"] = environment
-        change_request = submit(release, **fields, by=self.caller)
+        action = submit_unless_outdated if fields.pop("no_downgrade", False) else submit
+        change_request = action(release, **fields, by=self.caller)
         if change_request.state == ChangeRequestState.CHECKING and change_request.blocking:
             wait_while_checking(change_request.number, caller=self.caller)
         response = self.read(change_request.number, status=201)

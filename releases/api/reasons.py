@@ -117,6 +117,12 @@ def _explain_state(status: "RequestStatusRow") -> Iterator[Reason]:
             yield Notice.REJECTED("Rejected by {users}: {quote}", users=[name], quote=comment)
         case _State.FAILED | _State.ERRORED if status.deployment_reason:
             yield Notice.DEPLOYMENT_FAILED("{problem}", problem=status.deployment_reason)
+        case _State.SUPERSEDED if status.deployment_reason:
+            yield Notice.STATUS(
+                "The request was superseded by {newer}.",
+                newer=status.deployment_reason,
+                state=state,
+            )
         case _:
             for text in filter(None, (_STATE_MESSAGES.get(state), status.deployment_reason)):
                 yield Notice.STATUS("{status}", status=text, state=state)

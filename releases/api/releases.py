@@ -32,6 +32,9 @@ class ReleaseItemSerializer(serializers.Serializer[Any]):
     version = serializers.CharField(source="artifact_version.version")
     digest = serializers.CharField(source="artifact_version.digest")
     uri = serializers.CharField(source="artifact_version.uri")
+    file_name = serializers.CharField(
+        source="artifact_version.file_name", help_text="Set if it differs from `artifact`."
+    )
 
 
 class ReleaseSummarySerializer(serializers.Serializer[Any]):

@@ -14,7 +14,7 @@ from releases.clearance.queue_order import (
 from releases.context.change import ChangeContext
 from releases.evaluation.evaluator import evaluate
 from releases.evaluation.result import ChangeRequestEvaluation
-from releases.history.superseding import find_superseding_request
+from releases.history.superseding import find_superseding_request, get_superseded_by
 from releases.models import ChangeRequest
 from releases.reasons import ApprovalNeed, Reason, Wait
 from releases.states import FINAL_STATES, OPEN_STATES, STARTED_STATES, ChangeRequestState
@@ -60,6 +60,8 @@ def check_clearance(change_request: ChangeRequest, *, is_retry: bool = False) ->
     """
     state, label = ChangeRequestState(change_request.state), change_request.label
     now = timezone.now()
+    if state == ChangeRequestState.SUPERSEDED:
+        return _deny_superseded(label, get_superseded_by(change_request))
     if state in FINAL_STATES and not (is_retry and _is_current(change_request)):
         ended = Wait.REQUEST_ENDED(
             "{request} is {state}.", request=label, state=state.label.lower()
@@ -76,10 +78,7 @@ def _check_enforced(change_request: ChangeRequest, now: datetime) -> Clearance:
         ended = Wait.REQUEST_ENDED("{request} has expired.", request=label).with_advice()
         return Clearance((ended,), is_final=True)
     if state in OPEN_STATES and (newer := find_superseding_request(change_request)):
-        ended = Wait.REQUEST_ENDED(
-            "{request} is superseded by {newer}.", request=label, newer=newer
-        )
-        return Clearance((ended,), is_final=True)
+        return _deny_superseded(label, newer)
 
     evaluation = evaluate(ChangeContext(change_request, at=now))
     reasons = [*evaluation.blockers, *evaluation.start.waits]
@@ -117,6 +116,11 @@ def _check_report_only(change_request: ChangeRequest, now: datetime) -> Clearanc
         evaluation=evaluate(ChangeContext(change_request, at=now)),
         report_only=True,
     )
+
+
+def _deny_superseded(label: str, newer: str) -> Clearance:
+    ended = Wait.REQUEST_ENDED("{request} is superseded by {newer}.", request=label, newer=newer)
+    return Clearance((ended,), is_final=True)
 
 
 def _is_current(change_request: ChangeRequest) -> bool:

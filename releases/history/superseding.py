@@ -1,7 +1,17 @@
 """Detect when a later deployment makes a request obsolete."""
 
+from datetime import datetime
+from typing import Any
+
+from django.db.models import QuerySet
+
+from audit.models import Event
 from audit.recording.log_subject import SYSTEM_USERNAME
+from catalog.models import UserKind
+from common.db.compiled_query import compiled_values
+from releases.audit_events import ReleaseEvent
 from releases.changes.auto_promotion import get_auto_promotion
+from releases.history.later_builds import compare_with_deployed, was_requested_as_downgrade
 from releases.history.promotions import find_promotion_conflict, load_version_changes
 from releases.history.timeline import VALUES, DeploymentHistory
 from releases.models import ChangeKind, ChangeRequest
@@ -9,9 +19,13 @@ from releases.states import ChangeRequestState
 
 
 def find_superseding_request(change_request: ChangeRequest) -> str | None:
-    """Return the change request that makes an automatic, blocked or report-only request obsolete."""
+    """Return the change request that makes an open request obsolete."""
     if change_request.kind == ChangeKind.PROMOTION:
-        return _find_for_promotion(change_request) or _find_for_abandoned(change_request)
+        return (
+            _find_for_promotion(change_request)
+            or _find_for_abandoned(change_request)
+            or _find_for_pipeline(change_request)
+        )
     if change_request.takes_back is not None:
         later = ChangeRequest.objects.deployed_since(change_request.takes_back)
         newest = later.order_by("deployed_at").last()
@@ -26,6 +40,13 @@ def find_superseding_request(change_request: ChangeRequest) -> str | None:
         change_request.environment_id, [VALUES, *artifact_ids]
     ).last_change()
     return change.label if change and change.deployed_at > change_request.requested_at else None
+
+
+def get_superseded_by(change_request: ChangeRequest) -> str:
+    """Return what superseded the request, such as ``CR-12``."""
+    events = Event.objects.filter(stream=change_request.audit_stream, type=ReleaseEvent.SUPERSEDED)
+    facts = events.values_list("facts", flat=True).first()
+    return str(facts["data"]["by_request"]) if facts else "a newer request"
 
 
 def _find_for_promotion(change_request: ChangeRequest) -> str | None:
@@ -56,3 +77,33 @@ def _find_for_abandoned(change_request: ChangeRequest) -> str | None:
         for change in load_version_changes(change_request.release, change_request.environment)
     ]
     return f"CR-{max(map(max, newer))}" if newer and all(newer) else None
+
+
+def _find_for_pipeline(change_request: ChangeRequest) -> str | None:
+    """CI's promotion ends once later commits that contain all that it changes were deployed."""
+    promotion = get_auto_promotion(change_request)
+    requester = promotion.initiator if promotion else change_request.requested_by
+    if (
+        requester.kind in {UserKind.PERSON, UserKind.SYSTEM}
+        or not change_request.is_confirmed
+        or change_request.imported
+        or not _find_deployed_since(change_request.environment_id, change_request.requested_at)
+    ):
+        return None
+    comparisons = compare_with_deployed(change_request.release, change_request.environment_id)
+    if (
+        not (comparisons and all(row.descendants for row in comparisons))
+        or change_request.helm_values_id
+        or hasattr(change_request, "train_member")
+        or was_requested_as_downgrade(change_request)
+    ):
+        return None
+    return f"CR-{max(deployed.number for row in comparisons for deployed in row.descendants)}"
+
+
+@compiled_values
+def _find_deployed_since(environment_id: int, since: datetime) -> QuerySet[ChangeRequest, Any]:
+    deployed = ChangeRequest.objects.filter(
+        environment=environment_id, state=ChangeRequestState.DEPLOYED, deployed_at__gt=since
+    )
+    return deployed.order_by().values_list("number")

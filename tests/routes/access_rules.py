@@ -129,6 +129,7 @@ api/v1/projects/<slug:slug>/environments/
 api/v1/projects/<slug:slug>/environments/<slug:name>/
 api/v1/projects/<slug:slug>/environments/<slug:name>/at/
 api/v1/projects/<slug:slug>/environments/<slug:name>/gate/
+api/v1/projects/<slug:slug>/environments/<slug:name>/gate/build/
 api/v1/projects/<slug:slug>/environments/<slug:name>/gate/claim/
 api/v1/projects/<slug:slug>/environments/<slug:name>/gate/report-only/
 api/v1/projects/<slug:slug>/environments/<slug:name>/readiness/

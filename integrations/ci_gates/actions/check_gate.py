@@ -14,6 +14,7 @@ from catalog.models import Environment, User
 from catalog.permissions import Permission, require_permission
 from common.db.compiled_query import compiled_query
 from common.governance import Exemption, governed
+from deployments.actions.claim import lock_for_deployment_start
 from integrations.ci_gates.actions.record_gate_request import record_gate_request
 from integrations.ci_gates.audit_events import GateEvent
 from integrations.ci_gates.base import GateRequestInput
@@ -22,9 +23,11 @@ from integrations.ci_gates.decisions import (
     evaluate_due_requests,
     format_gate_message,
 )
+from integrations.ci_gates.matching import match_gate_request
 from integrations.ci_gates.models import GateConnection, GateRequest, GateState, find_gate_request
 from integrations.ci_gates.references import parse_change_request_number
 from integrations.ci_gates.registry import get_ci_systems
+from releases.history.outdated_builds import check_not_outdated
 
 _DECISIONS: Final = {True: "approved", False: "rejected", None: "pending"}
 
@@ -55,6 +58,7 @@ def check_gate(  # noqa: PLR0913 -- the fields of the API call
     change_request: str = "",
     callback: str = "",
     system: str = "pipeline",
+    no_downgrade: bool = False,
     by: User,
 ) -> GateDecision:
     """Check clearance now. A run may call this repeatedly, and every call is checked again.
@@ -68,6 +72,7 @@ def check_gate(  # noqa: PLR0913 -- the fields of the API call
         change_request: the change request, if the pipeline knows it.
         callback: a path under the connection's URL that receives the decision.
         system: the CI system, if Gatehouse must resume the job there.
+        no_downgrade: raise ``OutdatedBuild`` instead of clearing or awaiting an outdated release.
         by: the pipeline's account.
 
     Raises:
@@ -90,7 +95,7 @@ def check_gate(  # noqa: PLR0913 -- the fields of the API call
         callback={"path": callback, "job": job},
     )
     gate_input = replace(gate_input, external_id=_resolve_external_id(connection, gate_input))
-    return _evaluate(record_gate_request(connection, gate_input, by=by))
+    return _evaluate(record_gate_request(connection, gate_input, by=by), no_downgrade=no_downgrade)
 
 
 @governed(Exemption.RESULTS)
@@ -138,7 +143,7 @@ def _resolve_external_id(connection: GateConnection, gate_input: GateRequestInpu
     return sha256(repr((gate_input.external_id, subject)).encode()).hexdigest()
 
 
-def _evaluate(gate_request: GateRequest) -> GateDecision:
+def _evaluate(gate_request: GateRequest, *, no_downgrade: bool = False) -> GateDecision:
     if gate_request.state in {GateState.REJECTED, GateState.EXPIRED}:
         return GateDecision(
             "rejected", gate_request.said, gate_request.change_request_id, gate_request.pk
@@ -146,12 +151,21 @@ def _evaluate(gate_request: GateRequest) -> GateDecision:
     evaluate_due_requests(gate_request)
     with transaction.atomic(durable=True):
         [gate_request] = _lock_gate_request(gate_request.pk)
+        if no_downgrade:
+            _check_not_outdated(gate_request)
         uses_callback = get_ci_systems()[gate_request.connection.system].uses_callback(gate_request)
         match = decide_gate_request(gate_request, uses_callback=uses_callback)
     number = match.request.number if match.request else None
     return GateDecision(
         _DECISIONS[match.approved], format_gate_message(match), number, gate_request.pk
     )
+
+
+def _check_not_outdated(gate_request: GateRequest) -> None:
+    matched = match_gate_request(gate_request).request
+    request = lock_for_deployment_start(matched.pk) if matched else None
+    if request and not request.is_final:
+        check_not_outdated(request.release, request.environment)
 
 
 @compiled_query("connection", "environment", "asked_by")

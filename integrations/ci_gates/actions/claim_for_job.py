@@ -2,15 +2,14 @@
 
 from django.db import transaction
 
-from audit.recording.record import record
 from catalog.errors import NotPermitted
 from catalog.models import Environment, User
 from catalog.permissions import Permission, require_permission
 from common.governance import Exemption, governed
 from deployments.actions.claim import lock_for_deployment_start
-from deployments.audit_events import DeploymentEvent
 from deployments.errors import NotAwaitingResult
 from deployments.lifecycle.job_claims import is_claimed_by_job, is_claimed_with, store_claim
+from deployments.lifecycle.job_inputs import JobInputs
 from deployments.lifecycle.pipeline_runs import is_deployed_manually
 from deployments.models import Deployment
 from integrations.ci_gates.models import GateRequest
@@ -20,7 +19,13 @@ from releases.clearance import check_clearance
 @governed(Exemption.RESULTS)
 @transaction.atomic(durable=True)
 def claim_for_job(
-    environment: Environment, *, run: str, change_request: int, token: str, by: User
+    environment: Environment,
+    *,
+    run: str,
+    change_request: int,
+    token: str,
+    inputs: JobInputs | None = None,
+    by: User,
 ) -> Deployment:
     """Reserve the deployment for the job that chose ``token``. That job may repeat the call.
 
@@ -60,6 +65,5 @@ def claim_for_job(
     clearance = check_clearance(request)
     if not clearance.granted:
         raise NotAwaitingResult(" ".join(clearance.reasons))
-    store_claim(deployment, token)
-    record(DeploymentEvent.CLAIMED, subject=deployment, by=by)
+    store_claim(deployment, token, inputs, by=by)
     return deployment

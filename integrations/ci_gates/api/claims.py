@@ -10,26 +10,47 @@ from rest_framework.response import Response
 from catalog.api.endpoint import BaseApiView
 from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictIntegerField, StrictSerializer
-from catalog.models import ArtifactKind
+from catalog.models import DIGEST, ArtifactKind
 from catalog.models import TokenScope as Scope
 from deployments.actions.start_report_only import start_report_only
 from deployments.delivery.references import build_job_references
 from deployments.models import Deployment
 from integrations.ci_gates.actions.claim_for_job import claim_for_job
-from releases.api.change_request_serializers import WouldBlockSerializer
+from releases.api.change_request_serializers import NO_DOWNGRADE_HELP, WouldBlockSerializer
 from releases.models import ChangeKind
 
 HEARTBEATS_PER_TIMEOUT: Final = 20
 
 
+class JobInputsSerializer(StrictSerializer):
+    """The command that the job is about to run, and the files that it has compared with the release."""
+
+    command = serializers.RegexField(
+        r"^[0-9a-f]{8,64}$",
+        required=False,
+        help_text="A hash of the command. It is never returned.",
+    )
+    verified = serializers.ListField(
+        child=StrictCharField(validators=[DIGEST]),
+        required=False,
+        help_text="The digests of the local files that are in the release.",
+    )
+    differing = serializers.DictField(
+        child=StrictCharField(validators=[DIGEST]),
+        required=False,
+        help_text="By artifact name, the digest of a local file that differs from the release.",
+    )
+
+
 class JobTokenSerializer(StrictSerializer):
-    """The field that every claim has."""
+    """The fields that every claim has."""
 
     token = StrictCharField(
         min_length=32,
         max_length=200,
         help_text="A random secret chosen by the job. It authenticates the job's reports.",
     )
+    inputs = JobInputsSerializer(required=False)
 
 
 class JobClaimSerializer(JobTokenSerializer):
@@ -92,6 +113,11 @@ class ReportOnlyJobSerializer(JobTokenSerializer):
     release = StrictCharField(max_length=200, required=False, allow_blank=True)
     change_request = StrictIntegerField(
         min_value=1, max_value=2**63 - 1, required=False, help_text="Names the release instead."
+    )
+    no_downgrade = serializers.BooleanField(
+        required=False,
+        help_text=f"{NO_DOWNGRADE_HELP} Also return 409 `being_carried_out` during another "
+        "deployment, and `request_ended` if `change_request` has ended.",
     )
 
 

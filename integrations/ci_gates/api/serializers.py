@@ -10,6 +10,7 @@ from catalog.api.strict import MAX_ID, StrictCharField, StrictChoiceField, Stric
 from deployments.api.deployments import AttestationSerializer
 from integrations.ci_gates.models import GateConnection, GateState
 from integrations.ci_gates.registry import get_ci_systems
+from releases.api.change_request_serializers import NO_DOWNGRADE_HELP
 
 
 class GateTestCheckSerializer(serializers.Serializer[Any]):
@@ -118,6 +119,7 @@ class GateCheckSerializer(StrictSerializer):
     change_request = StrictCharField(
         max_length=24, required=False, help_text="The change request, if the pipeline knows it."
     )
+    no_downgrade = serializers.BooleanField(required=False, help_text=NO_DOWNGRADE_HELP)
     callback = StrictCharField(
         max_length=300,
         required=False,

@@ -2,6 +2,7 @@
 
 from django.urls import URLPattern, URLResolver, path
 
+from integrations.ci_gates.api.builds import BuildStatusView
 from integrations.ci_gates.api.claims import JobClaimView, ReportOnlyStartView
 from integrations.ci_gates.api.connection_tests import ConnectionTestView, GateDryRunView
 from integrations.ci_gates.api.views import (
@@ -21,6 +22,7 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path(f"{PROJECT_PATH}gates/", GatesView.as_view()),
     path(f"{PROJECT_PATH}gate-requests/", GateRequestsView.as_view()),
     path(f"{PROJECT_PATH}environments/<slug:name>/gate/", GateCheckView.as_view()),
+    path(f"{PROJECT_PATH}environments/<slug:name>/gate/build/", BuildStatusView.as_view()),
     path(f"{PROJECT_PATH}environments/<slug:name>/gate/claim/", JobClaimView.as_view()),
     path(
         f"{PROJECT_PATH}environments/<slug:name>/gate/report-only/", ReportOnlyStartView.as_view()

@@ -158,7 +158,7 @@ class ApiClient:
         if etag:
             headers["If-None-Match"] = etag
         if not anonymous:
-            headers["Authorization"] = f"Bearer {self.wait(self.authenticator.get_token)}"
+            headers["Authorization"] = f"Bearer {self.authenticator.get_token()}"
         response: HttpResponse = self.wait(
             lambda: self._send_with_retries(method, path, body, headers, hold)
         )

@@ -89,6 +89,14 @@ def read_values_file(path: str) -> str:
         raise argparse.ArgumentTypeError(f"cannot read {path} ({type(error).__name__})") from None
 
 
+def add_rerun_options(parser: argparse.ArgumentParser) -> None:
+    """Add the options for a build that is already deployed, or outdated."""
+    help_text = "deploy the running version again, under a new change request"
+    parser.add_argument("--redeploy", action="store_true", help=help_text)
+    help_text = "do nothing and exit with 0 if a later build has overtaken or replaced this one"
+    parser.add_argument("--no-downgrade", action="store_true", help=help_text)
+
+
 def add_change_request_options(parser: argparse.ArgumentParser) -> None:
     """Add the options that describe a change request."""
     parser.add_argument("environment", type=require_non_empty)
@@ -104,6 +112,7 @@ def add_change_request_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--values", type=read_values_file, help=help_text, metavar="FILE")
     kinds = ("promotion", "rollback", "emergency")
     parser.add_argument("--change-kind", choices=kinds, default="promotion")
+    add_rerun_options(parser)
     exclusive = parser.add_mutually_exclusive_group()
     exclusive.add_argument("--wait", action="store_true", help="wait for the verdict")
     help_text = "name of the next CircleCI approval job, which Gatehouse will approve"

@@ -10,6 +10,7 @@ from typing import Any
 from integrations.cli.src.api_client import ApiClient
 from integrations.cli.src.errors import EXIT_USAGE, CommandError, MissingBuildError
 from integrations.cli.src.releases import get_release, is_single_model
+from integrations.cli.src.reruns import check_repeated_request, list_ignored_options
 
 UNFINISHED_STATES = (
     "deploying", "verifying", "queued", "scheduled", "approved", "awaiting_approval", "checking",
@@ -26,28 +27,45 @@ def submit_change_request(client: ApiClient, release: int | str, args: argparse.
     if client.fail_open and isinstance(release, str):
         get_release(client, release)
     deployed_by = find_deploying_request(client, current, release, version)
-    if deployed_by and not current["doubts"] and not args.values:
-        client.console.info(f"{version} is already deployed to {args.environment}.")
+    if deployed_by and not current["doubts"] and not args.values and not args.redeploy:
+        check_repeated_request(client, deployed_by, args)
         return deployed_by
     body = {
         "release": release,
         "environment": args.environment,
         "kind": args.change_kind,
     }
-    names = ("reason", "not_before", "when", "ticket", "incident", "values")
+    names = ("reason", "not_before", "when", "ticket", "incident", "values", "no_downgrade")
     body.update({name: getattr(args, name) for name in names if getattr(args, name)})
+    request, is_new = create_or_get_request(client, body, version)
+    if not is_new and request["state"] == "deployed" and args.redeploy:
+        body.pop("values", None)  # they are the deployed ones, which carry over
+        body["release"] = request["release"]["id"]
+        request, is_new = create_or_get_request(client, body, version)
+    number = int(request["number"])
+    if is_new:
+        print_warnings(client, request)
+    elif request["state"] == "deployed":
+        check_repeated_request(client, number, args)
+    elif ignored := list_ignored_options(request, args):
+        client.console.warn(
+            f"No {args.change_kind} request was created, because CR-{number} is already open, so "
+            f"{', '.join(ignored)} had no effect. To replace it, run gatehouse withdraw CR-{number} "
+            "and repeat this command."
+        )
+    return number
+
+
+def create_or_get_request(
+    client: ApiClient, body: dict[str, Any], version: str
+) -> tuple[Any, bool]:
+    """Return the new request or the one that it would duplicate, and whether it is new."""
     try:
-        created = post_change_request(client, body, version)
+        return post_change_request(client, body, version), True
     except CommandError as error:
         if "change_request" not in error.problem:
             raise
-        number = int(error.problem["change_request"])
-        kind = args.change_kind
-        if kind != "promotion" and client.get(f"change-requests/{number}/")["kind"] != kind:
-            client.console.warn(f"No {kind} request was created. {error.message}")
-        return number
-    print_warnings(client, created)
-    return int(created["number"])
+        return client.get(f"change-requests/{error.problem['change_request']}/"), False
 
 
 def print_serious_risks(client: ApiClient, request: dict[str, Any]) -> None:

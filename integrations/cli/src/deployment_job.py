@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import argparse
 import json
 import os
 import re
@@ -17,6 +18,8 @@ from integrations.cli.src.errors import (
     to_command_error,
 )
 from integrations.cli.src.output import Console
+from integrations.cli.src.release_files import ReleaseFiles, UnverifiedFileError
+from integrations.cli.src.reruns import fingerprint_command
 from integrations.cli.src.supervisor import Supervisor
 
 if TYPE_CHECKING:
@@ -64,6 +67,25 @@ def run_deploy_command(
     return "failed" if code else "succeeded", code
 
 
+def post_claim(
+    client: ApiClient,
+    route: str,
+    body: Mapping[str, Any],
+    files: Mapping[str, Any],
+    args: argparse.Namespace,
+) -> Any:
+    """Claim the deployment. Servers before 0.6.0 do not record the job's inputs."""
+    path = f"{client.project_path}environments/{args.environment}/gate/{route}/"
+    try:
+        return client.post(
+            path, {**body, "inputs": {"command": fingerprint_command(args), **files}}
+        )
+    except CommandError as error:
+        if "inputs" not in error.problem.get("errors", {}):
+            raise
+    return client.post(path, body)
+
+
 class DeploymentJob:
     """Runs the command of a claimed deployment. Reports use the claim token, which does not expire."""
 
@@ -76,10 +98,16 @@ class DeploymentJob:
         self.report_only = report_only
         self.supervisor = Supervisor()
 
-    def run(self, command: Sequence[str], environment: str) -> int:
+    def run(self, command: Sequence[str], environment: str, files: ReleaseFiles | None) -> int:
         """Run the command, report its result and return its exit status."""
         from threading import Event, Thread
 
+        try:
+            if files:
+                files.verify()  # an outage can delay the claim
+        except UnverifiedFileError:
+            self._report("failed", "A verified file changed, so the command was not run.")
+            raise
         console, has_ended = self.client.console, Event()
         variables = {
             **{k: v for k, v in os.environ.items() if not _ARTIFACT_VARIABLE.fullmatch(k)},

@@ -7,7 +7,12 @@ import os
 import time
 from typing import TYPE_CHECKING
 
-from integrations.cli.src.errors import EXIT_UNKNOWN, CommandError
+from integrations.cli.src.errors import (
+    EXIT_FORBIDDEN,
+    EXIT_UNKNOWN,
+    UNEXPECTED_ERRORS,
+    CommandError,
+)
 from integrations.cli.src.files import read_text
 from integrations.cli.src.process import run_process
 from integrations.cli.src.transport import send_http_request
@@ -36,13 +41,31 @@ def describe_identity(identity: str) -> str:
     return ", ".join([f"issuer {claims.get('iss')}", *identifying])
 
 
+class IdentityTokenError(CommandError):
+    """The CI system issued no token. Gatehouse is up, so this is no outage for ``--fail-open``."""
+
+    def __init__(self, source: str, reason: str, *, is_refusal: bool = True) -> None:
+        super().__init__(
+            EXIT_FORBIDDEN if is_refusal else EXIT_UNKNOWN,
+            f"Cannot get an identity token from {source}: {reason}.",
+            {"code": "identity_not_issued"} if is_refusal else None,
+        )
+        self.is_outage = False
+
+
 class IdentityProvider:
     """A CI system's way of providing identity tokens."""
 
     def __init__(self, job_key: str, token: Callable[[str], str]) -> None:
         self.job_key = job_key
         """A value that is unique to the job. Only its hash is written to disk."""
-        self.get_token = token
+        self._fetch = token
+
+    def get_token(self, audience: str) -> str:
+        try:
+            return self._fetch(audience)
+        except UNEXPECTED_ERRORS as error:  # such as a variable that is not set
+            raise IdentityTokenError("the CI system", f"{type(error).__name__}: {error}") from error
 
 
 def detect_identity_provider() -> IdentityProvider | None:
@@ -98,10 +121,12 @@ def fetch_identity_token(url: str, method: str, bearer: str, field: str) -> str:
             if response.status < 300:
                 return str(response.json()[field])
             reason = f"HTTP {response.status}"
+            if response.status < 500 and response.status not in (408, 429):
+                raise IdentityTokenError("the CI system", f"{reason}. Check the job's permissions")
         except (OSError, KeyError, TypeError) as error:
             reason = str(error)
         time.sleep(delay)
-    raise CommandError(EXIT_UNKNOWN, f"Cannot get an identity token from the CI system: {reason}.")
+    raise IdentityTokenError("the CI system", reason, is_refusal=False)
 
 
 def fetch_circleci_token(audience: str) -> str:
@@ -129,7 +154,5 @@ def run_token_command(*command: str) -> str:
     process = run_process(*command)
     if process is None or process.returncode or not process.stdout.strip():
         reason = process.stderr.strip() if process else "it is not installed"
-        raise CommandError(
-            EXIT_UNKNOWN, f"Cannot get an identity token from {command[0]}: {reason}."
-        )
+        raise IdentityTokenError(command[0], reason)
     return str(process.stdout).strip()

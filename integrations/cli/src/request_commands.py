@@ -24,6 +24,7 @@ from integrations.cli.src.errors import (
 from integrations.cli.src.releases import (
     get_release,
 )
+from integrations.cli.src.reruns import skip_if_outdated
 from integrations.cli.src.verdicts import (
     report_current_verdict,
     wait_for_verdict,
@@ -40,7 +41,17 @@ def handle_request(client: ApiClient, args: argparse.Namespace) -> int:
 
 
 def request_release(client: ApiClient, release: int | str, args: argparse.Namespace) -> int:
-    return track_change_request(client, submit_change_request(client, release, args), args)
+    if args.no_downgrade and args.wait and args.wait_for in ("approved", "clearance"):
+        raise CommandError(
+            EXIT_USAGE,
+            f"--no-downgrade cannot be used with --for {args.wait_for}, because a skipped build "
+            "also exits with 0. Use --for queued, then gatehouse deploy --no-downgrade.",
+        )
+    return skip_if_outdated(
+        client,
+        args,
+        lambda: track_change_request(client, submit_change_request(client, release, args), args),
+    )
 
 
 def handle_rollback(client: ApiClient, args: argparse.Namespace) -> int:

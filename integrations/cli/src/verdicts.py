@@ -21,7 +21,7 @@ from integrations.cli.src.output import Console
 from integrations.cli.src.transport import HttpResponse
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Callable, Mapping, Sequence
 
 
 LONG_POLL_SECONDS = 55
@@ -104,23 +104,25 @@ def wait_for_verdict(client: ApiClient, number: int, args: argparse.Namespace) -
             return status
 
 
-def wait_for_clearance(client: ApiClient, number: int, args: argparse.Namespace) -> int:
+def wait_for_clearance(
+    client: ApiClient,
+    number: int,
+    args: argparse.Namespace,
+    check: Callable[[], object] = lambda: None,
+) -> int:
     """Wait until the environment's gate clears this run, which uses up the approval.
 
     A call to the gate costs the server far more than a verdict, so this waits for the verdict to
-    change between calls.
+    change between calls. ``check`` runs before each call, and can raise to leave the approval unused.
     """
     deadline = time.monotonic() + args.timeout
-    request = client.retry(deadline, client.get, f"change-requests/{number}/")
-    gate = f"projects/{request['project']}/environments/{request['environment']}/gate/"
-    is_reused = client.retry(deadline, is_built_by_earlier_runs, client, request["release"])
-    source = {} if is_reused else get_checked_out_commit()
-    body = {"run": get_run_id(args), "change_request": f"CR-{number}", **source}
+    gate, body = client.retry(deadline, build_gate_call, client, number, args)
     poller = VerdictPoller(client, number)
     summary, next_call = "", 0.0
     printed: set[str] = set()
 
     def call_gate() -> tuple[Any, bool]:
+        check()
         return client.post(gate, body), poller.wait_for_change(0)
 
     while True:
@@ -142,6 +144,20 @@ def wait_for_clearance(client: ApiClient, number: int, args: argparse.Namespace)
         if time.monotonic() >= deadline:
             return EXIT_PENDING
         next_call = 0.0 if changed_during_call else time.monotonic() + get_gate_interval(verdict)
+
+
+def build_gate_call(
+    client: ApiClient, number: int, args: argparse.Namespace
+) -> tuple[str, dict[str, Any]]:
+    """Return the path and body with which this run calls the gate."""
+    request = client.get(f"change-requests/{number}/")
+    gate = f"projects/{request['project']}/environments/{request['environment']}/gate/"
+    is_reused = is_built_by_earlier_runs(client, request["release"])
+    source = {} if is_reused else get_checked_out_commit()
+    body: dict[str, Any] = {"run": get_run_id(args), "change_request": f"CR-{number}", **source}
+    if getattr(args, "no_downgrade", False):
+        body["no_downgrade"] = True
+    return gate, body
 
 
 def get_gate_interval(verdict: Mapping[str, Any]) -> float:

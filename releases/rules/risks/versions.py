@@ -3,7 +3,9 @@
 from collections.abc import Iterator
 
 from django.urls import reverse
+from django.utils.text import Truncator
 
+from common.text_lists import join_first
 from releases.changes.list_rows import get_change_request_url
 from releases.contents.deployed_versions import DeployedVersion
 from releases.contents.version_changes import VersionChange
@@ -80,6 +82,11 @@ def find_overtaking(context: ChangeContext) -> Iterator[Reason]:
 
 
 def find_removed_commits(context: ChangeContext) -> Iterator[Reason]:
-    if context.applied_ids and (count := len(context.commits.taken_back)):
-        risk = Risk.REMOVED_COMMITS("Removes {count} deployed commit{count:plural}.", count=count)
+    if context.applied_ids and (commits := context.commits.taken_back):
+        names = [f"{row.short} {Truncator(row.title).chars(60)}".strip() for row in commits]
+        risk = Risk.REMOVED_COMMITS(
+            "Removes {count} deployed commit{count:plural}: {commits}.",
+            count=len(commits),
+            commits=join_first(names, limit=3).rstrip("."),
+        )
         yield risk.with_link("#cr-commits", "View commits")

@@ -67,7 +67,7 @@ def test_reported_success_fails_if_release_never_runs(ground, api):
 def test_job_may_repeat_its_report_during_verification(ground, api):
     watch(ground, api)
     deployment = run(ground.request())
-    store_claim(deployment, "token")
+    store_claim(deployment, "token", None, by=deployment.change_request.requested_by)
     for status in ("succeeded", "succeeded", "running"):
         response = report_job_status(deployment.pk, "token", status=status)
         assert (response.state, response.should_stop) == ("running", False)

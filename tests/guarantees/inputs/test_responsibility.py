@@ -4,6 +4,7 @@ import io
 import re
 from datetime import timedelta
 
+import pytest
 from django.utils import timezone
 
 from catalog.actions.add_authors import add_authors
@@ -18,6 +19,7 @@ from releases.actions.create_release import create_release
 from releases.actions.review_card import review_model_card
 from releases.actions.save_card import save_model_card
 from releases.actions.submit import submit
+from releases.actions.submit_unless_outdated import submit_unless_outdated
 from releases.actions.withdraw import withdraw
 from releases.evidence.multi_file import ReportFile
 from releases.models import ChangeRequest, Condition
@@ -49,9 +51,11 @@ def test_every_declared_action_has_a_test():
     "add_mixed_reports",
     "create_release",
     "submit",
+    "submit_unless_outdated",
     "open_change_request",
 )
-def test_each_step_of_a_release_excludes_the_person_who_took_it(db):
+@pytest.mark.parametrize("action", [submit, submit_unless_outdated])
+def test_each_step_of_a_release_excludes_the_person_who_took_it(db, action):
     team = Team(7)
     api, web = team.build("gus", by=team.ann, report=None), team.build(artifact="web", report=None)
     add_authors(web, authors=[author("gus")], by=team.ben)
@@ -60,7 +64,7 @@ def test_each_step_of_a_release_excludes_the_person_who_took_it(db):
     release = create_release(
         team.project, version="1", artifact_versions=[api.pk, web.pk], by=team.eva
     )
-    request = submit(release, team.production, by=team.fay)
+    request = action(release, team.production, by=team.fay)
     assert [user for user in team.members if not is_excluded(user, request)] == [team.gus]
 
 

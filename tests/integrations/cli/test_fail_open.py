@@ -93,3 +93,14 @@ def test_from_report_only_to_enforced(run, checkout, staging):
         result = run(*command, **FAIL_OPEN)
         assert (result.returncode, "Remove --fail-open" in result.stderr) == (1, True)
     assert (checkout / "deployed").read_text() == "1.4.2\n" * 3
+
+
+@pytest.mark.parametrize(("response", "status"), [(b"403 Forbidden", 4), (b"503 Busy", 3)])
+def test_missing_identity_token_is_no_outage(run, checkout, response, status):
+    with serve(b"HTTP/1.1 %b\r\nContent-Length: 0\r\n\r\n" % response) as url:
+        job = {
+            "ACTIONS_ID_TOKEN_REQUEST_URL": f"{url}/?v=1",
+            "ACTIONS_ID_TOKEN_REQUEST_TOKEN": "job",
+        }
+        result = run(*DEPLOY, "0", GATEHOUSE_TOKEN="", **job, **FAIL_OPEN)
+    assert (result.returncode, (checkout / "deployed").exists()) == (status, False), result.stderr

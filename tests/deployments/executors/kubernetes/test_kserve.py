@@ -272,7 +272,7 @@ def test_unloadable_uri_found_after_approval_fails_plan_step(fraud, monkeypatch)
         )
         change_request = fraud.request(fraud.model(uri="models:/fraud/3"))
         monkeypatch.setattr(
-            "deployments.actions.claim.recheck_before_start", lambda *args, by: None
+            "deployments.actions.claim.recheck_before_start", lambda *args, by: True
         )
         deployment = run(change_request)
     assert change_request.state == "failed"
