@@ -29,7 +29,8 @@ ready = $(found_python) requirements/install.py
 
 .PHONY: help base dev mlflow run run-mlflow stop test test-slow test-all test-mlflow coverage lint format schema bench \
 	test-cluster soak drills lock audit reset test-integration test-sandbox test-programs test-system test-browser \
-	test-connectors test-faults test-upgrades test-journeys test-smoke test-argocd test-serving test-image
+	test-connectors test-faults test-upgrades test-journeys test-smoke test-argocd test-serving test-image \
+	test-runners
 
 help:  ## List the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:[^#]*## /\t/' | expand -t 18

@@ -57,6 +57,9 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
+      # Ubuntu restricts the user namespaces in which the runners are isolated.
+      - if: matrix.target == 'test-runners'
+        run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: .ci/run ${{ matrix.target }}
         env:
           PYTHON: python3

@@ -1024,11 +1024,15 @@ def add_change_request_options(parser: argparse.ArgumentParser) -> None:
     )
     help_text = "complete Helm values for the environment (default: keep the deployed values)"
     parser.add_argument("--values", type=read_values_file, help=help_text, metavar="FILE")
+    help_text = "commit for the deployment job, if the release has none or several"
+    parser.add_argument("--commit", type=require_non_empty, help=help_text, metavar="HASH")
     kinds = ("promotion", "rollback", "emergency")
     parser.add_argument("--change-kind", choices=kinds, default="promotion")
     add_rerun_options(parser)
     exclusive = parser.add_mutually_exclusive_group()
     exclusive.add_argument("--wait", action="store_true", help="wait for the verdict")
+    help_text = "for a target with a trigger: wait only for the gates, and say what happens next"
+    exclusive.add_argument("--detach", action="store_true", help=help_text)
     help_text = "name of the next CircleCI approval job, which Gatehouse will approve"
     exclusive.add_argument("--hold", type=parse_approval_job, help=help_text, metavar="JOB")
 
@@ -2996,6 +3000,7 @@ def list_ignored_options(request: Mapping[str, Any], args: argparse.Namespace) -
     differs["--not-before"] = bool(args.not_before) and not is_same_time(
         args.not_before, start or ""
     )
+    differs["--commit"] = not request.get("commit", "").startswith(args.commit)
     differs["--when"] = bool(args.when) and not start
     differs["--change-kind"] = args.change_kind not in ("promotion", request.get("kind"))
     return [option for option, is_different in differs.items() if is_different]
@@ -3063,7 +3068,16 @@ def submit_change_request(client: ApiClient, release: int | str, args: argparse.
         "environment": args.environment,
         "kind": args.change_kind,
     }
-    names = ("reason", "not_before", "when", "ticket", "incident", "values", "no_downgrade")
+    names = (
+        "reason",
+        "not_before",
+        "when",
+        "ticket",
+        "incident",
+        "commit",
+        "values",
+        "no_downgrade",
+    )
     body.update({name: getattr(args, name) for name in names if getattr(args, name)})
     request, is_new = create_or_get_request(client, body, version)
     if not is_new and request["state"] == "deployed" and args.redeploy:
@@ -3200,6 +3214,89 @@ def find_request_by_digest(client: ApiClient, environment: str, digest: str) -> 
             if any(item["digest"] == digest for item in release["items"]):
                 return int(request["number"])
     return None
+
+
+# ── checkout.py ───────────────────────────────────────────────────────────────────────────────────
+# The ``checkout`` command, and the check that a deployment job runs the approved commit.
+
+
+def add_checkout_arguments(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("change_request", type=require_non_empty, metavar="CR-42")
+    parser.add_argument(
+        "--tags",
+        action="store_true",
+        help="also accept a commit that only a tag contains, if your trust accepts tags",
+    )
+
+
+def handle_checkout(client: ApiClient, args: argparse.Namespace) -> int:
+    """Check out the commit that a request's approvers see, and print the request's environment."""
+    number = parse_request_number(args.change_request)
+    request = client.get(f"change-requests/{number}/")
+    if request["project"] != args.project:
+        raise CommandError(
+            EXIT_USAGE, f"CR-{number} is for {request['project']}, not {args.project}."
+        )
+    commit = client.get(f"change-requests/{number}/pipeline-run/")["commit"]
+    if not commit:
+        raise CommandError(
+            EXIT_FAILURE,
+            f"CR-{number} has no commit to check out. Withdraw it, and request again with --commit.",
+        )
+    check_out_trusted_commit(commit, accepts_tags=args.tags)
+    client.console.result = {
+        "change_request": number,
+        "environment": request["environment"],
+        "commit": commit,
+    }
+    if not client.console.as_json:
+        print(request["environment"])
+    return EXIT_SUCCESS
+
+
+def check_out_trusted_commit(commit: str, *, accepts_tags: bool) -> None:
+    """Anyone who registers a version can name a commit, whose scripts would get this job's credentials."""
+    checkout = Checkout()
+    if checkout.error:
+        raise CommandError(EXIT_USAGE, f"Cannot check out {commit[:12]}: {checkout.error}.")
+
+    def is_trusted() -> bool:
+        if not checkout.is_ancestor(commit, commit):  # not the hash of a commit in this clone
+            return False
+        if not (checkout.git("rev-parse", f"{commit}^{{commit}}") or "").startswith(commit):
+            return False  # a branch or tag that is named like a hash
+        return checkout.is_ancestor(commit, checkout.commit) or bool(
+            accepts_tags and checkout.git("tag", "--contains", commit)
+        )
+
+    if not is_trusted() and accepts_tags:
+        checkout.git("fetch", "--quiet", "--tags", "origin")
+    if not is_trusted():
+        refs = "this branch or any tag" if accepts_tags else "this branch"
+        raise CommandError(
+            EXIT_FAILURE,
+            f"Commit {commit[:12]} is not in the history of {refs}, so its scripts were not run. "
+            "Start the job on the latest commit, with the full history.",
+        )
+    if checkout.git("checkout", "--quiet", "--detach", commit) is None:
+        raise CommandError(
+            EXIT_FAILURE, f"git checkout {commit[:12]} failed. Remove local changes first."
+        )
+    checkout.git("submodule", "--quiet", "update", "--recursive")
+
+
+def require_approved_commit(client: ApiClient, request: Mapping[str, Any]) -> None:
+    """A triggered job starts on a branch, which may have moved since the approval."""
+    if "commit" not in request:  # before 0.6.0
+        return
+    run = client.get(f"change-requests/{request['number']}/pipeline-run/")
+    expected, actual = run["commit"].lower(), Checkout().commit
+    if (run["trigger"] or request["commit"]) and actual and not actual.startswith(expected):
+        raise CommandError(
+            EXIT_FAILURE,
+            f"This checkout is at {actual[:12]}, but {request['label']} is for {expected[:12]}. "
+            f"Run gatehouse checkout {request['label']} first.",
+        )
 
 
 # ── model_folders.py ──────────────────────────────────────────────────────────────────────────────
@@ -3577,8 +3674,18 @@ def wait_for_verdict(client: ApiClient, number: int, args: argparse.Namespace) -
         printed = print_verdict(client.console, poller.verdict, printed)
         client.console.result.update(poller.verdict)
         status = get_exit_code(poller.verdict, args)
+        if args.wait_for == poller.verdict["state"] == "queued":
+            announce_run(client, number)
         if status != EXIT_PENDING or time.monotonic() >= deadline:
             return status
+
+
+def announce_run(client: ApiClient, number: int) -> None:
+    """Keep Gatehouse from starting another run. Older servers and read-only tokens refuse this."""
+    from contextlib import suppress
+
+    with suppress(CommandError):
+        client.request("POST", f"change-requests/{number}/pipeline-run/waiting/")
 
 
 def wait_for_clearance(
@@ -3715,6 +3822,90 @@ def report_current_verdict(client: ApiClient, number: int, args: argparse.Namesp
     return EXIT_FAILURE if get_exit_code(verdict, args) == EXIT_FAILURE else EXIT_SUCCESS
 
 
+# ── detach.py ─────────────────────────────────────────────────────────────────────────────────────
+# ``--detach``: end the run after its request, and leave the deployments to Gatehouse.
+
+MAX_CHECKING_SECONDS = 120.0
+
+
+def request_and_detach(client: ApiClient, release: int | str, args: argparse.Namespace) -> int:
+    """Request the release, and fail if a gate stops it here or after an automatic promotion."""
+    path = list_promotion_path(client, args.environment)
+    while True:  # a rerun continues after the environments that have the release
+        args.environment = path.pop(0)["name"]
+        number = submit_change_request(client, release, args)
+        export_change_request(client, number, args)
+        if wait_until_checked(client, number, args) != "deployed" or not path:
+            break
+    if report_current_verdict(client, number, args) != EXIT_SUCCESS:
+        return EXIT_FAILURE
+    if client.console.result["done"]:
+        return EXIT_SUCCESS
+    client.console.info(describe_start(client, number, args.environment))
+    for environment in path:
+        if not environment["report_only"] and (
+            failures := find_failed_gates(client, release, environment["name"])
+        ):
+            client.console.info(f"The request for {environment['name']} will be blocked:")
+            for line in format_reasons(failures):
+                client.console.item(line)
+            return EXIT_FAILURE
+        client.console.info(f"After that, Gatehouse requests {environment['name']}.")
+    return EXIT_SUCCESS
+
+
+def list_promotion_path(client: ApiClient, first: str) -> list[Any]:
+    """Return the environment, and those that a release then reaches by automatic promotion."""
+    path = [client.get(f"{client.project_path}environments/{first}/")]
+    rows = [
+        row
+        for row in client.paginate(f"{client.project_path}environments/")
+        if not row["retired_at"]
+    ]
+    later = sorted(
+        (row for row in rows if row["position"] > path[0]["position"]),
+        key=lambda row: row["position"],
+    )
+    for row in (*path, *later):  # during an outage, the run would deploy to all of them
+        client.check_fail_open(row, row["name"])
+    for row in later:
+        if not row["auto_promote"]:
+            client.console.warn(
+                f"{row['name']} has no automatic promotion, so someone must request it."
+            )
+            break
+        path.append(row)
+    return path
+
+
+def wait_until_checked(client: ApiClient, number: int, args: argparse.Namespace) -> str:
+    """Return the request's state once its gates are evaluated."""
+    poller = VerdictPoller(client, number)
+    deadline = time.monotonic() + min(args.timeout, MAX_CHECKING_SECONDS)
+    while client.retry(deadline, poller.wait_for_change, deadline):
+        if poller.verdict["state"] not in ("submitted", "checking"):
+            break
+    return str(poller.verdict["state"])
+
+
+def describe_start(client: ApiClient, number: int, environment: str) -> str:
+    target = client.get(f"{client.project_path}environments/{environment}/target/")
+    if target.get("trigger"):
+        action = f"Gatehouse starts the deployment job for {environment}"
+    elif target["executor"] in ("pipeline", "manual"):
+        action = f"someone must start the deployment, because {environment} has no trigger"
+    else:
+        action = f"Gatehouse deploys to {environment}"
+    return f"This run does not wait. Once CR-{number} is cleared, {action}."
+
+
+def find_failed_gates(client: ApiClient, release: int | str, environment: str) -> list[Any]:
+    """Earlier deployments and missing reports can still arrive, so only failures count."""
+    body = {"release": release, "environment": environment}
+    reasons = client.post(f"{client.project_path}check/", body).get("reasons", ())
+    return [reason for reason in reasons if reason["code"] == "gate_failed"]
+
+
 # ── request_commands.py ───────────────────────────────────────────────────────────────────────────
 # The subcommands for change requests. Each docstring is also the help text of its command.
 
@@ -3735,6 +3926,8 @@ def request_release(client: ApiClient, release: int | str, args: argparse.Namesp
             f"--no-downgrade cannot be used with --for {args.wait_for}, because a skipped build "
             "also exits with 0. Use --for queued, then gatehouse deploy --no-downgrade.",
         )
+    if args.detach:
+        return skip_if_outdated(client, args, lambda: request_and_detach(client, release, args))
     return skip_if_outdated(
         client,
         args,
@@ -4281,6 +4474,8 @@ def find_named_request(client: ApiClient, environment: str, args: argparse.Names
         return None
     request = client.get(f"change-requests/{parse_request_number(reference)}/")
     if (request["project"], request["environment"]) == (args.project, environment):
+        if args.request and request["state"] in UNFINISHED_STATES:
+            require_approved_commit(client, request)
         return request
     if args.request:  # the variable may be left from the job for an earlier environment
         raise CommandError(
@@ -5073,6 +5268,7 @@ COMMANDS: dict[str, tuple[Callable[[ApiClient, argparse.Namespace], int], Any]] 
     "ship": (handle_ship, add_ship_arguments),
     "rollback": (handle_rollback, add_rollback_arguments),
     "wait": (handle_wait, add_wait_arguments),
+    "checkout": (handle_checkout, add_checkout_arguments),
     "deploy": (handle_deploy, add_deploy_arguments),
     "finish": (handle_finish, add_finish_arguments),
     "check": (handle_check, add_environment_argument),
@@ -5120,6 +5316,9 @@ def main(argv: Sequence[str] | None = None) -> int:
         partial = console.result if failure is error else {}  # it may be the unexpected response
         console.result = {**partial, "detail": failure.message, **failure.problem}
         if client and may_fail_open(client, failure, args):
+            if getattr(args, "detach", False) and "change_request" not in partial:
+                console.warn("Nothing was requested, so Gatehouse will start no deployment.")
+                return console.finish(EXIT_UNKNOWN)
             console.warn(
                 "Continuing because of --fail-open. Gatehouse's record of this build is incomplete."
             )

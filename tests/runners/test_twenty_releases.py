@@ -35,8 +35,8 @@ def release_during_a_freeze(service, version):
     with service.as_alice("calendar/new-freeze/"):
         end = (datetime.now(UTC) + timedelta(seconds=85)).replace(second=0, microsecond=0)
         reader.follow(f"""
-            Enter `Sale` in **Name**, enter `Peak load` in **Reason**, enter `{end:%Y-%m-%dT%H:%M}` in **End**,
-            and select **Create freeze**.
+            Enter `Sale` in **Name**, enter `Peak load` in **Reason**,
+            enter `{end:%Y-%m-%dT%H:%M}` in **End**, and select **Create freeze**.
         """)
     service.approve(version, then="scheduled")
     service.find(version, "deployed")

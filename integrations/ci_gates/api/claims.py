@@ -10,7 +10,8 @@ from rest_framework.response import Response
 from catalog.api.endpoint import BaseApiView
 from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictIntegerField, StrictSerializer
-from catalog.models import DIGEST, ArtifactKind
+from catalog.errors import NotPermitted
+from catalog.models import DIGEST, ApiToken, ArtifactKind
 from catalog.models import TokenScope as Scope
 from deployments.actions.start_report_only import start_report_only
 from deployments.delivery.references import build_job_references
@@ -152,9 +153,14 @@ class ReportOnlyStartView(BaseApiView):
     def post(self, request: Request, slug: str, name: str) -> Response:
         """Replaces `gate/` and `gate/claim/`, and never waits. An enforced environment returns 409."""
         environment = self.get_environment(slug, name)
-        deployment = start_report_only(
-            environment, **self.validate_body(ReportOnlyJobSerializer), by=self.caller
-        )
+        fields = self.validate_body(ReportOnlyJobSerializer)
+        if isinstance(request.auth, ApiToken) and Scope.CHANGES not in request.auth.scopes:
+            if "change_request" not in fields:
+                raise NotPermitted(
+                    "This token can deploy only an open change request. Name one with --request."
+                )
+            fields["no_downgrade"] = True  # which opens no request
+        deployment = start_report_only(environment, **fields, by=self.caller)
         claim = _describe_claim(deployment) if deployment else None
         return Response(ReportOnlyStartSerializer({"claim": claim}).data)
 

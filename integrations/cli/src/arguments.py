@@ -110,11 +110,15 @@ def add_change_request_options(parser: argparse.ArgumentParser) -> None:
     )
     help_text = "complete Helm values for the environment (default: keep the deployed values)"
     parser.add_argument("--values", type=read_values_file, help=help_text, metavar="FILE")
+    help_text = "commit for the deployment job, if the release has none or several"
+    parser.add_argument("--commit", type=require_non_empty, help=help_text, metavar="HASH")
     kinds = ("promotion", "rollback", "emergency")
     parser.add_argument("--change-kind", choices=kinds, default="promotion")
     add_rerun_options(parser)
     exclusive = parser.add_mutually_exclusive_group()
     exclusive.add_argument("--wait", action="store_true", help="wait for the verdict")
+    help_text = "for a target with a trigger: wait only for the gates, and say what happens next"
+    exclusive.add_argument("--detach", action="store_true", help=help_text)
     help_text = "name of the next CircleCI approval job, which Gatehouse will approve"
     exclusive.add_argument("--hold", type=parse_approval_job, help=help_text, metavar="JOB")
 

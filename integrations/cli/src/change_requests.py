@@ -35,7 +35,16 @@ def submit_change_request(client: ApiClient, release: int | str, args: argparse.
         "environment": args.environment,
         "kind": args.change_kind,
     }
-    names = ("reason", "not_before", "when", "ticket", "incident", "values", "no_downgrade")
+    names = (
+        "reason",
+        "not_before",
+        "when",
+        "ticket",
+        "incident",
+        "commit",
+        "values",
+        "no_downgrade",
+    )
     body.update({name: getattr(args, name) for name in names if getattr(args, name)})
     request, is_new = create_or_get_request(client, body, version)
     if not is_new and request["state"] == "deployed" and args.redeploy:

@@ -13,6 +13,7 @@ from integrations.cli.src.change_requests import (
     create_or_get_request,
     parse_request_number,
 )
+from integrations.cli.src.checkout import require_approved_commit
 from integrations.cli.src.errors import EXIT_USAGE, CommandError
 from integrations.cli.src.reruns import (
     check_not_outdated,
@@ -27,6 +28,8 @@ def find_named_request(client: ApiClient, environment: str, args: argparse.Names
         return None
     request = client.get(f"change-requests/{parse_request_number(reference)}/")
     if (request["project"], request["environment"]) == (args.project, environment):
+        if args.request and request["state"] in UNFINISHED_STATES:
+            require_approved_commit(client, request)
         return request
     if args.request:  # the variable may be left from the job for an earlier environment
         raise CommandError(

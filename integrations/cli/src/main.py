@@ -47,6 +47,7 @@ from integrations.cli.src.build_arguments import (
 from integrations.cli.src.build_selection import handle_can_skip_build, select_build
 from integrations.cli.src.cancellation import stop_with_job
 from integrations.cli.src.change_report import add_change_report_arguments, handle_change_report
+from integrations.cli.src.checkout import add_checkout_arguments, handle_checkout
 from integrations.cli.src.commands import (
     handle_check,
     handle_doctor,
@@ -140,6 +141,7 @@ COMMANDS: dict[str, tuple[Callable[[ApiClient, argparse.Namespace], int], Any]] 
     "ship": (handle_ship, add_ship_arguments),
     "rollback": (handle_rollback, add_rollback_arguments),
     "wait": (handle_wait, add_wait_arguments),
+    "checkout": (handle_checkout, add_checkout_arguments),
     "deploy": (handle_deploy, add_deploy_arguments),
     "finish": (handle_finish, add_finish_arguments),
     "check": (handle_check, add_environment_argument),
@@ -187,6 +189,9 @@ def main(argv: Sequence[str] | None = None) -> int:
         partial = console.result if failure is error else {}  # it may be the unexpected response
         console.result = {**partial, "detail": failure.message, **failure.problem}
         if client and may_fail_open(client, failure, args):
+            if getattr(args, "detach", False) and "change_request" not in partial:
+                console.warn("Nothing was requested, so Gatehouse will start no deployment.")
+                return console.finish(EXIT_UNKNOWN)
             console.warn(
                 "Continuing because of --fail-open. Gatehouse's record of this build is incomplete."
             )

@@ -16,6 +16,7 @@ from integrations.cli.src.change_requests import (
     submit_change_request,
 )
 from integrations.cli.src.ci import detect_ci, expand_variables, get_run_id
+from integrations.cli.src.detach import request_and_detach
 from integrations.cli.src.errors import (
     EXIT_SUCCESS,
     EXIT_USAGE,
@@ -47,6 +48,8 @@ def request_release(client: ApiClient, release: int | str, args: argparse.Namesp
             f"--no-downgrade cannot be used with --for {args.wait_for}, because a skipped build "
             "also exits with 0. Use --for queued, then gatehouse deploy --no-downgrade.",
         )
+    if args.detach:
+        return skip_if_outdated(client, args, lambda: request_and_detach(client, release, args))
     return skip_if_outdated(
         client,
         args,

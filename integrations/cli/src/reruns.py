@@ -109,6 +109,7 @@ def list_ignored_options(request: Mapping[str, Any], args: argparse.Namespace) -
     differs["--not-before"] = bool(args.not_before) and not is_same_time(
         args.not_before, start or ""
     )
+    differs["--commit"] = not request.get("commit", "").startswith(args.commit)
     differs["--when"] = bool(args.when) and not start
     differs["--change-kind"] = args.change_kind not in ("promotion", request.get("kind"))
     return [option for option, is_different in differs.items() if is_different]

@@ -100,8 +100,18 @@ def wait_for_verdict(client: ApiClient, number: int, args: argparse.Namespace) -
         printed = print_verdict(client.console, poller.verdict, printed)
         client.console.result.update(poller.verdict)
         status = get_exit_code(poller.verdict, args)
+        if args.wait_for == poller.verdict["state"] == "queued":
+            announce_run(client, number)
         if status != EXIT_PENDING or time.monotonic() >= deadline:
             return status
+
+
+def announce_run(client: ApiClient, number: int) -> None:
+    """Keep Gatehouse from starting another run. Older servers and read-only tokens refuse this."""
+    from contextlib import suppress
+
+    with suppress(CommandError):
+        client.request("POST", f"change-requests/{number}/pipeline-run/waiting/")
 
 
 def wait_for_clearance(
