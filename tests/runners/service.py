@@ -59,7 +59,8 @@ class Service:
             reader.follow(f"""
                 Select **Create pipeline**, and select **Add a trigger**.
                 Enter `{provider.api.url}/{REPOSITORY}` in **URL**,
-                enter `{provider.api.secret}` in **Token**, and select **Save trigger**. **The trigger was saved**
+                enter `{provider.api.secret}` in **Token**, and select **Save trigger**.
+                **The trigger was saved**
             """)
         else:
             reader.follow("Check **Use a token instead of OIDC**, and select **Create pipeline**.")

@@ -15,6 +15,7 @@ from integrations.cli.src.errors import (
     EXIT_FAILURE,
     EXIT_PENDING,
     EXIT_SUCCESS,
+    CommandError,
 )
 from integrations.cli.src.git import get_checked_out_commit
 from integrations.cli.src.output import Console

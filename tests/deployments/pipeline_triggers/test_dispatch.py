@@ -3,17 +3,20 @@
 import pytest
 from django.core import mail
 
+from catalog.actions.update_environment import update_environment
 from catalog.models import get_system_user
 from deployments.actions.set_target import TargetSpec, set_target
 from deployments.runner.dispatch import run_dispatch
 from integrations.ci_gates.actions.check_gate import check_gate
 from integrations.ci_gates.actions.report_result import report_result
 from portal.inbox.query import load_inbox
+from releases.actions.auto_promote import auto_promote
 from releases.actions.lock_environment import lock_environment
 from releases.actions.reevaluate import reevaluate
 from releases.actions.unlock_environment import unlock_environment
+from releases.models import AutoPromotion
 from tests import factories
-from tests.deployments.pipeline_triggers.scenario import sweep_after
+from tests.deployments.pipeline_triggers.scenario import add_trigger, sweep_after
 from tests.integrations.ci_gates.test_clearance import RESTRICTIONS, approved, browser
 from tests.integrations.notifications.helpers import queue_and_send
 from tests.support.api_clients import create_api_client
@@ -181,3 +184,19 @@ def test_without_a_trigger_people_get_one_task_and_message(world):
     assert get_reason(request)["code"] == "pipeline_run_needed"
     deploy(request)
     assert not list_tasks("priya")
+
+
+def test_requester_hears_of_a_release_that_is_not_promoted(world, tool):
+    add_trigger(world.production, tool)
+    update_environment(world.production, auto_promote=True, by=factories.admin())
+    version = world.version()
+    world.rejected(world.request(world.release(version), world.production))
+    queue_and_send()
+    deploy(approved(world, release=world.release(version, world.version("worker"))))
+
+    assert auto_promote(AutoPromotion.objects.get().pk) is None
+
+    queue_and_send()
+    assert [row.to for row in mail.outbox if "not promoted" in row.subject] == [
+        ["priya@example.com"]
+    ]

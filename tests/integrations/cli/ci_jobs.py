@@ -94,7 +94,14 @@ def get_job_steps(kind, text, name):
         stage = text.split(f"stage('{name.capitalize()}')")[1].split("stage('")[0]
         blocks = re.findall(r"\bsh '''(.*?)'''|\bsh '([^']*)'", stage, re.DOTALL)
         return [(["sh", "-xe"], long or short, {}) for long, short in blocks]
-    return _READERS[kind](yaml.safe_load(text), name)
+    *_, document = yaml.safe_load_all(text)
+    wait = name.replace("deploy-", "wait-")
+    has_wait_job = wait != name and wait in text.replace("_", "-")
+    return [
+        step
+        for job in ([wait, name] if has_wait_job else [name])
+        for step in _READERS[kind](document, job)
+    ]
 
 
 def _read_github(document, name):
@@ -117,13 +124,14 @@ def _read_circleci(document, name):
     jobs = {
         key: job for item in document["workflows"]["release"]["jobs"] for key, job in item.items()
     }
-    assert "tags" in jobs[name]["filters"]
+    assert name in document["workflows"] or "tags" in jobs[name]["filters"]
     steps = [step["run"] for step in document["jobs"][name]["steps"] if isinstance(step, dict)]
     return [(BASH, step if isinstance(step, str) else step["command"], {}) for step in steps]
 
 
 def _read_azure(document, name):
-    [steps] = [job["steps"] for job in document["jobs"] if job["job"] == name.replace("-", "_")]
+    jobs = [job for stage in document.get("stages", [document]) for job in stage["jobs"]]
+    [steps] = [job["steps"] for job in jobs if job["job"] == name.replace("-", "_")]
     return [(["bash"], step["bash"], step.get("env", {})) for step in steps if "bash" in step]
 
 

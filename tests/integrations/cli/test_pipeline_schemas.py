@@ -9,7 +9,8 @@ from click.testing import CliRunner
 from catalog.actions.update_environment import update_environment
 from deployments.actions.set_target import TargetSpec, set_target
 from integrations.ci_identity.pipelines import render_pipeline
-from integrations.ci_identity.pipelines.plan import SIGN_IN, PipelinePlan
+from integrations.ci_identity.pipelines.jobs import SIGN_IN
+from integrations.ci_identity.pipelines.plan import PipelinePlan
 from integrations.ci_identity.pipelines.systems import CI_SYSTEMS
 from tests import factories
 from tests.integrations.cli.ci_jobs import PIPELINES, render_component
@@ -45,14 +46,20 @@ def test_pipeline_and_its_variants_are_valid(db, tmp_path, kind):
         CI_SYSTEMS[kind].render(PipelinePlan(project), uses_oidc=oidc) for oidc in (True, False)
     ]
     assert "deploy 1-qa" in texts[0] and "request on --wait" in texts[0]
-    assert texts[0].count("FAIL_OPEN=1") == (2 if kind in {"gitlab", "buildkite"} else 3)
+    update_environment(first, report_only=False, by=factories.admin())
+    assert CI_SYSTEMS[kind].render(PipelinePlan(project), uses_oidc=True) == texts[0]
     order = ("request 1-qa --wait --for queued", SIGN_IN, "exec ./deploy.sh 1-qa", "deploy 1-qa")
     assert sorted(order, key=texts[0].index) == list(order)
     project.pipeline_settings["branch"] = "release/1.x"
     texts.append(CI_SYSTEMS[kind].render(PipelinePlan(project), uses_oidc=True))
     assert '"release/1.x"' in texts[-1]
     texts.append(render_pipeline(kind, "shop"))
-    validate(tmp_path, SCHEMAS[kind], *texts)
+    project.pipeline_settings |= {"build_output": "dist/*.whl", "build_store": "s3://builds"}
+    trigger = {"kind": "webhook", "address": "https://ci.example.com/", "secret": "shop"}
+    set_target(first, TargetSpec(executor="pipeline", trigger=trigger), by=factories.admin())
+    texts.append(CI_SYSTEMS[kind].render(PipelinePlan(project), uses_oidc=True))
+    assert "--wait" not in texts[-1] and "--fetch --verify 'dist/*.whl'" in texts[-1]
+    validate(tmp_path, SCHEMAS[kind], *(part for text in texts for part in text.split("\n---\n")))
 
 
 def test_action_is_valid(tmp_path):

@@ -1,6 +1,5 @@
 """Run the sample pipelines, the action and the component with each CI system's shell and claims."""
 
-import re
 import subprocess
 from functools import partial
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -9,13 +8,15 @@ from threading import Event, Thread
 import pytest
 from django.db import connection, transaction
 from django.utils import timezone
+from rest_framework.test import APIClient
 
 from audit.recording.record import record
 from catalog.actions.update_environment import update_environment
-from catalog.models import ArtifactVersion, get_system_user
+from catalog.models import ArtifactVersion, Project, get_system_user
 from deployments.actions.set_target import TargetSpec, set_target
 from integrations.ci_identity import keys
 from integrations.ci_identity.actions.create_trust import create_oidc_trust
+from integrations.ci_identity.actions.exchange_token import exchange_identity_token
 from integrations.ci_identity.models import Trust
 from integrations.ci_identity.pipelines import render_pipeline
 from integrations.ci_identity.pipelines.snippet import build_snippet
@@ -197,6 +198,14 @@ def test_sample_pipeline_survives_a_rerun_and_a_second_tag(kind, run_job, world,
         check(run_job(get_job_steps(kind, text, "deploy-production"), "web/2.1.0", depth=1))
     check_deployed_once(tmp_path)
 
+    git(source, "commit", "--quiet", "--allow-empty", "-m", "Third")
+    label = ChangeRequest.objects.first().label
+    manual = [
+        (shell, script, variables | {"GATEHOUSE_REQUEST": label})
+        for shell, script, variables in get_job_steps(kind, text, "run-request")
+    ]
+    assert "already deployed" in check(run_job(manual, "v3"))
+
 
 @pytest.mark.parametrize("kind", list(TRUSTS))
 def test_wizard_trusts_the_jobs_of_the_pipeline(kind, issuer, client):
@@ -210,6 +219,42 @@ def test_wizard_trusts_the_jobs_of_the_pipeline(kind, issuer, client):
     )
     assert Trust.objects.get().claims == TRUSTS[kind]
     assert "GATEHOUSE_TOKEN" not in page.context["snippet"].text
+
+
+@pytest.mark.parametrize("branch", ["", "main"])
+def test_deployment_job_can_only_read_claim_and_report(world, issuer, client, branch):
+    def sign_in(ref, event):
+        return exchange_identity_token(
+            issuer.token(**TRUSTS["github"] | {"ref": ref}, event_name=event)
+        )
+
+    use_pipeline_target(world)
+    Project.objects.update(pipeline_settings={"branch": branch})
+    client.force_login(factories.admin())
+    fields = {
+        f"github_{name}": value
+        for name, value in {**TRUSTS["github"], "issuer": issuer.url}.items()
+    }
+    client.post(
+        "/projects/payments/set-up/pipeline/", {"system": "github", "branch": branch, **fields}
+    )
+
+    assert "changes" in sign_in("refs/heads/main" if branch else "refs/tags/v1", "push")[0].scopes
+    row, token = sign_in("refs/heads/main", "workflow_dispatch")
+    assert sorted(row.scopes) == ["deployments", "read"]
+    for path, body, status in [
+        ("environments/production/gate/", {"run": "1"}, 200),
+        ("environments/production/gate/report-only/", {"token": "t" * 32, "release": "1"}, 403),
+        ("environments/production/rollback/", {}, 403),
+        ("change-requests/", {}, 403),
+        ("artifact-versions/", {}, 403),
+    ]:
+        assert (
+            APIClient(HTTP_AUTHORIZATION=f"Bearer {token}")
+            .post(world.at(path), body, format="json")
+            .status_code
+            == status
+        ), path
 
 
 @pytest.mark.parametrize("outage", ["error", "page", "silence"])
@@ -227,9 +272,17 @@ def test_report_only_pipeline_deploys_without_the_cli(outage, source, settings, 
     for environment in project.environments.all():
         set_target(environment, TargetSpec(executor="pipeline"), by=factories.admin())
         update_environment(environment, report_only=True, by=factories.admin())
-    (source / "deploy.sh").write_text('#!/bin/sh\necho "$1" >> log\n[ "$1" = staging ] || exit 7\n')
+    git(source, "tag", "v1.0.0")
+    git(source, "tag", "v1.0.0.1")
+    (source / "deploy.sh").write_text(
+        '#!/bin/sh\n[ "$GATEHOUSE_RELEASE" = v1.0.0.1 ] && echo "$GATEHOUSE_ENVIRONMENT" >> log\n'
+        '[ "$1" = staging ] || exit 7\n'
+    )
     run = partial(
-        subprocess.run, cwd=source, env={"PATH": "/usr/local/bin:/usr/bin:/bin"}, timeout=20
+        subprocess.run,
+        cwd=source,
+        env={"PATH": "/usr/local/bin:/usr/bin:/bin", "GATEHOUSE_FAIL_OPEN": "1"},
+        timeout=20,
     )
     with ThreadingHTTPServer(("127.0.0.1", 0), Proxy) as server:
         Thread(target=server.serve_forever, daemon=True).start()
@@ -237,16 +290,24 @@ def test_report_only_pipeline_deploys_without_the_cli(outage, source, settings, 
         script = build_snippet(project, "shell").text
         status = run(["sh", "-c", script]).returncode
         released.set()
-        enforced = run(["sh", "-c", re.sub(r"export GATEHOUSE_FAIL_OPEN.*", "", script)])
+        enforced = run(["sh", "-c", f"unset GATEHOUSE_FAIL_OPEN\n{script}"])
         for job, expected in (("production", 7), ("staging", 0), ("typo", 2)):
             assert run(["sh", "-c", script, "release.sh", job]).returncode == expected
+        trigger = {"kind": "webhook", "address": "https://ci.example.com/", "secret": "payments"}
+        for environment in project.environments.all():
+            set_target(
+                environment, TargetSpec(executor="pipeline", trigger=trigger), by=factories.admin()
+            )
+        triggered = run(["sh", "-c", build_snippet(project, "shell").text])
         server.shutdown()
-    assert (status, enforced.returncode) == (7, 2)
+    assert status == triggered.returncode == 7 and enforced.returncode not in {0, 7}
     assert (source / "log").read_text().split() == [
         "staging",
         "production",
         "production",
         "staging",
+        "staging",
+        "production",
     ]
 
 

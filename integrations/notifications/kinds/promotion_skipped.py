@@ -1,0 +1,46 @@
+"""Notification: a release stopped before an environment that no pipeline job will request."""
+
+from typing import Final
+
+from django.db.models import Exists, OuterRef
+
+from integrations.notifications.kind import ChangeRequestNotification
+from integrations.notifications.message import EventContext
+from releases.audit_events import ReleaseEvent
+from releases.models import AutoPromotion, ChangeRequest
+
+
+class PromotionSkippedNotification(ChangeRequestNotification):
+    """With a trigger, the run has ended green, so nothing else tells the authors."""
+
+    name = "promotion_skipped"
+    title = "Release not promoted"
+    position = 14
+    events = (ReleaseEvent.AUTO_PROMOTION_SKIPPED,)
+    is_mandatory = True
+    needs_action = True
+    verb = "promotionskipped"
+
+    def applies_to(self, context: EventContext) -> bool:
+        """Nobody has to act if this release or a later one was requested there."""
+        if context.request is None:
+            return False
+        promotions = AutoPromotion.objects.filter(
+            source=context.request, environment__target__options__has_key="trigger"
+        )
+        requested = ChangeRequest.objects.filter(
+            environment=OuterRef("environment"), release__gte=context.request.release_id
+        )
+        return promotions.exclude(Exists(requested)).exists()
+
+    def get_headline(self, request: ChangeRequest) -> str:
+        return f"was not promoted after {request.environment.name}"
+
+    def get_body(self, context: EventContext, request: ChangeRequest) -> str:
+        why, environment = context.data.get("why"), context.data.get("environment")
+        return (
+            f"{why} If {environment} should get this release, select Promote on the request's page."
+        )
+
+
+KIND: Final = PromotionSkippedNotification()
