@@ -483,6 +483,7 @@ class Console:
     def __init__(self, *, as_json: bool, quiet: bool) -> None:
         self.as_json = as_json
         self.quiet = quiet
+        self.progress = sys.stderr if as_json else sys.stdout
         self.result: dict[str, Any] = {}
 
     def info(self, text: object, *, indent: int = 0) -> None:
@@ -490,7 +491,7 @@ class Console:
         if not self.quiet:
             print(
                 " " * indent + sanitize_log_line(text),
-                file=sys.stderr if self.as_json else sys.stdout,
+                file=self.progress,
                 flush=True,
             )
 
@@ -499,7 +500,7 @@ class Console:
         if not self.quiet:
             print(
                 f"  - {sanitize_log_line(text)}",
-                file=sys.stderr if self.as_json else sys.stdout,
+                file=self.progress,
                 flush=True,
             )
 
@@ -942,6 +943,13 @@ def require_non_empty(value: str) -> str:
     return value
 
 
+def parse_environment(name: str) -> str:
+    """Reject a name that no URL can contain, which would look like an outage."""
+    if not re.fullmatch(r"[\w.-]+", require_non_empty(name), re.ASCII):
+        raise argparse.ArgumentTypeError(f"{name!r:.80} is not the name of an environment")
+    return name
+
+
 def parse_names(text: str) -> list[str]:
     """Parse names that are separated by commas or white space."""
     return require_non_empty(text.replace(",", " ")).split()
@@ -1013,7 +1021,7 @@ def add_rerun_options(parser: argparse.ArgumentParser) -> None:
 
 def add_change_request_options(parser: argparse.ArgumentParser) -> None:
     """Add the options that describe a change request."""
-    parser.add_argument("environment", type=require_non_empty)
+    parser.add_argument("environment", type=parse_environment)
     add_string_options(
         parser,
         reason="reason for the change, shown to approvers (default: from the notes or commits)",
@@ -1070,7 +1078,7 @@ def add_request_arguments(parser: argparse.ArgumentParser) -> None:
 
 def add_rollback_arguments(parser: argparse.ArgumentParser) -> None:
     """Add the arguments of ``rollback``."""
-    parser.add_argument("environment", type=require_non_empty)
+    parser.add_argument("environment", type=parse_environment)
     help_text = "reason for the rollback, shown to approvers"
     parser.add_argument("--reason", type=require_non_empty, required=True, help=help_text)
     parser.add_argument("--wait", action="store_true", help="wait for the verdict")
@@ -1086,7 +1094,7 @@ def add_wait_arguments(parser: argparse.ArgumentParser) -> None:
 
 def add_finish_arguments(parser: argparse.ArgumentParser) -> None:
     """Add the arguments of finish."""
-    parser.add_argument("environment", type=require_non_empty)
+    parser.add_argument("environment", type=parse_environment)
     parser.add_argument("--result", choices=("succeeded", "failed"), required=True)
     add_string_options(parser, comment="details, such as why it failed", run=RUN_HELP)
 
@@ -1099,7 +1107,7 @@ def add_withdraw_arguments(parser: argparse.ArgumentParser) -> None:
 
 def add_environment_argument(parser: argparse.ArgumentParser) -> None:
     """Add the positional environment argument."""
-    parser.add_argument("environment", type=require_non_empty)
+    parser.add_argument("environment", type=parse_environment)
 
 
 # ── uploads.py ────────────────────────────────────────────────────────────────────────────────────
@@ -3231,6 +3239,7 @@ def add_checkout_arguments(parser: argparse.ArgumentParser) -> None:
 
 def handle_checkout(client: ApiClient, args: argparse.Namespace) -> int:
     """Check out the commit that a request's approvers see, and print the request's environment."""
+    client.console.progress = sys.stderr  # scripts capture the output
     number = parse_request_number(args.change_request)
     request = client.get(f"change-requests/{number}/")
     if request["project"] != args.project:
@@ -3244,6 +3253,7 @@ def handle_checkout(client: ApiClient, args: argparse.Namespace) -> int:
             f"CR-{number} has no commit to check out. Withdraw it, and request again with --commit.",
         )
     check_out_trusted_commit(commit, accepts_tags=args.tags)
+    client.console.info(f"Checked out {commit[:12]} for CR-{number}.")
     client.console.result = {
         "change_request": number,
         "environment": request["environment"],
@@ -4722,6 +4732,23 @@ class ReleaseFiles:
         return self._digests[key]
 
 
+def prepare_release_files(
+    client: ApiClient, release_id: int, args: argparse.Namespace
+) -> ReleaseFiles:
+    """Fetch and verify the files. A release of only models is deployed with the files that run."""
+    release = client.get(f"releases/{release_id}/")
+    if args.fetch and all(item["kind"] in ("model", "prompt") for item in release["items"]):
+        running = client.get(f"{client.project_path}environments/{args.environment}/")["should_run"]
+        release["items"] += [
+            client.get(f"artifact-versions/{row['artifact_version']}/")
+            for row in running
+            if row["kind"] in ("file", "package")
+        ]
+    files = ReleaseFiles(release, args, client.console)
+    files.prepare()
+    return files
+
+
 def list_file_names(item: Mapping[str, Any]) -> list[str]:
     """Return the names that an item's file may have, the most specific first."""
     from urllib.parse import unquote
@@ -5029,9 +5056,7 @@ def prepare_report_only_files(
     """Fetch and verify the release's files. A build that failed open has no release."""
     releases = version and client.get(f"{client.project_path}releases/", version=version)["results"]
     if releases:
-        files = ReleaseFiles(client.get(f"releases/{releases[0]['id']}/"), args, client.console)
-        files.prepare()
-        return files
+        return prepare_release_files(client, releases[0]["id"], args)
     if args.verify and not client.fail_open:
         raise UnverifiedFileError(
             f"Cannot verify {args.verify[0]}, because release {version} does not exist. Run "
@@ -5099,7 +5124,7 @@ def deploy_unrecorded(client: ApiClient, reason: str, args: argparse.Namespace) 
 
 def add_deploy_arguments(parser: argparse.ArgumentParser) -> None:
     """Add the arguments of ``deploy``."""
-    parser.add_argument("environment", type=require_non_empty)
+    parser.add_argument("environment", type=parse_environment)
     parser.add_argument(
         "--request",
         type=require_non_empty,
@@ -5172,7 +5197,8 @@ def deploy_to_environment(client: ApiClient, args: argparse.Namespace) -> int:
         )
     except (CommandError, *UNEXPECTED_ERRORS) as cause:
         error = to_command_error(cause)
-        if not (client.fail_open and error.is_outage):
+        # That request would stay queued, and be deployed a second time.
+        if not (client.fail_open and error.is_outage) or (args.request and args.no_downgrade):
             raise
         client.console.result["failed_open"] = True
         return deploy_unrecorded(client, f"{error.message} Deploying because of --fail-open.", args)
@@ -5199,8 +5225,7 @@ def deploy_with_clearance(
         return skip_deployed_request(client, request, args)
     if request["state"] not in UNFINISHED_STATES:
         return wait_for_clearance(client, number, args) or EXIT_FAILURE  # the gate says why
-    files = ReleaseFiles(client.get(f"releases/{request['release']['id']}/"), args, client.console)
-    files.prepare()
+    files = prepare_release_files(client, request["release"]["id"], args)
     args.run = get_run_id(args)  # under nohup, the parent process can change during the wait
     # A report may have arrived after the approval. Lists do not include risks.
     print_serious_risks(client, client.get(f"change-requests/{number}/"))

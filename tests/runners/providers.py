@@ -61,7 +61,7 @@ class Provider:
             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
             check=False, timeout=300,
         )  # fmt: skip
-        print(f"--- {ref} {inputs}: {result.returncode}\n{result.stdout}")  # noqa: T201 -- shown on failure
+        print(f"--- {ref} {inputs}: {result.returncode}\n{result.stdout}", flush=True)  # noqa: T201 -- shown on failure
         return result
 
 

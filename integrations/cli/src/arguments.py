@@ -28,6 +28,13 @@ def require_non_empty(value: str) -> str:
     return value
 
 
+def parse_environment(name: str) -> str:
+    """Reject a name that no URL can contain, which would look like an outage."""
+    if not re.fullmatch(r"[\w.-]+", require_non_empty(name), re.ASCII):
+        raise argparse.ArgumentTypeError(f"{name!r:.80} is not the name of an environment")
+    return name
+
+
 def parse_names(text: str) -> list[str]:
     """Parse names that are separated by commas or white space."""
     return require_non_empty(text.replace(",", " ")).split()
@@ -99,7 +106,7 @@ def add_rerun_options(parser: argparse.ArgumentParser) -> None:
 
 def add_change_request_options(parser: argparse.ArgumentParser) -> None:
     """Add the options that describe a change request."""
-    parser.add_argument("environment", type=require_non_empty)
+    parser.add_argument("environment", type=parse_environment)
     add_string_options(
         parser,
         reason="reason for the change, shown to approvers (default: from the notes or commits)",
@@ -156,7 +163,7 @@ def add_request_arguments(parser: argparse.ArgumentParser) -> None:
 
 def add_rollback_arguments(parser: argparse.ArgumentParser) -> None:
     """Add the arguments of ``rollback``."""
-    parser.add_argument("environment", type=require_non_empty)
+    parser.add_argument("environment", type=parse_environment)
     help_text = "reason for the rollback, shown to approvers"
     parser.add_argument("--reason", type=require_non_empty, required=True, help=help_text)
     parser.add_argument("--wait", action="store_true", help="wait for the verdict")
@@ -172,7 +179,7 @@ def add_wait_arguments(parser: argparse.ArgumentParser) -> None:
 
 def add_finish_arguments(parser: argparse.ArgumentParser) -> None:
     """Add the arguments of finish."""
-    parser.add_argument("environment", type=require_non_empty)
+    parser.add_argument("environment", type=parse_environment)
     parser.add_argument("--result", choices=("succeeded", "failed"), required=True)
     add_string_options(parser, comment="details, such as why it failed", run=RUN_HELP)
 
@@ -185,4 +192,4 @@ def add_withdraw_arguments(parser: argparse.ArgumentParser) -> None:
 
 def add_environment_argument(parser: argparse.ArgumentParser) -> None:
     """Add the positional environment argument."""
-    parser.add_argument("environment", type=require_non_empty)
+    parser.add_argument("environment", type=parse_environment)

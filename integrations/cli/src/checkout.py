@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import sys
 from typing import TYPE_CHECKING, Any
 
 from integrations.cli.src.api_client import ApiClient
@@ -26,6 +27,7 @@ def add_checkout_arguments(parser: argparse.ArgumentParser) -> None:
 
 def handle_checkout(client: ApiClient, args: argparse.Namespace) -> int:
     """Check out the commit that a request's approvers see, and print the request's environment."""
+    client.console.progress = sys.stderr  # scripts capture the output
     number = parse_request_number(args.change_request)
     request = client.get(f"change-requests/{number}/")
     if request["project"] != args.project:
@@ -39,6 +41,7 @@ def handle_checkout(client: ApiClient, args: argparse.Namespace) -> int:
             f"CR-{number} has no commit to check out. Withdraw it, and request again with --commit.",
         )
     check_out_trusted_commit(commit, accepts_tags=args.tags)
+    client.console.info(f"Checked out {commit[:12]} for CR-{number}.")
     client.console.result = {
         "change_request": number,
         "environment": request["environment"],

@@ -13,6 +13,7 @@ from integrations.cli.src.arguments import (
     add_rerun_options,
     add_string_options,
     parse_duration,
+    parse_environment,
     require_non_empty,
 )
 from integrations.cli.src.change_requests import (
@@ -35,7 +36,7 @@ from integrations.cli.src.errors import (
     CommandError,
     to_command_error,
 )
-from integrations.cli.src.release_files import ReleaseFiles
+from integrations.cli.src.release_files import prepare_release_files
 from integrations.cli.src.report_only import deploy_unrecorded, prepare_report_only
 from integrations.cli.src.reruns import skip_deployed_request, skip_if_outdated
 from integrations.cli.src.verdicts import wait_for_clearance
@@ -46,7 +47,7 @@ if TYPE_CHECKING:
 
 def add_deploy_arguments(parser: argparse.ArgumentParser) -> None:
     """Add the arguments of ``deploy``."""
-    parser.add_argument("environment", type=require_non_empty)
+    parser.add_argument("environment", type=parse_environment)
     parser.add_argument(
         "--request",
         type=require_non_empty,
@@ -119,7 +120,8 @@ def deploy_to_environment(client: ApiClient, args: argparse.Namespace) -> int:
         )
     except (CommandError, *UNEXPECTED_ERRORS) as cause:
         error = to_command_error(cause)
-        if not (client.fail_open and error.is_outage):
+        # That request would stay queued, and be deployed a second time.
+        if not (client.fail_open and error.is_outage) or (args.request and args.no_downgrade):
             raise
         client.console.result["failed_open"] = True
         return deploy_unrecorded(client, f"{error.message} Deploying because of --fail-open.", args)
@@ -146,8 +148,7 @@ def deploy_with_clearance(
         return skip_deployed_request(client, request, args)
     if request["state"] not in UNFINISHED_STATES:
         return wait_for_clearance(client, number, args) or EXIT_FAILURE  # the gate says why
-    files = ReleaseFiles(client.get(f"releases/{request['release']['id']}/"), args, client.console)
-    files.prepare()
+    files = prepare_release_files(client, request["release"]["id"], args)
     args.run = get_run_id(args)  # under nohup, the parent process can change during the wait
     # A report may have arrived after the approval. Lists do not include risks.
     print_serious_risks(client, client.get(f"change-requests/{number}/"))

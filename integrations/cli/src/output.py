@@ -33,6 +33,7 @@ class Console:
     def __init__(self, *, as_json: bool, quiet: bool) -> None:
         self.as_json = as_json
         self.quiet = quiet
+        self.progress = sys.stderr if as_json else sys.stdout
         self.result: dict[str, Any] = {}
 
     def info(self, text: object, *, indent: int = 0) -> None:
@@ -40,7 +41,7 @@ class Console:
         if not self.quiet:
             print(
                 " " * indent + sanitize_log_line(text),
-                file=sys.stderr if self.as_json else sys.stdout,
+                file=self.progress,
                 flush=True,
             )
 
@@ -49,7 +50,7 @@ class Console:
         if not self.quiet:
             print(
                 f"  - {sanitize_log_line(text)}",
-                file=sys.stderr if self.as_json else sys.stdout,
+                file=self.progress,
                 flush=True,
             )
 

@@ -6,6 +6,7 @@ import argparse
 import os
 from typing import TYPE_CHECKING, Any
 
+from integrations.cli.src.api_client import ApiClient
 from integrations.cli.src.descriptions import describe_file
 from integrations.cli.src.downloads import download_file
 from integrations.cli.src.errors import EXIT_FAILURE, CommandError
@@ -162,6 +163,23 @@ class ReleaseFiles:
         if key not in self._digests or os.name != "posix":  # on Windows, ctime is the creation time
             self._digests[key] = describe_file(path)["digest"]
         return self._digests[key]
+
+
+def prepare_release_files(
+    client: ApiClient, release_id: int, args: argparse.Namespace
+) -> ReleaseFiles:
+    """Fetch and verify the files. A release of only models is deployed with the files that run."""
+    release = client.get(f"releases/{release_id}/")
+    if args.fetch and all(item["kind"] in ("model", "prompt") for item in release["items"]):
+        running = client.get(f"{client.project_path}environments/{args.environment}/")["should_run"]
+        release["items"] += [
+            client.get(f"artifact-versions/{row['artifact_version']}/")
+            for row in running
+            if row["kind"] in ("file", "package")
+        ]
+    files = ReleaseFiles(release, args, client.console)
+    files.prepare()
+    return files
 
 
 def list_file_names(item: Mapping[str, Any]) -> list[str]:

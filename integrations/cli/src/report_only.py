@@ -17,7 +17,11 @@ from integrations.cli.src.deploy_requests import find_named_request
 from integrations.cli.src.deployment_job import DeploymentJob, post_claim, run_deploy_command
 from integrations.cli.src.errors import EXIT_PENDING, CommandError
 from integrations.cli.src.fail_open import WaitBudget
-from integrations.cli.src.release_files import ReleaseFiles, UnverifiedFileError
+from integrations.cli.src.release_files import (
+    ReleaseFiles,
+    UnverifiedFileError,
+    prepare_release_files,
+)
 from integrations.cli.src.reruns import (
     check_not_outdated,
     skip_deployed_request,
@@ -83,9 +87,7 @@ def prepare_report_only_files(
     """Fetch and verify the release's files. A build that failed open has no release."""
     releases = version and client.get(f"{client.project_path}releases/", version=version)["results"]
     if releases:
-        files = ReleaseFiles(client.get(f"releases/{releases[0]['id']}/"), args, client.console)
-        files.prepare()
-        return files
+        return prepare_release_files(client, releases[0]["id"], args)
     if args.verify and not client.fail_open:
         raise UnverifiedFileError(
             f"Cannot verify {args.verify[0]}, because release {version} does not exist. Run "
