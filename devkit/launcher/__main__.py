@@ -14,7 +14,7 @@ from devkit.launcher.serve_postgres import serve_postgres
 _EPILOG = """\
 pipeline commands:
   register, report, release, request, ship, wait, deploy, finish, check, verify,
-  status, rollback, withdraw, change-report, doctor, config
+  status, rollback, withdraw, change-report, doctor, config, can-skip-build
 
 files:
   Data and logs:        {layout.home}

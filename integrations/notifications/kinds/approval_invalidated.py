@@ -29,7 +29,7 @@ class ApprovalInvalidatedNotification(ChangeRequestNotification):
         return {approval.person_id for approval in approvals if approval.pk in approval_ids}
 
     def is_still_relevant(self, context: EventContext, user_id: int | None) -> bool:
-        """Nobody is asked to approve a request that has ended."""
+        """Skip personal messages after the request has ended."""
         request = context.request
         return user_id is None or (request is not None and not request.is_final)
 

@@ -25,7 +25,7 @@ class RequestDeployedNotification(ChangeRequestNotification):
         return f"{headline} (items not applied)" if request.not_applied else headline
 
     def get_body(self, context: EventContext, request: ChangeRequest) -> str:
-        """Name what was deployed, who approved it and how each artifact was verified."""
+        """Describe the release, its approvers and each artifact's verification."""
         release, environment = request.release, request.environment.name
         outcome = f"Release {release} was {'partly ' if request.not_applied else ''}deployed to {environment}"
         if request.kind == ChangeKind.ROLLBACK and not request.not_applied:

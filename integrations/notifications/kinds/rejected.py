@@ -10,7 +10,7 @@ from integrations.notifications.kind import (
 )
 from integrations.notifications.message import EventContext
 from releases.audit_events import ReleaseEvent
-from releases.models import ChangeRequest
+from releases.models import ChangeKind, ChangeRequest
 from releases.reasons import Notice
 
 _CLOSE_REASONS: Final[dict[str, str]] = {
@@ -33,14 +33,16 @@ class RequestRejectedNotification(ChangeRequestNotification):
     verb = "closed"
 
     def get_recipient_ids(self, context: EventContext) -> Collection[int]:
-        """Notify the requester and the approvers."""
-        request = context.request
-        return (
-            get_requester_ids(request)
-            | {approval.person_id for approval in request.approvals.all()}
-            if request
-            else ()
+        """Notify the requester and the approvers. Authors need not act on a superseded build."""
+        if (request := context.request) is None:
+            return ()
+        is_routine = (
+            context.event.type == ReleaseEvent.SUPERSEDED
+            and request.kind == ChangeKind.PROMOTION
+            and not request.requested_by.is_person
         )
+        approvers = {approval.person_id for approval in request.approvals.all()}
+        return approvers if is_routine else approvers | get_requester_ids(request)
 
     def get_headline(self, request: ChangeRequest) -> str:
         return f"is {request.get_state_display().lower()}"

@@ -96,7 +96,7 @@ def test_approver_is_not_asked_to_approve_ended_request_again(world):
     reevaluate(request.number, by=world.priya)
     assert request.approvals.get().voided_at
     withdraw(request.number, by=world.priya)
-    assert "tom" not in queue_and_send()
+    assert queue_and_send()["tom"] == ["[payments] CR-N is withdrawn"]
 
 
 def test_approval_for_pipeline_target_names_who_starts_the_job(world):

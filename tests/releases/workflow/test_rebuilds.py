@@ -24,6 +24,7 @@ from releases.evidence.replacement import UploadMetadata
 from releases.history.current_build import LabelBuilds
 from releases.models import AutoPromotion
 from tests import factories
+from tests.integrations.notifications.helpers import queue_and_send
 from tests.portal.pages.sample_project import World
 
 COMMIT = "a" * 40
@@ -175,6 +176,7 @@ def test_automatic_promotion_supersedes_earlier_build(world):
         world.deployed(source)
         requests.append(auto_promote(AutoPromotion.objects.pending().get().pk))
     assert list(map(get_state, requests)) == ["superseded", "awaiting_approval"]
+    assert "priya" not in queue_and_send()
 
 
 @pytest.mark.parametrize("is_person", [True, False])
