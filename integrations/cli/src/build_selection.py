@@ -56,7 +56,7 @@ def find_current_release(client: ApiClient, label: str, args: argparse.Namespace
     environment = getattr(args, "environment", "")
     if client.fail_open and args.command in ("deploy", "request"):
         current = client.get(f"{client.project_path}environments/{environment}/")
-        is_gate = bool(args.command == "deploy" or args.wait or args.hold)
+        is_gate = bool(args.command == "deploy" or args.wait or args.hold or args.detach)
         client.check_fail_open(current, current["name"], is_gate=is_gate)
     rollback = "true" if getattr(args, "change_kind", "") == "rollback" else ""
     build = get_current_build(client, label, environment=environment, rollback=rollback)
