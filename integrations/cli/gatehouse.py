@@ -4686,15 +4686,16 @@ class ReleaseFiles:
             raise UnverifiedFileError(
                 f"Cannot fetch {pattern}: only the file name can be a pattern."
             )
-        matches = {}
+        matches: dict[str, Any] = {}
         for item in self.items:
             names = [n for n in list_file_names(item) if n == wanted or fnmatchcase(n, wanted)]
-            if names:
-                matches[os.path.join(folder, names[0])] = item
+            if names and matches.setdefault(os.path.join(folder, names[0]), item) is not item:
+                raise UnverifiedFileError(
+                    f"Several files in release {self.version} are named {names[0]}. Use an "
+                    f"artifact's name instead, such as {os.path.join(folder, item['artifact'])}."
+                )
         if matches:
             return matches
-        if len(self.items) == 1 and not has_magic(wanted):
-            return {pattern: self.items[0]}
         files = ", ".join(list_file_names(item)[0] for item in self.items) or "none"
         raise UnverifiedFileError(
             f"No file in release {self.version} matches {pattern}. Its files: {files}."

@@ -98,7 +98,7 @@ class RequestStatusRow(NamedTuple):
     held_by: Any
     rejection: list[str] | None
     deployment_reason: str | None
-    """The deployment's progress or failure, what was rolled back or not applied, or what superseded it."""
+    """The deployment's progress or failure, its rolled back or unapplied parts, or the newer request."""
     check_again_at: datetime | None = None
     blocked_by: int | None = None
     environment_id: int = 0

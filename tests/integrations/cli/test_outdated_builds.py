@@ -19,6 +19,7 @@ from releases.models import ChangeRequest, Release
 from tests import factories
 from tests.integrations.cli.project import FILE, both_modes, get_state, project, report_only
 from tests.integrations.cli.test_client import checkout, git, run
+from tests.support.api_clients import create_api_token
 from tests.support.flaky_proxy import flaky_proxy
 from tests.support.wait import wait_for
 
@@ -83,6 +84,31 @@ def test_requests_with_something_of_their_own_stay(project, world):
             no_downgrade=True,
             by=ci,
         )
+
+
+def test_claimed_ancestry_supersedes_nothing(project, world, tmp_path):
+    project.commit("old", "new")
+    (tmp_path / "token").write_text(create_api_token(factories.admin(), ["read", "artifacts"]))
+    for label in ("old", "new"):
+        project.write(label)
+        project.cli(
+            label, "register", FILE, "--report", "report.xml", "--token-file", tmp_path / "token"
+        )
+        project.cli(label, "release")
+    old = submit_as(world.machine.user, project, "old")
+    project.request("new")
+    project.deploy("new")
+    assert refresh(old).state == "awaiting_approval"
+
+
+def test_late_build_does_not_supersede_a_queued_later_one(project, world):
+    world.policy(newer_supersedes=True)
+    project.commit("old", "new")
+    project.build("new")
+    project.build("old")
+    requests = [project.request("new"), project.request("old")]
+    project.deploy("new")
+    assert [refresh(row).state for row in requests] == ["deployed", "superseded"]
 
 
 @both_modes

@@ -88,6 +88,7 @@ READS = {
     "releases_read": "releases/{release}/",
     "releases_list": "projects/payments/releases/",
     "environments_read": "projects/payments/environments/staging/",
+    "gates_build": "projects/payments/environments/staging/gate/build/?release=1.0.0",
     "environments_lineage": "projects/payments/environments/staging/lineage/",
     "artifact_version_lineage": "artifact-versions/{version}/lineage/",
     "audit_events_list": "audit/events/",
