@@ -1,5 +1,6 @@
 """The API views with which a pipeline job claims a deployment."""
 
+import re
 from typing import Any, Final
 
 from django.conf import settings
@@ -26,21 +27,32 @@ HEARTBEATS_PER_TIMEOUT: Final = 20
 class JobInputsSerializer(StrictSerializer):
     """The command that the job is about to run, and the files that it has compared with the release."""
 
-    command = serializers.RegexField(
-        r"^[0-9a-f]{8,64}$",
+    command = StrictCharField(
         required=False,
-        help_text="A hash of the command. It is never returned.",
+        help_text="A hexadecimal hash of the command. It is never returned.",
     )
     verified = serializers.ListField(
-        child=StrictCharField(validators=[DIGEST]),
+        child=StrictCharField(max_length=71),
         required=False,
         help_text="The digests of the local files that are in the release.",
     )
     differing = serializers.DictField(
-        child=StrictCharField(validators=[DIGEST]),
+        child=StrictCharField(max_length=71),
         required=False,
         help_text="By artifact name, the digest of a local file that differs from the release.",
     )
+
+    def validate_command(self, value: str) -> str:
+        """Reject the command's text, which can contain secrets."""
+        if not re.fullmatch(r"[0-9a-f]{8,64}", value):
+            raise serializers.ValidationError("Send a hash of 8 to 64 hexadecimal digits.")
+        return value
+
+    def validate_differing(self, value: dict[str, str]) -> dict[str, str]:
+        """Accept only digests, because they are written to the audit log."""
+        for digest in value.values():
+            DIGEST(digest)
+        return value
 
 
 class JobTokenSerializer(StrictSerializer):

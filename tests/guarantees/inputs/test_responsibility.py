@@ -8,6 +8,7 @@ import pytest
 from django.utils import timezone
 
 from catalog.actions.add_authors import add_authors
+from catalog.errors import NotPermitted
 from common.governance import Safeguard
 from deployments.trains.actions.advance_train import advance_train
 from deployments.trains.actions.control import resume_train, roll_back_train
@@ -24,6 +25,7 @@ from releases.actions.withdraw import withdraw
 from releases.evidence.multi_file import ReportFile
 from releases.models import ChangeRequest, Condition
 from releases.validation.conditions import NewCondition
+from tests import factories
 from tests.guarantees.inputs.actions import CHECKOUT, get_actions
 from tests.guarantees.inputs.recorder import get_declaration
 from tests.guarantees.inputs.responsibility import is_excluded, shows_responsibility
@@ -51,11 +53,9 @@ def test_every_declared_action_has_a_test():
     "add_mixed_reports",
     "create_release",
     "submit",
-    "submit_unless_outdated",
     "open_change_request",
 )
-@pytest.mark.parametrize("action", [submit, submit_unless_outdated])
-def test_each_step_of_a_release_excludes_the_person_who_took_it(db, action):
+def test_each_step_of_a_release_excludes_the_person_who_took_it(db):
     team = Team(7)
     api, web = team.build("gus", by=team.ann, report=None), team.build(artifact="web", report=None)
     add_authors(web, authors=[author("gus")], by=team.ben)
@@ -64,8 +64,19 @@ def test_each_step_of_a_release_excludes_the_person_who_took_it(db, action):
     release = create_release(
         team.project, version="1", artifact_versions=[api.pk, web.pk], by=team.eva
     )
-    request = action(release, team.production, by=team.fay)
+    request = submit(release, team.production, by=team.fay)
     assert [user for user in team.members if not is_excluded(user, request)] == [team.gus]
+
+
+@shows_responsibility("submit_unless_outdated")
+def test_request_without_downgrade_excludes_its_requester(db):
+    team = Team(3)
+    release = create_release(
+        team.project, version="1", artifact_versions=[team.build("cai").pk], by=team.ci
+    )
+    with pytest.raises(NotPermitted):
+        submit_unless_outdated(release, team.production, by=factories.person("outsider"))
+    assert is_excluded(team.ann, submit_unless_outdated(release, team.production, by=team.ann))
 
 
 @shows_responsibility("create_train", "retry_member", "roll_back_train")
