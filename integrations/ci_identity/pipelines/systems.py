@@ -51,7 +51,7 @@ def _write_github(plan: PipelinePlan, *, uses_oidc: bool) -> Iterator[str]:
         yield "    runs-on: ubuntu-latest\n    steps:\n      - uses: actions/checkout@v5"
         if not job.needs:
             yield f"        with:\n          fetch-depth: 0  {_FULL_HISTORY}"
-        yield _list_steps(job, "      - run: |", 10)
+        yield _list_steps(job, f"      - name: {job.name}\n        run: |", 10)
 
 
 def _write_gitlab(plan: PipelinePlan, *, uses_oidc: bool) -> Iterator[str]:

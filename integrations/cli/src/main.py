@@ -213,14 +213,15 @@ def may_fail_open(client: ApiClient, error: CommandError, args: argparse.Namespa
         rows = list(client.paginate(f"{client.project_path}environments/"))
     except CommandError as second:
         return second.is_outage
-    name = getattr(args, "environment", "")
+    is_detached = getattr(args, "detach", False)
+    name = "" if is_detached else getattr(args, "environment", "")
     modes = {
         row.get("report_only")
         for row in rows
         if name in ("", row["name"]) and not row["retired_at"]
     }
-    # A deployment to any of them may depend on "wait".
-    return modes == {True} if args.command == "wait" else True in modes
+    # A deployment to any of them may depend on "wait" or "--detach".
+    return modes == {True} if args.command == "wait" or is_detached else True in modes
 
 
 if __name__ == "__main__":

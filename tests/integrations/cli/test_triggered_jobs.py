@@ -59,6 +59,7 @@ def test_rerun_continues_with_the_next_environment(project, world):
 def test_build_cannot_fail_open_into_an_enforced_environment(project, world):
     command = ("v1", "request", "staging", "--detach", "--fail-open")
     assert "production is enforced" in project.cli(*command, status=1)
+    project.cli(*command, "--version", "42", status=2)
     update_environment(
         world.project.environments.get(name="production"), report_only=True, by=factories.admin()
     )
