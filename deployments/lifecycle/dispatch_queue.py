@@ -37,7 +37,7 @@ def find_due_dispatches(**filters: int) -> Iterator[int]:
             continue
         if get_trigger(request.environment.target):
             occupied.add(request.environment_id)
-        elif not request.has_approvals and _is_left_to_its_run(request):
+        elif not vars(request)["has_approvals"] and _is_left_to_its_run(request):
             continue
         if request.state_since + START_DELAY <= now and (
             dispatch is None or dispatch.try_at <= now

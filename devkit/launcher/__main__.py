@@ -14,7 +14,8 @@ from devkit.launcher.serve_postgres import serve_postgres
 _EPILOG = """\
 pipeline commands:
   register, report, release, request, ship, wait, deploy, finish, check, verify,
-  status, rollback, withdraw, change-report, doctor, config, can-skip-build
+  status, rollback, withdraw, change-report, doctor, config, can-skip-build,
+  checkout
 
 files:
   Data and logs:        {layout.home}
