@@ -21,6 +21,7 @@ from deployments.executors.pipeline.trigger import PipelineTrigger, get_trigger
 from deployments.models import Dispatch
 from releases.clearance.pipeline_start import DispatchState
 from releases.contents.deploy_commit import get_deploy_commit
+from releases.history.outdated_builds import explain_outdated
 
 
 def run_dispatch(number: int, *, worker: str = "worker") -> None:
@@ -69,7 +70,9 @@ def _follow(dispatch: Dispatch, trigger: PipelineTrigger) -> None:
         record_dispatched_run(dispatch, run, tool=trigger.tool, status=dispatch.detail)
     elif status.phase in {RunPhase.SUCCEEDED, RunPhase.FAILED}:
         dispatch.url = status.run_ref.url or dispatch.url
-        ended = TriggerError(f"{status.sentence} It deployed nothing, so check its log.")
+        request = dispatch.change_request
+        advice = explain_outdated(request.release, request.environment) or "Check its log."
+        ended = TriggerError(f"{status.sentence} It deployed nothing. {advice}")
         record_dispatch_error(dispatch, ended, is_final=True)
     else:
         record_dispatched_run(dispatch, status.run_ref, tool=trigger.tool, status=status.sentence)

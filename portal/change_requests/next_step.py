@@ -21,6 +21,7 @@ from portal.change_requests.step_notice import NextStep
 from releases.changes.list_rows import describe_needed_approval, get_change_request_url, is_listed
 from releases.clearance.queue_order import find_request_ahead_in_queue
 from releases.context.dry_run import DryRunResult
+from releases.history.superseding import get_superseded_by
 from releases.models import ChangeKind
 from releases.reasons import Effect
 from releases.reasons.stored import get_reasons
@@ -379,7 +380,9 @@ _FINAL_STATE_HANDLERS: Final[dict[ChangeRequestState, _Describe]] = {
         "neutral", "Expired", "The request expired before it received all required approvals.",
     ),
     _State.WITHDRAWN: lambda _: ("neutral", "Withdrawn", "Nothing was deployed."),
-    _State.SUPERSEDED: lambda _: ("neutral", "Superseded by a newer request", ""),
+    _State.SUPERSEDED: lambda detail: (
+        "neutral", f"Superseded by {get_superseded_by(detail.change_request)}", ""
+    ),
     _State.ABORTED_BY_FREEZE: lambda detail: ("warn", "Stopped by a freeze", _get_deployment_reason(detail)),
 }  # fmt: skip
 
