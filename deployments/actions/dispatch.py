@@ -25,7 +25,12 @@ from deployments.actions.claim import lock_for_deployment_start
 from deployments.audit_events import DeploymentEvent
 from deployments.executors.pipeline.trigger import get_trigger
 from deployments.executors.work import sanitize_message
-from deployments.lifecycle.dispatch_queue import DISPATCH_TASK, find_due_dispatches, is_outdated
+from deployments.lifecycle.dispatch_queue import (
+    DISPATCH_TASK,
+    find_due_dispatches,
+    is_outdated,
+    may_follow_an_outage,
+)
 from deployments.lifecycle.manual_runs import find_assignees, find_manual_run_url
 from deployments.lifecycle.pipeline_runs import record_waiting_run
 from deployments.models import Dispatch
@@ -54,6 +59,15 @@ def claim_dispatch(number: int, *, worker: str) -> Dispatch | None:
     if not (trigger and dispatch and dispatch.state == DispatchState.STARTED) and not _is_cleared(
         request
     ):
+        return None
+    is_unstarted = dispatch is None or dispatch.state == DispatchState.STARTING
+    if trigger and is_unstarted and may_follow_an_outage(request):
+        dispatch = _reset(request)
+        dispatch.detail = (
+            "The start is overdue. If a newer build was deployed while Gatehouse was down, "
+            "withdraw this request."
+        )
+        _give_up(dispatch)
         return None
     if not trigger or not dispatch or dispatch.needs_person:
         dispatch = _reset(request)

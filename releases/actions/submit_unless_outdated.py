@@ -18,8 +18,8 @@ from releases.models import ChangeKind, ChangeRequest, Release
 def submit_unless_outdated(
     release: Release, environment: Environment, *, by: User, **fields: Any
 ) -> ChangeRequest:
-    """Like ``submit``, but raise ``OutdatedBuild`` for an outdated release. A rollback is exempt."""
-    if fields.get("kind") != ChangeKind.ROLLBACK:
+    """Like ``submit``, but raise ``OutdatedBuild`` for the promotion of an outdated release."""
+    if fields.get("kind") not in {ChangeKind.ROLLBACK, ChangeKind.EMERGENCY}:
         environment = lock_row(environment)
         require_permission(Permission.SUBMIT_CHANGE, by, environment)
         check_not_outdated(release, environment)

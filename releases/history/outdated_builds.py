@@ -64,9 +64,15 @@ def _explain_replaced(
     """Describe a later build that runs, or what ended the last deployment among the requests."""
     comparisons = compare_with_deployed(release, environment.pk)
     if later := next((deployed for row in comparisons for deployed in row.later), None):
+        is_contained = any(later in row.descendants for row in comparisons)
+        advice = (
+            ""
+            if is_contained
+            else f" If it is a hotfix, submit its request for {environment.name} in the browser."
+        )
         return (
             f"{environment.name} {'runs' if later.is_certain else 'may run'} {later.version} "
-            f"(CR-{later.number}), which is later than release {release}."
+            f"(CR-{later.number}), which is later than release {release}.{advice}"
         )
     last = next((row for row in requests if row.deployed_at), None)
     if last is None or last.deployed_at is None:

@@ -31,9 +31,13 @@ def load_version_changes(release: Release, environment: Environment) -> list[Ver
 
 
 def find_promotion_conflict(
-    changes: Sequence[VersionChange], environment: Environment
+    changes: Sequence[VersionChange], environment: Environment, *, is_reviewed: bool = False
 ) -> PromotionConflict | None:
-    """Return a newer deployment, or an earlier outcome of the same digests under any label."""
+    """Return a newer deployment, or an earlier outcome of the same digests under any label.
+
+    Args:
+        is_reviewed: approvers decide whether to replace a hotfix of an older version.
+    """
     history = VersionOutcomes(EarlierRequests(environment.pk), [change.to for change in changes])
     for change in changes:
         for outcome in (history.of(change.to) or history.of_other_settings(change.to))[:1]:
@@ -43,6 +47,8 @@ def find_promotion_conflict(
                 outcome.number, f"The content of {change.to} was in CR-{outcome.number} ({result})."
             )
         for deployed in change.undone:
+            if is_reviewed and change.order.is_known_newer(change.to, deployed.version):
+                continue
             return PromotionConflict(
                 deployed.number, f"The newer {deployed.version} is deployed to {environment.name}."
             )

@@ -59,7 +59,8 @@ def _find_for_promotion(change_request: ChangeRequest) -> str | None:
         return f"the rollback of {source.label}"
     release = change_request.release
     changes = load_version_changes(release.base or release, environment)
-    conflict = find_promotion_conflict(changes, environment)
+    is_reviewed = bool(change_request.rules) and not change_request.is_report_only
+    conflict = find_promotion_conflict(changes, environment, is_reviewed=is_reviewed)
     return f"CR-{conflict.number}" if conflict else None
 
 

@@ -135,4 +135,4 @@ def test_what_was_approved_is_what_runs(reader):
         service.check_records()
         service.check_inboxes_are_empty()
         clean = [row["kind"] for row in service.read_mail("alice") if "1.12.0" in str(row["facts"])]
-        assert clean == ["deployed"]
+        assert clean == ["deployed_to_production"]

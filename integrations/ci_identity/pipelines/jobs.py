@@ -99,6 +99,7 @@ def build_jobs(plan: PipelinePlan, *, timeout: str, tag: str) -> list[Job]:
         _DOWNLOAD,
         f'environment=$({_CLI} checkout "$GATEHOUSE_REQUEST"{"" if plan.branch else " --tags"})',
         "# Sign in to your cloud for $environment here.",
+        *_remove_old_builds(plan),
         _deploy(plan, '"$environment"', ' --request "$GATEHOUSE_REQUEST"'),
     ]
     return [*jobs, Job(MANUAL_JOB, manual)] if plan.runs_deploy_command else jobs
@@ -107,6 +108,7 @@ def build_jobs(plan: PipelinePlan, *, timeout: str, tag: str) -> list[Job]:
 def _build(plan: PipelinePlan, *, during_outage: str) -> Iterator[str]:
     yield _TRY_DOWNLOAD
     yield f"if [ ! -s gatehouse ] || ! {_CLI} can-skip-build; then"
+    yield from (f"  {command}" for command in _remove_old_builds(plan))
     yield "  ./build.sh  # your build and tests"
     yield f"  if {_IS_OUTAGE}; then {during_outage}; fi"
     upload = (
@@ -149,6 +151,11 @@ def _build_environment_job(
         "fi",
     ]
     return Job(f"deploy-{name}", [_TRY_DOWNLOAD, wait], deploy=[*fallback, _deploy(plan, name)])
+
+
+def _remove_old_builds(plan: PipelinePlan) -> list[str]:
+    """In a reused workspace, a pattern would also match the files of other versions."""
+    return [f"rm -f {plan.outputs[0]}"] if plan.build_store and "*" in plan.outputs[0] else []
 
 
 def _deploy(plan: PipelinePlan, environment: str, request: str = "") -> str:

@@ -21,7 +21,16 @@ def request_and_detach(client: ApiClient, release: int | str, args: argparse.Nam
     """Request the release, and fail if a gate stops it here or after an automatic promotion."""
     path = list_promotion_path(client, args.environment)
     while True:  # a rerun continues after the environments that have the release
-        args.environment = path.pop(0)["name"]
+        current = client.get(f"{client.project_path}environments/{path.pop(0)['name']}/")
+        if (
+            path
+            and current["report_only"]
+            and current["release"] == args.release_version
+            and not args.redeploy
+        ):
+            client.console.info(f"{current['release']} is already deployed to {current['name']}.")
+            continue
+        args.environment = current["name"]
         number = submit_change_request(client, release, args)
         export_change_request(client, number, args)
         if wait_until_checked(client, number, args) != "deployed" or not path:

@@ -3,7 +3,11 @@
 from collections.abc import Collection
 from typing import Final
 
-from integrations.notifications.kind import ChangeRequestNotification, explain_reasons
+from integrations.notifications.kind import (
+    ChangeRequestNotification,
+    explain_reasons,
+    get_deployer_ids,
+)
 from integrations.notifications.message import EventContext
 from releases.audit_events import ReleaseEvent
 from releases.models import ChangeRequest
@@ -32,11 +36,11 @@ class DeploymentFailedNotification(ChangeRequestNotification):
     action = "View deployment"
 
     def get_recipient_ids(self, context: EventContext) -> Collection[int]:
-        """For a pipeline's request, also notify the approvers: its authors may have no accounts."""
+        """For a pipeline's request, also notify the approvers. If there is nobody, notify the deployers."""
         recipients, request = set(super().get_recipient_ids(context)), context.request
         if request and not request.requested_by.is_person:
             recipients |= {row.person_id for row in request.approvals.all() if not row.voided_at}
-        return recipients
+        return recipients or get_deployer_ids(context)
 
     def get_headline(self, request: ChangeRequest) -> str:
         return f"on {request.environment.name}: {request.get_state_display().lower()}"

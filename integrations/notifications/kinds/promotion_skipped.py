@@ -1,13 +1,15 @@
 """Notification: a release stopped before an environment that no pipeline job will request."""
 
+from collections.abc import Collection
 from typing import Final
 
 from django.db.models import Exists, OuterRef
 
-from integrations.notifications.kind import ChangeRequestNotification
+from integrations.notifications.kind import ChangeRequestNotification, get_deployer_ids
 from integrations.notifications.message import EventContext
 from releases.audit_events import ReleaseEvent
 from releases.models import AutoPromotion, ChangeRequest
+from releases.states import UNSUCCESSFUL_STATES
 
 
 class PromotionSkippedNotification(ChangeRequestNotification):
@@ -31,7 +33,11 @@ class PromotionSkippedNotification(ChangeRequestNotification):
         requested = ChangeRequest.objects.filter(
             environment=OuterRef("environment"), release__gte=context.request.release_id
         )
+        requested = requested.exclude(state__in=UNSUCCESSFUL_STATES)
         return promotions.exclude(Exists(requested)).exists()
+
+    def get_recipient_ids(self, context: EventContext) -> Collection[int]:
+        return super().get_recipient_ids(context) or get_deployer_ids(context)
 
     def get_headline(self, request: ChangeRequest) -> str:
         return f"was not promoted after {request.environment.name}"

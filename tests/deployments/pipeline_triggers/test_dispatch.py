@@ -5,12 +5,15 @@ from django.core import mail
 
 from catalog.actions.update_environment import update_environment
 from catalog.models import get_system_user
+from deployments.actions.report_job_status import report_job_status
 from deployments.actions.set_target import TargetSpec, set_target
+from deployments.actions.start_report_only import start_report_only
 from deployments.runner.dispatch import run_dispatch
 from integrations.ci_gates.actions.check_gate import check_gate
 from integrations.ci_gates.actions.report_result import report_result
 from portal.inbox.query import load_inbox
 from releases.actions.auto_promote import auto_promote
+from releases.actions.create_release import create_release
 from releases.actions.lock_environment import lock_environment
 from releases.actions.reevaluate import reevaluate
 from releases.actions.unlock_environment import unlock_environment
@@ -200,3 +203,36 @@ def test_requester_hears_of_a_release_that_is_not_promoted(world, tool):
     assert [row.to for row in mail.outbox if "not promoted" in row.subject] == [
         ["priya@example.com"]
     ]
+
+
+def test_report_only_build_is_not_started_after_an_outage(world, tool):
+    request = world.request(
+        environment=update_environment(world.staging, report_only=True, by=factories.admin())
+    )
+    sweep_after(120)
+    assert not tool.begun and list_tasks("priya") == [request.label]
+    call("post", request, "pipeline-run/retry")
+    sweep_after()
+    assert len(tool.begun) == 1
+
+
+def test_hotfix_does_not_supersede_a_higher_version(world, tool):
+    add_trigger(world.production, tool)
+    update_environment(world.production, auto_promote=True, by=factories.admin())
+    deploy(approved(world))
+    request = auto_promote(AutoPromotion.objects.get().pk)
+    hotfix = world.release(factories.version(world.project, version="1.0.1"))
+    deploy(approved(world, release=hotfix, environment=world.production))
+    reevaluate(request.pk, by=get_system_user())
+    assert call("get", request, "verdict").json()["state"] == "awaiting_approval"
+
+
+def test_deployers_hear_of_a_failure_without_known_authors(world):
+    staging = update_environment(world.staging, report_only=True, by=factories.admin())
+    ci = factories.service_account(world.project).user
+    create_release(world.project, version="1", artifact_versions=[world.version(by=ci).pk], by=ci)
+    queue_and_send()
+    deployment = start_report_only(staging, release="1", token="t" * 32, by=ci)
+    report_job_status(deployment.pk, "t" * 32, status="failed", comment="Exit status 1.")
+    queue_and_send()
+    assert ["omar@example.com"] in [row.to for row in mail.outbox if "failed" in row.subject]

@@ -51,6 +51,7 @@ images:
 \tdone
 """  # noqa: E501 -- a make recipe
 BUILD = """#!/bin/sh
+rm -rf reports
 make images
 for name in api worker; do mv $name.json payments-$name.json; mv reports/$name reports/payments-$name; done
 """

@@ -48,6 +48,7 @@ def test_checkout_refuses_a_commit_that_no_trusted_ref_contains(project, checkou
     assert "any tag" in project.cli("v1", "checkout", label, "--tags", status=1)
 
 
+@both_modes
 def test_rerun_continues_with_the_next_environment(project, world):
     world.policy(environment="production")
     project.ship("v1")
@@ -77,3 +78,23 @@ def test_model_is_deployed_with_the_running_file(project, world):
     project.write("v1")
     project.deploy("v1", *options)
     assert project.deployed == ["v1", "v1"]
+
+
+def test_skipped_hotfix_names_the_next_step(project, world):
+    world.policy(environment="production")
+    project.ship("v2")
+    git(project.checkout, "checkout", "-q", "v1")
+    project.commit("v1.1")
+    project.build("v1.1")
+    assert "If it is a hotfix" in project.cli("v1.1", "request", "staging", "--no-downgrade")
+    project.cli(
+        "v1.1",
+        "request",
+        "production",
+        "--no-downgrade",
+        "--change-kind",
+        "emergency",
+        "--incident",
+        "INC-1",
+    )
+    assert ChangeRequest.objects.first().kind == "emergency"
