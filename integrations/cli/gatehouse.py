@@ -3861,6 +3861,10 @@ def request_and_detach(client: ApiClient, release: int | str, args: argparse.Nam
     if client.console.result["done"]:
         return EXIT_SUCCESS
     client.console.info(describe_start(client, number, args.environment))
+    return check_later_environments(client, release, path)
+
+
+def check_later_environments(client: ApiClient, release: int | str, path: list[Any]) -> int:
     for environment in path:
         if not environment["report_only"] and (
             failures := find_failed_gates(client, release, environment["name"])
