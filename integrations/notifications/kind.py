@@ -5,7 +5,7 @@ from collections.abc import Collection, Iterator, Sequence
 from datetime import datetime, timedelta
 from typing import Any, ClassVar, Final
 
-from catalog.models import EnvironmentUserObjectPermission, UserKind
+from catalog.models import EnvironmentUserObjectPermission, User, UserKind
 from integrations.notifications.message import EventContext, Message
 from integrations.outbound.text import build_absolute_url, to_single_line, truncate_text
 from releases.changes.list_rows import get_change_request_url
@@ -204,6 +204,12 @@ def get_deployer_ids(context: EventContext) -> set[int]:
     grants = EnvironmentUserObjectPermission.objects.with_permission("deploy_to_environment")
     environment_grants = grants.filter(content_object_id=context.environment_id)
     return set(environment_grants.values_list("user_id", flat=True))
+
+
+def fall_back_to_deployers(user_ids: Collection[int], context: EventContext) -> Collection[int]:
+    """Return the users or, if none of them is an active person, those who can deploy."""
+    people = User.objects.filter(pk__in=user_ids, kind=UserKind.PERSON, is_active=True)
+    return user_ids if people.exists() else get_deployer_ids(context)
 
 
 def _require_change_request(context: EventContext) -> ChangeRequest:

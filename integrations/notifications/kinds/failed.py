@@ -6,7 +6,7 @@ from typing import Final
 from integrations.notifications.kind import (
     ChangeRequestNotification,
     explain_reasons,
-    get_deployer_ids,
+    fall_back_to_deployers,
 )
 from integrations.notifications.message import EventContext
 from releases.audit_events import ReleaseEvent
@@ -40,7 +40,8 @@ class DeploymentFailedNotification(ChangeRequestNotification):
         recipients, request = set(super().get_recipient_ids(context)), context.request
         if request and not request.requested_by.is_person:
             recipients |= {row.person_id for row in request.approvals.all() if not row.voided_at}
-        return recipients or get_deployer_ids(context)
+            return fall_back_to_deployers(recipients, context)
+        return recipients
 
     def get_headline(self, request: ChangeRequest) -> str:
         return f"on {request.environment.name}: {request.get_state_display().lower()}"

@@ -5,7 +5,10 @@ from typing import Final
 
 from django.db.models import Exists, OuterRef
 
-from integrations.notifications.kind import ChangeRequestNotification, get_deployer_ids
+from integrations.notifications.kind import (
+    ChangeRequestNotification,
+    fall_back_to_deployers,
+)
 from integrations.notifications.message import EventContext
 from releases.audit_events import ReleaseEvent
 from releases.models import AutoPromotion, ChangeRequest
@@ -37,7 +40,7 @@ class PromotionSkippedNotification(ChangeRequestNotification):
         return promotions.exclude(Exists(requested)).exists()
 
     def get_recipient_ids(self, context: EventContext) -> Collection[int]:
-        return super().get_recipient_ids(context) or get_deployer_ids(context)
+        return fall_back_to_deployers(super().get_recipient_ids(context), context)
 
     def get_headline(self, request: ChangeRequest) -> str:
         return f"was not promoted after {request.environment.name}"
