@@ -3,6 +3,7 @@
 It is the release's commit. If the release has none or several, the request names one.
 """
 
+import re
 from collections.abc import Iterable, Iterator
 from itertools import chain
 from typing import Final
@@ -13,7 +14,7 @@ from catalog.errors import InvalidInput
 from catalog.models import ArtifactVersion
 from releases.models import ChangeRequest
 
-_FULL_HASH_LENGTHS: Final = (40, 64)
+_FULL_HASH: Final = re.compile(r"[0-9a-f]{40}|[0-9a-f]{64}")
 
 
 def get_deploy_commit(request: ChangeRequest) -> str:
@@ -29,7 +30,7 @@ def choose_deploy_commit(request: ChangeRequest) -> str:
     Raises:
         InvalidInput: the requester named a commit that the job must not run.
     """
-    own, named = _list_release_commits(request), request.commit
+    own, named = _list_release_commits(request), request.commit.lower()
     if named and own:
         named = next((commit for commit in own if commit.startswith(named)), "")
         if not named:
@@ -37,7 +38,7 @@ def choose_deploy_commit(request: ChangeRequest) -> str:
             raise InvalidInput.for_field(
                 "commit", f"Name a commit that the release was built from: {commits}."
             )
-    elif named and len(named) not in _FULL_HASH_LENGTHS:
+    elif named and not _FULL_HASH.fullmatch(named):
         raise InvalidInput.for_field("commit", "Enter the full commit hash.")
     if named or len(own) == 1:
         return named

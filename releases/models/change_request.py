@@ -5,7 +5,6 @@ from typing import TYPE_CHECKING, Any, ClassVar, Final
 from django.conf import settings
 from django.contrib.postgres.fields import ArrayField
 from django.contrib.postgres.indexes import GinIndex
-from django.core.validators import RegexValidator
 from django.db import models
 
 from catalog.models import DIGEST, Confirmable, Environment, Project
@@ -137,7 +136,6 @@ class ChangeRequest(Confirmable):
         blank=True,
         default="",
         db_default="",
-        validators=[RegexValidator(r"^([0-9a-f]{7,64})\Z", "Enter a commit hash in lower case.")],
         help_text="The commit that the deployment job checks out, if the release has none or several.",
     )
     reason = models.TextField(

@@ -112,7 +112,7 @@ def roll_back_on_an_alert(service, token, version):
 
 @pytest.mark.no_rerun
 @pytest.mark.timeout(2400)
-def test_what_was_approved_is_what_runs(reader):
+def test_deployed_files_match_the_records(reader):
     with closing(Service(reader, Act)) as service:
         service.set_up(trigger=True)
         token = add_alert_source(service)

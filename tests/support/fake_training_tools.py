@@ -60,7 +60,7 @@ class FakeTrainingTool:
         return self
 
     def on_start(self, run, inputs):
-        """Replace this to carry out a run of GitHub or GitLab."""
+        """Replace this to execute a run of GitHub or GitLab."""
 
     @property
     def url(self):

@@ -30,6 +30,8 @@ def test_release_without_a_commit_uses_the_deployed_one(world):
     model = world.release(world.version("model", commit=""))
     with pytest.raises(InvalidInput, match="--commit"):
         world.request(model)
+    with pytest.raises(InvalidInput, match="full commit hash"):
+        world.request(model, commit="main")
     build = world.version()
     first = approved(world, release=world.release(build))
     assert (first.commit, call("get", first, "pipeline-run").json()["commit"]) == ("", build.commit)

@@ -145,6 +145,16 @@ PROJECT_WRITES = {
     "change_requests_approve": ("POST", "change-requests/{number}/approve/", DECISION),
     "change_requests_reject": ("POST", "change-requests/{number}/reject/", DECISION),
     "change_requests_withdraw": ("POST", "change-requests/{number}/withdraw/", {}),
+    "change_requests_pipeline_run_retry": (
+        "POST",
+        "change-requests/{number}/pipeline-run/retry/",
+        {},
+    ),
+    "change_requests_pipeline_run_waiting": (
+        "POST",
+        "change-requests/{number}/pipeline-run/waiting/",
+        {},
+    ),
     "environment_policy_activate": (
         "PUT",
         "projects/payments/environments/staging/policy/",
