@@ -34,10 +34,10 @@ jobs:
           - test-faults
           - test-upgrades
           - test-journeys
+          - test-runners
           - test-mlflow
           - test-cluster
           - test-argocd
-          - test-runners
           - test-serving
           - test-image
         exclude:

@@ -14,6 +14,7 @@ def test_release_digest_depends_only_on_content(world):
         "kind": "image",
         "version": api["version"],
         "digest": api["digest"],
+        "file_name": "",
         "uri": api["uri"],
     }
     other = world.release(api, web)
