@@ -4,11 +4,12 @@ from collections.abc import Iterator
 from datetime import timedelta
 from typing import Final
 
-from django.db.models import Exists, Max, OuterRef
+from django.db.models import Exists, Max, OuterRef, Q
 from django.utils import timezone
 
 from deployments.executors.pipeline.trigger import get_trigger
 from deployments.models import Deployment, Dispatch
+from releases.clearance.pipeline_start import DispatchState
 from releases.clearance.queue_order import PIPELINE_EXECUTOR, RUN_WAITING_WINDOW
 from releases.models import Approval, ChangeKind, ChangeRequest
 
@@ -72,8 +73,9 @@ def may_follow_an_outage(request: ChangeRequest) -> bool:
     """Return whether a report-only promotion is overdue. Meanwhile, a newer build may have failed open."""
     if not request.is_report_only or request.kind != ChangeKind.PROMOTION:
         return False
+    had_its_turn = Q(dispatch__state=DispatchState.STARTING) | Q(dispatch__called_at__isnull=False)
     times = request.environment.change_requests.aggregate(
-        Max("deployments__finished_at"), Max("dispatch__try_at")
+        finished=Max("deployments__finished_at"), tried=Max("dispatch__try_at", filter=had_its_turn)
     )
     return bool(
         max(filter(None, [request.state_since, *times.values()])) + MAX_DELAY < timezone.now()

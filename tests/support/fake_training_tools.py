@@ -23,14 +23,14 @@ def stamp(timestamp=None):
 
 
 class FakeTrainingTool:
-    """Base class. ``begun`` lists the started runs in order, ``calls`` the (method, path) pairs."""
+    """Base class. ``started`` lists the started runs in order, ``calls`` the (method, path) pairs."""
 
     path = "/"
     secret = "s3cret"
     id_input, id_variable = "gatehouse_retraining_request", "GATEHOUSE_RETRAINING_REQUEST"
 
     def __init__(self):
-        self.begun, self.calls, self.faults = [], [], []
+        self.started, self.calls, self.faults = [], [], []
         self.released = threading.Event()
         self.next = 41
         tool = self
@@ -176,7 +176,7 @@ class Airflow(FakeTrainingTool):
             return 409, {"detail": {"reason": "Unique constraint violation"}}
         run = {"dag_run_id": params["dag_run_id"], "conf": params["conf"], "state": "queued"}
         self.runs[params["dag_run_id"]] = run
-        self.begun.append(params["conf"]["gatehouse_retraining_request"])
+        self.started.append(params["conf"]["gatehouse_retraining_request"])
         return 200, run
 
 
@@ -222,7 +222,7 @@ class GitHub(FakeTrainingTool):
         if unknown := sorted(params["inputs"].keys() - self.inputs):
             return 422, {"message": f"Unexpected inputs provided: {json.dumps(unknown)}"}
         run = self.run(params["inputs"][self.id_input])
-        self.begun.append(params["inputs"][self.id_input])
+        self.started.append(params["inputs"][self.id_input])
         self.on_start(run, params["inputs"])
         if not params.get("return_run_details"):
             return 204, ""
@@ -329,7 +329,7 @@ class GitLab(FakeTrainingTool):
                 "variables": variables,
             }
         )
-        self.begun.append(request_id or variables[self.id_variable])
+        self.started.append(request_id or variables[self.id_variable])
         self.on_start(self.pipelines[-1], inputs)
         return 201, self.shown(self.pipelines[-1])
 
@@ -401,7 +401,7 @@ class Jenkins(FakeTrainingTool):
                 "inQueueSince": int(time.time() * 1000),
             }
         )
-        self.begun.append(given[self.id_variable])
+        self.started.append(given[self.id_variable])
         return 201, "", {"location": f"{self.inside}/queue/item/{number}/"}
 
     def start(self):
@@ -436,6 +436,6 @@ class Receiver(FakeTrainingTool):
     def answer(self, method, path, params, headers, body):
         self.received.append((headers, json.loads(body)))
         request_id = headers["idempotency-key"]
-        if request_id not in self.begun:
-            self.begun.append(request_id)
+        if request_id not in self.started:
+            self.started.append(request_id)
         return 202, {"taken": True}

@@ -38,4 +38,4 @@ def test_killed_worker_starts_one_run(live_worker, tool, kind, has_started):
     sweep()
     wait_for(Dispatch.objects.filter(state="started").exists, 60)
     deploy(request)
-    assert (len(tool.begun), request.deployments.count()) == (1, 1)
+    assert (len(tool.started), request.deployments.count()) == (1, 1)

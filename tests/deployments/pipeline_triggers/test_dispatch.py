@@ -61,14 +61,14 @@ def deploy(request):
 def test_approval_starts_one_run_and_grants_nothing(world, tool):
     request = world.request()
     sweep_after()
-    assert not tool.begun
+    assert not tool.started
 
     world.signed(request)
     for _ in range(3):
         sweep_after()
         run_dispatch(request.pk)
 
-    assert (len(tool.begun), request.deployments.count()) == (1, 0)
+    assert (len(tool.started), request.deployments.count()) == (1, 0)
     assert get_reason(request)["code"] == "pipeline_starting"
     assert not list_tasks("priya") and not read_mail()
 
@@ -80,7 +80,10 @@ def test_fault_starts_one_run(world, tool, fault):
     request = approved(world)
     for _ in range(3):
         sweep_after(61)
-    assert (len(tool.begun), call("get", request, "pipeline-run").json()["state"]) == (1, "started")
+    assert (len(tool.started), call("get", request, "pipeline-run").json()["state"]) == (
+        1,
+        "started",
+    )
 
 
 @pytest.mark.parametrize("restriction", RESTRICTIONS)
@@ -95,9 +98,9 @@ def test_waiting_run_gets_no_competitor(world, tool):
     sweep_after(0)
     assert call("post", request, "pipeline-run/waiting").status_code == 204
     sweep_after(100)
-    assert not tool.begun
+    assert not tool.started
     sweep_after(21)
-    assert len(tool.begun) == 1
+    assert len(tool.started) == 1
 
 
 def test_runs_start_in_queue_order(world, tool):
@@ -141,11 +144,11 @@ def test_failure_is_shown_notified_and_retried(world, tool, faults, conclusion, 
     [sent] = [row for row in read_mail() if row.to == ["priya@example.com"]]
     assert message in " ".join(sent.body.split())
 
-    before = len(tool.begun)
+    before = len(tool.started)
     assert priya.post(f"{page}retry-pipeline/").status_code == 302
     assert call("post", request, "pipeline-run/retry").status_code == 409
     sweep_after()
-    assert len(set(tool.begun)) == before + 1 and not list_tasks("priya")
+    assert len(set(tool.started)) == before + 1 and not list_tasks("priya")
     deploy(request)
 
 
@@ -163,12 +166,12 @@ def test_run_that_a_lock_turned_away_is_replaced(world, tool):
     unlock_environment(world.staging, by=world.omar)
     reevaluate(request.pk, by=get_system_user())
     sweep_after()
-    assert len(tool.begun) == 1
+    assert len(tool.started) == 1
 
     tool.state("completed", "failure")
     sweep_after()
     sweep_after()
-    assert len(tool.begun) == 2 and not list_tasks("priya")
+    assert len(tool.started) == 2 and not list_tasks("priya")
 
 
 @pytest.mark.reasons("pipeline_run_needed")
@@ -209,11 +212,13 @@ def test_report_only_build_is_not_started_after_an_outage(world, tool):
     request = world.request(
         environment=update_environment(world.staging, report_only=True, by=factories.admin())
     )
+    second = world.request()
     sweep_after(120)
-    assert not tool.begun and list_tasks("priya") == [request.label]
+    sweep_after()
+    assert not tool.started and list_tasks("priya") == [request.label, second.label]
     call("post", request, "pipeline-run/retry")
     sweep_after()
-    assert len(tool.begun) == 1
+    assert len(tool.started) == 1
 
 
 def test_hotfix_does_not_supersede_a_higher_version(world, tool):

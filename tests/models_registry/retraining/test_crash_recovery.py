@@ -28,9 +28,9 @@ def test_killed_worker_does_not_cause_duplicate_run(make_bench, tokens):
             RETRAINING_SECRETS_DIR=str(tokens),
         ),
     )
-    wait_for(lambda: bench.tool.begun, seconds=60)
+    wait_for(lambda: bench.tool.started, seconds=60)
     child.kill()
     child.wait()
     assert reload_request(request).called_at is not None
     assert bench.process(request).state == "triggered"
-    assert bench.tool.begun == [request.own_id]
+    assert bench.tool.started == [request.own_id]

@@ -231,7 +231,7 @@ def test_only_requester_or_project_admin_can_withdraw(bench):
         f"withdrew RETRAIN-{request.pk} of credit-risk: Found the bug."
     )
     bench.process(request)
-    assert bench.tool.begun == []
+    assert bench.tool.started == []
     with pytest.raises(InvalidRetrainingState, match="its status is withdrawn"):
         withdraw_retraining(request, comment="again", by=factories.person("tom"))
 
@@ -264,7 +264,7 @@ def test_user_reporting_no_run_triggers_it_again(make_bench):
         verify_retraining_start(request, has_begun=False, comment="x", by=factories.person("vera"))
     verify_retraining_start(request, has_begun=False, comment="None.", by=factories.person("tom"))
     assert bench.process(request).state == "triggered"
-    assert len(bench.tool.begun) == 2  # The user was wrong, so there is a duplicate run.
+    assert len(bench.tool.started) == 2  # The user was wrong, so there is a duplicate run.
 
 
 def test_request_expires_without_new_version(bench):

@@ -49,7 +49,7 @@ def dies(monkeypatch):
 def test_request_starts_run_with_its_id(kind, make_bench):
     bench = make_bench(kind)
     request = bench.start_run()
-    assert bench.tool.begun == [request.own_id]
+    assert bench.tool.started == [request.own_id]
     assert request.state == "triggered"
     assert request.run_id
     assert "started in" in get_event_descriptions(request)[-1]
@@ -61,14 +61,14 @@ def test_worker_crash_after_call_does_not_duplicate_run(kind, make_bench, dies):
     request = bench.request()
     with pytest.raises(Killed):
         bench.process(request)
-    assert len(bench.tool.begun) == 1
+    assert len(bench.tool.started) == 1
     assert not retraining_runs.process_retraining_request(
         request.pk
     )  # The dead worker still holds the lease.
     request = bench.process(request)
     assert request.state == "triggered"
     assert request.run_id
-    assert len(bench.tool.begun) == 1
+    assert len(bench.tool.started) == 1
 
 
 def test_crash_with_trigger_token_needs_manual_verification(make_bench, dies):
@@ -80,7 +80,7 @@ def test_crash_with_trigger_token_needs_manual_verification(make_bench, dies):
     assert request.state == "unclear"
     assert "cannot list pipelines" in request.sentence
     bench.process(request)
-    assert len(bench.tool.begun) == 1
+    assert len(bench.tool.started) == 1
 
 
 @pytest.mark.parametrize("kind", ["airflow", "gitlab", "jenkins"])
@@ -91,7 +91,7 @@ def test_lost_response_looks_up_run_before_retrying(kind, make_bench):
     assert (request.state, request.tries) == ("requested", 1)
     request = bench.process(request)
     assert request.state == "triggered"
-    assert len(bench.tool.begun) == 1
+    assert len(bench.tool.started) == 1
 
 
 @pytest.mark.parametrize("kind", ["github", "jenkins", "webhook"])
@@ -101,7 +101,7 @@ def test_failed_call_is_retried(kind, make_bench):
     request = bench.start_run()
     assert "returned HTTP 500: boom" in request.sentence
     request = bench.process(request)
-    assert (request.state, len(bench.tool.begun)) == ("triggered", 1)
+    assert (request.state, len(bench.tool.started)) == ("triggered", 1)
 
 
 @pytest.mark.parametrize("kind", ["github", "gitlab"])
@@ -182,7 +182,7 @@ def test_unavailable_tool_is_retried_with_backoff(kind, make_bench):
     bench.tool.faults = ["429"]
     assert bench.process(request).called_at is None
     assert bench.process(request).state == "triggered"
-    assert len(bench.tool.begun) == 1
+    assert len(bench.tool.started) == 1
     assert sum("A call to" in description for description in get_event_descriptions(request)) == 1
 
 
@@ -228,7 +228,7 @@ def test_rate_limit_does_not_require_manual_verification(make_bench, dies):
     assert bench.process(request).state == "requested"
     bench.tool.answer = original_handler
     assert bench.process(request).state == "triggered"
-    assert len(bench.tool.begun) == 1
+    assert len(bench.tool.started) == 1
 
 
 @pytest.mark.parametrize("kind", ["gitlab", "webhook"])
@@ -245,7 +245,7 @@ def test_jenkins_job_without_parameters_fails_with_instructions(make_bench):
     request = bench.start_run()
     assert request.state == "failed"
     assert "Run it once in Jenkins" in request.sentence
-    assert bench.tool.begun == []
+    assert bench.tool.started == []
 
 
 def test_timed_out_call_is_looked_up_later(make_bench, monkeypatch):
@@ -255,7 +255,7 @@ def test_timed_out_call_is_looked_up_later(make_bench, monkeypatch):
     request = bench.start_run()
     assert "did not respond" in request.sentence
     assert bench.process(request).state == "triggered"
-    assert len(bench.tool.begun) == 1
+    assert len(bench.tool.started) == 1
 
 
 def test_lookup_waits_for_new_run_to_appear(make_bench, settings, dies):
@@ -270,7 +270,7 @@ def test_lookup_waits_for_new_run_to_appear(make_bench, settings, dies):
     assert request.try_at > timezone.now() + timedelta(seconds=30)
     bench.tool.runs = hidden
     assert bench.process(request).state == "triggered"
-    assert len(bench.tool.begun) == 1
+    assert len(bench.tool.started) == 1
 
 
 @pytest.mark.parametrize("kind", ["jenkins", "webhook"])
@@ -287,14 +287,14 @@ def test_missing_secret_does_not_clear_recorded_call(kind, make_bench, tokens, d
     assert request.called_at is not None
     secret.write_text(content)
     assert bench.process(request).state == "triggered"
-    assert len(bench.tool.begun) == 1
+    assert len(bench.tool.started) == 1
 
 
 def test_rejected_retry_still_starts_cooldown(make_bench):
     bench = make_bench("webhook")
     bench.tool.faults = ["lost"]
     request = bench.start_run()
-    assert (request.state, len(bench.tool.begun)) == ("requested", 1)
+    assert (request.state, len(bench.tool.started)) == ("requested", 1)
     bench.tool.answer = lambda *args: (409, {"error": "known already"})
     request = bench.process(request)
     assert (request.state, request.called_at is not None) == ("failed", True)
@@ -315,14 +315,14 @@ def test_worker_that_lost_its_lease_changes_nothing(bench, monkeypatch):
     assert reload_request(request).state == "requested"
     monkeypatch.setattr(retraining_progress, "record_call_attempt", real)
     assert bench.process(request).state == "triggered"
-    assert len(bench.tool.begun) == 1
+    assert len(bench.tool.started) == 1
 
 
 def test_worker_with_expired_lease_does_not_call_tool(bench, settings):
     settings.RETRAINING_LEASE_SECONDS = -1
     request = bench.request()
     assert not retraining_runs.process_retraining_request(request.pk)
-    assert bench.tool.begun == []
+    assert bench.tool.started == []
 
 
 # Tool-specific requests
@@ -358,7 +358,7 @@ def test_github_run_without_run_name_needs_manual_verification(make_bench, dies)
     request = bench.process(request)
     assert request.state == "unclear"
     assert "run-name" in request.sentence
-    assert len(bench.tool.begun) == 1
+    assert len(bench.tool.started) == 1
 
 
 def test_runs_of_other_requests_are_ignored(make_bench):
@@ -400,7 +400,7 @@ def test_gitlab_pipeline_without_request_id_needs_manual_verification(make_bench
         "Add inputs.gatehouse_retraining_request to the pipeline's workflow name"
         in request.sentence
     )
-    assert len(bench.tool.begun) == 1
+    assert len(bench.tool.started) == 1
 
 
 def test_jenkins_job_without_request_parameter_needs_manual_verification(make_bench, dies):
@@ -442,7 +442,7 @@ def test_webhook_keeps_same_id_on_retry(make_bench):
     bench = make_bench("webhook")
     bench.tool.faults = ["500"]
     request = bench.process(bench.start_run())
-    assert bench.tool.begun == [request.own_id]
+    assert bench.tool.started == [request.own_id]
     headers, message = bench.tool.received[0]
     assert headers["webhook-id"] == headers["idempotency-key"] == request.own_id
     assert message["mlflow_tag"] == {

@@ -96,7 +96,7 @@ def test_version_can_arrive_before_call_is_recorded(back, lab, anna):
     lab.sync()
     assert reload_request(request).state == "returned"
     back.process(request)
-    assert back.tool.begun == []
+    assert back.tool.started == []
 
 
 @pytest.mark.parametrize("state", ["failed", "expired"])
