@@ -22,6 +22,7 @@ class ProviderCommit:
         message: the full commit message.
         committed_at: the timestamp in the provider's format.
         people: the ``email`` and, if the provider knows it, the ``login`` of its author and committer.
+        web_author: the author's login, if the provider created and signed the commit.
     """
 
     id: str
@@ -29,6 +30,7 @@ class ProviderCommit:
     committed_at: str
     parents: tuple[str, ...] = ()
     people: tuple[dict[str, str], ...] = ()
+    web_author: str = ""
 
 
 @dataclass(frozen=True)

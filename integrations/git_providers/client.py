@@ -26,6 +26,10 @@ class ResourceNotFound(IntegrationError):
     """The resource does not exist, or is hidden from this token."""
 
 
+class ResponseTooLarge(ResourceNotFound):
+    """The resource exists, but cannot be read."""
+
+
 class AccessDenied(TransientError):
     """The token cannot read the resource. Transient, because the token can be replaced."""
 
@@ -39,12 +43,14 @@ class RepositoryClient:
         base_url: the repository's API URL, to which all paths are relative.
         headers: includes the token, if there is one.
         has_moved: whether the provider redirected a request because the repository moved.
+        links: the ``Link`` header of the last response.
     """
 
     provider_title: str
     base_url: str
     headers: Mapping[str, str]
     has_moved: bool = field(default=False, init=False)
+    links: str = field(default="", init=False)
 
     def get(self, path: str = "", /, **params: str | int) -> Any:
         """Like ``get_content``, for a JSON response."""
@@ -67,6 +73,7 @@ class RepositoryClient:
         for _ in range(_MAX_REDIRECTS):
             response = self._send(url)
             if response.status not in _REDIRECT_STATUSES:
+                self.links = response.headers.get("link", "")
                 return self._parse_response(response)
             url = self._resolve_redirect(url, response)
             self.has_moved = True
@@ -119,7 +126,7 @@ class RepositoryClient:
         if response.status != HTTPStatus.OK:
             raise TransientError(f"{self.provider_title} returned HTTP {response.status}.")
         if not response.is_complete:
-            raise ResourceNotFound(
+            raise ResponseTooLarge(
                 f"The response from {self.provider_title} is larger than {MAX_RESPONSE_BYTES // 1024**2} MiB."
             )
         return response.content

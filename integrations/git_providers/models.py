@@ -1,7 +1,8 @@
 """A project's repositories, and the comparisons and reviews fetched from their Git providers."""
 
+from dataclasses import asdict
 from functools import cached_property
-from typing import Any
+from typing import Any, Final
 
 from django.conf import settings
 from django.db import models
@@ -17,6 +18,11 @@ from catalog.models import (
 )
 from common.secret_names import mask_name
 from integrations.outbound.connection_lease import LeasedConnection
+from releases.contents.code_reviews import Merge
+
+DEFAULT_BRANCH: Final = "HEAD"
+"""In a list of release branches, the default branch when the repository was first read."""
+_DETAILS: Final = ("merged_by", "pushed_by", "has_known_pushers", "branches")
 
 
 class RepositoryQuerySet(models.QuerySet["Repository"]):
@@ -48,6 +54,10 @@ class Repository(LeasedConnection):
         tickets: the URL prefix of an external tracker; empty to use the provider's issues.
         looked_at: when the provider last responded.
         confirmation: the configuration change in which a second person accepts its reviews.
+        gitlab_url: GitLab's own URL, if it is installed under a path.
+        default_branch: read once, so that changing it at the provider adds no release branch.
+        release_branches: the branches whose reviews count. None, from older versions, accepts all.
+        review_error: why the token cannot read reviews, although it can read the repository.
     """
 
     project = models.ForeignKey(Project, models.PROTECT, related_name="repositories")
@@ -55,6 +65,10 @@ class Repository(LeasedConnection):
     address = models.CharField(max_length=300)
     secret = models.CharField(max_length=100, blank=True)
     tickets = models.CharField(max_length=300, blank=True)
+    gitlab_url = models.CharField(max_length=300, blank=True, default="", db_default="")
+    default_branch = models.TextField(blank=True, default="", db_default="")
+    release_branches = models.JSONField(null=True, blank=True)
+    review_error = models.TextField(blank=True, default="", db_default="")
     created_by = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
     created_at = models.DateTimeField(auto_now_add=True)
     ended_at = models.DateTimeField(null=True, blank=True)
@@ -96,6 +110,15 @@ class Repository(LeasedConnection):
         return (
             self.confirmation is not None and self.confirmation.state == ConfigChangeState.APPLIED
         )
+
+    @property
+    def branches(self) -> list[str]:
+        """The release branches, or the default branch until they are set."""
+        return self.resolve_branches(self.release_branches or [DEFAULT_BRANCH])
+
+    def resolve_branches(self, names: list[str]) -> list[str]:
+        default = self.default_branch or DEFAULT_BRANCH
+        return sorted({default if name == DEFAULT_BRANCH else name for name in names})
 
     @property
     def connection_error(self) -> str:
@@ -160,7 +183,8 @@ class MergeRecord(models.Model):
 
     Attributes:
         version: a version that includes the commit.
-        data: the fields of a ``releases.contents.code_reviews.Merge``.
+        data: the fields of a ``releases.contents.code_reviews.Merge`` that version 0.5.0 accepts.
+        details: its other fields.
         is_final: whether it is never read again.
     """
 
@@ -168,6 +192,7 @@ class MergeRecord(models.Model):
     commit = models.CharField(max_length=64)
     version = models.ForeignKey(ArtifactVersion, models.CASCADE, related_name="+")
     data = models.JSONField()
+    details = models.JSONField(default=dict, db_default={})
     is_final = models.BooleanField(default=False)
     read_at = models.DateTimeField(auto_now=True)
 
@@ -180,6 +205,15 @@ class MergeRecord(models.Model):
 
     def __str__(self) -> str:
         return self.commit[:8]
+
+    @property
+    def merge(self) -> Merge:
+        return Merge(**self.data, **self.details)
+
+    @merge.setter
+    def merge(self, merge: Merge) -> None:
+        self.data = asdict(merge)
+        self.details = {name: self.data.pop(name) for name in _DETAILS}
 
 
 class ReviewLookup(models.Model):

@@ -21,6 +21,10 @@ class ReviewProblem(TextChoices):
         "changed_after_approval",
         "The pull request changed after its approval.",
     )
+    APPROVAL_TIME_UNKNOWN = (
+        "approval_time_unknown",
+        "The Git provider does not show whether the approval came between the last push and the merge.",
+    )
     CHANGES_REQUESTED = "changes_requested", "A reviewer requested changes."
     DISMISSED = "dismissed", "The review was dismissed."
     BOT_REVIEW = "bot_review", "The reviewer is a bot."
@@ -96,11 +100,17 @@ class Merge:
     The field names are stored.
 
     Attributes:
-        commits: the commits that a pull request added to the branch.
+        commits: the commits that it added to the branch.
         files: the changed paths; None if they are unknown.
         authors: the ``login`` or ``email`` of everyone who opened, wrote, pushed or directed it.
+            The author of a suggestion also has ``applied_by``, the login that pushed it.
         reviews: each reviewer's ``login``, the time ``at``, and the ``problem`` that the provider shows.
+            ``cause`` replaces the problem with one that version 0.5.0 cannot read.
         has_agent_commit: whether a commit has a coding agent and no person.
+        merged_by: the login that merged the pull request.
+        pushed_by: the authenticated login behind a direct push, if there is exactly one.
+        has_known_pushers: whether ``authors`` includes everyone who pushed content.
+        branches: the branches that it is known to have reached; None if they were not read.
     """
 
     commit: str
@@ -113,6 +123,22 @@ class Merge:
     authors: list[dict[str, str]] = field(default_factory=list)
     reviews: list[dict[str, str]] = field(default_factory=list)
     has_agent_commit: bool = False
+    merged_by: str = ""
+    pushed_by: str = ""
+    has_known_pushers: bool = False
+    branches: list[str] | None = None
+
+
+class CommitOrigin(NamedTuple):
+    """The people behind a commit, according to the Git provider.
+
+    Attributes:
+        writers: the ``login`` or ``email`` of everyone who opened, wrote, pushed or directed the content.
+        merged_by: the login that merged it.
+    """
+
+    writers: Sequence[Mapping[str, str]]
+    merged_by: str = ""
 
 
 class ReviewedRange(NamedTuple):

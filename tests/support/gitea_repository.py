@@ -62,6 +62,17 @@ class GiteaRepository:
         wait_for(lambda: head in self.gitea.request("GET", path).text, every=0.1)
         return head
 
+    def update_branch(self, user: str, number: int, style="merge") -> str:
+        """Select "Update branch". The other style is rebase."""
+        self.users[user].call("POST", f"{self.api}/pulls/{number}/update?style={style}")
+        return self.wait_for_push(number)
+
+    def wait_for_log(self, commit: str) -> str:
+        """Gitea logs a push in the background."""
+        path = f"{self.api}/activities/feeds"
+        wait_for(lambda: commit in self.gitea.request("GET", path).text, every=0.1)
+        return commit
+
     def review(self, user: str, number: int, event="APPROVED") -> int:
         """Return the review's ID. The other events are REQUEST_CHANGES and COMMENT."""
         path = f"{self.api}/pulls/{number}/reviews"

@@ -96,6 +96,8 @@ def parse_commit(payload: dict[str, Any]) -> ProviderCommit:
     """Parse a commit in the format of GitHub and Gitea."""
     commit = get_facts_section(payload, "commit")
     committed_at = get_text_field(get_facts_section(commit, "committer"), "date")
+    is_signed = get_facts_section(commit, "verification").get("verified")
+    is_from_web = is_signed and get_text_field(payload.get("committer"), "login") == "web-flow"
     return ProviderCommit(
         get_text_field(payload, "sha"),
         get_text_field(commit, "message"),
@@ -108,6 +110,7 @@ def parse_commit(payload: dict[str, Any]) -> ProviderCommit:
             }
             for role in ("author", "committer")
         ),
+        get_text_field(payload.get("author"), "login") if is_from_web else "",
     )
 
 

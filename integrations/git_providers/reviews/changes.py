@@ -2,17 +2,24 @@
 
 from collections.abc import Collection, Sequence
 from functools import cache
-from typing import Final
 
 from integrations.git_providers.base import ProviderCommit
-from integrations.git_providers.client import ResourceNotFound
+from integrations.git_providers.client import ResourceNotFound, ResponseTooLarge
 from integrations.git_providers.commit_ranges import COMMIT_ID
-from integrations.git_providers.reviews.patches import FileChange, Patch, is_part_of, is_sum_of
+from integrations.git_providers.reviews.patches import (
+    DELETED,
+    FileChange,
+    Patch,
+    is_part_of,
+    is_sum_of,
+)
 from integrations.git_providers.reviews.positions import have_same_positions
-from integrations.git_providers.reviews.reader import IncompleteData, ReviewReader
-
-_MAX_FILES: Final = 100
-"""How many files of one diff are read, at two requests each."""
+from integrations.git_providers.reviews.reader import (
+    MAX_FILES,
+    IncompleteData,
+    ReviewReader,
+    Revision,
+)
 
 
 class ChangeComparer:
@@ -21,6 +28,7 @@ class ChangeComparer:
     def __init__(self, reader: ReviewReader) -> None:
         self._reader = reader
         self.fetch_patch = cache(reader.fetch_commit_patch)
+        self._fetch_range_patch = cache(reader.fetch_range_patch)
 
     def applies(self, commit: str, expected: Patch, source: str) -> bool:
         """Return whether the commit makes the expected change, which led to ``source``."""
@@ -67,10 +75,46 @@ class ChangeComparer:
             return False
         return bool(ours) and ours == theirs
 
+    def has_same_diff(self, ours: Revision, theirs: Revision) -> bool:
+        """Equal files are not enough: keeping a file through a rebase reverts the target's changes to it."""
+        old, new = (self._fetch_range_patch(row.base, row.head) for row in (ours, theirs))
+        if old != new:
+            return False
+        unclear = [
+            path for path, row in new.items() if not (row.lines and _is_identical(old[path], row))
+        ]
+        return all(
+            have_same_positions(
+                old[path].edits,
+                self._reader.fetch_file(ours.head, path),
+                new[path].edits,
+                self._reader.fetch_file(theirs.head, path),
+            )
+            if new[path].edits
+            else self.has_same_file(path, ours.head, theirs.head)
+            and (
+                self.has_same_file(new[path].old_path, ours.base, theirs.base)
+                or self._is_absent(new[path].old_path, ours.base, theirs.base)
+            )
+            for path in _limit(unclear)
+        )
+
+    def _is_absent(self, path: str, *commits: str) -> bool:
+        for commit in commits:
+            try:
+                self._reader.fetch_blob_id(commit, path)
+            except ResourceNotFound as error:
+                if not isinstance(error, ResponseTooLarge):
+                    continue
+            return False
+        return True
+
     def _applies_to_file(self, commit: str, path: str, expected: FileChange, source: str) -> bool:
         actual = self.fetch_patch(commit).get(path, FileChange())
         if _is_identical(actual, expected):
             return True
+        if expected == DELETED:
+            return self._is_absent(path, commit)
         if actual != expected or not expected.edits:
             # The file is binary, or the branch had a part of its change already.
             return self.has_same_file(path, commit, source)
@@ -93,6 +137,6 @@ def _merges_own_commits(commits: Sequence[ProviderCommit]) -> bool:
 
 
 def _limit(paths: Collection[str]) -> list[str]:
-    if len(paths) > _MAX_FILES:
+    if len(paths) > MAX_FILES:
         raise IncompleteData
     return sorted(paths)

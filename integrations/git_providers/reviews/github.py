@@ -7,32 +7,41 @@ merely contain it. "List commits on a pull request" ends at 250. In "Get reposit
 ``permission`` reports the maintain role as ``write``. The event names are from "Issue event types".
 
 GitHub can move an approval's ``commit_id`` to the new head after a force push (max-sixty/tend, pull
-request 884), so the time of the approval is compared too.
+request 884), so the head at the time of the approval is compared too. It comes from "List repository
+activities" (``activity``), which names the account behind each push and is paginated by a cursor.
 """
 
+import re
 from base64 import b64decode
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from datetime import datetime
-from typing import Any, Final
-from urllib.parse import quote
+from functools import cache
+from typing import Any, ClassVar, Final
+from urllib.parse import quote, unquote
 
-from integrations.git_providers.base import ProviderCommit, get_text_field
-from integrations.git_providers.client import ResourceNotFound
-from integrations.git_providers.providers.github import parse_commit
+from integrations.git_providers.base import GitProvider, ProviderCommit, get_text_field
+from integrations.git_providers.client import RepositoryClient, ResourceNotFound
+from integrations.git_providers.providers.github import FORGE, parse_commit
 from integrations.git_providers.reviews.patches import Patch, combine_files, parse_file
 from integrations.git_providers.reviews.reader import (
+    MAX_ITEMS,
     IncompleteData,
     PullRequest,
     Push,
     Review,
     ReviewActivity,
     ReviewReader,
+    Revision,
 )
 from releases.contents.code_reviews import ReviewProblem
 
 _MAX_COMMITS: Final = 250
 _FORCE_PUSH: Final = "head_ref_force_pushed"
-_CONTENT_EVENTS: Final = frozenset(
-    {_FORCE_PUSH, "base_ref_changed", "base_ref_force_pushed", "automatic_base_change_succeeded"}
+_MAX_COMPARED_FILES: Final = 300
+_NEXT_CURSOR: Final = re.compile(r'[?&]after=([^&>]+)[^>]*>; rel="next"')
+_TARGET_EVENTS: Final = frozenset(
+    {"base_ref_changed", "base_ref_force_pushed", "automatic_base_change_succeeded"}
 )
 _STATES: Final = {
     "APPROVED": None,
@@ -44,6 +53,14 @@ _STATES: Final = {
 
 class GitHubReader(ReviewReader):
     """Needs read access to contents and pull requests."""
+
+    provider: ClassVar[GitProvider] = FORGE
+
+    def __init__(self, client: RepositoryClient) -> None:
+        super().__init__(client)
+        self._fetch_log_page = cache(
+            lambda **params: (client.get("/activity", **params), client.links)
+        )
 
     def fetch_pull_requests(self, commit: str) -> list[PullRequest]:
         # In a fork, the list includes the pull requests of other repositories.
@@ -62,17 +79,57 @@ class GitHubReader(ReviewReader):
             raise IncompleteData
         return sorted(map(parse_commit, reversed(items)), key=lambda row: row.id != pull.head)
 
-    def fetch_activity(self, pull: PullRequest, head: str) -> ReviewActivity:
+    def fetch_commit(self, commit: str) -> ProviderCommit:
+        return parse_commit(self.provider.fetch_commit(self.client, commit))
+
+    def fetch_activity(
+        self, pull: PullRequest, commits: Sequence[ProviderCommit], log: Sequence[Push]
+    ) -> ReviewActivity:
         events = self.fetch_all(f"/issues/{pull.number}/events")
-        changes = [row["created_at"] for row in events if row["event"] in _CONTENT_EVENTS]
-        return ReviewActivity(
-            parse_reviews(self.fetch_all(f"/pulls/{pull.number}/reviews"), head, changes),
-            [
-                Push(get_text_field(row["actor"], "login"))
-                for row in events
-                if row["event"] == _FORCE_PUSH
-            ],
+        changes = [row["created_at"] for row in events if row["event"] in _TARGET_EVENTS]
+        forced = [
+            Push(get_text_field(row["actor"], "login"), datetime.fromisoformat(row["created_at"]))
+            for row in events
+            if row["event"] == _FORCE_PUSH
+        ]
+        items = self.fetch_all(f"/pulls/{pull.number}/reviews")
+        reviews = [
+            _restore_approved_head(review, forced, log, commits)
+            for review in parse_reviews(items, commits[0].id, changes)
+        ]
+        return ReviewActivity(reviews, forced, has_all_pushes=False)
+
+    def fetch_merged_by(self, pull: PullRequest) -> str:
+        """``pull-request-simple`` has no ``merged_by``."""
+        events = self.fetch_all(f"/issues/{pull.number}/events")
+        actors = (
+            get_text_field(row["actor"], "login") for row in events if row["event"] == "merged"
         )
+        return next(actors, pull.merged_by)
+
+    def _fetch_push_log(self, branch: str) -> Iterator[Push]:
+        params = {"ref": f"refs/heads/{branch}"} if branch else {}
+        for _ in range(MAX_ITEMS // self.page_size):
+            page, links = self._fetch_log_page(per_page=self.page_size, **params)
+            for row in page:
+                if row["activity_type"] != "branch_deletion":
+                    yield Push(
+                        get_text_field(row["actor"], "login"),
+                        datetime.fromisoformat(row["timestamp"]),
+                        before=row["before"] if row["before"].strip("0") else "",
+                        after=row["after"],
+                        branch=row["ref"].removeprefix("refs/heads/"),
+                    )
+            if not (cursor := _NEXT_CURSOR.search(links)):
+                return
+            params["after"] = unquote(cursor[1])
+
+    def fetch_range_patch(self, base: str, head: str) -> Patch:
+        """The files of "Compare two commits" end without notice."""
+        files = self.client.get(f"/compare/{base}...{head}")["files"]
+        if len(files) >= _MAX_COMPARED_FILES:
+            raise IncompleteData
+        return combine_files(map(_parse_file, files))
 
     def check_reviewer(self, login: str) -> ReviewProblem | None:
         try:
@@ -103,6 +160,10 @@ class GitHubReader(ReviewReader):
 
 def parse_merged_pull(item: dict[str, Any]) -> PullRequest:
     """Parse a pull request in the format of GitHub and Gitea."""
+    head, base = item["head"], item["base"]
+    is_fork = get_text_field(head.get("repo"), "full_name") != base["repo"]["full_name"]
+    # Once the branch is deleted, Gitea has its name only in ``label``.
+    branch = get_text_field(head, "label").rpartition(":")[2] or get_text_field(head, "ref")
     return PullRequest(
         number=int(item["number"]),
         url=get_text_field(item, "html_url"),
@@ -112,6 +173,10 @@ def parse_merged_pull(item: dict[str, Any]) -> PullRequest:
         head=item["head"]["sha"],
         merge_commit=get_text_field(item, "merge_commit_sha"),
         merged_at=datetime.fromisoformat(item["merged_at"]),
+        opened_at=datetime.fromisoformat(item.get("created_at") or item["merged_at"]),
+        source_branch="" if is_fork else branch,
+        target_branch=get_text_field(base, "ref"),
+        merged_by=get_text_field(item.get("merged_by"), "login"),
     )
 
 
@@ -126,12 +191,23 @@ def parse_reviews(items: list[Any], head: str, changes: list[str]) -> list[Revie
             problem = ReviewProblem.BOT_REVIEW
         elif item.get("dismissed"):
             problem = ReviewProblem.DISMISSED
-        elif item["commit_id"] != head or any(
-            at <= datetime.fromisoformat(time) for time in changes
-        ):
+        elif not item["commit_id"] or any(at <= datetime.fromisoformat(time) for time in changes):
             problem = problem or ReviewProblem.CHANGED_AFTER_APPROVAL
-        reviews.append(Review(item["user"]["login"], at, problem))
+        approved = [] if item["commit_id"] == head else [Revision(item["commit_id"])]
+        reviews.append(Review(item["user"]["login"], at, problem, approved))
     return reviews
+
+
+def _restore_approved_head(
+    review: Review, forced: Sequence[Push], log: Sequence[Push], commits: Sequence[ProviderCommit]
+) -> Review:
+    if heads := [push.before for push in log if push.at >= review.at and push.before]:
+        return replace(review, approved=[*review.approved, Revision(heads[-1])])
+    # If the only later force push removed the approved commit, the approval was not moved.
+    removed = {row.head for row in review.approved} - {row.id for row in commits}
+    if sum(push.at >= review.at for push in forced) > len(removed):
+        return replace(review, problem=review.problem or ReviewProblem.CHANGED_AFTER_APPROVAL)
+    return review
 
 
 def _parse_file(item: dict[str, Any]) -> Patch:

@@ -6,8 +6,10 @@ from integrations.git_providers.base import ProviderCommit
 from integrations.git_providers.client import ResourceNotFound
 from integrations.git_providers.reviews.changes import ChangeComparer
 from integrations.git_providers.reviews.patches import Patch
-from integrations.git_providers.reviews.people import fetch_people
+from integrations.git_providers.reviews.people import add_people, get_commit_people
+from integrations.git_providers.reviews.pushes import fetch_commit_pushes
 from integrations.git_providers.reviews.reader import IncompleteData, PullRequest, ReviewReader
+from integrations.git_providers.reviews.revisions import RevisionComparer
 from releases.contents.code_reviews import Merge, ReviewProblem
 
 
@@ -53,8 +55,15 @@ class MergeFinder:
             return merge
         merge.files = sorted(reviewed)
         merge.commits = sorted(self._get_ancestors(commit) - self._get_ancestors(merge.previous))
-        merge.authors, merge.reviews, merge.has_agent_commit = fetch_people(
-            self._reader, pull, originals, self._find_branch_updates(originals, reviewed)
+        merge.merged_by = self._reader.fetch_merged_by(pull)
+        merge.branches = [pull.target_branch]
+        add_people(
+            merge,
+            self._reader,
+            pull,
+            originals,
+            updates=self._find_branch_updates(originals, reviewed),
+            revisions=RevisionComparer(self._reader, self._changes, merge.previous),
         )
         return merge
 
@@ -77,16 +86,21 @@ class MergeFinder:
         """Return the copies of the pull request's commits that end at ``commit``, newest first."""
         copies = []
         for original in (row for row in originals if not row.parents[1:]):
-            if commit not in self._commits or not self._changes.applies(
-                commit, self._changes.fetch_patch(original.id), original.id
-            ):
+            patch = self._changes.fetch_patch(original.id)
+            if not patch and (commit not in self._commits or self._changes.fetch_patch(commit)):
+                continue  # GitHub drops empty commits ("About pull request merges").
+            if commit not in self._commits or not self._changes.applies(commit, patch, original.id):
                 return []
             copies.append(commit)
             commit = self._get_parent(commit)
         # A rebase drops merge commits, and one of them may have hidden a change from the reviewer.
-        if 0 < len(copies) < len(originals) and not all(
-            self._changes.has_same_file(path, copies[0], originals[0].id)
-            for path in self._changes.find_merge_edits(originals, reviewed)
+        if (
+            copies
+            and any(row.parents[1:] for row in originals)
+            and not all(
+                self._changes.has_same_file(path, copies[0], originals[0].id)
+                for path in self._changes.find_merge_edits(originals, reviewed)
+            )
         ):
             return []
         return copies
@@ -116,3 +130,16 @@ class MergeFinder:
                 ancestors.add(pk)
                 queue += self._commits[pk].parents
         return ancestors
+
+
+def add_pushers(
+    merge: Merge, reader: ReviewReader, commit: ProviderCommit, branches: Sequence[str]
+) -> None:
+    """Add the people behind a direct push to one of the branches, if the provider shows them."""
+    pushes = fetch_commit_pushes(reader, commit.id, branches)
+    logins = sorted({push.login for push in pushes})
+    # The log also lists the merge of a pull request as a push, by the account that merged it.
+    if logins and all(logins) and not reader.fetch_pull_requests(pushes[0].after):
+        merge.authors = [*({"login": login} for login in logins), *get_commit_people(commit)]
+        merge.commits, merge.branches = [commit.id], [pushes[0].branch]
+        merge.pushed_by, merge.has_known_pushers = "" if logins[1:] else logins[0], True

@@ -9,7 +9,7 @@ from catalog.artifacts.unmatched_authors import ProviderAuthors
 from catalog.models import ArtifactVersion, Project
 from integrations.git_providers.commit_ranges import COMMIT_ID, find_repository
 from integrations.git_providers.models import MergeRecord, Repository, ReviewLookup
-from releases.contents.code_reviews import Merge, ReviewedRange, ReviewProblem
+from releases.contents.code_reviews import ReviewedRange, ReviewProblem
 
 
 def load_reviewed_ranges(
@@ -73,7 +73,7 @@ def _build_range(
             commits, problem = lookup.commits[: lookup.commits.index(base)], ""
         else:
             continue
-        merges = [Merge(**records[repository.pk, commit].data) for commit in commits]
+        merges = [records[repository.pk, commit].merge for commit in commits]
         return ReviewedRange(ReviewProblem(problem) if problem else None, merges), lookup.is_final
     problem = ReviewProblem.PROVIDER_ERROR if repository.trouble else ReviewProblem.PENDING
     return ReviewedRange(problem, connection_error=repository.connection_error), False

@@ -1,7 +1,6 @@
 """Read the reviews that open change requests wait for. The caller holds a lease, but no lock."""
 
 import time
-from dataclasses import asdict
 from datetime import timedelta
 from typing import Final
 
@@ -11,25 +10,17 @@ from django.db.models import Q, QuerySet
 from django.utils import timezone
 
 from integrations.git_providers.actions.request_confirmation import request_missing_confirmation
-from integrations.git_providers.client import RepositoryClient, ResourceNotFound
+from integrations.git_providers.client import RepositoryClient
 from integrations.git_providers.models import MergeRecord, Repository, ReviewLookup
-from integrations.git_providers.registry import get_git_providers
-from integrations.git_providers.reviews.gitea import GiteaReader
-from integrations.git_providers.reviews.github import GitHubReader
-from integrations.git_providers.reviews.gitlab import GitLabReader
-from integrations.git_providers.reviews.merges import MergeFinder
-from integrations.git_providers.reviews.reader import ReviewReader
+from integrations.git_providers.reviews.merges import MergeFinder, add_pushers
+from integrations.git_providers.reviews.reader import READ_ERRORS
+from integrations.git_providers.reviews.registry import READERS
 from integrations.outbound.connection_lease import LEASE_DURATION
 from releases.changes.reevaluation import mark_for_evaluation
 from releases.contents.code_reviews import ReviewProblem
 from releases.models import ChangeRequest
 
 RETRY_INTERVAL: Final = timedelta(minutes=1)
-_READERS: Final[dict[str, type[ReviewReader]]] = {
-    "github": GitHubReader,
-    "gitlab": GitLabReader,
-    "gitea": GiteaReader,
-}
 
 log = structlog.get_logger(__name__)
 
@@ -49,7 +40,7 @@ def sync_reviews(repository: Repository, client: RepositoryClient) -> None:
                 _read_range(lookup, client, row["version"], deadline)
             except TimeoutError:
                 return
-            except (ResourceNotFound, LookupError, TypeError, ValueError, AttributeError) as error:
+            except READ_ERRORS as error:
                 log.warning("reviews_unreadable", repository=str(repository), why=repr(error))
                 lookup.problem, lookup.is_final = ReviewProblem.PROVIDER_ERROR, False
             lookup.save()
@@ -84,14 +75,13 @@ def _read_range(
     """Follow the branch back from the head, one merge at a time. It must arrive at the base."""
     repository = lookup.repository
     lookup.commits, lookup.problem, lookup.is_final = [], "", True
-    added = get_git_providers()[repository.forge].fetch_commit_range(
-        client, lookup.base, lookup.head
-    )
+    reader = READERS[repository.forge](client)
+    added = reader.fetch_range(lookup.base, lookup.head)
     commits = {commit.id: commit for commit in added.commits}
     if added.count > len(commits) or not commits:
         lookup.problem = ReviewProblem.TRUNCATED if added.count else ReviewProblem.NO_COMMITS
         return
-    finder = MergeFinder(_READERS[repository.forge](client), lookup.base, commits)
+    finder = MergeFinder(reader, lookup.base, commits)
     records = {row.commit: row for row in repository.merges.filter(commit__in=commits)}
     commit = lookup.head
     while commit in commits and commit not in lookup.commits:
@@ -100,11 +90,13 @@ def _read_range(
             if time.monotonic() > deadline:
                 raise TimeoutError
             merge = finder.find(commit)
+            if merge.problem == ReviewProblem.DIRECT_PUSH:
+                add_pushers(merge, reader, commits[commit], repository.branches)
             # A provider can take a moment to link a commit to its pull request, so ask twice.
             is_final = not merge.problem or record is not None
             record, _ = repository.merges.update_or_create(
                 commit=commit,
-                defaults={"data": asdict(merge), "is_final": is_final, "version_id": version_id},
+                defaults={"merge": merge, "is_final": is_final, "version_id": version_id},
             )
         lookup.commits.append(commit)
         lookup.is_final &= record.is_final

@@ -52,7 +52,7 @@ class ReviewerMatcher:
         self, review: Mapping[str, str], authors: Sequence[Mapping[str, str]]
     ) -> User | ReviewProblem:
         if review["problem"]:
-            return ReviewProblem(review["problem"])
+            return ReviewProblem(review.get("cause") or review["problem"])
         user = next(iter(self._get_users(review)), None)
         if user is None or not user.is_active:
             return ReviewProblem.UNKNOWN_REVIEWER

@@ -194,10 +194,16 @@ class FakeHistory(FakeProvider):
             if self.is_gitlab
             else f"/compare/{base}...{head}"
         )
-        diffs = {"compare_timeout": False, "diffs": self._diff(self.files.get(head, ()))}
+        files = sorted(self._get_tree(head) - self._get_tree(base))
+        diffs = {"compare_timeout": False, "diffs": self._diff(files)}
         self.respond(
-            path, {"commits": items} | (diffs if self.is_gitlab else {"total_commits": len(items)})
+            path,
+            {"commits": items}
+            | (diffs if self.is_gitlab else {"total_commits": len(items), "files": diffs["diffs"]}),
         )
+
+    def _get_tree(self, commit):
+        return {path for sha in self.ancestors[commit] for path in self.files.get(sha, ())}
 
     def _diff(self, files):
         hunk = "@@ -0,0 +1 @@\n+line\n"

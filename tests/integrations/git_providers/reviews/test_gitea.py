@@ -2,6 +2,9 @@
 
 import pytest
 
+from integrations.git_providers.models import Repository
+from integrations.git_providers.reviews.origins import fetch_commit_origin
+from integrations.git_providers.sync import build_repository_client
 from tests.integrations.git_providers.reviews.scenario import DeliveryTeam, get_codes
 from tests.support.gitea import GITEA, run_gitea
 from tests.support.gitea_repository import GiteaRepository
@@ -202,3 +205,29 @@ def test_large_rename_and_long_discussion(repository, release, checkout):
     repository.push("ben", number, author=ann, committer=ann)
     checkout.merge(number)
     assert release() == ["self_review"]
+
+
+AS_BOT = {role: {"name": "Bot", "email": "bot@example.com"} for role in ("author", "committer")}
+
+
+def test_commit_origins(repository, release):
+    def fetch(commit):
+        connection = Repository.objects.get()
+        origin = fetch_commit_origin(connection, build_repository_client(connection), commit)
+        return {row["login"] for row in origin.writers}, origin.merged_by
+
+    repository.add_user("bot")
+    for style, update in (("squash", "rebase"), ("merge", "merge"), ("rebase", "rebase")):
+        number = repository.open_pull_request("bot")
+        repository.push("ann" if style == "squash" else "bot", number, **AS_BOT)
+        pushed = repository.commit("ann", **AS_BOT)
+        repository.update_branch("ben", number, update)
+        merged = repository.merge("ben", number, style)
+        assert fetch(pushed) == ({"ann", "bot"}, "")
+        writers = {"ann", "bot"} if style == "squash" else {"bot"}
+        for row in repository.gitea.call("GET", f"{repository.api}/compare/{pushed}...{merged}")[
+            "commits"
+        ]:
+            assert fetch(row["sha"]) == (writers, "ben"), style
+    number = repository.open_pull_request("ann", **AS_BOT)
+    assert fetch(repository.merge("ben", number)) == ({"ann", "bot"}, "ben")

@@ -5,6 +5,7 @@ from base64 import b64encode
 import pytest
 
 from catalog.access.delegations import Delegations
+from integrations.git_providers.providers.github import parse_commit
 from integrations.git_providers.registry import get_git_providers
 from integrations.git_providers.reviews.gitea import GiteaReader
 from integrations.git_providers.reviews.github import GitHubReader, parse_merged_pull
@@ -134,7 +135,8 @@ def test_gitea_timeline_dates_reviews_and_may_lack_the_last_push(team, git):
     for path, page, items in (("/pulls/1/reviews", 1, [review]), ("/issues/1/timeline", 2, events)):
         git.respond(path, None)
         git.respond(f"{path}?limit=50&page={page}", items)
-    activity = GiteaReader(build_repository_client(team.repository)).fetch_activity(pull, pull.head)
+    reader = GiteaReader(build_repository_client(team.repository))
+    activity = reader.fetch_activity(pull, [parse_commit(git.commits[pull.head])], ())
     assert [row.at for row in activity.reviews] == [pull.merged_at]
     assert [row.login for row in activity.pushes] == [""]
 
