@@ -122,14 +122,10 @@ def _build_result(
         message = f"Release {version} has not been deployed to {name} and verified there."
         unmet = {f"deployment to {name}": 1, **soak.violations}
         return _build_inconclusive(message, f"Promote it to {name} first.", unmet)
-    if soak.elapsed >= soak.required and not is_verified:
-        message = (
-            f"Release {version} was deployed to {name} on {since:%Y-%m-%d}, but Gatehouse did not "
-            "verify the live state."
-        )
-        return PriorVerification(GateOutcome.not_applicable(message))
     if soak.elapsed >= soak.required:
-        message = f"Release {version} was verified in {name} on {since:%Y-%m-%d}."
+        event = "verified in" if is_verified else "deployed to"
+        note = "" if is_verified else " Gatehouse did not verify the live state."
+        message = f"Release {version} was {event} {name} on {since:%Y-%m-%d}.{note}"
         return PriorVerification(GateOutcome(GateVerdict.PASS, message))
     requirement = f"the required {_format_duration(soak.required)}"
     if soak.is_running:
