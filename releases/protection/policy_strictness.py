@@ -20,6 +20,7 @@ from releases.policy.document import ApprovalRule, SemverBump, UnknownAuthorsAct
 from releases.policy.document.combine import combine_policies, combine_rules
 from releases.policy.document.document import PromotionRequirement
 from releases.policy.quorum import QuorumRule, solve_quorum
+from releases.rules.approvals.approval_free import has_approval_free_path
 
 StrictnessComparator = Callable[[Any, Any], bool]
 Rules = Sequence[ApprovalRule]
@@ -32,6 +33,9 @@ def is_at_least_as_strict(new: EffectivePolicy, old: EffectivePolicy) -> bool:
     if new.own is None or old.own is None:  # without a policy of its own, everything is blocked
         return new.own is None
     merged = [combine_policies(list(policy.layers.values())) for policy in (new, old)]
+    has_exemptions = any(has_approval_free_path(new, kind) for kind in ChangeKind)
+    if has_exemptions and _reads_more_reports(merged[0].gates, merged[1].gates):
+        return False
     tiers = {
         tier
         for policy in merged
@@ -151,6 +155,19 @@ def _keeps_gates(new: Sequence[Gate], old: Sequence[Gate]) -> bool:
     by_name = {gate.name: gate for gate in new}
     return all(
         gate.name in by_name and _compare(by_name[gate.name], gate, _GATE_FIELDS) for gate in old
+    )
+
+
+def _reads_more_reports(new: Sequence[Gate], old: Sequence[Gate]) -> bool:
+    """A failed report ends approval-free paths only while no gate reads it, and a gate may be lenient."""
+    return not all(
+        any(
+            (other.evidence, other.per_release) == (gate.evidence, gate.per_release)
+            and _GATE_FIELDS["applies_to"](other.applies_to, gate.applies_to)
+            for other in old
+        )
+        for gate in new
+        if gate.evidence
     )
 
 

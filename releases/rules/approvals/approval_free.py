@@ -23,7 +23,7 @@ from releases.states import ChangeRequestState, GateVerdict
 def find_content_reasons(context: ChangeContext, gates: Sequence[GateFinding]) -> Iterator[Reason]:
     """Yield what the content's history, its reports and its effect hold against approval-free paths."""
     request, is_protected = context.change_request, context.environment.protected
-    if not _has_approval_free_path(context.effective, request.kind):
+    if not has_approval_free_path(context.effective, request.kind):
         return
     if is_protected:
         yield from _find_unread_failures(context, gates)
@@ -58,7 +58,7 @@ def explain_outcome(version: ArtifactVersion, request: EarlierRequest) -> Reason
     )
 
 
-def _has_approval_free_path(effective: EffectivePolicy, kind: str) -> bool:
+def has_approval_free_path(effective: EffectivePolicy, kind: str) -> bool:
     """Return whether a change of this kind may be exempt from any ordinary approval rule."""
     if kind == ChangeKind.PROMOTION:
         return any(row and row.standard for row in (effective.own, *effective.baselines.values()))
