@@ -1,8 +1,10 @@
 """Give a copied project its own OIDC trusts or token."""
 
+import re
 from collections.abc import Sequence
 from datetime import timedelta
 from typing import Final
+from urllib.parse import urlsplit
 
 from django.utils import timezone
 
@@ -19,6 +21,7 @@ from portal.configuration.state import ProjectState
 
 TOKEN_LIFETIME: Final = timedelta(days=90)
 _OWNER_CLAIMS: Final = frozenset({"repository_owner_id", "namespace_id"})
+_WORKFLOW_CLAIMS: Final = frozenset({"workflow_ref", "job_workflow_ref", "ci_config_ref_uri"})
 
 
 def find_ci_identity(state: ProjectState) -> tuple[str, list[Trust]]:
@@ -38,17 +41,6 @@ def find_ci_identity(state: ProjectState) -> tuple[str, list[Trust]]:
     return username, [
         row for row in own if (row.issuer, row.identity) == (own[0].issuer, own[0].identity)
     ]
-
-
-def describe_dropped_claims(trusts: Sequence[Trust]) -> list[str]:
-    """Name the conditions without which a copied trust accepts more of its repository's jobs."""
-    names = {
-        name
-        for trust in trusts
-        for name in trust.claims.keys() & set(_get_repository_claims(trust))
-        if name not in get_issuer_types()[trust.kind].identity_claims
-    }
-    return [f"The source's value of the OIDC condition {name}." for name in sorted(names)]
 
 
 def issue_ci_token(account: ServiceAccount, *, by: User) -> str:
@@ -78,11 +70,13 @@ def _get_repository_claims(trust: Trust) -> Sequence[str]:
     return kind.repository_claims or list(kind.identity_claims)
 
 
-def build_claims(trust: Trust, new: NewProject, *, has_same_owner: bool) -> dict[str, str]:
+def build_claims(
+    trust: Trust, new: NewProject, source_url: str, *, has_same_owner: bool
+) -> dict[str, str]:
     """Return the trust's conditions, with the new repository in place of the source's.
 
     Raises:
-        InvalidInput: the line lacks an ID.
+        InvalidInput: the line lacks an ID, or another value that cannot be derived.
     """
     kind = get_issuer_types()[trust.kind]
     own = {*_get_repository_claims(trust), *(() if has_same_owner else _OWNER_CLAIMS)}
@@ -94,10 +88,26 @@ def build_claims(trust: Trust, new: NewProject, *, has_same_owner: bool) -> dict
         ):
             claims[name] = value
             values.remove(value)
-    claims |= new.claims
-    if missing := [f"{name}=…" for name in kind.identity_claims if name not in claims]:
+    claims |= _move_workflows(trust, source_url, new.repository) | new.claims
+    if missing := [
+        f"{name}=…" for name in {**kind.identity_claims, **trust.claims} if name not in claims
+    ]:
         raise InvalidInput(
             f"Add {' '.join(missing)} for the {kind.title} trust, or select “Use tokens instead of "
             f"OIDC”. {kind.identity_help}"
         )
     return claims
+
+
+def _move_workflows(trust: Trust, source_url: str, new_url: str) -> dict[str, str]:
+    """Return the claims that name a workflow file. One in a shared repository stays there."""
+    old, new = (urlsplit(url).path.strip("/") for url in (source_url, new_url))
+    old = "/".join(trust.claims.get("workflow_ref", "").split("/")[:2]) or old
+    if not (old and new):
+        return {}
+    # OWNER/NAME/FILE@REF on GitHub, and HOST/PATH//FILE@REF on GitLab.
+    pattern = re.compile(rf"^{re.escape(old)}(?=/)|(?<=/){re.escape(old)}(?=//)", re.IGNORECASE)
+    return {
+        name: pattern.sub(lambda _: new, trust.claims[name], count=1)
+        for name in _WORKFLOW_CLAIMS & trust.claims.keys()
+    }

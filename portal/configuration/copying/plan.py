@@ -56,7 +56,6 @@ def plan_copies(
     account, trusts = ci_identity.find_ci_identity(state)
     trusts = [] if use_tokens else trusts
     template = build_template(state, account, by)
-    template.left_out[:0] = ci_identity.describe_dropped_claims(trusts)
     repositories = list(source.repositories.active().order_by("pk"))
     base = repositories[0].address if repositories else ""
     resolved = [_resolve_repository(new, base) for new in projects]
@@ -87,7 +86,7 @@ def plan_copies(
             )
         has_same_owner = _get_owner(new.repository) in {"", owner}
         plan.trusts[new.slug] = [
-            (trust, ci_identity.build_claims(trust, new, has_same_owner=has_same_owner))
+            (trust, ci_identity.build_claims(trust, new, base, has_same_owner=has_same_owner))
             for trust in trusts
         ]
 

@@ -120,6 +120,7 @@ def test_copying_needs_access_and_grants_no_roles_to_oneself(kept_world):
 
 def test_trust_is_for_the_new_repository(kept_world):
     shared = {"repository_owner_id": "7", "ref": "refs/tags/*"}
+    shared["job_workflow_ref"] = "acme/payments-ci/build.yml@main"
     create_oidc_trust(
         factories.service_account(kept_world.project, "builder"),
         issuer="https://git.example.test/_services/token",
@@ -132,10 +133,15 @@ def test_trust_is_for_the_new_repository(kept_world):
     assert "Line 2: Add repository_owner_id=" in errors
     result = copy(f"{URL} 2\nother/web 3 8")
     assert [Trust.objects.get(account__project=row.project).claims for row in result.copies] == [
-        shared | {"repository_id": "2"},
-        shared | {"repository_id": "3", "repository_owner_id": "8"},
+        shared | {"repository_id": "2", "workflow_ref": "acme/billing/ci.yml@main"},
+        shared
+        | {
+            "repository_id": "3",
+            "repository_owner_id": "8",
+            "workflow_ref": "other/web/ci.yml@main",
+        },
     ]
-    assert "workflow_ref" in result.left_out[0]
+    assert "workflow_ref=…" in copy("Search, repository_id=4", status=422)
     assert not result.copies[0].token
     assert copy("Search", use_tokens="on").copies[0].token
 
