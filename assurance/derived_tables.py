@@ -13,6 +13,7 @@ from assurance.dora_metrics import facts
 from catalog.derived.table import DerivedTable
 from common.db.raw_sql import fetch_with_custom_plan
 from releases.models import ChangeRequest
+from releases.records import corrections
 
 Rows: TypeAlias = dict[tuple[type[Model], int], tuple[Any, ...]]
 """The values of one change request's rows in field order, by model and primary key."""
@@ -25,7 +26,7 @@ class ChangeFactsTable(DerivedTable[Rows]):
 
     name = TABLE_NAME
     title = "Controls and Insights"
-    batch_size = 1000
+    batch_size = corrections.BATCH_SIZE
 
     def get_keys(self) -> Iterable[int]:
         stored = (model.objects.values_list("number", flat=True) for model in _MODELS)
@@ -36,6 +37,9 @@ class ChangeFactsTable(DerivedTable[Rows]):
 
     def spread_marks(self) -> None:
         spread_shared_marks()
+
+    def prepare(self, keys: Collection[int]) -> None:
+        corrections.update_records(keys)
 
     def derive(self, keys: Collection[int]) -> Mapping[int, Rows]:
         rows: dict[type[Model], Iterable[tuple[Any, ...]]] = {

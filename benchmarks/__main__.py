@@ -82,11 +82,12 @@ def main() -> None:
         "--against", metavar="COMMIT", help="compare the CPU cost with that of an earlier commit"
     )
     options = parser.parse_args()
-    if options.against and options.benchmarks:
-        parser.error("--against runs its own benchmarks")
-    names = options.benchmarks or (_QUICK_BENCHMARKS if options.quick else BENCHMARKS)
+    if options.against and options.benchmarks not in ([], ["reports"]):
+        parser.error("--against runs its own benchmarks, or only `reports`")
+    selected = [] if options.against else options.benchmarks
+    names = selected or (_QUICK_BENCHMARKS if options.quick else BENCHMARKS)
     if options.projects:
-        names = options.benchmarks or _PORTFOLIO_BENCHMARKS
+        names = selected or _PORTFOLIO_BENCHMARKS
         scalable = (*_PORTFOLIO_BENCHMARKS, *_CAPACITY_BENCHMARKS, "scim")
         if not set(names) <= set(scalable):
             parser.error(f"--projects applies only to: {', '.join(scalable)}")
@@ -106,7 +107,11 @@ def _compare(options: argparse.Namespace) -> list[report.Row]:
     size = options.size or _DEFAULT_SIZE // (10 if options.quick else 1)
     with _report_progress(f"comparing with {options.against}"):
         return compare_with(
-            options.against, size=size, projects=options.projects or PROJECTS, cache=options.cache
+            options.against,
+            options.benchmarks,
+            size=size,
+            projects=options.projects or PROJECTS,
+            cache=options.cache,
         )
 
 

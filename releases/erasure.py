@@ -26,6 +26,7 @@ from releases.models import (
     Waiver,
     WaiverRequest,
 )
+from releases.records.erasure import erase_in_records
 from releases.validation.findings import VALIDATOR_FINDING
 from releases.workflow.reason_erasure import erase_in_reasons, replace_name
 
@@ -54,6 +55,7 @@ def erase(person: User) -> ErasureResult:
         "mentions": _erase_in_rules(person)
         + _erase_in_gates(person)
         + erase_in_reasons(person)
+        + erase_in_records(person)
         + _erase_in_unknown_authors(person),
     }
     return ErasureResult(counts)

@@ -171,3 +171,11 @@ class TestingStatus(TextChoices):
 
 NOT_APPLICABLE: Final = "not_applicable"
 """The status of a gate that checked nothing."""
+
+
+class Independence(TextChoices):
+    """Whether someone other than its author approved every part of a change."""
+
+    YES = "yes", "Yes"
+    NO = "no", "No"
+    UNKNOWN = "unknown", "Unknown"

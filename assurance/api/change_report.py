@@ -15,7 +15,7 @@ from rest_framework.response import Response
 from assurance.api.log_access import require_log_scope
 from assurance.change_report.csv_export import iter_csv
 from assurance.change_report.forms import ChangeReportForm
-from assurance.change_report.row import ExceptionCode, Independence
+from assurance.change_report.row import ExceptionCode
 from assurance.change_report.rows import iter_rows, load_page
 from assurance.change_report.scope import ReportScope
 from assurance.change_report.unwatched import find_unwatched
@@ -24,7 +24,7 @@ from catalog.api.json_list import clean_form
 from catalog.views.csv_download import stream_csv
 from common.periods import Period
 from releases.evaluation.change_summary import MAX_COMMITS
-from releases.states import TestingStatus
+from releases.states import Independence, TestingStatus
 
 
 class ReportPersonSerializer(serializers.Serializer[Any]):
@@ -36,6 +36,9 @@ class ReportApproverSerializer(serializers.Serializer[Any]):
     name = serializers.CharField(source="person.name")
     username = serializers.CharField(source="person.username")
     approved_at = serializers.DateTimeField()
+    on_behalf_of = ReportPersonSerializer(
+        many=True, help_text="Those whose delegate the approver was."
+    )
 
 
 class ReportExceptionSerializer(serializers.Serializer[Any]):
@@ -72,6 +75,7 @@ class ReportRowSerializer(serializers.Serializer[Any]):
         child=serializers.CharField(), help_text=f"At most {MAX_COMMITS}."
     )
     authors = ReportPersonSerializer(many=True)
+    merged_by = ReportPersonSerializer(many=True, help_text="Those who only merged commits.")
     code_review = serializers.CharField(help_text="passed, failed, inconclusive or not_checked.")
     reviewers = ReportPersonSerializer(many=True)
     pull_requests = serializers.ListField(child=serializers.CharField())
@@ -81,6 +85,14 @@ class ReportRowSerializer(serializers.Serializer[Any]):
     independent = serializers.ChoiceField(Independence.choices)
     exceptions = ReportExceptionSerializer(many=True)
     notes = serializers.ListField(child=serializers.CharField())
+    corrections = serializers.ListField(
+        child=serializers.CharField(),
+        help_text="The dated later discoveries that this row includes.",
+    )
+    reconstructed = serializers.BooleanField(
+        source="is_reconstructed",
+        help_text="Whether version 0.5.0 or earlier started the deployment.",
+    )
 
 
 class UnwatchedEnvironmentSerializer(serializers.Serializer[Any]):

@@ -18,6 +18,7 @@ class ChangeFacts(models.Model):
     environment_id = models.BigIntegerField()
     statement_id = models.BigIntegerField(null=True)
     is_production = models.BooleanField()
+    tier = models.TextField(db_default="")
     first_at = models.DateTimeField()
     last_at = models.DateTimeField()
     """The times of the first and last record that a check counts."""

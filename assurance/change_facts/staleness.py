@@ -25,9 +25,9 @@ _SHARED_INPUTS: Final = (
 )
 
 # The key of an email address or login is its hash. IS TRUE makes PostgreSQL hash the marks once. As a
-# join, it would read them again for each version, and a directory sync leaves thousands.
+# join, it would read them again for each record, and a directory sync leaves thousands.
 _HAS_MARKED_NAME_SQL: Final = """EXISTS (SELECT FROM marks WHERE table_name = 'change_name') AND EXISTS (
-    SELECT FROM jsonb_path_query({}, '$[*].*') name
+    SELECT FROM jsonb_path_query(identities, '$[*].*') name
     WHERE (hashtext(lower(name ->> 0)) IN (SELECT key FROM marks WHERE table_name = 'change_name'))
         IS TRUE)"""
 _AFFECTED_SQL: Final = f"""
@@ -38,17 +38,17 @@ SELECT number FROM releases_changerequest WHERE release_id = ANY(ARRAY(
     UNION SELECT i.release_id FROM catalog_artifactversion v
         JOIN catalog_artifactversion label USING (artifact_id, digest)
         JOIN releases_releaseitem i ON i.artifact_version_id = label.id
-    WHERE v.id = ANY(ARRAY(SELECT key FROM marks WHERE table_name = 'change_version'))
-    UNION SELECT i.release_id FROM catalog_artifactversion v
-        JOIN releases_releaseitem i ON i.artifact_version_id = v.id
-    WHERE {_HAS_MARKED_NAME_SQL.format("v.authors")}))
+    WHERE v.id = ANY(ARRAY(SELECT key FROM marks WHERE table_name = 'change_version'))))
 UNION SELECT number FROM releases_changerequest
 WHERE EXISTS (SELECT FROM marks WHERE table_name = 'change_project')
     AND project_id = ANY(ARRAY(SELECT DISTINCT key FROM marks WHERE table_name = 'change_project'))
 UNION SELECT change_request_id FROM releases_approval
 WHERE EXISTS (SELECT FROM marks WHERE table_name = 'change_user')
     AND (person_id IN (SELECT key FROM marks WHERE table_name = 'change_user')) IS TRUE
-UNION SELECT number FROM releases_changerequest WHERE {_HAS_MARKED_NAME_SQL.format("unknown_authors")}
+UNION SELECT change_request_id FROM releases_changerecord
+WHERE version_ids && ARRAY(SELECT DISTINCT key FROM marks WHERE table_name = 'change_version')
+UNION SELECT change_request_id FROM releases_changerecord WHERE {_HAS_MARKED_NAME_SQL}
+UNION SELECT record_id FROM releases_recordcorrection WHERE {_HAS_MARKED_NAME_SQL}
 """  # noqa: S608 -- interpolates only constants
 _SHARED_MARKS_SQL: Final = f"FROM catalog_stalemark WHERE table_name IN {_SHARED_INPUTS}"
 _IS_CURRENT_SQL: Final = """(%(controls)s::int IS NULL OR controls_version = %(controls)s)

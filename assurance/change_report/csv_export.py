@@ -15,7 +15,7 @@ COLUMNS: Final = (
     "change_request", "project", "environment", "service", "version", "deployed_at", "kind", "result",
     "reason", "tickets", "requested_by", "commit_count", "commits", "authors", "code_review", "reviewers",
     "pull_requests", "approvers", "confirmed_by", "tests", "independent", "exceptions", "exception_details",
-    "notes", "deployment", "finding",
+    "notes", "deployment", "finding", "merged_by", "corrections",
 )  # fmt: skip
 
 _CONVERTIBLE: Final = re.compile(
@@ -52,12 +52,14 @@ def _get_cells(row: ReportRow) -> dict[str, Any]:
         "reviewers": _join_names(row.reviewers),
         "pull_requests": " ".join(row.pull_requests),
         "approvers": ", ".join(
-            f"{item.person.name} ({format_utc(item.approved_at)})" for item in row.approvers
+            f"{item.label} ({format_utc(item.approved_at)})" for item in row.approvers
         ),
         "confirmed_by": _join_names(row.confirmed_by),
         "exceptions": " ".join(dict.fromkeys(item.code for item in row.exceptions)),
         "exception_details": " ".join(item.message for item in row.exceptions),
         "notes": " ".join(row.notes),
+        "merged_by": _join_names(row.merged_by),
+        "corrections": " ".join(row.corrections),
     }
 
 

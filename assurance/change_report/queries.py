@@ -10,6 +10,7 @@ from assurance.rules.exceptions_used import EXCEPTIONS_USED_SQL
 from assurance.rules.outside_changes import OUTSIDE_CHANGES_SQL
 from deployments.lifecycle.job_inputs import FILE_WARNINGS_KEY
 from releases.contents.not_applied import NOT_APPLIED_SQL
+from releases.records.corrections import MAY_BE_OUTDATED_SQL
 
 _SHARED: Final = {**deployments.SOURCE.shared, **changes.SOURCE.shared}
 
@@ -38,43 +39,43 @@ def build_population_sql(*, is_ascending: bool) -> str:
     return f"{' UNION ALL '.join(parts)} ORDER BY at {order}, key {order} LIMIT %(limit)s"
 
 
-_CHECKS: Final = (
-    (ExceptionCode.NOT_APPROVED, production_approved.PRODUCTION_APPROVED_CHECK, "NOT holds"),
-    (ExceptionCode.SELF_APPROVED, no_self_approval.REQUESTER_CHECK, "NOT holds"),
-    (ExceptionCode.SELF_APPROVED, no_self_approval.CONTRIBUTOR_CHECK, "NOT holds"),
-    (ExceptionCode.UNKNOWN_AUTHOR, no_self_approval.KNOWN_AUTHORS_CHECK, "holds IS NULL"),
-    (ExceptionCode.CODE_REVIEW, tested_and_reviewed.CODE_REVIEW_CHECK, "holds IS NOT TRUE"),
-)
 _ALL_DEPLOYMENTS: Final = re.sub(r"%\(\w+\)s", "NULL", _SHARED["carried"])
-_NEEDED: Final = {name for _, check, _ in _CHECKS for name in check.needs}
-_CTES: Final = {name: sql for name, sql in _SHARED.items() if name in _NEEDED} | {
+_APPROVED: Final = production_approved.PRODUCTION_APPROVED_CHECK
+FALLBACK: Final = "fallback"
+"""Among a deployment's ``remarks``, the one code that is a note and not an ``ExceptionCode``."""
+_CTES: Final = {
+    name: sql for name, sql in _SHARED.items() if name in {*_APPROVED.needs, "records"}
+} | {
     "carried": f"SELECT * FROM ({_ALL_DEPLOYMENTS}) c WHERE deployment = ANY(%(ids)s::bigint[])",
-    "audited_changes": "SELECT * FROM changes",
-    "exceptions": f"SELECT number, code, why, person_id, comment FROM ({EXCEPTIONS_USED_SQL}) c"
-    + "".join(
-        f" UNION SELECT id::bigint, '{code}', why, NULL, NULL FROM ({check.sql}) c WHERE {condition}"
-        for code, check, condition in _CHECKS
-    ),
+    "audited_changes": "SELECT * FROM records",
+    "remarks": f"""SELECT number, code, why, person_id, comment FROM ({EXCEPTIONS_USED_SQL}) c
+        UNION SELECT id::bigint, '{ExceptionCode.NOT_APPROVED}', why, NULL, NULL
+        FROM ({_APPROVED.sql}) c WHERE NOT holds
+        UNION SELECT number, CASE WHEN is_fallback THEN '{FALLBACK}' ELSE '{ExceptionCode.CODE_REVIEW}' END,
+            CASE WHEN is_fallback THEN {tested_and_reviewed.FALLBACK_NOTE_SQL} ELSE problem END, NULL, NULL
+        FROM ({tested_and_reviewed.CODE_REVIEWS_SQL}) c WHERE status <> 'passed'
+    """,
 }
 
 DEPLOYMENTS_SQL: Final = f"""
 WITH {", ".join(f"{name} AS MATERIALIZED ({sql})" for name, sql in _CTES.items())}
 SELECT to_json(row)::text FROM (
     SELECT c.deployment, c.state, number, c.kind, c.report_only, c.requested_by_id, details.*,
-        exceptions.list AS exceptions, authors.list AS unmatched_authors
+        remarks.list AS remarks
     FROM carried c
         FULL JOIN (SELECT number, json_agg(json_build_array(code, why, person_id, comment)) AS list
-            FROM exceptions GROUP BY number) exceptions USING (number)
-        FULL JOIN (SELECT number, json_agg(json_build_array(person_id, author)) AS list
-            FROM unmatched_authors GROUP BY number) authors USING (number),
+            FROM remarks GROUP BY number) remarks USING (number),
         LATERAL (
             SELECT (SELECT slug FROM catalog_project WHERE id = cr.project_id) AS project,
                 (SELECT name FROM catalog_environment WHERE id = cr.environment_id) AS environment,
-                r.version, r.notes, cr.reason, cr.ticket, cr.incident, cr.summary, cr.code_review,
-                cr.imported IS NOT NULL AS is_import, {tested_and_reviewed.TEST_STATUS_SQL} AS tests,
-                CASE WHEN approvals.list IS NULL THEN (SELECT document #> '{{standard,result}}' = 'true'
+                r.version, r.notes, cr.reason, cr.ticket, cr.incident, cr.imported IS NOT NULL AS is_import,
+                rec.is_reconstructed, rec.commits, rec.result, rec.code_review, rec.tests,
+                rec.authorship -> 'decisions' AS decisions, {MAY_BE_OUTDATED_SQL} AS may_be_outdated,
+                ARRAY(SELECT json_build_array(recorded_at, cause, result) FROM releases_recordcorrection
+                    WHERE record_id = cr.number ORDER BY position) AS corrections,
+                CASE WHEN rec.authorship -> 'decisions' = '[]' THEN (
+                    SELECT document #> '{{standard,result}}' = 'true'
                     FROM releases_statement WHERE id = cr.statement_id) END AS is_standard,
-                approvals.list AS approvals,
                 (SELECT bool_or({no_self_approval.ISSUER_APPROVAL_SQL}) FROM audit_event
                     WHERE stream = 'change-request/' || cr.number) AS has_token_issuer,
                 ARRAY(SELECT t.number FROM tickets_ticket t WHERE t.change_request_id = cr.number) AS tickets,
@@ -82,14 +83,12 @@ SELECT to_json(row)::text FROM (
                 ARRAY(SELECT jsonb_array_elements_text(s.record -> '{FILE_WARNINGS_KEY}')
                     FROM deployments_deploymentstep s WHERE s.deployment_id = c.deployment) AS file_warnings,
                 ARRAY(SELECT (
-                        SELECT json_build_array((SELECT coalesce(nullif(registry_name, ''), name)
-                            FROM catalog_artifact WHERE id = v.artifact_id), v.commit)
+                        SELECT (SELECT coalesce(nullif(registry_name, ''), name)
+                            FROM catalog_artifact WHERE id = v.artifact_id)
                         FROM catalog_artifactversion v WHERE v.id = i.artifact_version_id)
-                    FROM releases_releaseitem i WHERE i.release_id = r.id ORDER BY i.id) AS items
-            FROM releases_changerequest cr JOIN releases_release r ON r.id = cr.release_id, LATERAL (
-                SELECT json_agg(json_build_array(person_id, decision, given_at) ORDER BY id) AS list
-                FROM releases_approval WHERE change_request_id = cr.number AND voided_at IS NULL
-            ) approvals
+                    FROM releases_releaseitem i WHERE i.release_id = r.id ORDER BY i.id) AS artifacts
+            FROM releases_changerequest cr JOIN releases_release r ON r.id = cr.release_id
+                LEFT JOIN releases_changerecord rec ON rec.change_request_id = cr.number
             WHERE cr.number = c.number OFFSET 0
         ) details
 ) row
@@ -101,6 +100,7 @@ REQUESTS_SQL: Final = DEPLOYMENTS_SQL.replace(
     f"""SELECT d.id AS deployment, cr.state, coalesce(d.started_at, 'infinity') AS at,
         {deployments.REQUEST_COLUMNS_SQL}
     FROM releases_changerequest cr JOIN catalog_environment en ON en.id = cr.environment_id
+        LEFT JOIN releases_changerecord rec ON rec.change_request_id = cr.number
         LEFT JOIN deployments_deployment d ON d.change_request_id = cr.number
     WHERE cr.number = ANY(%(ids)s::bigint[])""",
 )

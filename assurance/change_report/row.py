@@ -6,15 +6,7 @@ from datetime import datetime
 
 from django.db.models import TextChoices
 
-from releases.states import TestingStatus
-
-
-class Independence(TextChoices):
-    """Whether someone other than its author approved every part of a change."""
-
-    YES = "yes", "Yes"
-    NO = "no", "No"
-    UNKNOWN = "unknown", "Unknown"
+from releases.states import Independence, TestingStatus
 
 
 class ExceptionCode(TextChoices):
@@ -47,6 +39,12 @@ class Person:
 class Approver:
     person: Person
     approved_at: datetime
+    on_behalf_of: Sequence[Person] = ()
+
+    @property
+    def label(self) -> str:
+        principals = " and ".join(person.name for person in self.on_behalf_of)
+        return f"{self.person.name} as delegate of {principals}" if principals else self.person.name
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,6 +73,8 @@ class ReportRow:
         result: the deployment's state. For an outside change: open, accepted, superseded or resolved.
         commits: at most ``MAX_COMMITS`` of the ``commit_count`` IDs.
         notes: facts for the auditor that are not exceptions.
+        corrections: the dated discoveries that the row includes.
+        needs_repository: whether a connected repository could show that it is independent.
     """
 
     pk: int
@@ -95,6 +95,7 @@ class ReportRow:
     commits: Sequence[str] = ()
     commit_count: int = 0
     authors: Sequence[Person] = ()
+    merged_by: Sequence[Person] = ()
     code_review: str = "not_checked"
     reviewers: Sequence[Person] = ()
     pull_requests: Sequence[str] = ()
@@ -104,3 +105,6 @@ class ReportRow:
     independent: Independence = Independence.UNKNOWN
     exceptions: Sequence[ChangeException] = ()
     notes: Sequence[str] = ()
+    corrections: Sequence[str] = ()
+    is_reconstructed: bool = False
+    needs_repository: bool = False

@@ -1,6 +1,6 @@
 """Turn the records from ``queries`` into rows of the change report."""
 
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from datetime import UTC, datetime
 from typing import Any, Final, TypeAlias
 
@@ -9,7 +9,6 @@ from assurance.change_report.row import (
     Approver,
     ChangeException,
     ExceptionCode,
-    Independence,
     Person,
     ReportRow,
 )
@@ -19,71 +18,67 @@ from assurance.rules.tested_and_reviewed import TESTS_FAILED_EXCEPTION
 from common.ticket_keys import find_ticket_keys
 from deployments.findings.sync import SUPERSEDED_MESSAGE
 from models_registry.models import FindingState
-from releases.models import ApprovalDecision, ChangeKind
-from releases.states import TestingStatus
+from releases.models import ChangeKind
+from releases.records.independence import Doubt, IndependenceResult
+from releases.records.notes import (
+    DOUBTS,
+    RECONSTRUCTED,
+    SELF_APPROVED,
+    describe_corrections,
+    explain_independence,
+)
+from releases.states import Independence, TestingStatus
 
 Record: TypeAlias = Mapping[str, Any]
 People: TypeAlias = Mapping[int, Person]
 
-LEGACY_NOTE: Final = (
-    "Recorded before 0.5.0: only the built commits and their versions' authors are listed."
-)
-CROSS_REVIEW_NOTE: Final = (
-    "Cross review: an approver is an author, whose commits another person reviewed."
-)
-FORMER_AUTHORS_NOTE: Final = (
-    "Authors without an account from before the repository's starting commit are not listed."
-)
 _ORDER: Final = list(ExceptionCode)
 
 
 def get_user_ids(record: Record) -> Iterator[int | None]:
     """Yield the accounts that the record refers to."""
     yield from (record.get("requested_by_id"), record.get("settled_by_id"))
-    yield from (record.get("summary") or {}).get("authors", ())
-    yield from (record.get("code_review") or {}).get("reviewers", ())
-    yield from (pk for pk, _ in record.get("unmatched_authors") or ())
-    yield from (pk for pk, _, _ in record.get("approvals") or ())
-    yield from (pk for _, _, pk, _ in record.get("exceptions") or ())
+    if "decisions" in record:
+        result = _get_result(record)
+        yield from (*result["authors"], *result["merged_by"])
+        yield from (record["code_review"] or {}).get("reviewers", ())
+        yield from (pk for row in record["decisions"] for pk in (row["user"], *row["principals"]))
+        yield from (pk for _, _, pk, _ in record["remarks"] or ())
+
+
+def _get_result(record: Record) -> IndependenceResult:
+    result: IndependenceResult = (
+        record["corrections"][-1][2] if record["corrections"] else record["result"]
+    )
+    return result
 
 
 def _build_deployment(key: int, at: datetime, record: Record, people: People) -> ReportRow:
-    summary, review = record["summary"] or {}, record["code_review"] or {}
-    built = list(dict.fromkeys(commit for _, commit in record["items"] if commit))
-    decisions = record["approvals"] or ()
+    result, commits, review = _get_result(record), record["commits"], record["code_review"] or {}
     approvers = [
-        Approver(people[pk], datetime.fromisoformat(time))
-        for pk, decision, time in decisions
-        if decision == ApprovalDecision.APPROVED
+        Approver(
+            people[row["user"]],
+            datetime.fromisoformat(row["at"]),
+            [people[pk] for pk in row["principals"]],
+        )
+        for row in record["decisions"]
+        if row["is_approval"]
     ]
     exceptions = sorted(
         _get_exceptions(record, people), key=lambda row: (_ORDER.index(row.code), row.message)
     )
-    tickets = [
-        record["ticket"],
-        record["incident"],
-        *record["tickets"],
-        *summary.get("tickets", ()),
-    ]
+    tickets = [record["ticket"], record["incident"], *record["tickets"], *commits["tickets"]]
     tickets += find_ticket_keys(f"{record['reason']}\n{record['notes']}")
-    authors = _get_authors(record, people)
-    independent = _get_independence(
-        {row.code for row in exceptions},
-        authors,
-        is_reviewed=bool(approvers) or review.get("status") == "passed",
-    )
-    is_cross_review = (
-        independent == Independence.YES
-        and record["kind"] != ChangeKind.ROLLBACK
-        and any(row.person in authors for row in approvers)
-    )
+    corrections = [
+        (datetime.fromisoformat(time), cause, after) for time, cause, after in record["corrections"]
+    ]
     notes = {
         **dict.fromkeys(record["file_warnings"], True),
         f"Not applied: {record['not_applied']}.": record["not_applied"],
-        CROSS_REVIEW_NOTE: is_cross_review,
-        FORMER_AUTHORS_NOTE: summary.get("has_former_authors"),
+        **dict.fromkeys(explain_independence(result), True),
+        **{text: code == queries.FALLBACK for code, text, _, _ in record["remarks"] or ()},
         ISSUER_NOTE: record["has_token_issuer"],
-        LEGACY_NOTE: not summary,
+        RECONSTRUCTED: record["is_reconstructed"],
     }
     return ReportRow(
         pk=key,
@@ -91,7 +86,7 @@ def _build_deployment(key: int, at: datetime, record: Record, people: People) ->
         deployment=record["deployment"],
         project=record["project"],
         environment=record["environment"],
-        service=", ".join(name for name, _ in record["items"]),
+        service=", ".join(record["artifacts"]),
         version=record["version"],
         deployed_at=at,
         kind=_get_kind(record),
@@ -99,20 +94,23 @@ def _build_deployment(key: int, at: datetime, record: Record, people: People) ->
         reason=record["reason"],
         requested_by=people[record["requested_by_id"]],
         tickets=list(dict.fromkeys(filter(None, tickets))),
-        commits=summary.get("commits", built),
-        commit_count=summary.get("commit_count", len(built)),
-        authors=authors,
+        commits=commits["ids"],
+        commit_count=commits["count"],
+        authors=_get_authors(result, people),
+        merged_by=[people[pk] for pk in result["merged_by"]],
         code_review=review.get("status", "not_checked"),
         reviewers=[people[pk] for pk in review.get("reviewers", ())],
         pull_requests=[row["url"] for row in review.get("pull_requests", ()) if row["url"]],
         approvers=approvers,
-        confirmed_by=[
-            people[pk] for pk, kind, _ in decisions if kind == ApprovalDecision.CONFIRMED
-        ],
+        confirmed_by=[people[row["user"]] for row in record["decisions"] if not row["is_approval"]],
         tests=TestingStatus(record["tests"]),
-        independent=independent,
+        independent=Independence(result["independent"]),
         exceptions=exceptions,
         notes=[note for note, applies in notes.items() if applies],
+        corrections=list(describe_corrections(record["result"], corrections)),
+        is_reconstructed=record["is_reconstructed"],
+        needs_repository=result["independent"] == Independence.UNKNOWN
+        and Doubt.BOT in result["doubts"],
     )
 
 
@@ -123,11 +121,11 @@ def _get_kind(record: Record) -> str:
     return "standard" if is_standard and record["kind"] == ChangeKind.PROMOTION else record["kind"]
 
 
-def _get_authors(record: Record, people: People) -> list[Person]:
-    authors = {people[pk] for pk in (record["summary"] or {}).get("authors", ())}
-    for pk, author in record["unmatched_authors"] or ():
-        names = filter(None, map(author.get, ("email", "login", "mlflow", "name")))
-        authors.add(people[pk] if pk else Person(next(names, "Unnamed author")))
+def _get_authors(result: IndependenceResult, people: People) -> list[Person]:
+    authors = {people[pk] for pk in result["authors"]}
+    for identity in result["unmatched"]:
+        names = filter(None, map(identity.get, ("email", "login", "mlflow")))
+        authors.add(Person(next(names, "Unnamed author")))
     return sorted(authors, key=lambda person: (person.name, person.username or ""))
 
 
@@ -136,19 +134,16 @@ def _get_exceptions(record: Record, people: People) -> Iterator[ChangeException]
         yield ChangeException(ExceptionCode.REPORT_ONLY, REPORT_ONLY_EXCEPTION)
     if record["tests"] == TestingStatus.FAILED:
         yield ChangeException(ExceptionCode.TESTS_FAILED, TESTS_FAILED_EXCEPTION)
-    for code, description, pk, comment in record["exceptions"] or ():
-        if not (record["report_only"] and code == ExceptionCode.NOT_APPROVED):
+    result = _get_result(record)
+    if result["is_self_approved"]:
+        yield ChangeException(ExceptionCode.SELF_APPROVED, SELF_APPROVED)
+    if Doubt.UNKNOWN_AUTHOR in result["doubts"]:
+        yield ChangeException(ExceptionCode.UNKNOWN_AUTHOR, DOUBTS[Doubt.UNKNOWN_AUTHOR])
+    for code, description, pk, comment in record["remarks"] or ():
+        if code != queries.FALLBACK and not (
+            record["report_only"] and code == ExceptionCode.NOT_APPROVED
+        ):
             yield ChangeException(ExceptionCode(code), description, people.get(pk), comment or "")
-
-
-def _get_independence(
-    codes: Collection[ExceptionCode], authors: Collection[Person], *, is_reviewed: bool
-) -> Independence:
-    if not is_reviewed or ExceptionCode.SELF_APPROVED in codes:
-        return Independence.NO
-    # In report-only mode, the pipeline deploys whatever it has, whether or not that was reviewed.
-    is_unproven = ExceptionCode.REPORT_ONLY in codes or not all(row.pseudonym for row in authors)
-    return Independence.UNKNOWN if is_unproven else Independence.YES
 
 
 def _build_outside_change(key: int, at: datetime, record: Record, people: People) -> ReportRow:

@@ -13,6 +13,8 @@ from assurance.change_report.scope import Fetch, ReportScope, fetch_all
 from catalog.errors import NotFound
 from catalog.models.user import get_display_name
 from common.db.prepared_statements import run_prepared_statement
+from releases.records.corrections import update_records
+from releases.records.writing import preview_records
 
 BATCH_SIZE: Final = 250
 
@@ -46,6 +48,7 @@ def load_request_rows(numbers: Sequence[int], fetch: Fetch) -> list[ReportRow]:
     records = [
         orjson.loads(data) for (data,) in fetch(queries.REQUESTS_SQL, {"ids": list(numbers)})
     ]
+    _add_missing_records(records)
     people = _load_people({pk for row in records for pk in get_user_ids(row)}, fetch)
     never = datetime.max.replace(tzinfo=UTC)
     return [ROW_BUILDERS[queries.DEPLOYMENT](0, never, record, people) for record in records]
@@ -69,13 +72,32 @@ def _load_rows(
     parts = len(queries.SOURCES)
     records = {key: orjson.loads(data) for _, key, data in population if data}
     ids = [key // parts for _, key, _ in population if key % parts == queries.DEPLOYMENT]
-    # Planning this query takes longer than running it.
-    fetch_details = run_prepared_statement if fetch is fetch_all else fetch
-    for (data,) in fetch_details(queries.DEPLOYMENTS_SQL, {"ids": ids}):
-        record = orjson.loads(data)
-        records[record["deployment"] * parts + queries.DEPLOYMENT] = record
+    deployments = _load_deployments(ids, fetch)
+    outdated = {pk: row["number"] for pk, row in deployments.items() if row["may_be_outdated"]}
+    if outdated and fetch is fetch_all:  # a pack does this before it takes its snapshot
+        update_records(outdated.values())
+        deployments |= _load_deployments(list(outdated), fetch)
+    _add_missing_records(list(deployments.values()))
+    records |= {pk * parts + queries.DEPLOYMENT: row for pk, row in deployments.items()}
     people = _load_people({pk for row in records.values() for pk in get_user_ids(row)}, fetch)
     return [ROW_BUILDERS[key % parts](key, at, records[key], people) for at, key, _ in population]
+
+
+def _load_deployments(ids: list[int], fetch: Fetch) -> dict[int, dict[str, Any]]:
+    # Planning this query takes longer than running it.
+    fetch_details = run_prepared_statement if fetch is fetch_all else fetch
+    rows = (orjson.loads(data) for (data,) in fetch_details(queries.DEPLOYMENTS_SQL, {"ids": ids}))
+    return {row["deployment"]: row for row in rows}
+
+
+def _add_missing_records(rows: Sequence[dict[str, Any]]) -> None:
+    """A pack can have open requests, and ones that an earlier version started just before its snapshot."""
+    missing = {row["number"]: row for row in rows if row["result"] is None}
+    for record in preview_records(list(missing)) if missing else ():
+        missing[record.pk] |= {
+            name: getattr(record, name)
+            for name in ("is_reconstructed", "commits", "result", "code_review", "tests")
+        } | {"decisions": record.authorship["decisions"]}
 
 
 def _load_people(ids: set[Any], fetch: Fetch) -> dict[int, Person]:

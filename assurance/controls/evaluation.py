@@ -14,6 +14,7 @@ from assurance.controls.checks import get_shared_ctes
 from assurance.controls.scope import ControlScope
 from assurance.controls.stored_outcomes import StoredOutcomes, count_stored_outcomes
 from assurance.rules.check import ControlCheck
+from releases.protection.older_activations import compare_older_activations
 
 DEFAULT_EXCEPTION_LIMIT: Final = 5
 """Exceptions per check on the overview page."""
@@ -203,6 +204,8 @@ def query_check_rows(
         cursor.execute(f"SET LOCAL jit = off; SET LOCAL work_mem = '{WORK_MEMORY}'")
         if within:
             cursor.execute("SELECT set_config('statement_timeout', %s, true)", [within])
+        if any("activations" in check.needs for check in checks):
+            compare_older_activations()
         stored = StoredOutcomes([], Counter())
         if any(check.is_about_changes for check in checks):
             stored = count_stored_outcomes(checks, parameters, shown=shown)

@@ -15,9 +15,14 @@ from assurance.change_facts.staleness import find_stale_changes, get_version
 from assurance.controls.checks import get_all_checks, get_shared_ctes
 from assurance.controls.scope import ControlScope
 from assurance.rules.check import IN_PROJECTS_SQL, PERIOD_END_SQL, PERIOD_START_SQL, ControlCheck
-from assurance.rules.environment_filter import CHANGE_IN_ENVIRONMENT_SQL, IS_AUDITED_SQL
+from assurance.rules.environment_filter import (
+    IS_AUDITED_SQL,
+    REQUEST_TIER_SQL,
+    build_in_scope_sql,
+)
 from catalog.models import Project
 from common.db.raw_sql import fetch_with_custom_plan
+from releases.records.corrections import update_records
 
 STORED_CHECKS: Final = tuple(
     check for check in get_all_checks().values() if check.is_about_changes and "models" not in check.needs
@@ -43,11 +48,13 @@ _RECORDS_SQL: Final = " UNION ALL ".join(
 DERIVATION_SQL: Final = f"""
 WITH {", ".join(get_shared_ctes(STORED_CHECKS, is_limited=True))}
 SELECT number, cr.project_id, cr.environment_id, cr.statement_id, coalesce(c.is_production, false),
-    first_at, last_at, CASE WHEN c.number IS NULL OR NOT {_IS_VOLATILE_SQL} THEN outcomes END
+    {REQUEST_TIER_SQL}, first_at, last_at,
+    CASE WHEN c.number IS NULL OR NOT {_IS_VOLATILE_SQL} THEN outcomes END
 FROM (
     SELECT number, min(at) AS first_at, max(at) AS last_at, array_agg(outcome ORDER BY outcome) AS outcomes
     FROM ({_RECORDS_SQL}) records GROUP BY number
 ) results JOIN releases_changerequest cr USING (number) LEFT JOIN changes c USING (number)
+    JOIN catalog_environment en ON en.id = cr.environment_id
 """.replace(IS_AUDITED_SQL, "true")  # noqa: S608 -- constants
 VERSION: Final = get_version(DERIVATION_SQL)
 
@@ -61,7 +68,7 @@ WITH stored AS (
         LEFT JOIN catalog_environment en ON en.id = cr.environment_id
         LEFT JOIN catalog_project p ON p.id = cr.project_id
     WHERE number <> ALL(%(stale)s::bigint[]) AND last_at >= {PERIOD_START_SQL} AND first_at < {PERIOD_END_SQL}
-        AND {IN_PROJECTS_SQL.format("p.slug")} AND {CHANGE_IN_ENVIRONMENT_SQL}
+        AND {IN_PROJECTS_SQL.format("p.slug")} AND {build_in_scope_sql("cr.tier")}
 ), groups AS MATERIALIZED (
     SELECT *, (SELECT at FROM unnest(starts) at ORDER BY at DESC OFFSET %(shown)s LIMIT 1) AS cutoff FROM (
         SELECT outcomes, is_audited, count(*) AS size, array_agg(number) AS numbers,
@@ -113,6 +120,7 @@ def count_stored_outcomes(
     slugs = parameters["projects"]
     projects = slugs and list(Project.objects.filter(slug__in=slugs).values_list("pk", flat=True))
     to_evaluate = set(find_stale_changes(projects, controls=VERSION))
+    update_records(to_evaluate)
     sizes: dict[_Group, int] = {}
     latest: defaultdict[_Group, list[_Change]] = defaultdict(list)
     values = {**parameters, "stale": list(to_evaluate), "shown": shown}

@@ -9,6 +9,7 @@ from typing import IO, Any, Final
 import orjson
 from django.conf import settings
 
+from assurance.change_report.row import Person
 from assurance.packs.change_report import add_change_report, load_sample_rows
 from assurance.packs.checkpointed_log import CheckpointedLog, load_checkpointed_log
 from assurance.packs.completeness import CompletenessStatement
@@ -25,6 +26,7 @@ from assurance.packs.model_record.files import ModelRecord, add_model_record
 from assurance.packs.models import Pack
 from assurance.packs.omissions import OmissionReason
 from assurance.packs.population import PopulationSource
+from assurance.packs.printable_text import replace_unprintable_names
 from assurance.packs.progress import BuildProgress
 from assurance.packs.readme import render_pack_readme
 from assurance.packs.report import render_pack_report
@@ -226,12 +228,16 @@ class PackAssembler:
         )
         accounts = self.snapshot.all("SELECT pseudonym, username FROM catalog_user", {})
         usernames = {row[0]: row[1] for row in accounts}
+        user = self.pack.requested_by
+        requester = Person(user.display_name, user.username, user.pseudonym)
+        printed = metadata | {"requested_by": replace_unprintable_names(requester, usernames).name}
         archive.add(
             "report.pdf",
-            render_pack_report(metadata, scope, statement, samples, self.model, usernames),
+            render_pack_report(printed, scope, statement, samples, self.model, usernames),
         )
         self.progress.at(2)
-        archive.add("index.html", render_pack_viewer(metadata, scope, log, statement, samples))
+        shown = metadata | {"requested_by": requester.name}
+        archive.add("index.html", render_pack_viewer(shown, scope, log, statement, samples))
         with open(gatehouse_verify.__file__, "rb") as verifier:  # noqa: PTH123 -- a module's own path
             archive.copy("gatehouse_verify.py", verifier)
 

@@ -2,6 +2,7 @@
 
 import tempfile
 from datetime import timedelta
+from itertools import islice
 from pathlib import Path
 from typing import IO, Any, Final, cast
 
@@ -14,6 +15,8 @@ from django.db import transaction
 from django.utils import timezone
 
 from assurance.audit_events import PackEvent
+from assurance.change_facts.staleness import find_stale_changes
+from assurance.controls import stored_outcomes
 from assurance.packs.assembly import BuildResult, PackAssembler
 from assurance.packs.erasure import remove_pack_file
 from assurance.packs.errors import CheckpointPending, PackBuildError, PackPermissionDenied
@@ -28,6 +31,9 @@ from audit.recording.record import record
 from catalog.access.audit_log_readers import get_audit_scope
 from common.leases import Lease, LeaseLost, generate_holder_name
 from common.storage.bucket import StorageUnavailable
+from releases.models import ChangeRequest
+from releases.protection.older_activations import compare_older_activations
+from releases.records import corrections
 
 CHECKPOINT_TIMEOUT: Final = timedelta(minutes=10)
 """How long a pack waits for a signed checkpoint that covers its request."""
@@ -75,6 +81,7 @@ def claim_pack(pack_id: int, *, worker: str) -> Pack | None:
 def _build(pack: Pack) -> Pack:
     # The requester may have lost access since making the request.
     require_pack_access(pack.parsed_scope, get_audit_scope(pack.requested_by))
+    _update_records(pack)
     key = load_and_announce_pack_key()
     Path(settings.PACK_SCRATCH).mkdir(mode=0o750, parents=True, exist_ok=True)
     with tempfile.TemporaryFile(dir=settings.PACK_SCRATCH) as out, open_snapshot() as db_snapshot:
@@ -87,6 +94,20 @@ def _build(pack: Pack) -> Pack:
     except CheckpointPending:
         remove_pack_file(pack)
         raise
+
+
+def _update_records(pack: Pack) -> None:
+    """Add the records and corrections that the periodic sweep has not written yet."""
+    compare_older_activations()
+    numbers = ChangeRequest.objects.filter(
+        pk__in=find_stale_changes(controls=stored_outcomes.VERSION)
+    )
+    if project := pack.parsed_scope.project:
+        numbers = numbers.filter(project__slug=project)
+    remaining = iter(numbers.values_list("pk", flat=True))
+    while batch := list(islice(remaining, corrections.BATCH_SIZE)):
+        corrections.update_records(batch)
+        Lease(pack, BUILD_LEASE_DURATION).renew()
 
 
 def _store_file(out: IO[bytes], name: str) -> None:

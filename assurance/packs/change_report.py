@@ -25,12 +25,14 @@ _MEANINGS: Final = {
     "commit_count": "Number of commits in the change",
     "commits": "IDs of the commits; a long list is shortened",
     "confirmed_by": "Names of those who confirmed the change as the second person",
+    "corrections": "Dated discoveries after the deployment, which the other columns include",
     "deployed_at": "Time the deployment started, or an outside change was detected (UTC)",
     "environment": "Current name of the environment",
     "exception_details": "Descriptions and resolutions of the exceptions",
     "exceptions": f"Any of: {', '.join(ExceptionCode.values)}",
     "independent": "Whether someone other than its author approved every part: yes, no or unknown",
     "kind": "promotion, standard, emergency, rollback, import, unregistered, outside or not_watched",
+    "merged_by": "Names of those who only merged commits, according to the Git provider",
     "notes": "Facts that are not exceptions, such as when an environment was not watched",
     "pull_requests": "URLs of the pull requests",
     "reason": "The requester's reason for the change",
@@ -101,7 +103,8 @@ def load_sample_rows(
 def _make_erasable(rows: Iterable[ReportRow], pseudonyms: set[str]) -> Iterator[ReportRow]:
     """Collect the pseudonyms by which an erasure finds the pack, and drop the names that have none."""
     for row in rows:
-        people = [row.requested_by, *row.authors, *row.reviewers, *row.confirmed_by]
+        people = [row.requested_by, *row.authors, *row.reviewers, *row.confirmed_by, *row.merged_by]
+        people += [person for item in row.approvers for person in item.on_behalf_of]
         people += [item.person for item in row.approvers] + [item.person for item in row.exceptions]
         pseudonyms.update(person.pseudonym for person in people if person and person.pseudonym)
         authors = [

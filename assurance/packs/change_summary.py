@@ -51,8 +51,11 @@ class ChangeSummary:
         totals = f"Changes: {self.count:,}. With exceptions: {self.exception_count:,}."
         if self.is_selection:
             return f"{totals} Only selected change requests are covered, not changes made outside Gatehouse."
+        outside = f"{self.outside_count:,}"
+        if not all(gap.is_brief for gap in self.unwatched):
+            outside = f"at least {outside}" if self.outside_count else "unknown"
         return (
-            f"{totals} Made outside Gatehouse: {self.outside_count:,}. "
+            f"{totals} Made outside Gatehouse: {outside}. "
             f"Environments that were not always watched: {len(self.unwatched):,}."
         )
 
@@ -78,7 +81,7 @@ class ChangeSummary:
 def describe_sample(row: ReportRow) -> list[tuple[str, str]]:
     """Return the labels and values that a sample takes from the report."""
     facts = [
-        ("Authors", _join_names(row.authors) or "none recorded"),
+        ("Authors", _format_authors(row) or "none recorded"),
         ("Tests", row.tests.label.lower()),
         ("Code review", _format_review(row)),
         ("Approvers", _format_approvers(row)),
@@ -98,12 +101,17 @@ def _format_cells(row: ReportRow) -> list[list[str]]:
     return [
         [label, f"{row.deployed_at:%Y-%m-%d %H:%M}", f"{row.kind}, {row.result}"],
         [f"{_shorten(row.service)} {row.version}", f"{row.project}/{row.environment}".rstrip("/")],
-        [_join_names(row.authors)],
+        [_format_authors(row)],
         [_format_review(row)],
         [_format_approvers(row)],
         [row.tests.label.lower()],
         [row.independent.value],
     ]
+
+
+def _format_authors(row: ReportRow) -> str:
+    mergers = row.merged_by and f"merged by {_join_names(row.merged_by)}"
+    return "; ".join(filter(None, [_join_names(row.authors), mergers or ""]))
 
 
 def _format_review(row: ReportRow) -> str:
@@ -112,13 +120,13 @@ def _format_review(row: ReportRow) -> str:
 
 
 def _format_approvers(row: ReportRow) -> str:
-    names = _join_names(item.person for item in row.approvers) or "none"
+    names = _shorten(", ".join(item.label for item in row.approvers)) or "none"
     return f"{names}; confirmed by {_join_names(row.confirmed_by)}" if row.confirmed_by else names
 
 
 def _format_remarks(row: ReportRow) -> str:
     exceptions = (f"{item.code.label}: {_shorten(item.message)}" for item in row.exceptions)
-    return " ".join([*exceptions, *(f"Note: {note}" for note in row.notes)])
+    return " ".join([*exceptions, *(f"Note: {note}" for note in row.notes), *row.corrections])
 
 
 def _join_names(people: Iterable[Person]) -> str:

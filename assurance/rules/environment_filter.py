@@ -2,54 +2,54 @@
 
 from typing import Final
 
+from assurance.rules.check import PERIOD_END_SQL
 from catalog.audit_events import CatalogEvent
 from catalog.models.project import environment_name_matches_sql
 
 HAS_NAME_SQL: Final = (
     f"(%(environment)s::text IS NULL OR {environment_name_matches_sql('en', '%(environment)s')})"
 )
-_TIER_EDITS_SQL: Final = f"""audit_event WHERE type = '{CatalogEvent.ENVIRONMENT_CHANGED}'
-    AND facts #>> '{{data,changed,tier,0}}'"""
+TIER_EDITS_SQL: Final = f"""(SELECT id, stream, recorded_at AS edited_at,
+        facts #>> '{{data,changed,tier,0}}' AS old_tier, facts #>> '{{data,changed,tier,1}}' AS new_tier
+    FROM audit_event WHERE type = '{CatalogEvent.ENVIRONMENT_CHANGED}'
+        AND facts #> '{{data,changed,tier}}' IS NOT NULL) edit"""
+_WAS_EDITED_SQL: Final = f"'environment/' || en.id IN (SELECT stream FROM {TIER_EDITS_SQL})"
+"""PostgreSQL hashes this once, which saves a lookup for most rows."""
 
 
-def build_change_in_tier_sql(tier: str) -> str:
-    """Return the condition that the change request ``cr`` to the environment ``en`` is in a tier.
-
-    Editing the environment before or after a deployment must not take the change out of its tier.
-    OFFSET 0 keeps PostgreSQL from reading every statement into a hash table.
-    """
-    return f"""(en.tier = {tier} OR EXISTS (SELECT FROM releases_statement recorded
-        WHERE recorded.id = cr.statement_id AND recorded.document #>> '{{environment,tier}}' = {tier}
-        OFFSET 0))"""
+def build_tier_at_sql(at: str) -> str:
+    """Return the tier that the environment ``en`` had at a time."""
+    return f"""coalesce(CASE WHEN {_WAS_EDITED_SQL} THEN (SELECT old_tier FROM {TIER_EDITS_SQL}
+        WHERE edit.stream = 'environment/' || en.id AND edited_at > {at}
+        ORDER BY edit.id LIMIT 1) END, en.tier)"""
 
 
-def build_had_tier_sql(tier: str, since: str) -> str:
-    """Return the condition that the environment ``en`` has had a tier at any point since a time."""
-    return f"""(en.tier = {tier} OR 'environment/' || en.id IN (SELECT stream FROM {_TIER_EDITS_SQL} = {tier})
-        AND {since} < (SELECT max(recorded_at) FROM {_TIER_EDITS_SQL} = {tier}
-            AND stream = 'environment/' || en.id))"""
+def build_had_tier_sql(tier: str, since: str, until: str) -> str:
+    """Return the condition that the environment ``en`` had a tier at any point between two times."""
+    return f"""({build_tier_at_sql(since)} = {tier} OR {_WAS_EDITED_SQL} AND EXISTS (
+        SELECT FROM {TIER_EDITS_SQL} WHERE edit.stream = 'environment/' || en.id AND new_tier = {tier}
+            AND edited_at > {since} AND edited_at < {until}))"""
 
 
-def build_in_environment_sql(since: str) -> str:
-    """Like ``IN_ENVIRONMENT_SQL``, but editing the tier later does not hide a record of that time."""
-    return (
-        f"({HAS_NAME_SQL} AND (%(tier)s::text IS NULL OR {build_had_tier_sql('%(tier)s', since)}))"
-    )
+def build_in_scope_sql(tier: str) -> str:
+    """Return the condition on the current or a former name of ``en``, and on a record's tier."""
+    return f"({HAS_NAME_SQL} AND (%(tier)s::text IS NULL OR {tier} = %(tier)s))"
 
 
-IN_ENVIRONMENT_SQL: Final = f"({HAS_NAME_SQL} AND (%(tier)s::text IS NULL OR en.tier = %(tier)s))"
-"""Matches ``catalog_environment en`` by its current or a former name, and by its current tier."""
+def build_in_environment_sql(at: str) -> str:
+    """The same, for a record that has the environment's tier at its time."""
+    return build_in_scope_sql(build_tier_at_sql(at))
 
-FINDING_IN_ENVIRONMENT_SQL: Final = (
-    f"({HAS_NAME_SQL} AND (%(tier)s::text IS NULL OR coalesce(en.tier, 'production') = %(tier)s))"
-)
-"""The same for a model finding. One without an environment may affect production."""
 
-CHANGE_IN_ENVIRONMENT_SQL: Final = (
-    f"({HAS_NAME_SQL} AND (%(tier)s::text IS NULL OR {build_change_in_tier_sql('%(tier)s')}))"
-)
-"""The same for ``releases_changerequest cr``, which also has the tier in its approval statement."""
-
+FINAL_TIER_SQL: Final = build_tier_at_sql(PERIOD_END_SQL)
+IN_ENVIRONMENT_SQL: Final = build_in_scope_sql(FINAL_TIER_SQL)
+"""For the state at the end of the period."""
+STATED_TIER_SQL: Final = """coalesce(
+    (SELECT document #>> '{environment,tier}' FROM releases_statement WHERE id = cr.statement_id), en.tier)"""
+"""The tier of the change request ``cr`` at its last evaluation."""
+REQUEST_TIER_SQL: Final = f"""coalesce(
+    (SELECT tier FROM releases_changerecord WHERE change_request_id = cr.number), {STATED_TIER_SQL})"""
+CHANGE_IN_ENVIRONMENT_SQL: Final = build_in_scope_sql(REQUEST_TIER_SQL)
 IS_AUDITED_SQL: Final = (
     "(is_production OR coalesce(%(environment)s::text, %(tier)s::text) IS NOT NULL)"
 )

@@ -34,7 +34,7 @@ EXCEPTIONS_USED_CHECK: Final = ControlCheck(
     title="Waivers, overrides, emergency changes, rollbacks and imports",
     cases="permitted exceptions",
     source=("releases_changerequest", "releases_waiver", "releases_override", "releases_review"),
-    needs=("carried", "changes", "audited_changes"),
+    needs=("carried", "changes", "records", "audited_changes"),
     informational=True,
     sql=f"""
 SELECT {CHANGE_COLUMNS_SQL}, at, true AS holds, string_agg(DISTINCT why, ' ') AS why, 0::bigint AS cases

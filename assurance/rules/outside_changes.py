@@ -4,9 +4,10 @@ from typing import Final
 
 from assurance.rules.check import IN_PERIOD_SQL, IN_PROJECTS_SQL, ControlCheck
 from assurance.rules.environment_filter import (
+    HAS_NAME_SQL,
     IS_AUDITED_SQL,
     build_had_tier_sql,
-    build_in_environment_sql,
+    build_tier_at_sql,
 )
 from deployments.actions.record_observation_gap import OBSERVATION_GAP_MESSAGE
 from deployments.findings.registry import get_finding_kinds
@@ -28,17 +29,25 @@ _KINDS: Final = (
 )
 
 
-def _build_in_scope_sql(at: str) -> str:
-    return f"{IN_PROJECTS_SQL.format('p.slug')} AND {build_in_environment_sql(at)}"
+def _build_in_environment_sql(since: str, until: str) -> str:
+    had_tier = build_had_tier_sql("%(tier)s", since, until)
+    return f"{HAS_NAME_SQL} AND (%(tier)s::text IS NULL OR {had_tier})"
 
 
-# A workload that crashes was not changed, unlike one that was deleted or scaled to zero.
-# MLflow's Production stage needs no environment.
-OUTSIDE_CHANGES_SQL: Final = f"""
+def build_outside_changes_sql(tier_until: str = "f.found_at") -> str:
+    """Select the changes made outside Gatehouse that were detected in the period.
+
+    A workload that crashes was not changed, unlike one that was deleted or scaled to zero. MLflow's
+    Production stage needs no environment.
+
+    Args:
+        tier_until: until when a later tier of the environment also matches.
+    """
+    return f"""
 SELECT f.id AS finding, f.found_at AS at, p.slug AS project, en.name AS environment, f.kind,
     coalesce(m.name, nullif(a.registry_name, ''), a.name, f.place) AS service, f.sentence, f.state,
     f.settled_at, f.settled_by_id, f.comment, f.model_id,
-    a.id AS artifact_id, en.id IS NULL OR {build_had_tier_sql("'production'", "f.found_at")} AS is_production
+    a.id AS artifact_id, en.id IS NULL OR {build_tier_at_sql("f.found_at")} = 'production' AS is_production
 FROM models_registry_finding f
     LEFT JOIN catalog_environment en ON en.id = f.environment_id
     LEFT JOIN models_registry_registeredmodel m ON m.id = f.model_id
@@ -51,23 +60,29 @@ WHERE (f.kind IN {_KINDS} AND f.environment_id IS NOT NULL
         OR f.kind = 'not_running' AND (f.facts @> '{{"is_there": false}}' OR f.facts @> '{{"value": ""}}'
             OR strpos(f.sentence, 'is scaled to zero') > 0))
     AND {IN_PERIOD_SQL.format("f.found_at")} AND {IN_PROJECTS_SQL.format("p.slug")}
-    AND ({build_in_environment_sql("f.found_at")}
+    AND ({_build_in_environment_sql("f.found_at", tier_until)}
         OR en.id IS NULL AND %(environment)s::text IS NULL AND %(tier)s::text = 'production')
 """
-"""The changes made outside Gatehouse that were detected in the period."""
+
+
+OUTSIDE_CHANGES_SQL: Final = build_outside_changes_sql()
 
 _START: Final = "greatest(en.created_at, %(since)s::timestamptz)"
 _GAP_START: Final = "greatest(gap.since, %(since)s::timestamptz)"
 _END: Final = "least(%(until)s::timestamptz, en.retired_at, statement_timestamp())"
 _BRIEF: Final = f"interval '{BRIEF_GAP_MINUTES} minutes'"
 
-# The three parts are the time before the first observation (except for a quick setup), the recorded
-# gaps, and a gap that is not recorded yet because the watcher or the workers are still down.
-UNWATCHED_SQL: Final = f"""
+
+def build_unwatched_sql(tier_until: str = f"least(gap.until, {_END})") -> str:
+    """Select the parts of the period in which Gatehouse could not have seen a change to an environment.
+
+    They are the time before the first observation (except for a quick setup), the recorded gaps, and a
+    gap that is not recorded yet because the watcher or the workers are still down.
+    """
+    return f"""
 SELECT p.slug AS project, en.name AS environment, en.id AS environment_id, {_GAP_START} AS since,
     least(gap.until, {_END}) AS until, gap.reason,
-    coalesce(gap.until - gap.since < {_BRIEF}, false) AS is_brief,
-    {build_had_tier_sql("'production'", _GAP_START)} AS is_production
+    coalesce(gap.until - gap.since < {_BRIEF}, false) AS is_brief
 FROM catalog_environment en JOIN catalog_project p ON p.id = en.project_id, LATERAL (
     SELECT en.created_at AS since, first.at AS until,
         'The environment had no deployment target that Gatehouse watches.' AS reason
@@ -89,9 +104,11 @@ FROM catalog_environment en JOIN catalog_project p ON p.id = en.project_id, LATE
         CASE WHEN is_polled THEN t.polled_at + interval '{MAX_READING_AGE}' ELSE lease_until END
 ) gap
 WHERE {_GAP_START} < least(gap.until, {_END})
-    AND {_build_in_scope_sql(_GAP_START)}
+    AND {IN_PROJECTS_SQL.format("p.slug")} AND {_build_in_environment_sql(_GAP_START, tier_until)}
 """
-"""The parts of the period in which Gatehouse could not have seen a change to an environment."""
+
+
+UNWATCHED_SQL: Final = build_unwatched_sql()
 
 REQUESTED_ENVIRONMENTS_SQL: Final = (
     "SELECT environment_id FROM releases_changerequest WHERE number = ANY(%(numbers)s::bigint[])"
@@ -125,9 +142,10 @@ SELECT 'environment' AS about, project || '/' || environment AS id, project || '
     'Changes made outside Gatehouse could be missing. ' || coalesce(gap.reason, '') AS why, 1::bigint AS cases
 FROM (
     SELECT p.slug AS project, en.name AS environment,
-        {build_had_tier_sql("'production'", _START)} AS is_production
+        {build_had_tier_sql("'production'", _START, _END)} AS is_production
     FROM catalog_environment en JOIN catalog_project p ON p.id = en.project_id
-    WHERE {_START} < {_END} AND {_build_in_scope_sql(_START)}
+    WHERE {_START} < {_END} AND {IN_PROJECTS_SQL.format("p.slug")}
+        AND {_build_in_environment_sql(_START, _END)}
 ) environments LEFT JOIN (
     SELECT DISTINCT ON (project, environment) project, environment, since, reason
     FROM ({UNWATCHED_SQL}) gaps WHERE NOT is_brief ORDER BY project, environment, until - since DESC

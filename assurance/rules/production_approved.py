@@ -65,9 +65,9 @@ STANDARD_REVIEWED_CHECK: Final = ControlCheck(
     source=_TABLES,
     needs=_NEEDS,
     sql=f"""
-SELECT {CHANGE_COLUMNS_SQL}, at, nullif(cr.code_review ->> 'status' = 'passed', false) AS holds,
+SELECT {CHANGE_COLUMNS_SQL}, at, nullif(rec.code_review ->> 'status' = 'passed', false) AS holds,
     'This standard change has neither an approval nor a passed code review.' AS why, 1::bigint AS cases
-FROM production_changes c JOIN releases_changerequest cr USING (number)
+FROM production_changes c LEFT JOIN releases_changerecord rec ON rec.change_request_id = c.number
 WHERE c.standard AND NOT c.approved AND c.kind <> 'rollback'
 """,
 )

@@ -7,7 +7,7 @@ import subprocess
 import sys
 import tempfile
 from collections import defaultdict
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from statistics import median
@@ -23,7 +23,9 @@ _PACKAGE: Final = "benchmarks/comparison"
 Measure = Callable[[str], dict[str, float]]
 
 
-def compare_with(revision: str, *, size: int, projects: int, cache: Path | None) -> list[Row]:
+def compare_with(
+    revision: str, workloads: Sequence[str], *, size: int, projects: int, cache: Path | None
+) -> list[Row]:
     """Return a row for each cost, with ``revision`` as the baseline."""
     baseline: dict[str, list[float]] = defaultdict(list)
     ours: dict[str, list[float]] = defaultdict(list)
@@ -32,7 +34,7 @@ def compare_with(revision: str, *, size: int, projects: int, cache: Path | None)
         commit = _run_git("rev-parse", "--verify", "--short=8", f"{revision}^{{commit}}")
         checkout = _check_out(commit, home / "checkout")
         saved = (cache or home).resolve() / f"{size}-changes-{projects}-projects-{commit}"
-        arguments = [str(size), str(projects), str(saved)]
+        arguments = [str(size), str(projects), str(saved), *workloads]
         # The other commit loads the data, and the working tree migrates a copy of it.
         sides = [
             (stack.enter_context(_start_side(root, arguments, home / "bytecode")), costs)
@@ -40,7 +42,7 @@ def compare_with(revision: str, *, size: int, projects: int, cache: Path | None)
         ]
         for measure, _ in sides:
             measure("wait")
-        for workload in _WORKLOADS:
+        for workload in workloads or _WORKLOADS:
             for run in range(1, _RUNS + 1):
                 print(f"    {workload}: run {run} of {_RUNS}", flush=True)
                 for measure, costs in sides:

@@ -1,7 +1,7 @@
 """Run one version's servers, and measure each workload that is named on standard input.
 
-Usage: ``python -m benchmarks.comparison.side SIZE PROJECTS CACHE``. It prints one line of JSON when
-the data is loaded, and one with the CPU seconds after each workload.
+Usage: ``python -m benchmarks.comparison.side SIZE PROJECTS CACHE WORKLOAD...``. It prints one line of
+JSON when the data is loaded, and one with the CPU seconds after each workload.
 """
 
 import json
@@ -19,24 +19,28 @@ from benchmarks.machine import Machine, start_database, temporary_machine
 
 def main() -> None:
     """Serve until the process is terminated or its input ends."""
-    size, projects, cache = sys.argv[1:]
+    size, projects, cache, *names = sys.argv[1:]
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     with os.fdopen(os.dup(1), "w", buffering=1) as results, temporary_machine() as machine:
         os.dup2(2, 1)  # keeps the output of child processes out of the results
         load_shared_data(machine, int(size), int(projects), Path(cache))
         print("{}", file=results)
-        workloads = _prepare_workloads(machine)
+        workloads = _prepare_workloads(machine, names)
         for line in sys.stdin:
             print(json.dumps(workloads[line.strip()]()), file=results)
 
 
-def _prepare_workloads(machine: Machine) -> dict[str, Callable[[], dict[str, float]]]:
+def _prepare_workloads(
+    machine: Machine, names: list[str]
+) -> dict[str, Callable[[], dict[str, float]]]:
     start_database(machine)
     machine.manage("migrate", "--verbosity", "0")
     os.environ.update(machine.environment())
     django.setup()
-    from benchmarks.comparison import demo, requests  # noqa: PLC0415 -- they import models
+    from benchmarks.comparison import demo, reports, requests  # noqa: PLC0415 -- they import models
 
+    if "reports" in names:
+        return {"wait": dict, "reports": reports.prepare(machine)}
     demo.create_template(machine)
     traffic = requests.start_traffic(machine)
     return {

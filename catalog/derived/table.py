@@ -56,6 +56,9 @@ class DerivedTable(ABC, Generic[Answer]):
         Until then, ``get_outdated_keys`` must return the keys.
         """
 
+    def prepare(self, keys: Collection[int]) -> None:
+        """Write any missing inputs of the keys, before they are refreshed."""
+
     def get_stale_keys(self) -> set[int]:
         """Return the keys whose answer must not be read."""
         return {*self.marks.values_list("key", flat=True).distinct(), *self.get_outdated_keys()}
@@ -82,6 +85,7 @@ class DerivedTable(ABC, Generic[Answer]):
         locked = self.marks.filter(key__in=keys).order_by("pk").select_for_update()
         if marks := dict(locked.values_list("pk", "key")):
             stale = set(marks.values())
+            self.prepare(stale)
             self.save(stale, self.derive(stale))
             StaleMark.objects.filter(pk__in=marks).delete()
 

@@ -1,6 +1,7 @@
 """What this app provides to lower layers. See ``common.hooks``."""
 
 from collections.abc import Callable
+from itertools import chain
 
 from catalog.artifacts.unmatched_authors import PROVIDER_AUTHORS, ProviderAuthorFinder
 from releases.contents.code_reviews import REVIEWED_RANGES, ReviewedRangeLoader
@@ -16,9 +17,10 @@ def _load_reviewed_ranges() -> ReviewedRangeLoader:
 
 @PROVIDER_AUTHORS.register
 def _load_provider_authors() -> ProviderAuthorFinder:
+    from integrations.git_providers.bot_commits import find_recorded_authors
     from integrations.git_providers.reviews.stored import find_provider_authors
 
-    return find_provider_authors
+    return lambda *filters: chain(find_provider_authors(*filters), find_recorded_authors(*filters))
 
 
 @COMMIT_PROVIDER.register

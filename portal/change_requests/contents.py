@@ -9,6 +9,14 @@ from portal.change_requests.detail import ChangeRequestDetail
 from portal.change_requests.gates_and_approvals import ReportLine, get_report_url
 from releases.contents.commits import Reference
 from releases.evidence.display import get_kind_title
+from releases.records.independence import Doubt
+from releases.records.notes import (
+    DOUBTS,
+    RECONSTRUCTED,
+    SELF_APPROVED,
+    describe_corrections,
+    explain_independence,
+)
 
 MAX_COMMITS: Final = 5
 MAX_COMMITS_WITH_SUMMARY: Final = 3
@@ -24,7 +32,9 @@ def build_contents(detail: ChangeRequestDetail) -> dict[str, Any]:
     return {
         "notes": "" if notes.strip() == detail.change_request.reason else notes,
         "commits": (commits.descriptive or commits.new)[:limit],
-        "code_review": _build_code_review(detail.change_request.code_review),
+        "code_review": _build_code_review((detail.record or detail.change_request).code_review),
+        "independence": _build_independence(detail),
+        "reconstructed": RECONSTRUCTED if detail.record and detail.record.is_reconstructed else "",
         "models": _find_imported_versions(detail),
         "tickets": tickets[:MAX_TICKETS],
         "more_tickets": len(tickets[MAX_TICKETS:]),
@@ -43,6 +53,28 @@ def _build_code_review(result: dict[str, Any] | None) -> dict[str, Any] | None:
         return None
     reviewers = User.objects.filter(pk__in=result["reviewers"])
     return {**result, "reviewers": sorted(user.display_name for user in reviewers)}
+
+
+def _build_independence(detail: ChangeRequestDetail) -> dict[str, Any] | None:
+    """Return the change report's result, for a deployment that somebody reviewed."""
+    record = detail.record
+    if not (
+        record
+        and detail.deployment
+        and (record.authorship["decisions"] or record.authorship["is_reviewed"])
+    ):
+        return None
+    corrections = [(row.recorded_at, row.cause, row.result) for row in record.corrections.all()]
+    result = corrections[-1][2] if corrections else record.result
+    return {
+        "value": result["independent"],
+        "notes": [
+            *([SELF_APPROVED] if result["is_self_approved"] else ()),
+            *(DOUBTS[doubt] for doubt in result["doubts"] if doubt == Doubt.UNKNOWN_AUTHOR),
+            *explain_independence(result),
+            *describe_corrections(record.result, corrections),
+        ],
+    }
 
 
 def _find_imported_versions(detail: ChangeRequestDetail) -> list[ModelVersion]:

@@ -20,11 +20,19 @@ from models_registry.models.alias import UNFINISHED_STATES, AliasOrder
 from portal.change_requests.query import ChangeRequestData, load_change_request_data
 from releases.contents.commits import ReleaseCommits
 from releases.context.change import ChangeContext
-from releases.models import Approval, ChangeRequest, Condition, GateResult, ReleaseItem
+from releases.models import (
+    Approval,
+    ChangeRecord,
+    ChangeRequest,
+    Condition,
+    GateResult,
+    ReleaseItem,
+)
 from releases.policy.baselines.effective import get_evaluated_policy
 from releases.policy.document import Policy
 from releases.reasons import Effect, Reason
-from releases.reasons.stored import get_reasons
+from releases.reasons.stored import get_reasons, parse_reason
+from releases.records.commit_details import load_commits
 from releases.rules.risks.stage import add_live_risks
 from releases.rules.vulnerabilities import VulnerabilitySummary, summarize_vulnerabilities
 from releases.states import ACTIVE_STATES, OPEN_STATES
@@ -88,6 +96,8 @@ class ChangeRequestDetail:
     @cached_property
     def risks(self) -> list[Reason]:
         """The risks, worst first. Once the request starts, they no longer change."""
+        if self.change_request.is_final and self.record:
+            return [parse_reason(row) for row in self.record.risks]
         stored = get_reasons(self.change_request, Effect.RISK)
         if self.change_request.state not in OPEN_STATES:
             return stored
@@ -98,9 +108,17 @@ class ChangeRequestDetail:
     def vulnerabilities(self) -> VulnerabilitySummary:
         return summarize_vulnerabilities(self.context, self.gates)
 
-    @property
+    @cached_property
+    def record(self) -> ChangeRecord | None:
+        """What was known when the request started or closed."""
+        number = self.change_request.number
+        if self.change_request.state in OPEN_STATES:
+            return None
+        return ChangeRecord.objects.filter(pk=number).first()
+
+    @cached_property
     def commits(self) -> ReleaseCommits:
-        return self.context.commits
+        return (self.record and load_commits(self.record)) or self.context.commits
 
     @property
     def gates(self) -> list[GateResult]:

@@ -52,12 +52,16 @@ def activate_policy(
     current = locked.policy_activations.filter(ended_at=None).first()
     if current is not None and current.policy_version_id == policy_version.pk:
         return current
-    if locked.protected:
-        _review_if_weaker(locked, current.policy_version if current else None, policy_version)
+    before = get_effective_policy(locked)
+    is_stricter = is_at_least_as_strict(
+        EffectivePolicy.of(policy_version, before.baseline_versions), before
+    )
+    if locked.protected and not is_stricter:
+        _require_review(locked, current.policy_version if current else None, policy_version)
     now = timezone.now()
     locked.policy_activations.filter(ended_at=None).update(ended_at=now)
     activation = PolicyActivation.objects.create(
-        environment=locked, policy_version=policy_version, activated_by=by
+        environment=locked, policy_version=policy_version, activated_by=by, is_stricter=is_stricter
     )
     record(
         ReleaseEvent.POLICY_ACTIVATED,
@@ -71,20 +75,18 @@ def activate_policy(
     return activation
 
 
-def _review_if_weaker(
+def _require_review(
     environment: Environment, old: PolicyVersion | None, new: PolicyVersion
 ) -> None:
     """A first policy also needs a review: until then, every change request is blocked."""
-    current = get_effective_policy(environment)
-    if not is_at_least_as_strict(EffectivePolicy.of(new, current.baseline_versions), current):
-        require_second_approver(
-            summary=f"Activate the policy {new} in {environment}",
-            before={"policy": str(old), **summarize_for_review(old.document)} if old else {},
-            after={"policy": str(new), **summarize_for_review(new.document)},
-            permission=Permission.ACTIVATE_POLICY,
-            project=environment.project,
-            environments=[environment],
-        )
+    require_second_approver(
+        summary=f"Activate the policy {new} in {environment}",
+        before={"policy": str(old), **summarize_for_review(old.document)} if old else {},
+        after={"policy": str(new), **summarize_for_review(new.document)},
+        permission=Permission.ACTIVATE_POLICY,
+        project=environment.project,
+        environments=[environment],
+    )
 
 
 def _check_former_names(policy: Policy, environment: Environment) -> None:

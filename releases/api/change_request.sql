@@ -122,7 +122,9 @@ SELECT json_build_object(
     'risks', ARRAY(
         SELECT json_build_object(
             'code', risk -> 'code', 'severity', risk -> 'severity', 'message', risk -> 'message'
-        ) FROM jsonb_array_elements(cr.risks) risk
+        ) FROM jsonb_array_elements(coalesce(
+            (SELECT risks FROM releases_changerecord WHERE change_request_id = cr.number), cr.risks
+        )) risk
     ),
     'running', coalesce(cr.running, '[]'),
     'goes_back', coalesce(cr.running, '[]') @> '[{{"is_newer": true}}]',

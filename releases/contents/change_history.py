@@ -58,12 +58,14 @@ class ChangeHistory:
         versions: the versions that it adds or includes.
         commits: ID → title of the commits that it adds.
         claimed_starts: the versions whose commits are counted from an unverified starting commit.
+        unlisted_starts: those that do not list the commits up to the repository's starting commit.
     """
 
     credits: Sequence[AuthorCredit]
     versions: Sequence[ArtifactVersion]
     commits: Mapping[str, str]
     claimed_starts: Sequence[IncludedVersion] = ()
+    unlisted_starts: Sequence[IncludedVersion] = ()
 
 
 def find_change_history(
@@ -140,6 +142,7 @@ def find_change_history(
         list(versions.values()),
         commits,
         [row for row in unapproved if row.names_running_commit],
+        [row for row in unapproved if row.omits_earlier_commits],
     )
 
 

@@ -194,9 +194,7 @@ def _describe_limits(commits: ReleaseCommits, row: IncludedVersion) -> None:
         commits.unlisted += [] if name in commits.unlisted else [name]
     elif row.is_truncated:
         commits.notes.append(f"Only {len(row.listed)} commits of {version} are listed.")
-    elif row.names_running_commit or (
-        row.node.start and not (row.node.is_exact or row.is_base_deployed)
-    ):
+    elif row.names_running_commit or row.omits_earlier_commits:
         base = row.node.base or row.node.start
         commits.notes.append(f"The commits of {name} up to {base[:8]} are not listed.")
         if row.names_running_commit and row.node.is_exact:
@@ -215,15 +213,18 @@ def _add_commits(
     commits: dict[str, Commit], commit_list: Iterable[Mapping[str, Any]], repository: str, name: str
 ) -> None:
     for entry in commit_list:
-        authors = [
-            author.get("name") or author.get("login") or author.get("email", "")
-            for author in entry.get("authors", ())
-        ]
         commit = commits.setdefault(
-            entry["id"], Commit(entry["id"], entry["title"], repository, authors)
+            entry["id"], Commit(entry["id"], entry["title"], repository, get_author_names(entry))
         )
         if name not in commit.artifacts:
             commit.artifacts.append(name)
+
+
+def get_author_names(commit: Mapping[str, Any]) -> list[str]:
+    return [
+        author.get("name") or author.get("login") or author.get("email", "")
+        for author in commit.get("authors", ())
+    ]
 
 
 def _build_url(repository: str, path: str) -> str:

@@ -48,6 +48,13 @@ class IncludedVersion:
         return count == MAX_COMMITS or (count == _OLD_CLI_MAX_COMMITS and not self.node.is_exact)
 
     @property
+    def omits_earlier_commits(self) -> bool:
+        """Whether it lists nothing before the repository's starting commit, as older CLIs do."""
+        return bool(self.node.start) and not (
+            self.node.is_exact or self.is_base_deployed or self.is_deployed
+        )
+
+    @property
     def names_running_commit(self) -> bool:
         """Whether its history starts at a commit that is only said to run already."""
         return self.node.has_unreported_base and not (self.is_base_deployed or self.is_deployed)

@@ -1,9 +1,10 @@
-"""The facts that the change report shows. Later registrations and uploads must not alter them."""
+"""What an evaluation stores for the request's record; see ``releases.records.writing``."""
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from itertools import islice
 from typing import Any, Final
 
+from catalog.artifacts.author_accounts import get_identity_keys, needs_account
 from catalog.models import ArtifactKind, ArtifactVersion
 from common.ticket_keys import find_ticket_keys
 from releases.evaluation.result import ChangeRequestEvaluation
@@ -21,19 +22,54 @@ SUPPORTING_KINDS: Final = (ArtifactKind.CHART, ArtifactKind.DATASET)
 
 def summarize_change(evaluation: ChangeRequestEvaluation) -> dict[str, Any]:
     """Return the value of ``ChangeRequest.summary``."""
-    commits = evaluation.context.history.commits
+    context = evaluation.context
+    commits, versions = (
+        context.history.commits,
+        sorted(context.history.versions, key=lambda row: row.pk),
+    )
     return {
         "commits": list(islice(commits, MAX_COMMITS)),
         "commit_count": len(commits),
         "tickets": find_ticket_keys("\n".join(commits.values()))[:MAX_TICKETS],
         "authors": sorted(
             {
-                *evaluation.context.people.authors.known,
+                *context.people.authors.known,
                 *(evaluation.gate_check.code_review or {}).get("authors", ()),
             }
         ),
-        "has_former_authors": evaluation.context.people.authors.has_former_authors,
+        "has_former_authors": context.people.authors.has_former_authors,
+        "skips_history": bool(context.history.claimed_starts or context.history.unlisted_starts),
+        "versions": [version.pk for version in versions],
+        "author_counts": [len(version.authors) for version in versions],
+        "deployed_versions": sorted(map(list, context.applied_ids.items())),
+        "is_rollback": context.restored is not None,
+        "origins": list(_find_origins(evaluation)),
     }
+
+
+def _find_origins(evaluation: ChangeRequestEvaluation) -> Iterator[dict[str, Any]]:
+    """Yield the merges that the code review gate has read, if all their authors have accounts."""
+    if not (review := evaluation.gate_check.code_review):
+        return
+    reviews = evaluation.context.gates.code_reviews
+    checked = {pull["number"] for pull in review["pull_requests"]}
+    problems = {problem["commit"] for problem in review["problems"]}
+
+    def find_users(author: Mapping[str, str]) -> list[dict[str, int]]:
+        users = reviews.accounts.users
+        return [{"user": users[key].pk} for key in get_identity_keys(author) if key in users]
+
+    for _, source in reviews.ranges:
+        for merge in source.merges:
+            writers = [find_users(author) for author in merge.authors if needs_account(author)]
+            is_reviewed = merge.number in checked and merge.commit not in problems
+            if (is_reviewed or merge.has_known_pushers) and all(writers):
+                yield {
+                    "commits": merge.commits,
+                    "writers": [user for users in writers for user in users],
+                    "merged_by": find_users({"login": merge.merged_by}),
+                    "is_reviewed": is_reviewed,
+                }
 
 
 def get_test_status(evaluation: ChangeRequestEvaluation) -> TestingStatus:

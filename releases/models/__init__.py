@@ -33,6 +33,7 @@ from releases.models.inventory import (
 from releases.models.lifted_block import BlockKind, LiftedBlock
 from releases.models.pin import Pin
 from releases.models.policy import Policy, PolicyActivation, PolicyVersion
+from releases.models.record import ChangeRecord, CommitLookup, CorrectionCause, RecordCorrection
 from releases.models.release import Release, ReleaseItem
 from releases.models.rendering import DigestKey, HelmValues, RenderedDiff
 from releases.models.review import Review, ReviewOutcome
@@ -53,11 +54,14 @@ __all__ = [
     "CardRevision",
     "CardSource",
     "ChangeKind",
+    "ChangeRecord",
     "ChangeRequest",
     "Comment",
     "CommentKind",
+    "CommitLookup",
     "Condition",
     "Contributor",
+    "CorrectionCause",
     "CustomKind",
     "DigestKey",
     "Evidence",
@@ -76,6 +80,7 @@ __all__ = [
     "Policy",
     "PolicyActivation",
     "PolicyVersion",
+    "RecordCorrection",
     "Release",
     "ReleaseItem",
     "RenderedDiff",

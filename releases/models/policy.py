@@ -109,6 +109,8 @@ class PolicyActivation(models.Model):
     activated_by = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
     activated_at = models.DateTimeField(auto_now_add=True)
     ended_at = models.DateTimeField(null=True, blank=True)
+    is_stricter = models.BooleanField(null=True, blank=True)
+    """Whether it replaced a policy and weakened nothing. Null until an older activation is compared."""
 
     class Meta:
         ordering = ["-id"]

@@ -37,7 +37,7 @@ def get_reasons(request: ChangeRequest, *effects: Effect) -> list[Reason]:
         return [row for row in legacy if not effects or row.effect in effects]
     rows = [row for row in request.reasons if not effects or row["effect"] in effects]
     if request.is_final:  # 0.5.0 does not clear this field when it ends a request
-        rows = [row for row in rows if row["effect"] == Effect.RISK and request.risks]
+        rows = [row for row in rows if row["effect"] == Effect.RISK]
     return [parse_reason(row) for row in rows]
 
 
@@ -76,6 +76,11 @@ def parse_reason(row: Mapping[str, Any]) -> Reason:
     """Return the reason of a stored entry. Keys from later versions are ignored."""
     known = {name: value for name, value in row.items() if name in _DEFAULTS}
     return Reason(**known | {"user_ids": tuple(row.get("user_ids", ()))})
+
+
+def serialize_recorded_risk(risk: Reason) -> dict[str, Any]:
+    """Return an entry for ``parse_reason``, with the keys that the API shows."""
+    return _serialize(risk) | {"message": risk.text, "severity": risk.severity}
 
 
 def _serialize(reason: Reason) -> dict[str, Any]:

@@ -61,8 +61,12 @@ def apply_evaluation(
         why: the cause as a clause, such as "new evidence arrived".
         evaluation: an evaluation made since the row was locked, to avoid repeating it.
     """
-    # An approval or a clearance check passes its own evaluation, and changes no risk.
-    may_change_risks = evaluation is None or change_request.blocking_wording != WORDING_VERSION
+    # An approval or a clearance check passes its own evaluation. It changes no risk, but a new input may.
+    may_change_risks = (
+        evaluation is None
+        or change_request.blocking_wording != WORDING_VERSION
+        or (change_request.check_again_at or evaluation.at) <= evaluation.at
+    )
     evaluation = evaluation or evaluate(ChangeContext(change_request))
     evaluation.context.check_is_current()
     saved = vars(change_request).copy()
@@ -193,7 +197,7 @@ def _store_evaluation(
     change_request.code_review = evaluation.gate_check.code_review
     change_request.running = serialize_for_display(context.steps)
     _store_dry_run(change_request, evaluation)
-    if finds_risks:
+    if finds_risks or change_request.state == ChangeRequestState.QUEUED:  # it may be about to start
         change_request.tests = get_test_status(evaluation)
     risks = evaluation.find_risks() if finds_risks else get_reasons(change_request, Effect.RISK)
     _store_reasons(change_request, evaluation, risks)

@@ -9,9 +9,15 @@ from django.db.models import Q
 from audit.reading.descriptions import ERASED_PLACEHOLDER
 from catalog.models import User
 from releases.changes.reevaluation import mark_for_evaluation
-from releases.models import ChangeRequest
+from releases.models import ChangeRecord, ChangeRequest
 from releases.reasons import Reason, Risk
-from releases.reasons.stored import REASON_FIELDS, get_reasons, set_reasons
+from releases.reasons.stored import (
+    REASON_FIELDS,
+    get_reasons,
+    parse_reason,
+    serialize_recorded_risk,
+    set_reasons,
+)
 from releases.states import ACTIVE_STATES
 
 _LEGACY_PERSONAL_RISKS: Final = frozenset({
@@ -34,7 +40,20 @@ def erase_in_reasons(person: User) -> int:
         fields = {name: getattr(request, name) for name in REASON_FIELDS}
         ChangeRequest.objects.filter(pk=request.pk).update(**fields)
     mark_for_evaluation(Q(pk__in=numbers))
-    return len(numbers)
+    return len(numbers) + _erase_in_recorded_risks(person)
+
+
+def _erase_in_recorded_risks(person: User) -> int:
+    count = 0
+    for number, stored in (
+        ChangeRecord.objects.exclude(risks=[]).values_list("pk", "risks").iterator()
+    ):
+        risks = [parse_reason(row) for row in stored]
+        if (erased := [_erase(risk, person) for risk in risks]) != risks:
+            count += ChangeRecord.objects.filter(pk=number).update(
+                risks=list(map(serialize_recorded_risk, erased))
+            )
+    return count
 
 
 def replace_name(text: str, name: str, person: User) -> str:

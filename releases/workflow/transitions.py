@@ -20,7 +20,8 @@ from releases.contents.values import changes_values
 from releases.models import ChangeKind, ChangeRequest
 from releases.reasons import Effect
 from releases.reasons.stored import REASON_FIELDS, get_reasons, set_reasons
-from releases.states import FINAL_STATES, ChangeRequestTransition
+from releases.records.writing import write_record
+from releases.states import FINAL_STATES, OPEN_STATES, ChangeRequestTransition
 from releases.workflow.risks import refresh_related_risks
 from releases.workflow.shipped import trace_shipped_artifacts
 
@@ -49,8 +50,10 @@ def apply_transition(
         IllegalTransition: the transition is not allowed in the current state.
     """
     before = change_request.state
-    change_request.state = change_request.next_state(transition)
-    change_request.state_since = timezone.now()
+    after = change_request.next_state(transition)
+    if before in OPEN_STATES and after not in OPEN_STATES:
+        write_record(change_request)
+    change_request.state, change_request.state_since = after, timezone.now()
     if change_request.state in FINAL_STATES:
         is_reviewed_later = change_request.kind == ChangeKind.EMERGENCY
         set_reasons(

@@ -8,12 +8,12 @@ from assurance.rules.environment_filter import IS_AUDITED_SQL
 
 SOURCE: Final = ControlCheckGroup(
     shared={
-        "audited_changes": f"SELECT number, at, kind FROM changes WHERE {IS_AUDITED_SQL}",
-        "unmatched_authors": no_self_approval.UNMATCHED_AUTHORS_SQL,
+        "audited_changes": f"SELECT * FROM records WHERE {IS_AUDITED_SQL}",
     },
     checks=(
         tested_and_reviewed.TESTS_CHECK,
         tested_and_reviewed.CODE_REVIEW_CHECK,
+        tested_and_reviewed.FALLBACKS_CHECK,
         no_self_approval.KNOWN_AUTHORS_CHECK,
         exceptions_used.EXCEPTIONS_USED_CHECK,
         outside_changes.OUTSIDE_CHANGES_CHECK,

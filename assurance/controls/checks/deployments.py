@@ -9,6 +9,7 @@ from typing import Final
 from assurance.controls.checks.models import build_has_registry_metrics_sql
 from assurance.rules import (
     approved_before_deployment,
+    change_records,
     emergency_reviewed,
     no_self_approval,
     production_approved,
@@ -21,9 +22,9 @@ from assurance.rules.check import (
     ControlCheckGroup,
 )
 from assurance.rules.environment_filter import (
-    CHANGE_IN_ENVIRONMENT_SQL,
-    build_change_in_tier_sql,
+    STATED_TIER_SQL,
     build_in_environment_sql,
+    build_in_scope_sql,
 )
 from deployments.audit_events import DeploymentEvent
 from deployments.live_state.verification import MODEL_VERIFICATION_SQL
@@ -32,18 +33,19 @@ from releases.rules.gates.gate_finding import KNOWN_AUTHORS_GATE
 from releases.states import GateVerdict
 from report_formats.kinds.skipped_reports import SkippedReports
 
+_TIER_SQL: Final = f"coalesce(rec.tier, {STATED_TIER_SQL})"
 REQUEST_COLUMNS_SQL: Final = f"""cr.number, cr.kind, cr.release_id, cr.requested_by_id,
-    cr.policy_version_id, cr.statement_id, cr.report_only,
-    {build_change_in_tier_sql("'production'")} AS is_production, en.position, cr.project_id"""
+    cr.policy_version_id, cr.statement_id, cr.report_only, {_TIER_SQL} = 'production' AS is_production"""
 
 _DEPLOYMENTS_SQL: Final = f"""
 SELECT d.id AS deployment, d.state, d.started_at AS at, {REQUEST_COLUMNS_SQL}
 FROM deployments_deployment d
     JOIN releases_changerequest cr ON cr.number = d.change_request_id
     JOIN catalog_environment en ON en.id = d.environment_id
+    LEFT JOIN releases_changerecord rec ON rec.change_request_id = cr.number
     LEFT JOIN catalog_project p ON p.id = cr.project_id
 WHERE {IN_PERIOD_SQL.format("d.started_at")} AND {IN_PROJECTS_SQL.format("p.slug")}
-    AND {CHANGE_IN_ENVIRONMENT_SQL}
+    AND {build_in_scope_sql(_TIER_SQL)}
 """
 
 # Report-only deployments of a version without a release have only an event.
@@ -167,24 +169,12 @@ FROM changes c
 """
 
 # A project with only production environments is reported once, by ``production-apart``.
-# The releases that add a chart and images to the same model count as one.
 _TESTED_EARLIER_SQL: Final = f"""
-SELECT {CHANGE_COLUMNS_SQL}, c.at,
-    EXISTS (SELECT FROM deployments_deployment d
-        JOIN releases_changerequest cr ON cr.number = d.change_request_id
-        JOIN catalog_environment en ON en.id = d.environment_id
-        WHERE cr.release_id = ANY(c.release_id || ARRAY(
-                SELECT unnest(ARRAY[other.id, other.base_id]) FROM releases_release own
-                    JOIN releases_release other ON other.base_id = coalesce(own.base_id, own.id)
-                WHERE own.id = c.release_id))
-            AND en.project_id = c.project_id
-            AND (c.report_only OR NOT cr.report_only)
-            AND en.position < c.position AND d.state = 'succeeded' AND d.finished_at <= c.at) AS holds,
-    'The release was not deployed to an earlier environment first.' AS why, 1::bigint AS cases
-FROM changes c WHERE c.is_production AND c.kind = 'promotion' AND NOT {_IS_IMPORT_SQL}
-    AND EXISTS (SELECT FROM catalog_environment en
-        WHERE en.project_id = c.project_id AND en.tier <> 'production' AND en.position < c.position
-            AND en.created_at < c.at AND coalesce(en.retired_at, 'infinity') > c.at)
+SELECT {CHANGE_COLUMNS_SQL}, c.at, was_deployed_earlier AS holds,
+    coalesce(missing, 'The release was not deployed to an earlier environment first.') AS why,
+    1::bigint AS cases
+FROM records c WHERE c.is_production AND c.kind = 'promotion' AND NOT is_import
+    AND (was_deployed_earlier IS NOT NULL OR missing IS NOT NULL)
 """
 
 _OUTCOME_RECORDED_SQL: Final = f"""
@@ -222,6 +212,7 @@ SOURCE: Final = ControlCheckGroup(
         "carried": _DEPLOYMENTS_SQL,
         "unregistered": _UNREGISTERED_SQL,
         "changes": _CHANGES_SQL,
+        "records": change_records.RECORDS_SQL,
         "standing": _VALID_APPROVALS_SQL,
         "approved_changes": _APPROVED_CHANGES_SQL,
         **production_approved.SHARED_CTES,
@@ -279,9 +270,9 @@ SOURCE: Final = ControlCheckGroup(
             name="tried-before-production",
             title="Releases were deployed to an earlier environment before production",
             cases="production promotions with an earlier environment",
-            source=_TABLES,
+            source=change_records.TABLES,
             sql=_TESTED_EARLIER_SQL,
-            needs=("carried", "changes"),
+            needs=change_records.NEEDS,
         ),
         ControlCheck(
             name="outcomes-recorded",

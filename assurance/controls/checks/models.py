@@ -9,7 +9,10 @@ from assurance.rules.check import (
     ControlCheck,
     ControlCheckGroup,
 )
-from assurance.rules.environment_filter import FINDING_IN_ENVIRONMENT_SQL
+from assurance.rules.environment_filter import (
+    build_in_scope_sql,
+    build_tier_at_sql,
+)
 from assurance.rules.model_findings import MODEL_FINDINGS_SQL
 from catalog.models import UserKind
 from models_registry.models.finding import PRODUCTION_STAGE, FindingKind
@@ -113,6 +116,8 @@ WHERE m.merged_into_id IS NULL AND m.created_at < {PERIOD_END_SQL} AND {IN_PROJE
             AND p.archived_at IS NULL)
 """
 
+_FINDING_TIER_SQL: Final = build_tier_at_sql("f.found_at")
+
 # Resolving a finding does not undo the time during which clients loaded an unapproved version.
 _CHANGED_OUTSIDE_SQL: Final = f"""
 SELECT about, id, label, at,
@@ -128,13 +133,15 @@ FROM {MODEL_FINDINGS_SQL} f
     LEFT JOIN catalog_project p ON p.id = f.project_id
 WHERE CASE f.kind
         WHEN 'stage_changed'
-            THEN f.facts ->> 'after' = '{PRODUCTION_STAGE}' AND en.tier IS DISTINCT FROM 'production'
+            THEN f.facts ->> 'after' = '{PRODUCTION_STAGE}'
+                AND {_FINDING_TIER_SQL} IS DISTINCT FROM 'production'
         WHEN 'not_running' THEN f.facts ->> 'value' = ''
         ELSE f.model_id IS NULL OR starts_with(f.kind, 'alias_') AND en.id IS NOT NULL
     END
     AND f.found_at < {PERIOD_END_SQL}
     AND (f.state <> 'settled' OR f.settled_at >= coalesce(%(since)s::timestamptz, '-infinity'))
-    AND {IN_PROJECTS_SQL.format("p.slug")} AND {FINDING_IN_ENVIRONMENT_SQL}
+    AND {IN_PROJECTS_SQL.format("p.slug")}
+    AND {build_in_scope_sql(f"coalesce({_FINDING_TIER_SQL}, 'production')")}
 """
 
 _TRAINING_DATA_SQL: Final = f"""

@@ -10,7 +10,11 @@ from assurance.rules.check import (
     ControlCheck,
     ControlCheckGroup,
 )
-from assurance.rules.environment_filter import IN_ENVIRONMENT_SQL
+from assurance.rules.environment_filter import (
+    FINAL_TIER_SQL,
+    IN_ENVIRONMENT_SQL,
+    build_in_environment_sql,
+)
 from deployments.findings.kinds.monitoring import KIND
 
 # A model that was deployed before the period still needs monitoring during it.
@@ -28,7 +32,7 @@ FROM (
         JOIN releases_changerequest cr ON cr.release_id = i.release_id AND cr.deployed_at < {PERIOD_END_SQL}
         JOIN catalog_environment en ON en.id = cr.environment_id
         LEFT JOIN catalog_project p ON p.id = cr.project_id
-    WHERE a.kind = 'model' AND en.tier = 'production' AND a.id <> ALL(cr.not_applied)
+    WHERE a.kind = 'model' AND {FINAL_TIER_SQL} = 'production' AND a.id <> ALL(cr.not_applied)
         AND (en.retired_at IS NULL OR en.retired_at > {PERIOD_END_SQL})
         AND {IN_PROJECTS_SQL.format("p.slug")} AND {IN_ENVIRONMENT_SQL}
     ORDER BY en.id, a.id, cr.deployed_at DESC
@@ -49,7 +53,7 @@ FROM models_registry_finding f
     LEFT JOIN catalog_project p ON p.id = en.project_id
 WHERE f.kind = '{KIND.name}' AND f.found_at < {PERIOD_END_SQL}
     AND (f.state <> 'settled' OR f.settled_at >= {PERIOD_START_SQL})
-    AND {IN_PROJECTS_SQL.format("p.slug")} AND {IN_ENVIRONMENT_SQL}
+    AND {IN_PROJECTS_SQL.format("p.slug")} AND {build_in_environment_sql("f.found_at")}
 """
 
 SOURCE: Final = ControlCheckGroup(

@@ -13,7 +13,13 @@ from assurance.rules.check import (
     ControlCheck,
     ControlCheckGroup,
 )
-from assurance.rules.environment_filter import CHANGE_IN_ENVIRONMENT_SQL, IN_ENVIRONMENT_SQL
+from assurance.rules.environment_filter import (
+    CHANGE_IN_ENVIRONMENT_SQL,
+    IN_ENVIRONMENT_SQL,
+    TIER_EDITS_SQL,
+    build_in_environment_sql,
+    build_in_scope_sql,
+)
 from assurance.rules.second_person import build_second_person_sql
 from releases.policy_presets import get_policy_presets
 from releases.policy_presets.updates import get_former_document
@@ -24,14 +30,14 @@ MAX_ACCESS_REVIEW_AGE_DAYS: Final = 92
 _ACTIVATIONS_SQL: Final = f"""
 SELECT a.id, a.activated_at, a.activated_by_id, p.slug || '/' || en.name AS place,
     'environment/' || en.id AS stream, pol.name || ' v' || pv.number AS policy,
-    pv.created_by_id, pv.published_by_id, pv.digest, a.policy_version_id, en.project_id
+    pv.created_by_id, pv.published_by_id, pv.digest, a.policy_version_id, en.project_id, a.is_stricter
 FROM releases_policyactivation a
     JOIN releases_policyversion pv ON pv.id = a.policy_version_id
     JOIN releases_policy pol ON pol.id = pv.policy_id
     JOIN catalog_environment en ON en.id = a.environment_id
     JOIN catalog_project p ON p.id = en.project_id
 WHERE {IN_PERIOD_SQL.format("a.activated_at")} AND {IN_PROJECTS_SQL.format("p.slug")}
-    AND {IN_ENVIRONMENT_SQL}
+    AND {build_in_environment_sql("a.activated_at")}
 """
 
 _ACTIVATION_RECORDED_SQL: Final = """
@@ -72,9 +78,27 @@ WITH versions AS MATERIALIZED (
 )
 SELECT 'environment' AS about, a.place AS id, a.policy || ' in ' || a.place AS label, a.activated_at AS at,
     a.activated_by_id <> a.created_by_id OR a.policy_version_id IN (SELECT id FROM presets)
-        OR {_ACTIVATION_APPROVED_SQL} AS holds,
+        OR a.is_stricter IS TRUE OR {_ACTIVATION_APPROVED_SQL} AS holds,
     'The author of this policy version also activated it.' AS why, 1::bigint AS cases
 FROM activations a
+"""
+
+_TIGHTENED_SQL: Final = """
+SELECT 'environment' AS about, a.place AS id, a.policy || ' in ' || a.place AS label, a.activated_at AS at,
+    true AS holds, 'Its author activated it. It weakens nothing.' AS why, 0::bigint AS cases
+FROM activations a WHERE a.is_stricter AND a.activated_by_id = a.created_by_id
+"""
+
+# A change keeps the tier of its time, so lowering the tier takes later changes out of production's reports.
+_LEFT_PRODUCTION_SQL: Final = f"""
+SELECT 'environment' AS about, p.slug || '/' || en.name AS id, p.slug || '/' || en.name AS label,
+    edited_at AS at, true AS holds,
+    'Its tier changed to ' || new_tier || '. Its next changes are reported under that tier.' AS why,
+    0::bigint AS cases
+FROM {TIER_EDITS_SQL} JOIN catalog_environment en ON edit.stream = 'environment/' || en.id
+    JOIN catalog_project p ON p.id = en.project_id
+WHERE old_tier = 'production' AND {IN_PERIOD_SQL.format("edited_at")} AND {IN_PROJECTS_SQL.format("p.slug")}
+    AND {build_in_scope_sql("old_tier")}
 """
 
 _HAS_POLICY_SQL: Final = f"""
@@ -179,11 +203,28 @@ SOURCE: Final = ControlCheckGroup(
         ),
         ControlCheck(
             name="policies-activated-by-others",
-            title="No user activated a policy version that they wrote",
+            title="No user alone activated a first or weaker policy version that they wrote",
             cases="policy activations",
             source=("releases_policyactivation", "releases_policyversion"),
             sql=_ACTIVATED_BY_OTHERS_SQL,
             needs=("activations",),
+        ),
+        ControlCheck(
+            name="policies-tightened",
+            title="Stricter policy versions that their author activated",
+            cases="policy activations",
+            source=("releases_policyactivation", "releases_policyversion"),
+            sql=_TIGHTENED_SQL,
+            needs=("activations",),
+            informational=True,
+        ),
+        ControlCheck(
+            name="tiers-lowered",
+            title="Environments that left the production tier",
+            cases="tier changes",
+            source=("catalog_environment", "audit_event"),
+            sql=_LEFT_PRODUCTION_SQL,
+            informational=True,
         ),
         ControlCheck(
             name="environments-governed",

@@ -17,7 +17,7 @@ controls:
     title: Role-based access and separation of duties
     asks: Access is role-based, follows least privilege, separates conflicting duties and is reviewed regularly.
     population: [production-changes-approved]
-    shown_by: [access-reviewed, roles-given-by-others, requester-did-not-sign, makers-did-not-sign, token-issuers-approved, policies-activated-by-others, production-changes-approved, authors-known, standard-changes-reviewed]
+    shown_by: [access-reviewed, roles-given-by-others, requester-did-not-sign, makers-did-not-sign, token-issuers-approved, policies-activated-by-others, policies-tightened, production-changes-approved, authors-known, standard-changes-reviewed]
   - id: CC6.4
     title: Physical access
     asks: Only authorized personnel can enter the facilities that host the systems.
@@ -56,6 +56,7 @@ controls:
       - production-changes-approved
       - standard-changes
       - unprotected-production
+      - tiers-lowered
       - signed-before-deployment
       - requester-did-not-sign
       - makers-did-not-sign
@@ -68,6 +69,7 @@ controls:
       - authors-known
       - tests-passed
       - code-reviewed
+      - fallbacks-used
       - outside-changes
       - environments-watched
       - exceptions-used

@@ -8,7 +8,7 @@ controls:
     title: Separation of duties
     asks: No single person can request a change, approve it and set the approval rules.
     population: [production-changes-approved]
-    shown_by: [requester-did-not-sign, makers-did-not-sign, token-issuers-approved, policies-activated-by-others, roles-given-by-others, access-reviewed, production-changes-approved, authors-known, standard-changes-reviewed]
+    shown_by: [requester-did-not-sign, makers-did-not-sign, token-issuers-approved, policies-activated-by-others, policies-tightened, roles-given-by-others, access-reviewed, production-changes-approved, authors-known, standard-changes-reviewed]
   - id: A.5.15
     title: Access control
     asks: Access for users and service accounts follows rules based on business requirements.
@@ -54,7 +54,7 @@ controls:
     title: Separation of environments
     asks: Development and testing are separate from production, and changes reach production only through the defined process.
     population: [production-changes-approved]
-    shown_by: [production-apart, tried-before-production, approved-before-deployment, production-changes-approved, standard-changes, unprotected-production, outside-changes, environments-watched]
+    shown_by: [production-apart, tried-before-production, approved-before-deployment, production-changes-approved, standard-changes, unprotected-production, tiers-lowered, outside-changes, environments-watched]
   - id: A.8.32
     title: Change management
     asks: Changes, including emergency changes, are requested, assessed, tested, authorized and recorded, and can be rolled back.
@@ -65,6 +65,7 @@ controls:
       - production-changes-approved
       - standard-changes
       - unprotected-production
+      - tiers-lowered
       - requester-did-not-sign
       - makers-did-not-sign
       - token-issuers-approved
@@ -75,6 +76,7 @@ controls:
       - authors-known
       - tests-passed
       - code-reviewed
+      - fallbacks-used
       - outside-changes
       - environments-watched
       - exceptions-used

@@ -8,7 +8,7 @@ controls:
     title: Production change procedures
     asks: Each change has a reason, a security impact assessment, an approval, tests and a rollback procedure.
     population: [production-changes-approved]
-    shown_by: [reasons-given, approved-before-deployment, production-changes-approved, standard-changes, unprotected-production, makers-did-not-sign, token-issuers-approved, gates-let-through, gates-not-applicable, evidence-attached, outcomes-recorded, authors-known, tests-passed, code-reviewed, outside-changes, environments-watched, exceptions-used]
+    shown_by: [reasons-given, approved-before-deployment, production-changes-approved, standard-changes, unprotected-production, tiers-lowered, makers-did-not-sign, token-issuers-approved, gates-let-through, gates-not-applicable, evidence-attached, outcomes-recorded, authors-known, tests-passed, code-reviewed, fallbacks-used, outside-changes, environments-watched, exceptions-used]
   - id: 6.5.2
     title: Compliance confirmation after significant changes
     asks: After a significant change, all applicable requirements are confirmed to be in place.
@@ -22,7 +22,7 @@ controls:
     title: Only reviewed and approved changes are deployed
     asks: Duties are separated between pre-production and production, so that no one can deploy a change alone.
     population: [production-changes-approved]
-    shown_by: [requester-did-not-sign, makers-did-not-sign, token-issuers-approved, tried-before-production, digests-compared, production-changes-approved, authors-known, standard-changes-reviewed, code-reviewed, outside-changes, environments-watched]
+    shown_by: [requester-did-not-sign, makers-did-not-sign, token-issuers-approved, tried-before-production, digests-compared, production-changes-approved, authors-known, standard-changes-reviewed, code-reviewed, fallbacks-used, outside-changes, environments-watched]
   - id: 6.5.5
     title: No live card numbers in pre-production
     asks: Live account numbers are not used in test environments unless those are protected like production.

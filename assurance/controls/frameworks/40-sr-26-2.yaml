@@ -27,7 +27,7 @@ controls:
     title: Model change control
     asks: A new model version is approved before use, and the deployed version matches the approved one.
     population: [models-changed-by-request]
-    shown_by: [approved-before-deployment, production-changes-approved, standard-changes, unprotected-production, bound-to-what-was-signed, outcomes-recorded, models-changed-by-request, outside-changes, environments-watched, exceptions-used]
+    shown_by: [approved-before-deployment, production-changes-approved, standard-changes, unprotected-production, tiers-lowered, bound-to-what-was-signed, outcomes-recorded, models-changed-by-request, outside-changes, environments-watched, exceptions-used]
   - id: monitoring
     title: Ongoing monitoring
     asks: Performance, drift and outcomes are monitored at justified intervals.
@@ -37,4 +37,4 @@ controls:
     title: Governance and documentation
     asks: Policies exist, have accountable owners, and decisions are documented so that others can review them.
     population: [environments-governed]
-    shown_by: [policies-activated-by-event, policies-activated-by-others, access-reviewed, log-verified, environments-governed]
+    shown_by: [policies-activated-by-event, policies-activated-by-others, policies-tightened, access-reviewed, log-verified, environments-governed]

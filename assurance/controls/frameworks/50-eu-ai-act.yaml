@@ -48,7 +48,7 @@ controls:
     title: Quality management system
     asks: Written procedures cover changes, accountability, and testing before, during and after development.
     population: [models-changed-by-request]
-    shown_by: [environments-governed, policies-activated-by-event, approved-before-deployment, production-changes-approved, standard-changes, unprotected-production, evidence-attached, models-changed-by-request]
+    shown_by: [environments-governed, policies-activated-by-event, approved-before-deployment, production-changes-approved, standard-changes, unprotected-production, tiers-lowered, evidence-attached, models-changed-by-request]
     left_to: The provider must supply the rest of the quality management system.
   - id: Art.18
     title: Ten-year document retention

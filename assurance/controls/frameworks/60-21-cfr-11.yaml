@@ -31,7 +31,7 @@ controls:
     title: Enforced sequence of steps
     asks: The system enforces the permitted sequence of steps.
     population: [production-changes-approved]
-    shown_by: [approved-before-deployment, production-changes-approved, standard-changes, unprotected-production, signed-before-deployment]
+    shown_by: [approved-before-deployment, production-changes-approved, standard-changes, unprotected-production, tiers-lowered, signed-before-deployment]
   - id: 11.10(g)
     title: Authority checks
     asks: Only authorized individuals can sign, change records or perform operations.

@@ -22,7 +22,7 @@ controls:
     title: Change management
     asks: Changes are recorded, tested, assessed, approved, implemented and verified in a controlled manner.
     population: [production-changes-approved]
-    shown_by: [reasons-given, approved-before-deployment, production-changes-approved, standard-changes, unprotected-production, makers-did-not-sign, token-issuers-approved, gates-let-through, gates-not-applicable, evidence-attached, tried-before-production, outcomes-recorded, digests-compared, authors-known, tests-passed, code-reviewed, outside-changes, environments-watched, exceptions-used]
+    shown_by: [reasons-given, approved-before-deployment, production-changes-approved, standard-changes, unprotected-production, tiers-lowered, makers-did-not-sign, token-issuers-approved, gates-let-through, gates-not-applicable, evidence-attached, tried-before-production, outcomes-recorded, digests-compared, authors-known, tests-passed, code-reviewed, fallbacks-used, outside-changes, environments-watched, exceptions-used]
   - id: Art.10
     title: Anomaly detection
     asks: Mechanisms to detect anomalies are in place and are tested.
@@ -50,7 +50,7 @@ controls:
     title: Change management procedures
     asks: Approvers are independent of requesters and implementers. Procedures cover testing, rollback and emergency changes.
     population: [production-changes-approved]
-    shown_by: [requester-did-not-sign, makers-did-not-sign, token-issuers-approved, policies-activated-by-others, gates-let-through, gates-not-applicable, emergencies-reviewed, production-changes-approved, authors-known, standard-changes-reviewed, tests-passed, code-reviewed, exceptions-used]
+    shown_by: [requester-did-not-sign, makers-did-not-sign, token-issuers-approved, policies-activated-by-others, policies-tightened, gates-let-through, gates-not-applicable, emergencies-reviewed, production-changes-approved, authors-known, standard-changes-reviewed, tests-passed, code-reviewed, fallbacks-used, exceptions-used]
   - id: RTS-21
     title: Access control procedures
     asks: Access is based on need, duties are separated, and access is reviewed at least yearly, or every six months for critical systems.

@@ -7,7 +7,7 @@ controls:
   - id: CM-1
     title: Change authorization
     asks: Changes are documented and approved before they reach production.
-    shown_by: [production-changes-approved, reasons-given, approved-before-deployment, signed-before-deployment, bound-to-what-was-signed, standard-changes, unprotected-production, outside-changes, environments-watched, exceptions-used]
+    shown_by: [production-changes-approved, reasons-given, approved-before-deployment, signed-before-deployment, bound-to-what-was-signed, standard-changes, unprotected-production, tiers-lowered, outside-changes, environments-watched, exceptions-used]
     left_to: Management must identify the systems that affect financial reporting.
   - id: CM-2
     title: Change testing
@@ -18,7 +18,7 @@ controls:
   - id: CM-3
     title: Separation of duties
     asks: Nobody develops, approves and deploys a change alone.
-    shown_by: [production-changes-approved, requester-did-not-sign, makers-did-not-sign, token-issuers-approved, policies-activated-by-others, unprotected-production, authors-known, standard-changes-reviewed, code-reviewed]
+    shown_by: [production-changes-approved, requester-did-not-sign, makers-did-not-sign, token-issuers-approved, policies-activated-by-others, policies-tightened, unprotected-production, tiers-lowered, authors-known, standard-changes-reviewed, code-reviewed, fallbacks-used]
     left_to: The infrastructure operator must show who has direct access to production.
   - id: CM-4
     title: Emergency changes

@@ -5,7 +5,7 @@ from typing import Final
 from assurance.packs.lists.log import SEALED_INDEX_SQL
 from assurance.packs.lists.model_record import ARTIFACT_ID_SQL
 from assurance.packs.population import AuditPopulation, PopulationReconciliation, PopulationSource
-from assurance.rules.environment_filter import FINDING_IN_ENVIRONMENT_SQL
+from assurance.rules.environment_filter import build_in_scope_sql
 from assurance.rules.model_findings import MODEL_FINDINGS_SQL
 from deployments.audit_events import DeploymentEvent
 
@@ -31,7 +31,7 @@ FROM {MODEL_FINDINGS_SQL} f
         AND e.facts #>> '{{data,finding}}' = f.id::text
     LEFT JOIN audit_leaf l ON l.event_id = e.id
 WHERE {_IN_PROJECT.format("p.slug")}
-    AND {FINDING_IN_ENVIRONMENT_SQL}
+    AND {build_in_scope_sql("coalesce(en.tier, 'production')")}
     AND (%(model)s::bigint IS NULL OR m.artifact_id = {ARTIFACT_ID_SQL})
     AND f.found_at < coalesce(%(until)s::timestamptz, 'infinity')
     AND coalesce(f.settled_at, 'infinity') >= coalesce(%(since)s::timestamptz, '-infinity')

@@ -6,23 +6,26 @@ from assurance.packs.lists.model_record import ARTIFACT_ID_SQL
 from assurance.packs.population import AuditPopulation, PopulationReconciliation, PopulationSource
 from assurance.rules.outside_changes import (
     BRIEF_GAP_MINUTES,
-    OUTSIDE_CHANGES_SQL,
     REQUESTED_ENVIRONMENTS_SQL,
-    UNWATCHED_SQL,
+    build_outside_changes_sql,
+    build_unwatched_sql,
 )
 from deployments.audit_events import DeploymentEvent
+
+_ANY_LATER_TIER: Final = "'infinity'"
+"""The released selection of a pack's lists."""
 
 _OUTSIDE_CHANGES: Final = f"""
 SELECT finding, project, environment, service, kind, sentence, at AS found_at, state, settled_at,
     (SELECT pseudonym FROM catalog_user WHERE id = settled_by_id) AS settled_by, comment
-FROM ({OUTSIDE_CHANGES_SQL}) outside
+FROM ({build_outside_changes_sql(_ANY_LATER_TIER)}) outside
 WHERE %(numbers)s::bigint[] IS NULL OR artifact_id = {ARTIFACT_ID_SQL} ORDER BY finding
 """
 
 # An open gap ends at the time of the request, so that a rebuild gives the same file.
 _UNWATCHED: Final = f"""
 SELECT project, environment, since, least(until, %(at)s::timestamptz) AS until, reason, is_brief
-FROM ({UNWATCHED_SQL}) gaps
+FROM ({build_unwatched_sql(_ANY_LATER_TIER)}) gaps
 WHERE since < %(at)s::timestamptz AND (%(numbers)s::bigint[] IS NULL
     OR %(model)s::bigint IS NOT NULL AND environment_id IN ({REQUESTED_ENVIRONMENTS_SQL}))
 ORDER BY project, environment, since

@@ -9,9 +9,13 @@ from typing import Final
 from assurance.packs.lists.log import SEALED_INDEX_SQL
 from assurance.packs.population import AuditPopulation, PopulationReconciliation, PopulationSource
 from assurance.rules import approved_before_deployment, no_self_approval
-from assurance.rules.environment_filter import CHANGE_IN_ENVIRONMENT_SQL, HAS_NAME_SQL
+from assurance.rules.environment_filter import (
+    HAS_NAME_SQL,
+    STATED_TIER_SQL,
+)
 
-# A change keeps the environment name that its approvers saw.
+# A change keeps the environment name that its approvers saw. Released verifiers also expect the
+# changes of every environment that has the tier now.
 CHANGES_IN_SCOPE_CTE: Final = f"""
 chosen AS MATERIALIZED (
     SELECT cr.number, 'change-request/' || cr.number AS stream, cr.environment_id, cr.release_id,
@@ -25,7 +29,7 @@ chosen AS MATERIALIZED (
         JOIN catalog_project p ON p.id = cr.project_id
         JOIN catalog_environment en ON en.id = cr.environment_id
     WHERE (%(project)s::text IS NULL OR p.slug = %(project)s)
-        AND {CHANGE_IN_ENVIRONMENT_SQL}
+        AND {HAS_NAME_SQL} AND (%(tier)s::text IS NULL OR %(tier)s IN (en.tier, {STATED_TIER_SQL}))
         AND (%(numbers)s::bigint[] IS NULL OR cr.number = ANY(%(numbers)s::bigint[]))
         AND (
             'change-request/' || cr.number IN (

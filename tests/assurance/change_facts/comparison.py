@@ -16,12 +16,16 @@ from assurance.dora_metrics.scope import ReportScope
 from assurance.dora_metrics.waiting import compute_approval_waits
 from catalog.derived.maintenance import refresh_stale_answers
 from catalog.models import Project
+from releases.models import RecordCorrection
 
 CHECKS = [check for check in get_all_checks().values() if check.is_about_changes]
 
 
 def store():
     refresh_stale_answers()
+    CHANGE_FACTS.refresh(
+        RecordCorrection.objects.values_list("record", flat=True)
+    )  # they mark their change
     assert not CHANGE_FACTS.get_stale_keys()
 
 

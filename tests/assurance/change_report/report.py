@@ -10,6 +10,7 @@ from assurance.change_report.scope import ReportScope
 from assurance.controls.checks import get_all_checks
 from assurance.controls.evaluation import run_checks
 from assurance.controls.scope import ControlScope
+from releases.models import ChangeRecord, ChangeRequest
 from tests import factories
 
 API = "/api/v1/audit/change-report/"
@@ -36,3 +37,12 @@ def api_client(user):
 
 def read_csv(response):
     return list(csv.DictReader(io.StringIO(response.getvalue().decode("utf-8-sig"))))
+
+
+def store_as_version_0_5(**fields):
+    """Leave the closed requests as that version would, so that their records are reconstructed."""
+    kept = ("commits", "commit_count", "tickets", "authors", "has_former_authors")
+    for number, summary in ChangeRequest.objects.values_list("number", "summary"):
+        older = {"summary": summary and {name: summary[name] for name in kept}}
+        ChangeRequest.objects.filter(pk=number).update(**older | fields)
+    ChangeRecord.objects.all().delete()

@@ -4,8 +4,13 @@ import pytest
 
 from catalog.actions.add_identity import add_identity
 from deployments.actions.start_report_only import start_report_only
-from releases.models import Approval, ChangeRequest
-from tests.assurance.change_report.report import read_rows, run_check, summarize
+from releases.models import Approval
+from tests.assurance.change_report.report import (
+    read_rows,
+    run_check,
+    store_as_version_0_5,
+    summarize,
+)
 from tests.deployments.report_only.team import TOKEN, ReportOnlyTeam
 from tests.portal.pages.sample_project import FAILED, PASSED
 from tests.releases.team import Team
@@ -28,7 +33,7 @@ TOLERANT = {"name": "tests", "evidence": "junit", "expression": "evidence.failed
 
 
 def store_as_version_0_4():
-    ChangeRequest.objects.update(summary=None, tests="", unknown_authors=None)
+    store_as_version_0_5(summary=None, tests="", unknown_authors=None)
 
 
 def test_clean_change_ignores_later_uploads():
@@ -61,7 +66,8 @@ def test_clean_change_ignores_later_uploads():
         row.authors,
         [version.commit],
     )
-    assert "before 0.5.0" in old.notes[0]
+    assert old.is_reconstructed and not row.is_reconstructed
+    assert "Reconstructed" in old.notes[0]
 
 
 @pytest.mark.parametrize(
@@ -138,7 +144,7 @@ def test_cross_review_is_independent():
 def test_unknown_authors_of_an_import_affect_no_control():
     team = Team(separation_of_duties={"unknown_authors": "allow"})
     team.ship(team.request(team.build()))
-    ChangeRequest.objects.update(imported={"exempt": []})
+    store_as_version_0_5(imported={"exempt": []})
 
     assert summarize(read_rows()[0]) == ("passed", "unknown", ["import"])
     assert (

@@ -18,6 +18,7 @@ from releases.actions.publish_policy import publish_policy
 from releases.actions.save_policy_version import save_policy_version
 from releases.models import ChangeRequest, Review
 from tests import factories
+from tests.assurance.change_report.report import store_as_version_0_5
 from tests.assurance.controls.test_checks import execute_sql
 from tests.deployments.report_only.team import ReportOnlyTeam
 from tests.releases.team import Team
@@ -83,7 +84,7 @@ def test_page_and_api_list_a_change_whose_gates_checked_nothing():
 
     team.project.environments.update(tier="staging")
     tiers = ("production", "staging", "testing")
-    assert [count("outcomes-recorded", tier=tier)[0] for tier in tiers] == [1, 1, 0]
+    assert [count("outcomes-recorded", tier=tier)[0] for tier in tiers] == [1, 0, 0]
 
 
 def test_approval_free_rollback_passes_only_for_approved_content():
@@ -102,7 +103,7 @@ def test_standard_changes_show_separation_of_duties_only_with_a_code_review():
     since = timezone.now()
     assert not team.ship(team.request(team.build("ben"))).approvals.exists()
     assert evaluate("sox-itgc/CM-3", since=since).standing == "nothing"
-    ChangeRequest.objects.update(code_review={"status": "passed"})
+    store_as_version_0_5(code_review={"status": "passed"})
     assert evaluate("sox-itgc/CM-3", since=since).standing == "met"
 
 
@@ -113,6 +114,7 @@ def test_imported_content_needs_no_reports():
     team.ship(team.request(cache, team.build("ben")))
     assert count("evidence-attached") == (2, 2, 0)
     ChangeRequest.objects.filter(pk=first.pk).update(imported={"exempt": [cache.digest]})
+    store_as_version_0_5()
     assert count("evidence-attached") == (1, 0, 0)
     assert count("tried-before-production")[0] == count("gates-let-through")[0] == 1
 

@@ -7,6 +7,7 @@ from assurance.controls.catalog import find_control, get_frameworks
 from assurance.controls.checks import get_all_checks
 from assurance.controls.evaluation import ControlStatus, evaluate_controls, run_checks
 from assurance.controls.scope import ControlScope
+from catalog.actions.update_environment import update_environment
 from catalog.models import Environment
 from deployments.actions.submit_manual_result import submit_manual_result
 from deployments.runner.deploy import run_deployment
@@ -15,10 +16,12 @@ from releases.actions.create_policy import create_policy
 from releases.actions.publish_policy import publish_policy
 from releases.actions.reevaluate import reevaluate
 from releases.actions.save_policy_version import save_policy_version
-from releases.models import Approval
+from releases.models import Approval, PolicyActivation
 from releases.policy_presets import get_or_create_preset_policy, get_policy_presets
 from releases.policy_presets.updates import get_former_document
 from tests import factories
+from tests.assurance.change_report.report import store_as_version_0_5
+from tests.releases.team import Team
 from tests.support.api_clients import create_api_client
 
 PAYMENTS = ControlScope(projects=("payments",))
@@ -62,12 +65,34 @@ def test_changing_the_tier_afterwards_does_not_hide_the_exception(world):
     assert check("production-changes-approved").exceptions == 1
 
 
-def test_changing_the_tier_for_one_deployment_does_not_hide_the_exception(world):
+def test_lowering_the_tier_for_one_deployment_is_listed(world):
     world.policy("open", approvals=[])
-    deploy_unapproved(world, world.request())
+    update_environment(world.production, tier="staging", by=factories.admin())
+    deploy_unapproved(world, world.request(environment=world.production))
+    update_environment(world.production, tier="production", by=factories.admin())
+
     assert check("production-changes-approved").cases == 0
-    Environment.objects.filter(pk=world.staging.pk).update(tier="production")
-    assert check("production-changes-approved").exceptions == 1
+    [listed] = check("tiers-lowered", ControlScope(projects=None, tier="production")).listed
+    assert (listed.label, "changed to staging" in listed.why) == ("payments/production", True)
+
+
+def test_stricter_policy_is_a_note_and_a_weaker_one_an_exception(db):
+    team, since = Team(protected=False), ControlScope(projects=None, since=timezone.now())
+    active = team.production.policy_activations.get().policy_version
+    for required in (3, 2):
+        approvals = [active.document["approvals"][0] | {"required": required}]
+        draft = save_policy_version(
+            active.policy, document=active.document | {"approvals": approvals}, by=team.admin
+        )
+        activate_policy(team.production, publish_policy(draft, by=team.admin), by=team.admin)
+
+    for _ in range(2):
+        [note], [exception] = (
+            check("policies-tightened", since).listed,
+            check("policies-activated-by-others", since).shown,
+        )
+        assert (note.label[:9], exception.label[:9]) == ("orders v2", "orders v3")
+        PolicyActivation.objects.update(is_stricter=None)  # as 0.5.0 stores them
 
 
 def test_missing_reports_are_an_exception_only_in_production_if_the_policy_has_no_gates(world):
@@ -113,6 +138,7 @@ def test_author_of_a_skipped_version_who_approved_is_an_exception(world):
     request = world.deployed()
     assert check("makers-did-not-sign").exceptions == 0
     Approval.objects.filter(change_request=request, person=world.tom).update(person=world.vera)
+    store_as_version_0_5()
     assert check("makers-did-not-sign").exceptions == 1
 
 

@@ -68,16 +68,16 @@ def test_production_pack_across_projects(world, ledger, tmp_path):
     assert [(row["change_request"], row["exceptions"]) for row in report[:4]] == [
         ("", "outside_change"),
         (waived.label, "waiver"),
-        (unknown.label, "unknown_author"),
+        (unknown.label, ""),
         (clean.label, ""),
     ]
     assert [row["kind"] for row in report[4:]] == ["not_watched"] * 2
     assert "stranger" not in str(report)
     assert find_packs_mentioning(outsider.pseudonym) == [pack.pk]
-    for change, line in ((unknown, "Independent    unknown"), (pending, "Tests          passed")):
+    for change, line in ((unknown, "Independent    yes"), (pending, "Tests          passed")):
         assert line in (folder / f"samples/{change.label}/summary.txt").read_text()
-    checked = read_rows(folder / "population/check-authors-known.csv")
-    assert {(row["holds"], bool(row["why"])) for row in checked} == {("Y", False), ("", True)}
+    checked = read_rows(folder / "population/check-tried-before-production.csv")
+    assert {(row["holds"], bool(row["why"])) for row in checked} == {("N", True)}
     [used] = read_rows(folder / "population/check-exceptions-used.csv")
     assert (used["holds"], used["why"], "was waived" in used["details"]) == ("Y", "", True)
     assert join_references(folder) >= {

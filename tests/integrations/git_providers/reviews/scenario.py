@@ -11,8 +11,8 @@ from tests.releases.team import Team, author
 class DeliveryTeam(Team):
     """Each member's login is their name. Ann also has the login ann2."""
 
-    def __init__(self, size=2, **changes) -> None:
-        super().__init__(size, "continuous-delivery", protected=False, **changes)
+    def __init__(self, size=2, preset="continuous-delivery", **changes) -> None:
+        super().__init__(size, preset, protected=False, **changes)
         for user, login in [*((user, user.username) for user in self.members), (self.ann, "ann2")]:
             add_identity(user, kind="scm_login", value=login, by=self.admin)
         self.protect()

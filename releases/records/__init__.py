@@ -1,0 +1,1 @@
+"""Change records: written once when a request starts or closes, and corrected by later discoveries."""

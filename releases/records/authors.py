@@ -1,0 +1,140 @@
+"""Find the commits of each author of a change, in the lists that CI reported."""
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import Any, TypeAlias
+
+from django.db.models import QuerySet
+
+from catalog.artifacts.author_accounts import (
+    find_accounts,
+    get_identity_keys,
+    is_dependency_bot,
+    needs_account,
+)
+from catalog.artifacts.authors import BEFORE_STARTING_COMMIT_KEY
+from catalog.artifacts.commits import MAX_COMMITS, get_commit_people
+from catalog.models import ArtifactVersion
+from common.db.compiled_query import compiled_query
+from releases.contents.included_versions import NON_CUMULATIVE_KINDS
+from releases.models import ChangeRecord, CommitLookup
+from releases.records.authorship import Accounts, Authorship, Party, identify, is_unknown
+from releases.records.independence import get_bot_commits
+
+Commit: TypeAlias = Mapping[str, Any]
+
+
+@compiled_query("artifact", "commit_list")
+def load_versions(ids: list[int]) -> QuerySet[ArtifactVersion]:
+    return ArtifactVersion.objects.filter(pk__in=ids).order_by("pk")
+
+
+def load_accounts(authors: Iterable[Mapping[str, str]]) -> Accounts:
+    return find_accounts({key for author in authors for key in get_identity_keys(author)})
+
+
+def list_authors(
+    summary: Mapping[str, Any],
+    unmatched: Sequence[Mapping[str, str]],
+    versions: Sequence[ArtifactVersion],
+    accounts: Accounts,
+) -> list[Party]:
+    """Return the authors that an evaluation found, and the dependency bots, with their commits."""
+    unknown = [identify(author, {}) for author in unmatched]
+    parties: dict[str, Party] = {_get_key(party): party for party in unknown}
+    parties |= {_get_key({"user": pk}): {"user": pk} for pk in summary["authors"]}
+    unlisted, own = set(), {key: set[str]() for key in parties}
+    commits = {key: set[str]() for key in parties}
+    for author, commit, is_first in _iter_authors(summary, versions):
+        party = identify(author, {})
+        if not party or _get_key(party) not in parties:
+            party = identify(author, accounts)
+        if is_dependency_bot(author):  # linking its address to a person does not show who used it
+            party = (
+                party if party.get("is_bot") and _get_key(party) in parties else {"is_bot": True}
+            )
+            parties.setdefault(_get_key(party), party)
+        if party and (key := _get_key(party)) in parties:
+            parties[key] |= party
+            commits.setdefault(key, set()).add(commit)
+            own.setdefault(key, set()).update([commit] if is_first else ())
+            unlisted |= set() if commit else {key}
+    for key, party in parties.items():
+        if commits[key] and key not in unlisted:
+            party["commits"] = sorted(commits[key])
+        if party.get("is_bot") or "identity" in party:
+            party["own_commits"] = sorted(own[key])
+    return list(parties.values())
+
+
+def list_skipped_authors(
+    summary: Mapping[str, Any], versions: Sequence[ArtifactVersion], accounts: Accounts
+) -> list[Party]:
+    """Return those who may have written the history that the change did not list, or did not check."""
+    earlier = [
+        author
+        for version in (versions if summary["has_former_authors"] else ())
+        for author in version.authors
+        if BEFORE_STARTING_COMMIT_KEY in author and needs_account(author)
+        if identify(author, accounts).get("user") not in summary["authors"]
+    ]
+    unnamed: list[Party] = [{}] if summary["skips_history"] else []
+    return [*unnamed, *(identify(author, {}) for author in earlier)]
+
+
+def list_lookups(
+    record: ChangeRecord, authorship: Authorship, versions: Sequence[ArtifactVersion]
+) -> Iterator[CommitLookup]:
+    """Yield the commits of bots, and of those who may only have merged, that the provider has not shown."""
+    if authorship["is_rollback"] or not authorship["decisions"]:
+        return
+    listed = {
+        commit["id"]: (commit, version) for version in versions for commit in get_commits(version)
+    }
+    wanted = get_bot_commits(authorship)
+    for party in authorship["authors"]:
+        ids = party.get("commits", ())
+        if not is_unknown(party) and all(
+            pk in listed and _may_be_merge(listed[pk][0]) for pk in ids
+        ):
+            wanted.update(ids)
+    wanted.difference_update(*(origin["commits"] for origin in authorship["origins"]))
+    for pk in sorted(wanted & listed.keys()):
+        yield CommitLookup(record=record, commit=pk, repository=listed[pk][1].repository)
+
+
+def get_commits(version: ArtifactVersion) -> Sequence[Commit]:
+    commit_list = getattr(version, "commit_list", None)
+    return commit_list.commits if commit_list else ()
+
+
+def _may_be_merge(commit: Commit) -> bool:
+    committers = [
+        row for row in commit.get("committers", ()) if row not in commit.get("authors", ())[:1]
+    ]
+    return commit["title"].startswith("Merge ") or any(map(needs_account, committers))
+
+
+def _iter_authors(
+    summary: Mapping[str, Any], versions: Sequence[ArtifactVersion]
+) -> Iterator[tuple[Mapping[str, str], str, bool]]:
+    """Yield each author with a commit's ID, empty if CI listed none, and whether they may be its first."""
+    is_complete = summary["commit_count"] == len(summary["commits"])
+    added = set(summary["commits"])
+    for version in versions:
+        listed = get_commits(version)
+        commits = [commit for commit in listed if not is_complete or commit["id"] in added]
+        for commit in commits:
+            for position, author in enumerate(get_commit_people(commit)):
+                yield author, commit["id"], position == 0
+        named = {frozenset(row.items()) for commit in listed for row in get_commit_people(commit)}
+        has_code = bool(added) and version.artifact.kind not in NON_CUMULATIVE_KINDS
+        for author in version.authors:
+            if len(listed) == MAX_COMMITS or frozenset(author.items()) not in named:
+                is_new = BEFORE_STARTING_COMMIT_KEY not in author and (
+                    not is_complete or version.commit in added
+                )
+                yield author, "", has_code and is_new
+
+
+def _get_key(party: Party) -> str:
+    return str(party.get("user") or party.get("identity") or party.get("is_bot"))

@@ -1,0 +1,90 @@
+"""The stored form of who wrote, merged and reviewed a change."""
+
+from collections.abc import Iterable, Iterator, Mapping
+from typing import TypeAlias, TypedDict
+
+from catalog.artifacts.author_accounts import IDENTITY_KINDS, IdentityKey, get_identity_keys
+from catalog.models import User
+
+Accounts: TypeAlias = Mapping[IdentityKey, User]
+
+
+class Party(TypedDict, total=False):
+    """Someone behind a change. An empty one is unknown, and cannot be linked to an account.
+
+    Attributes:
+        identity: the address or username of someone who had no account.
+        commits: their commits; absent if those are not known one by one.
+        own_commits: those that name them as the first author.
+    """
+
+    user: int
+    is_bot: bool
+    identity: dict[str, str]
+    commits: list[str]
+    own_commits: list[str]
+
+
+class Origin(TypedDict):
+    """Who is behind some commits, according to the Git provider."""
+
+    commits: list[str]
+    writers: list[Party]
+    merged_by: list[Party]
+    is_reviewed: bool
+
+
+class Decision(TypedDict):
+    """An approval or confirmation. ``principals`` are those whose delegate the user was."""
+
+    user: int
+    is_approval: bool
+    at: str
+    principals: list[int]
+
+
+class Authorship(TypedDict):
+    """The input of ``assess_independence``.
+
+    Attributes:
+        skipped: the unknown authors of the history that a first release left out.
+        excluded: the users who were involved in another way than by cross review.
+        required: the number of approvals that the policy asked for.
+        is_reviewed: whether every commit passed the code review gate.
+    """
+
+    authors: list[Party]
+    skipped: list[Party]
+    origins: list[Origin]
+    decisions: list[Decision]
+    excluded: list[int]
+    required: int
+    needs_two_people: bool
+    is_reviewed: bool
+    is_rollback: bool
+    is_import: bool
+    is_report_only: bool
+
+
+def identify(author: Mapping[str, str], accounts: Accounts) -> Party:
+    """Return the author's account, or else the names by which one can be linked later."""
+    keys = get_identity_keys(author)
+    if user := next((accounts[key] for key in keys if key in accounts), None):
+        return {"user": user.pk, "is_bot": not user.is_person}
+    names = dict(keys)
+    identity = {part: names[kind] for part, kind in IDENTITY_KINDS.items() if kind in names}
+    return {"identity": identity} if identity else {}
+
+
+def is_unknown(party: Party) -> bool:
+    return "user" not in party and not party.get("is_bot")
+
+
+def get_user_ids(parties: Iterable[Party]) -> set[int]:
+    return {party["user"] for party in parties if "user" in party}
+
+
+def iter_parties(authorship: Authorship) -> Iterator[Party]:
+    yield from (*authorship["authors"], *authorship["skipped"])
+    for origin in authorship["origins"]:
+        yield from (*origin["writers"], *origin["merged_by"])

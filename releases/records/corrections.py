@@ -1,0 +1,142 @@
+"""Add dated corrections to change records, and the records that are missing."""
+
+from collections.abc import Collection, Mapping, Sequence
+from contextlib import suppress
+from copy import deepcopy
+from typing import Final
+
+from django.db import IntegrityError, transaction
+
+from catalog.artifacts.author_accounts import needs_account
+from catalog.artifacts.authors import BEFORE_STARTING_COMMIT_KEY
+from common.db.raw_sql import fetch_with_custom_plan
+from releases.contents.code_reviews import CommitOrigin
+from releases.models import ChangeRecord, CommitLookup, CorrectionCause, RecordCorrection
+from releases.records.authors import list_lookups, load_accounts, load_versions
+from releases.records.authorship import Accounts, Authorship, get_user_ids, identify, iter_parties
+from releases.records.independence import build_assessment
+from releases.records.writing import reconstruct_records
+from releases.states import OPEN_STATES
+
+BATCH_SIZE: Final = 1000
+
+MAY_BE_OUTDATED_SQL: Final = """(rec.identities IS DISTINCT FROM '[]'
+    OR EXISTS (SELECT FROM releases_recordcorrection WHERE record_id = rec.change_request_id OFFSET 0)
+    OR rec.author_counts <> ARRAY(SELECT jsonb_array_length(authors) FROM catalog_artifactversion
+        WHERE id = ANY(rec.version_ids) ORDER BY id))"""
+"""Whether the record ``rec`` is missing, or a linked identity or an added author could correct it."""
+
+_CANDIDATES_SQL: Final = f"""
+SELECT number, rec.change_request_id IS NULL
+FROM releases_changerequest cr LEFT JOIN releases_changerecord rec ON rec.change_request_id = number
+WHERE number = ANY(%(numbers)s::bigint[]) AND cr.state <> ALL(%(open)s::text[]) AND {MAY_BE_OUTDATED_SQL}
+ORDER BY number DESC LIMIT {BATCH_SIZE}
+"""  # noqa: S608 -- constants
+
+
+def update_records(numbers: Collection[int]) -> None:
+    """Reconstruct or correct the newest ``BATCH_SIZE`` of these requests that may need it. Idempotent.
+
+    It takes no lock. Of two concurrent corrections, the second is dropped and found again later.
+    """
+    if not numbers:
+        return
+    candidates = dict(
+        fetch_with_custom_plan(
+            _CANDIDATES_SQL, {"numbers": list(numbers), "open": list(map(str, OPEN_STATES))}
+        )
+    )
+    if missing := [number for number, is_missing in candidates.items() if is_missing]:
+        reconstruct_records(missing)
+        update_records(list(candidates))
+    elif candidates:
+        records = (
+            ChangeRecord.objects.filter(pk__in=candidates).defer("commit_details").order_by("pk")
+        )
+        _correct_authors(list(records.prefetch_related("corrections")))
+
+
+def add_origins(number: int, origins: Mapping[str, CommitOrigin | None]) -> None:
+    """Record what the Git provider showed about some commits, and end their lookups."""
+    record = ChangeRecord.objects.prefetch_related("corrections").get(pk=number)
+    authorship: Authorship = deepcopy(record.assessments[-1].authorship)
+    for commit, origin in origins.items():
+        if origin:
+            mergers = [{"login": origin.merged_by}] if origin.merged_by else []
+            accounts = load_accounts([*origin.writers, *mergers])
+            authorship["origins"].append(
+                {
+                    "commits": [commit],
+                    "writers": [
+                        identify(row, accounts) for row in origin.writers if needs_account(row)
+                    ],
+                    "merged_by": [identify(row, accounts) for row in mergers],
+                    "is_reviewed": False,
+                }
+            )
+    with suppress(IntegrityError), transaction.atomic():
+        if any(origins.values()):
+            _build_correction(record, authorship, CorrectionCause.PROVIDER_READ).save()
+        record.lookups.filter(commit__in=origins).delete()
+
+
+def _correct_authors(records: Sequence[ChangeRecord]) -> None:
+    versions = {
+        row.pk: row for row in load_versions([pk for row in records for pk in row.version_ids])
+    }
+    added = {
+        record.pk: [
+            author
+            for pk, count in zip(record.version_ids, record.author_counts, strict=True)
+            for author in versions[pk].authors[count:]
+            if needs_account(author) and BEFORE_STARTING_COMMIT_KEY not in author
+        ]
+        for record in records
+    }
+    accounts = load_accounts(
+        author for row in records for author in (*added[row.pk], *row.assessments[-1].identities)
+    )
+    corrections, lookups = [], list[CommitLookup]()
+    for record in records:
+        before = record.assessments[-1].authorship
+        authorship = _link(deepcopy(before), accounts)
+        cause = (
+            CorrectionCause.AUTHORS_ADDED
+            if authorship == before
+            else CorrectionCause.IDENTITY_LINKED
+        )
+        _add_authors(authorship, added[record.pk], accounts)
+        if authorship != before:
+            corrections.append(_build_correction(record, authorship, cause))
+            lookups += list_lookups(record, authorship, [versions[pk] for pk in record.version_ids])
+    if corrections:
+        with transaction.atomic():
+            RecordCorrection.objects.bulk_create(corrections, ignore_conflicts=True)
+            CommitLookup.objects.bulk_create(lookups, ignore_conflicts=True)
+
+
+def _link(authorship: Authorship, accounts: Accounts) -> Authorship:
+    """Removing a link discovers nothing, so the last account stays until another one is linked."""
+    for party in iter_parties(authorship):
+        if "user" in (account := identify(party.get("identity", {}), accounts)):
+            party.update(account)
+    return authorship
+
+
+def _add_authors(
+    authorship: Authorship, added: Sequence[Mapping[str, str]], accounts: Accounts
+) -> None:
+    authors = authorship["authors"]
+    for author in () if authorship["is_rollback"] else added:
+        party = identify(author, {}) | identify(author, accounts)
+        is_listed = any(party.get("identity", {}) == row.get("identity") for row in authors)
+        if party and not is_listed and party.get("user") not in get_user_ids(authors):
+            authors.append({**party, "own_commits": []})
+
+
+def _build_correction(
+    record: ChangeRecord, authorship: Authorship, cause: CorrectionCause
+) -> RecordCorrection:
+    return RecordCorrection(
+        record=record, position=len(record.assessments), cause=cause, **build_assessment(authorship)
+    )

@@ -1,0 +1,150 @@
+"""Decide whether someone other than its author approved every commit of a change. Runs no query."""
+
+from collections.abc import Iterator, Mapping
+from enum import StrEnum
+from itertools import combinations
+from typing import Any, TypedDict
+
+from releases.records.authorship import (
+    Authorship,
+    Origin,
+    Party,
+    get_user_ids,
+    is_unknown,
+    iter_parties,
+)
+from releases.states import Independence
+
+
+class Doubt(StrEnum):
+    """Why an approver could be an author."""
+
+    UNKNOWN_AUTHOR = "unknown_author"
+    BOT = "bot"
+    SKIPPED_HISTORY = "skipped_history"
+
+
+class IndependenceResult(TypedDict):
+    """What reports show.
+
+    Attributes:
+        doubts: those that remain.
+        covered_doubts: those that two people made up for.
+        unmatched: the identities of authors without an account, with ``{}`` for one who has no name.
+    """
+
+    independent: str
+    is_self_approved: bool
+    is_cross_review: bool
+    doubts: list[str]
+    covered_doubts: list[str]
+    authors: list[int]
+    unmatched: list[dict[str, str]]
+    merged_by: list[int]
+
+
+def build_assessment(authorship: Authorship) -> dict[str, Any]:
+    """Return the fields of an ``Assessment``."""
+    return {
+        "authorship": authorship,
+        "result": assess_independence(authorship),
+        "identities": [
+            party["identity"] for party in iter_parties(authorship) if "identity" in party
+        ],
+    }
+
+
+def assess_independence(authorship: Authorship) -> IndependenceResult:
+    """Two people are independent of any one author, known or not. A delegate counts as their principal."""
+    origins = {commit: row for row in authorship["origins"] for commit in row["commits"]}
+    mergers = [party for party in authorship["authors"] if _only_merged(party, origins)]
+    authors = [party for party in authorship["authors"] if party not in mergers]
+    writers = _find_writers_behind_bots(authorship)
+    decisions = authorship["decisions"]
+    people = {row["user"]: {row["user"], *row["principals"]} for row in decisions}
+    approvers = [row["user"] for row in decisions if row["is_approval"]]
+    has_two = any(first.isdisjoint(second) for first, second in combinations(people.values(), 2))
+
+    # A rollback returns to content that ran there, so its authors may approve it.
+    judged = [] if authorship["is_rollback"] else [*authors, *writers, *authorship["skipped"]]
+    unreviewed = get_user_ids(party for party in judged if not _is_reviewed(party, origins))
+    has_own_approval = any(people[pk] & unreviewed for pk in approvers)
+    has_spare = has_two and (
+        len(decisions) > authorship["required"] or authorship["needs_two_people"]
+    )
+    is_self_approved = (has_own_approval and not has_spare) or any(
+        pk in authorship["excluded"] for pk in approvers
+    )
+    doubts = [doubt.value for doubt in _find_doubts(authorship, origins)] if judged else []
+
+    if is_self_approved or not (approvers or authorship["is_reviewed"]):
+        independent = Independence.NO
+    elif authorship["is_report_only"] or (doubts and not has_two):
+        # In report-only mode, the pipeline deploys whatever it has, whether or not that was reviewed.
+        independent = Independence.UNKNOWN
+    else:
+        independent = Independence.YES
+    author_ids = get_user_ids([*authors, *writers, *authorship["skipped"]])
+    return {
+        "independent": independent.value,
+        "is_self_approved": is_self_approved,
+        "is_cross_review": independent == Independence.YES
+        and bool(get_user_ids(judged) & {*approvers}),
+        # An import deploys nothing, and the authors of an image in a cluster cannot be known.
+        "doubts": [] if has_two or authorship["is_import"] else doubts,
+        "covered_doubts": doubts if has_two and not is_self_approved else [],
+        "authors": sorted(author_ids),
+        "unmatched": [
+            party.get("identity", {}) for party in (*authors, *writers) if is_unknown(party)
+        ],
+        "merged_by": sorted(get_user_ids(mergers) - author_ids),
+    }
+
+
+def get_bot_commits(authorship: Authorship) -> set[str]:
+    """Return the commits under a bot's address, with an empty ID for any that CI did not list."""
+    bots = (party for party in authorship["authors"] if party.get("is_bot"))
+    return {commit for bot in bots for commit in bot.get("own_commits", [""])}
+
+
+def _find_doubts(authorship: Authorship, origins: Mapping[str, Origin]) -> Iterator[Doubt]:
+    if any(map(is_unknown, authorship["authors"])):
+        yield Doubt.UNKNOWN_AUTHOR
+    # A passed code review had the provider's authors for every commit since the deployed one.
+    if authorship["is_reviewed"]:
+        return
+    if any(
+        commit not in origins or any(map(is_unknown, origins[commit]["writers"]))
+        for commit in get_bot_commits(authorship)
+    ):
+        yield Doubt.BOT
+    if any(is_unknown(party) or party.get("is_bot") for party in authorship["skipped"]):
+        yield Doubt.SKIPPED_HISTORY
+
+
+def _find_writers_behind_bots(authorship: Authorship) -> list[Party]:
+    commits = get_bot_commits(authorship)
+    return [
+        {**writer, "commits": origin["commits"]}
+        for origin in authorship["origins"]
+        if commits.intersection(origin["commits"])
+        for writer in origin["writers"]
+    ]
+
+
+def _only_merged(party: Party, origins: Mapping[str, Origin]) -> bool:
+    return "commits" in party and all(
+        commit in origins
+        and party.get("user")
+        in get_user_ids(origins[commit]["merged_by"]) - get_user_ids(origins[commit]["writers"])
+        for commit in party["commits"]
+    )
+
+
+def _is_reviewed(party: Party, origins: Mapping[str, Origin]) -> bool:
+    """A review is independent only of the authors that were known when it was checked."""
+    return (
+        "commits" in party
+        and "identity" not in party
+        and all(commit in origins and origins[commit]["is_reviewed"] for commit in party["commits"])
+    )

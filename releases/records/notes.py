@@ -1,0 +1,65 @@
+"""The sentences in which pages, reports and controls explain a change record."""
+
+from collections.abc import Iterator, Sequence
+from datetime import UTC, datetime
+from typing import Final
+
+from releases.models import CorrectionCause
+from releases.records.independence import Doubt, IndependenceResult
+from releases.states import Independence
+
+SELF_APPROVED: Final = (
+    "An approver also contributed to the change, for example as an author or the release creator."
+)
+DOUBTS: Final[dict[str, str]] = {
+    Doubt.UNKNOWN_AUTHOR: (
+        "An author is unknown, and could be an approver. Link any unmatched authors to accounts."
+    ),
+    Doubt.BOT: (
+        "A commit has the address of a bot, which the approver could have used. To show who wrote it, "
+        "connect and confirm the repository, and match its usernames."
+    ),
+    Doubt.SKIPPED_HISTORY: (
+        "This first release skips earlier commits, which the approver could have written. Link any "
+        "unmatched authors of those commits to accounts, or give the auditor their earlier reviews."
+    ),
+}
+"""Each with its remedy."""
+RECONSTRUCTED: Final = (
+    "Reconstructed from the data of an earlier Gatehouse version. Some facts can be missing."
+)
+_COVERED_DOUBTS: Final[dict[str, str]] = {
+    Doubt.UNKNOWN_AUTHOR: "An author is unknown, so two people reviewed the change.",
+    Doubt.BOT: "A commit has the address of a bot, and two people reviewed the change.",
+    Doubt.SKIPPED_HISTORY: "This first release skips earlier commits, and two people reviewed it.",
+}
+_CROSS_REVIEW: Final = (
+    "Cross review: an approver is an author, whose commits another person reviewed."
+)
+
+
+def explain_independence(result: IndependenceResult) -> Iterator[str]:
+    """Yield what is not an exception, but explains the result."""
+    if result["is_cross_review"]:
+        yield _CROSS_REVIEW
+    yield from (_COVERED_DOUBTS[doubt] for doubt in result["covered_doubts"])
+    if result["independent"] == Independence.UNKNOWN:
+        yield from (
+            f"Not shown: {DOUBTS[doubt]}"
+            for doubt in result["doubts"]
+            if doubt != Doubt.UNKNOWN_AUTHOR
+        )
+
+
+def describe_corrections(
+    recorded: IndependenceResult, corrections: Sequence[tuple[datetime, str, IndependenceResult]]
+) -> Iterator[str]:
+    """Yield a dated sentence for each correction that changed what reports show."""
+    before = recorded
+    for at, cause, result in corrections:
+        if result != before:
+            old, new = before["independent"], result["independent"]
+            effect = f" Independent changed from {old} to {new}." if old != new else ""
+            time = f"{at.astimezone(UTC):%Y-%m-%d %H:%M} UTC"
+            yield f"Corrected on {time}: {CorrectionCause(cause).label}{effect}"
+        before = result

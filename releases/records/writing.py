@@ -1,0 +1,193 @@
+"""Write change records from what the requests' last evaluations stored."""
+
+from collections.abc import Mapping, Sequence
+from copy import copy
+from functools import cache
+from typing import Any, NamedTuple
+
+from django.contrib.postgres.expressions import ArraySubquery
+from django.db import transaction
+from django.db.models import Exists, F, OuterRef, Q, QuerySet, TextField
+from django.db.models.fields.json import KT
+from django.db.models.functions import Coalesce
+
+from catalog.access.delegations import load_delegations
+from catalog.models import Deputy, Environment, Tier
+from common.db.compiled_query import compiled_values
+from releases.models import (
+    Approval,
+    ApprovalDecision,
+    ChangeRecord,
+    ChangeRequest,
+    CommitLookup,
+    Contributor,
+    GateResult,
+)
+from releases.reasons import Effect
+from releases.reasons.stored import get_reasons, serialize_recorded_risk
+from releases.records.authors import (
+    list_authors,
+    list_lookups,
+    list_skipped_authors,
+    load_accounts,
+    load_versions,
+)
+from releases.records.authorship import Authorship, Decision
+from releases.records.commit_details import capture_commits
+from releases.records.independence import build_assessment
+from releases.records.legacy import complete_legacy_evaluations
+from releases.states import GateVerdict
+
+
+class _Surroundings(NamedTuple):
+    """What a record takes from other tables."""
+
+    tier: str
+    has_earlier_environment: bool
+    was_deployed_earlier: bool
+    is_review_waived: bool
+    excluded: list[int]
+
+
+def write_record(request: ChangeRequest) -> None:
+    """Record a locked request that is about to start or close."""
+    deployed = (request.summary or {}).get("deployed_versions")
+    details = None if deployed is None else capture_commits(request, dict(deployed))
+    _save(*_build([copy(request)], details))
+
+
+def reconstruct_records(numbers: Sequence[int]) -> None:
+    """Record requests that an earlier version started or closed."""
+    _save(*_build(list(ChangeRequest.objects.filter(pk__in=numbers).order_by("pk"))))
+
+
+def preview_records(numbers: Sequence[int]) -> list[ChangeRecord]:
+    """Return the unsaved records that the requests would get now."""
+    return _build(list(ChangeRequest.objects.filter(pk__in=numbers)))[0]
+
+
+@transaction.atomic(savepoint=False)
+def _save(records: Sequence[ChangeRecord], lookups: Sequence[CommitLookup]) -> None:
+    ChangeRecord.objects.bulk_create(records, ignore_conflicts=True)
+    CommitLookup.objects.bulk_create(lookups, ignore_conflicts=True)
+
+
+def _build(
+    requests: Sequence[ChangeRequest], commit_details: dict[str, Any] | None = None
+) -> tuple[list[ChangeRecord], list[CommitLookup]]:
+    summaries = complete_legacy_evaluations(requests)
+    numbers = list(summaries)
+    surroundings = {pk: _Surroundings(*row) for pk, *row in _load_surroundings(numbers)}
+    decisions = _load_decisions(requests)
+    ids = sorted({pk for summary in summaries.values() for pk in summary["versions"]})
+    all_versions = {row.pk: row for row in load_versions(ids)} if ids else {}
+    accounts = load_accounts(author for row in all_versions.values() for author in row.authors)
+    records, lookups = [], list[CommitLookup]()
+    for request in requests:
+        summary, other = summaries[request.pk], surroundings[request.pk]
+        versions = [all_versions[pk] for pk in summary["versions"]]
+        review = request.code_review
+        authorship: Authorship = {
+            "authors": list_authors(summary, request.unknown_authors or (), versions, accounts),
+            "skipped": list_skipped_authors(summary, versions, accounts),
+            "origins": summary["origins"],
+            "decisions": decisions[request.pk],
+            "excluded": sorted({request.requested_by_id, *other.excluded}),
+            "required": sum(rule["required"] for rule in request.rules),
+            "needs_two_people": any(rule.get("needs_two_people") for rule in request.rules),
+            "is_reviewed": bool(review and review["status"] == "passed"),
+            "is_rollback": summary["is_rollback"],
+            "is_import": request.imported is not None,
+            "is_report_only": request.report_only,
+        }
+        record = ChangeRecord(
+            change_request_id=request.pk,
+            is_reconstructed=commit_details is None,
+            tier=other.tier,
+            was_deployed_earlier=other.was_deployed_earlier
+            if other.has_earlier_environment
+            else None,
+            tests=request.tests,
+            code_review=review and review | {"is_waived": other.is_review_waived},
+            risks=[serialize_recorded_risk(risk) for risk in get_reasons(request, Effect.RISK)],
+            commits={
+                "ids": summary["commits"],
+                "count": summary["commit_count"],
+                "tickets": summary["tickets"],
+            },
+            commit_details=commit_details,
+            version_ids=summary["versions"],
+            author_counts=summary["author_counts"],
+            **build_assessment(authorship),
+        )
+        records.append(record)
+        lookups += list_lookups(record, authorship, versions)
+    return records, lookups
+
+
+def _load_decisions(requests: Sequence[ChangeRequest]) -> Mapping[int, list[Decision]]:
+    projects = {request.pk: request.project_id for request in requests}
+    get_delegations = cache(load_delegations)
+    decisions: dict[int, list[Decision]] = {number: [] for number in projects}
+    for number, user, decision, at, is_delegate in _load_approvals(list(projects)):
+        principals = (
+            get_delegations(projects[number]).principals_of(user, at) if is_delegate else set()
+        )
+        decisions[number].append(
+            {
+                "user": user,
+                "is_approval": decision == ApprovalDecision.APPROVED,
+                "at": at.isoformat(),
+                "principals": sorted(principals),
+            }
+        )
+    return decisions
+
+
+@compiled_values
+def _load_approvals(numbers: list[int]) -> QuerySet[Approval, Any]:
+    valid = Approval.objects.filter(change_request__in=numbers, voided_at=None)
+    is_delegate = Exists(Deputy.objects.filter(person=OuterRef("person")))
+    return valid.exclude(decision=ApprovalDecision.REJECTED).values_list(
+        "change_request", "person", "decision", "given_at", is_delegate
+    )
+
+
+@compiled_values
+def _load_surroundings(numbers: list[int]) -> QuerySet[Any, Any]:
+    """The releases that add a chart and images to the same model count as one."""
+    position, at, base = OuterRef("environment__position"), OuterRef("at"), OuterRef("base")
+    earlier = Environment.objects.filter(
+        Q(retired_at=None) | Q(retired_at__gt=at),
+        project=OuterRef("project"),
+        position__lt=position,
+        created_at__lte=at,
+    ).exclude(tier=Tier.PRODUCTION)
+    deployed = ChangeRequest.objects.filter(
+        Q(report_only=False) | Q(report_only=OuterRef("report_only")),
+        environment__position__lt=position,
+        deployed_at__lte=at,
+    )
+    waived = GateResult.objects.filter(
+        Q(params__has_key="review_problem") | Q(params__isnull=True, evidence=None),
+        change_request=OuterRef("pk"),
+        outcome=GateVerdict.WAIVED,
+    )
+    excluded = Contributor.objects.filter(change_request=OuterRef("pk"), may_approve=False)
+    requests = ChangeRequest.objects.filter(pk__in=numbers).annotate(
+        stated=F("statement__document"),
+        at=Coalesce("deployments__started_at", "state_since"),
+        base=Coalesce("release__base", "release"),
+    )
+    return requests.values_list(
+        "pk",
+        Coalesce(
+            KT("stated__environment__tier"),
+            "environment__tier",
+            output_field=TextField(),
+        ),
+        Exists(earlier),
+        Exists(deployed.filter(release=base)) | Exists(deployed.filter(release__base=base)),
+        Exists(waived),
+        ArraySubquery(excluded.values("person")),
+    )
