@@ -124,6 +124,9 @@ def test_previous_release_serves_beside_current_code(opened, tmp_path):
         [deployment] = admin.get("deployments/", project="rolling")["results"]
         priya.post(f"deployments/{deployment['id']}/attest/", {"result": "succeeded"}, status=200)
         rolling.wait_for_state(tom, path, "deployed")
+        report = rolling.connect_to_current("admin").get("/api/v1/audit/change-report/").json()
+        assert report["results"][0]["project"] == "rolling"
+        assert {row["reconstructed"] for row in report["results"] if row["deployment"]} == {True}
         rolling.use_new_features(rolling.connect_to_current("admin"))
         session = signed_in("admin").session.session_key
         start = (
