@@ -1,7 +1,7 @@
 """Erase a user's profile, linked identities, token names and authorship records."""
 
 from collections.abc import Mapping
-from typing import Final
+from typing import Any, Final
 
 from django.db.models import Q, TextField
 from django.db.models.functions import Cast, Lower
@@ -67,21 +67,30 @@ def get_author_names(person: User) -> set[str]:
     return {value.casefold() for value in (*values, person.email) if value}
 
 
-def _erase_authorship(person: User, author_names: set[str]) -> ErasureResult:
-    def pseudonymize(authors: list[dict[str, str]]) -> list[dict[str, str]]:
-        return [
-            {"login": person.pseudonym} if author_names & _extract_names(author) else author
-            for author in authors
-        ]
+def pseudonymize_commits(
+    commits: list[dict[str, Any]], person: User, names: set[str]
+) -> list[dict[str, Any]]:
+    """Return the commits with the person's pseudonym in place of any of the names."""
+    return [
+        row
+        | {field: _pseudonymize(row[field], person, names) for field in row.keys() & PEOPLE_FIELDS}
+        for row in commits
+    ]
 
+
+def _pseudonymize(
+    authors: list[dict[str, str]], person: User, names: set[str]
+) -> list[dict[str, str]]:
+    return [{"login": person.pseudonym} if names & _extract_names(row) else row for row in authors]
+
+
+def _erase_authorship(person: User, author_names: set[str]) -> ErasureResult:
     erased = ErasureResult({"authorships": 0})
     for version in _find_candidate_versions(author_names):
         # A version's authors include those of its commits.
-        if (authors := pseudonymize(version.authors)) != version.authors:
+        if (authors := _pseudonymize(version.authors, person, author_names)) != version.authors:
             for row in CommitList.objects.filter(version=version):
-                for commit in row.commits:
-                    for field in commit.keys() & PEOPLE_FIELDS:
-                        commit[field] = pseudonymize(commit[field])
+                row.commits = pseudonymize_commits(row.commits, person, author_names)
                 row.save(update_fields=["commits"])
             version.authors = authors
             version.save(update_fields=["authors"])

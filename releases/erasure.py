@@ -7,7 +7,7 @@ from django.db.models import Model, Q
 
 from audit.privacy.erasers import ErasureResult
 from audit.reading.descriptions import ERASED_PLACEHOLDER
-from catalog.erasure import get_author_names
+from catalog.erasure import get_author_names, pseudonymize_commits
 from catalog.models import Bar, User
 from models_registry.models import Finding
 from releases.models import (
@@ -53,6 +53,7 @@ def erase(person: User) -> ErasureResult:
         "reasons in the calendar": _erase_in_calendar(person),
         "texts about validations and conditions": _erase_in_validations(person),
         "mentions": _erase_in_rules(person)
+        + _erase_in_values_sources(person)
         + _erase_in_gates(person)
         + erase_in_reasons(person)
         + erase_in_records(person)
@@ -129,6 +130,18 @@ def _erase_in_model_cards(person: User) -> int:
         + reviews.exclude(comment__in=["", ERASED_PLACEHOLDER]).update(comment=ERASED_PLACEHOLDER)
         + reviews.exclude(reason__in=["", ERASED_PLACEHOLDER]).update(reason=ERASED_PLACEHOLDER)
     )
+
+
+def _erase_in_values_sources(person: User) -> int:
+    names, count = get_author_names(person), 0
+    requests = ChangeRequest.objects.filter(values_source__isnull=False)
+    for number, source in requests.values_list("number", "values_source").iterator():
+        erased = source and source | {
+            "commits": pseudonymize_commits(source["commits"], person, names)
+        }
+        if erased != source:
+            count += requests.filter(pk=number).update(values_source=erased)
+    return count
 
 
 def _erase_in_rules(person: User) -> int:

@@ -15,7 +15,7 @@ def mark_names(*columns: str) -> Any:
 class Migration(migrations.Migration):
     atomic = False
 
-    dependencies = [("assurance", "0008_change_records"), ("releases", "0058_change_records")]
+    dependencies = [("assurance", "0008_change_records"), ("releases", "0059_change_records")]
 
     operations = [
         mark_stale(

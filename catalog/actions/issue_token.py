@@ -34,6 +34,7 @@ def issue_token(
     expires_at: datetime,
     within: Collection[str] | None = None,
     trust: Confirmable | None = None,
+    job_source: tuple[str, str] = ("", ""),
     by: User,
 ) -> tuple[ApiToken, str]:
     """Create a token and return its row and its plaintext value, which cannot be retrieved again.
@@ -46,6 +47,7 @@ def issue_token(
         within: the scopes of the token that authenticated this request, if any. The new
             token cannot exceed them.
         trust: the OIDC trust that the token is exchanged for. The token is confirmed if the trust is.
+        job_source: the repository and commit in the job's identity token.
         by: the issuer.
 
     Raises:
@@ -69,6 +71,7 @@ def issue_token(
         expires_at=expires_at,
         created_by=by,
     )
+    token.job_repository, token.job_commit = job_source
     check_fields(token, "name")
     if trust is not None:
         token.confirmation_ids = trust.confirmation_ids

@@ -18,6 +18,7 @@ from catalog.artifacts.commits import get_commit_people, validate_commits
 from catalog.artifacts.creation import announce_artifact
 from catalog.artifacts.definitions import clean_definition
 from catalog.artifacts.identity import READ_BY_DIGEST, strip_image_reference
+from catalog.artifacts.job_source import find_contradicting_commit
 from catalog.artifacts.rebuild_labels import parse_build_label
 from catalog.artifacts.rebuilds import (
     get_next_label,
@@ -41,6 +42,7 @@ from catalog.models import (
     Project,
     User,
 )
+from catalog.models.artifact import REPORTED_BY_CI
 from catalog.permissions import Permission, require_permission
 from catalog.workers.enqueue import REEVALUATE_PROJECT_TASK, enqueue_task
 from common.db.prepared_statements import run_prepared_statement
@@ -77,6 +79,7 @@ def register_artifact_version(  # noqa: PLR0913 -- one argument per API field
     commits: Sequence[Mapping[str, Any]] = (),
     other_commits: Sequence[str] | None = None,
     paths: Sequence[str] = (),
+    tag_object: str = "",
     truncated: bool = False,
     build_url: str = "",
     rebuild: bool = False,
@@ -100,6 +103,7 @@ def register_artifact_version(  # noqa: PLR0913 -- one argument per API field
         commits: the ID, title and optional authors of each commit since the last release, newest first.
         other_commits: the IDs of the remaining commits in that range. If given, the range is exact.
         paths: the repository paths that the authors and commits are limited to, if any.
+        tag_object: see ``catalog.artifacts.job_source``.
         truncated: whether the available history does not reach ``authors_since``.
         rebuild: register another digest or address for the same label and commit under a derived label.
 
@@ -146,6 +150,7 @@ def register_artifact_version(  # noqa: PLR0913 -- one argument per API field
     history = CommitList(
         commits=commit_list, other_commits=None if other_commits is None else list(other_commits)
     )
+    new_version.token_commit = _find_token_commit(new_version, history, tag_object)
     existing = _find_existing_version(new_version)
     if existing and rebuild:
         existing = _prepare_rebuild(new_version, history, existing)
@@ -166,6 +171,22 @@ def register_artifact_version(  # noqa: PLR0913 -- one argument per API field
         **_save_history(new_version, history),
     )
     return new_version, True
+
+
+def _find_token_commit(version: ArtifactVersion, history: CommitList, tag_object: str) -> str:
+    """Any job may give a new label to content that CI has registered with the same commit."""
+    commits = [
+        version.commit,
+        *(row["id"] for row in history.commits),
+        *(history.other_commits or ()),
+    ]
+    other = find_contradicting_commit(
+        version.registered_by, version.repository, commits, tag_object
+    )
+    if not (other and version.commit):
+        return ""
+    same = version.artifact.versions.filter(digest=version.digest, commit=version.commit)
+    return "" if same.filter(REPORTED_BY_CI, token_commit="").exists() else other
 
 
 def _prepare_rebuild(
@@ -233,7 +254,14 @@ def _save_history(version: ArtifactVersion, history: CommitList) -> dict[str, An
     if history.commits or history.other_commits:
         history.version = version
         history.save(force_insert=True)
-    optional = ("authors_since", "starting_commit", "source_paths", "platform_digests", "file_name")
+    optional = (
+        "authors_since",
+        "starting_commit",
+        "source_paths",
+        "platform_digests",
+        "file_name",
+        "token_commit",
+    )
     return {
         "repository": version.repository,
         "commit": version.commit,

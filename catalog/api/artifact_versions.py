@@ -27,7 +27,7 @@ from catalog.models.quarantine import build_quarantines_sql
 
 _SOURCE_FIELDS = (
     "repository", "commit", "authors", "authors_since", "commits", "truncated", "build_url",
-    "starting_commit", "earlier_authors", "paths", "other_commits",
+    "starting_commit", "earlier_authors", "paths", "other_commits", "tag_object",
 )  # fmt: skip
 
 
@@ -60,6 +60,15 @@ class CommitSerializer(StrictSerializer):
     )
     before_start = serializers.BooleanField(
         required=False, help_text="Whether it is the starting commit or an ancestor of it."
+    )
+
+
+def build_tag_object_field() -> StrictCharField:
+    return StrictCharField(
+        max_length=100_000,
+        required=False,
+        help_text="The output of `git cat-file tag` in Base64, if the job runs for an annotated tag. "
+        "It links the hash in the job's identity token to `commit`, and is not stored.",
     )
 
 
@@ -113,6 +122,7 @@ class SourceSerializer(StrictSerializer):
         help_text="The repository paths that `authors` and `commits` are limited to. They must cover "
         "the artifact's `source_paths` in the project. Omit them for the whole repository.",
     )
+    tag_object = build_tag_object_field()
     truncated = serializers.BooleanField(
         required=False,
         help_text="Whether the available history does not reach `authors_since`. True is rejected.",

@@ -92,6 +92,7 @@ def _find_usable_token(digest: str, now: datetime) -> ApiToken | None:
     token: ApiToken = ApiToken.from_db(DEFAULT_DB_ALIAS, token_columns, row[: len(token_columns)])
     token.user = User.from_db(DEFAULT_DB_ALIAS, user_columns, row[len(token_columns) :])
     token.user.confirmation_ids = [*token.confirmation_ids, *(unconfirmed_roles or ())]
+    token.user.job_source = (token.job_repository, token.job_commit)
     return token
 
 

@@ -7,7 +7,7 @@ from catalog.models import ArtifactVersion, CommitList, User
 
 _SOURCE_FIELDS: Final = (
     "repository", "commit", "authors_since", "registered_since", "starting_commit", "source_paths",
-    "build_url", "file_name",
+    "build_url", "file_name", "token_commit",
 )  # fmt: skip
 
 

@@ -118,6 +118,8 @@ class ArtifactVersion(Confirmable):
     """
     repository = models.CharField(max_length=500, blank=True)
     commit = models.CharField(max_length=64, blank=True)
+    token_commit = models.CharField(max_length=64, blank=True, default="", db_default="")
+    """The commit in the identity token of the job that registered it, if that contradicts ``commit``."""
     authors = models.JSONField(default=list)
     """``[{"name": …, "email": …, "login"?: …}]`` as reported by CI.
 

@@ -91,6 +91,9 @@ class ApiToken(Confirmable):
     revoked_at = models.DateTimeField(null=True, blank=True)
     work_is_stopped = models.BooleanField(db_default=False)
     """Whether the revocation also stops the token's pending work, including work from in-flight requests."""
+    job_repository = models.TextField(blank=True, default="", db_default="")
+    job_commit = models.CharField(max_length=64, blank=True, default="", db_default="")
+    """The repository and commit in the identity token that it was exchanged for, if any."""
 
     objects = ApiTokenQuerySet.as_manager()
 

@@ -58,6 +58,8 @@ class User(AbstractUser):
 
     confirmation_ids: Sequence[int] = ()
     """Set by token authentication: the confirmations that the token and the account's roles lack."""
+    job_source: tuple[str, str] = ("", "")
+    """Set by token authentication: the repository and commit that a CI job runs for."""
     global_codenames: set[str] | None = None
     """Cached by ``has_global_permission``."""
 

@@ -998,13 +998,13 @@ def build_common_parser() -> argparse.ArgumentParser:
     return flags
 
 
-def read_values_file(path: str) -> str:
-    """Return the text of a Helm values file. The server parses it."""
+def read_values_file(path: str) -> tuple[str, str]:
+    """Return the path and text of a Helm values file. The server parses it."""
     try:
         content = Path(path).read_bytes()
         is_utf16 = content.startswith((b"\xff\xfe", b"\xfe\xff"))  # from Windows PowerShell
         # An empty file is sent too, so that it is rejected instead of ignored.
-        return content.decode("utf-16" if is_utf16 else "utf-8-sig") or "\n"
+        return os.path.realpath(path), content.decode("utf-16" if is_utf16 else "utf-8-sig") or "\n"
     except UnicodeDecodeError:
         raise argparse.ArgumentTypeError(f"cannot read {path}; save it as UTF-8") from None
     except OSError as error:
@@ -1456,12 +1456,12 @@ WORKSPACE_VARIABLES = {
 """By marker, the variable with the directory that contains the job's checkouts."""
 
 
-def find_workspace_repository() -> str:
-    """Return the root of the current repository if the CI system checked it out, or ""."""
+def find_workspace_repository(directory: str = "") -> str:
+    """Return the root of a directory's repository if the CI system checked it out, or ""."""
     workspace = os.environ.get(WORKSPACE_VARIABLES.get(detect_ci().marker, ""))
     if not workspace:
         return ""
-    workspace, directory = os.path.realpath(os.path.expanduser(workspace)), os.getcwd()
+    workspace, directory = os.path.realpath(os.path.expanduser(workspace)), directory or os.getcwd()
     while f"{directory}{os.sep}".startswith(f"{workspace}{os.sep}"):
         if os.path.exists(os.path.join(directory, ".git")):
             return directory
@@ -1712,6 +1712,7 @@ def describe_file(path: str, chosen_kind: str = "") -> dict[str, Any]:
 NO_BASE_COMMIT = "0" * 40
 MAX_COMMITS = 500
 """The server's limit. It treats a list of this length as truncated."""
+MAX_TAG_BYTES = 75_000
 _EXACT_HISTORY = ("--no-replace-objects", "--literal-pathspecs")
 
 
@@ -1743,12 +1744,14 @@ def parse_server_time(timestamp: str) -> int:
 
 
 class Checkout:
-    """The Git repository in the working directory, if there is one."""
+    """The Git repository in the given or the working directory, if there is one."""
 
-    def __init__(self) -> None:
+    def __init__(self, directory: str = "") -> None:
         # In a container job, another user owns the checkout (actions/checkout#1048).
-        trusted = find_workspace_repository()
+        trusted = find_workspace_repository(directory)
         self._git = ["git", "-c", f"safe.directory={trusted}"] if trusted else ["git"]
+        self._git += ["-C", directory] if directory else []
+        self._directory = directory
         process = run_process(*self._git, "rev-parse", "--verify", "HEAD")
         self.error = ""
         if process is None:
@@ -1768,12 +1771,28 @@ class Checkout:
 
     def get_repository_url(self) -> str:
         """Return the repository URL without embedded credentials."""
-        url = (
-            expand_variables(detect_ci().repository_url)
-            or self.git("remote", "get-url", "origin")
-            or ""
-        )
+        ci, origin = detect_ci(), self.git("remote", "get-url", "origin") or ""
+        url, commit = expand_variables(ci.repository_url) or origin, expand_variables(ci.commit)
+        names = {
+            tuple(re.split("[/:]", row.lower().rstrip("/").removesuffix(".git"))[-2:])
+            for row in (url, origin)
+        }
+        if ":" in origin and len(names) > 1 and commit and not self.is_ancestor(commit, commit):
+            url = origin  # the job has checked out another repository than its own
         return re.sub(r"^(\w+://)[^/@]*@", r"\1", url)[:500]
+
+    def read_job_tag(self) -> str:
+        """Return the annotated tag that the job runs for in Base64, or "". Its token may name that."""
+        import subprocess
+        from base64 import b64encode
+
+        ci = detect_ci()
+        for name in filter(None, map(expand_variables, (ci.commit, ci.tag))):
+            command = [*self._git, "cat-file", "tag", name]
+            content = subprocess.run(command, capture_output=True, check=False).stdout
+            if 0 < len(content) <= MAX_TAG_BYTES:
+                return b64encode(content).decode()
+        return ""
 
     def find_fork_point(self, ref: str) -> str:
         """Return the given tag or commit, or where its branch left this history."""
@@ -1904,6 +1923,7 @@ class Checkout:
     def _get_shallow_commits(self) -> set[str]:
         """Return the commits whose parents a shallow clone left out."""
         path = self.git("rev-parse", "--git-path", "shallow")
+        path = path and os.path.join(self._directory, path)
         return set(read_text(path).split()) if path and os.path.isfile(path) else set()
 
 
@@ -2113,6 +2133,7 @@ def collect_source_details(
             "the previous version instead, use release --reuse."
         )
     source |= {"paths": paths, "repository": checkout.get_repository_url()}
+    source["tag_object"] = checkout.read_job_tag()
     return {name: value for name, value in source.items() if value or name == "other_commits"}
 
 
@@ -2182,6 +2203,7 @@ _CORRECTABLE_FIELDS = {
     "rebuild",
     "source.other_commits",
     "source.build_url",
+    "source.tag_object",
     "source.starting_commit",
 }
 
@@ -2243,8 +2265,9 @@ def remove_rejected_fields(body: dict[str, Any], rejected: set[str]) -> None:
         body["artifact"] = body["artifact"] if file_name.endswith(".whl") else file_name
     if "source.other_commits" in rejected:
         downgrade_source(body["source"], rejected)
-    if "source.build_url" in rejected:
-        body["source"].pop("build_url", None)
+    for name in ("build_url", "tag_object"):
+        if f"source.{name}" in rejected:
+            body["source"].pop(name, None)
 
 
 def post_artifact_version(
@@ -3050,6 +3073,55 @@ def check_repeated_request(client: ApiClient, number: int, args: argparse.Namesp
     client.console.info(f"{message} To deploy it again, add --redeploy.")
 
 
+# ── values.py ─────────────────────────────────────────────────────────────────────────────────────
+# The commits behind a Helm values file.
+
+
+def describe_values(client: ApiClient, args: argparse.Namespace) -> dict[str, Any]:
+    """Return the fields of a change request for ``--values``."""
+    path, text = args.values
+    checkout = Checkout(os.path.dirname(path))
+    if checkout.error and "safe.directory" not in checkout.error:
+        checkout, path = Checkout(), ""  # the job has generated the file elsewhere
+    if checkout.error:
+        client.console.warn(f"Cannot determine the authors of the values: {checkout.error}.")
+        return {"values": text}
+    repository = checkout.get_repository_url()
+    url = f"{client.project_path}environments/{args.environment}/values-base/"
+    try:
+        base = client.get(url, repository=repository)["commit"]
+    except CommandError as error:
+        if error.problem.get("status") != 404:
+            raise
+        return {"values": text}  # before Gatehouse 0.6.0
+    base = base if checkout.is_ancestor(base, checkout.commit) else ""
+    source = {
+        "repository": repository,
+        "commit": checkout.commit,
+        "authors_since": base,
+        "commits": list_values_commits(client, checkout, base, path),
+        "tag_object": checkout.read_job_tag(),
+    }
+    return {"values": text, "values_source": {key: value for key, value in source.items() if value}}
+
+
+def list_values_commits(client: ApiClient, checkout: Checkout, base: str, path: str) -> Any:
+    """Return every commit after the base. Without one, return the file's commits and the current one."""
+    if checkout.is_truncated(base or NO_BASE_COMMIT):
+        client.console.warn(
+            "Cannot determine the authors of the values in a shallow clone. Fetch the full history."
+        )
+        return []
+    if base:
+        return describe_commit_range(checkout, base, "", (), ())["commits"]
+    if not path or checkout.git("diff", "--quiet", "HEAD", "--", path) is None:
+        return []  # the file's history does not explain its content
+    start = checkout.find_starting_commit(client.get(client.project_path)["created_at"])
+    commits = describe_commit_range(checkout, NO_BASE_COMMIT, start, [path], ())["commits"]
+    head = checkout.list_commits(NO_BASE_COMMIT, (), "--max-count=1")
+    return commits and limit_commits([*head, *(row for row in commits if row not in head)])
+
+
 # ── change_requests.py ────────────────────────────────────────────────────────────────────────────
 # Submitting and finding change requests.
 
@@ -3076,17 +3148,9 @@ def submit_change_request(client: ApiClient, release: int | str, args: argparse.
         "environment": args.environment,
         "kind": args.change_kind,
     }
-    names = (
-        "reason",
-        "not_before",
-        "when",
-        "ticket",
-        "incident",
-        "commit",
-        "values",
-        "no_downgrade",
-    )
+    names = ("reason", "not_before", "when", "ticket", "incident", "commit", "no_downgrade")
     body.update({name: getattr(args, name) for name in names if getattr(args, name)})
+    body.update(describe_values(client, args) if args.values else {})
     request, is_new = create_or_get_request(client, body, version)
     if not is_new and request["state"] == "deployed" and args.redeploy:
         body.pop("values", None)  # they are the deployed ones, which carry over

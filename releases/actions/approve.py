@@ -188,7 +188,8 @@ def check_can_approve(
 def _check_can_confirm(
     change_request: ChangeRequest, evaluation: ChangeRequestEvaluation, *, by: User
 ) -> None:
-    if not evaluation.policy or not evaluation.policy.accepts_confirmations:
+    is_offered = evaluation.policy and evaluation.policy.accepts_confirmations
+    if not (is_offered or evaluation.review.needs_two_people):
         raise NotAnApprover(
             f"The policy of {change_request.environment.name} accepts no confirmations: it has neither "
             "cross review nor a second approver."

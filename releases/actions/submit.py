@@ -26,6 +26,7 @@ from releases.contents.deploy_commit import choose_deploy_commit, get_deploy_com
 from releases.contents.not_applied import may_apply_more
 from releases.contents.rebuilds import find_earlier_releases, get_release_origin
 from releases.contents.values import changes_values, store_values
+from releases.contents.values_history import clean_values_source
 from releases.contents.version_changes import VersionChange
 from releases.context.change import ChangeContext, load_release_items
 from releases.evaluation.evaluator import evaluate
@@ -101,6 +102,7 @@ def open_change_request(  # noqa: PLR0913 -- the origins of a request
     caused_by: Collection[int] = (),
     promotion: AutoPromotion | None = None,
     values: str | Mapping[str, Any] | None = None,
+    values_source: Mapping[str, Any] | None = None,
     keep_values: bool = False,
     imported: dict[str, Any] | None = None,
     by: User,
@@ -112,6 +114,7 @@ def open_change_request(  # noqa: PLR0913 -- the origins of a request
         caused_by: see ``releases.actions.submit_automatically``.
         promotion: the automatic promotion to link, because the evaluation reads its initiator.
         values: the complete Helm values, as a mapping or YAML. If omitted, the deployed ones carry over.
+        values_source: their commits; see ``releases.contents.values_history``.
         keep_values: for a rollback that restores the approved state. Any other rollback returns to the
             values that the release last ran with.
         imported: the live state, for a request that approves it without deploying anything.
@@ -132,6 +135,9 @@ def open_change_request(  # noqa: PLR0913 -- the origins of a request
     context.items = items
     if "reason" not in fields:
         change_request.reason = build_default_reason(context)
+    change_request.values_source = clean_values_source(
+        values_source if values is not None else None, by=by
+    )
     if change_request.kind == ChangeKind.ROLLBACK:
         values = _get_rollback_values(change_request, values, keep=keep_values or bool(takes_back))
     if values is not None:

@@ -9,6 +9,7 @@ from catalog.api.model_fields import build_request_fields, build_response_fields
 from catalog.api.strict import MAX_ID, StrictCharField, StrictChoiceField, StrictSerializer
 from releases.api.condition_serializers import build_conditions_field
 from releases.api.reasons import ReasonSerializer
+from releases.api.values_source import ValuesSourceSerializer
 from releases.calendar.start_times import NEXT_CHANGE_WINDOW
 from releases.context.dry_run import DryRunResult
 from releases.models import ChangeKind, ChangeRequest, CommentKind, ReviewOutcome
@@ -69,6 +70,7 @@ class NewChangeRequestSerializer(StrictSerializer):
             "deployed values carry over. They are never returned."
         ),
     )
+    values_source = ValuesSourceSerializer(required=False)
 
     def get_fields(self) -> dict[str, serializers.Field[Any, Any, Any, Any]]:
         """Add the model fields that the requester fills in."""

@@ -68,6 +68,7 @@ from releases.api.validations import (
     ValidationDocumentView,
     ValidationsView,
 )
+from releases.api.values_source import ValuesBaseView
 from releases.api.waiver_requests import DeclineWaiverRequestView, WaiverRequestsView
 from releases.api.waivers import (
     ChangeRequestWaiversView,
@@ -103,6 +104,7 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path("change-windows/<int:pk>/lift/", RemoveChangeWindowView.as_view()),
     path("projects/<slug:slug>/environments/<slug:name>/lock/", LockView.as_view()),
     path("projects/<slug:slug>/environments/<slug:name>/unlock/", UnlockView.as_view()),
+    path("projects/<slug:slug>/environments/<slug:name>/values-base/", ValuesBaseView.as_view()),
     path("artifact-versions/<int:pk>/bar/", QuarantineVersionView.as_view()),
     path("releases/<int:pk>/bar/", QuarantineReleaseView.as_view()),
     path("artifact-versions/<int:pk>/evidence/", VersionEvidenceView.as_view()),

@@ -74,7 +74,8 @@ class EligibleApprovers:
 
     def start_review(self, policy: Policy, *, needs_two_people: bool) -> ReviewProgress:
         """Return the progress of a change that nobody has approved or confirmed yet."""
-        confirmers = self.confirmers if policy.accepts_confirmations else frozenset()
+        accepts_confirmations = policy.accepts_confirmations or needs_two_people
+        confirmers = self.confirmers if accepts_confirmations else frozenset()
         rules = [
             replace(rule, eligible=rule.eligible | (confirmers & self.holders[rule.name]))
             for rule in self.quorum_rules(policy.approvals)

@@ -7,7 +7,7 @@ The commits are those reachable from the new version and not from the deployed o
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import TypeAlias
+from typing import Any, TypeAlias
 
 from catalog.artifacts.authors import BEFORE_STARTING_COMMIT_KEY, MLFLOW, has_own_name
 from catalog.artifacts.commits import get_commit_people
@@ -59,6 +59,7 @@ class ChangeHistory:
         commits: ID → title of the commits that it adds.
         claimed_starts: the versions whose commits are counted from an unverified starting commit.
         unlisted_starts: those that do not list the commits up to the repository's starting commit.
+        contradicted: the versions that a CI job for another commit registered.
     """
 
     credits: Sequence[AuthorCredit]
@@ -66,6 +67,7 @@ class ChangeHistory:
     commits: Mapping[str, str]
     claimed_starts: Sequence[IncludedVersion] = ()
     unlisted_starts: Sequence[IncludedVersion] = ()
+    contradicted: Sequence[ArtifactVersion] = ()
 
 
 def find_change_history(
@@ -75,9 +77,11 @@ def find_change_history(
 
     The number of queries does not depend on the number of items, versions or commits.
     """
-    changed = [step for step in steps if step.changes_content]
+    # Repeating a report-only deployment is its first approval, so its authors count.
+    repeated = list(dict.fromkeys(row.version for row in find_repeated_report_only(steps)))
+    changed = [step for step in steps if step.changes_content_or_commit]
     if not changed:
-        return _find_redeployment_history(steps)
+        return ChangeHistory(get_credits(repeated), repeated, {})
     same = find_same_content([step.to for step in changed])
     graph = changed[0].graph
     # Another registration can be older than the versions that the shared graph has read.
@@ -138,18 +142,14 @@ def find_change_history(
         row.pk: row for _, row in registrations
     }
     return ChangeHistory(
-        _merge_credits(credited, {step.to.pk for step in changed}, versions),
-        list(versions.values()),
+        _merge_credits(credited, {step.to.pk for step in changed}, versions)
+        + get_credits(repeated),
+        [*versions.values(), *repeated],
         commits,
         [row for row in unapproved if row.names_running_commit],
         [row for row in unapproved if row.omits_earlier_commits],
+        [row for row in versions.values() if row.token_commit and row.artifact_id not in approved],
     )
-
-
-def _find_redeployment_history(steps: Sequence[VersionChange]) -> ChangeHistory:
-    """Repeating a report-only deployment is its first approval, so its authors count."""
-    versions = {row.version.pk: row.version for row in find_repeated_report_only(steps)}
-    return ChangeHistory(list(get_credits(versions.values())), list(versions.values()), {})
 
 
 def _find_registrations(
@@ -159,7 +159,8 @@ def _find_registrations(
     return [
         (step, row)
         for step in steps
-        for row in (step.to, *same[step.to.pk])
+        if step.changes_content or step.to.commit or not graph.nodes[step.to.pk].is_claim
+        for row in (step.to, *(same[step.to.pk] if step.changes_content else ()))
         if shares_digest(step.to, row)
         and (row.pk <= step.to.pk or row.pk == graph.get_original(step.to.pk).pk)
     ]
@@ -198,8 +199,8 @@ def _credit_commits(row: IncludedVersion, own_commits: Collection[str]) -> Itera
     """Yield the version's authors, except those known to have written none of the added commits."""
     node = row.node
     listed = {_get_key(person) for commit in row.listed for person in get_commit_people(commit)}
-    added = _group_commits_by_person(row, own_commits)
-    own = _group_commits_by_person(row, ()).keys() - added.keys() if own_commits else set()
+    added = group_commits_by_person(row.commits, own_commits)
+    own = group_commits_by_person(row.commits, ()).keys() - added.keys() if own_commits else set()
     is_reported = node.has_list and not node.is_claim
     is_complete = is_reported and not row.is_truncated and all(map(get_commit_people, row.commits))
     if is_reported and row.is_deployed and not _has_claimed_authors(row.version):
@@ -217,11 +218,12 @@ def _credit_commits(row: IncludedVersion, own_commits: Collection[str]) -> Itera
             yield credit
 
 
-def _group_commits_by_person(
-    row: IncludedVersion, own_commits: Collection[str]
-) -> dict[object, list[str]]:
+def group_commits_by_person(
+    commits: Iterable[Mapping[str, Any]], own_commits: Collection[str]
+) -> dict[Any, list[str]]:
+    """Return the items of each person → their commit IDs, without Gatehouse's own commits."""
     added = defaultdict(list)
-    for commit in row.commits:
+    for commit in commits:
         for person in get_commit_people(commit):
             if not (commit["id"] in own_commits and has_own_name(person)):
                 added[_get_key(person)].append(commit["id"])

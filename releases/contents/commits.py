@@ -2,7 +2,7 @@
 
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any, Final
 from urllib.parse import quote, urlsplit
 
@@ -95,6 +95,14 @@ class ReleaseCommits:
         if url and base and head and base != head:
             self.compare_links[url] = f"{base[:8]}…{head[:8]}"
 
+    def including(
+        self, entries: Iterable[Mapping[str, Any]], repository: str, name: str
+    ) -> "ReleaseCommits":
+        """Return a copy with the commits of something that is not an artifact."""
+        commits = {row.id: replace(row, artifacts=list(row.artifacts)) for row in self.new}
+        _add_commits(commits, entries, repository, name)
+        return replace(self, new=list(commits.values()))
+
     @property
     def is_incomplete(self) -> bool:
         return bool(self.unlisted) or not self.starts.issuperset(self.notes)
@@ -139,7 +147,12 @@ def get_commits_between(
     for version, deployed_id in pairs:
         node = graph.get_original(version.pk)
         base = graph.get_original(deployed_id) if deployed_id else None
-        if base is None or base.digest != node.digest:
+        is_original = node.pk == version.pk
+        if (
+            base is None
+            or base.digest != node.digest
+            or (is_original and base.commit != node.commit)
+        ):
             commits.add_compare_link(version.repository, base.commit if base else "", node.commit)
             forward.append((node.pk, base.pk if base else None))
     added, removed = _compare_both_ways(graph, forward, environment_id)

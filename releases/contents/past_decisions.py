@@ -14,13 +14,15 @@ from releases.models import ReleaseItem
 
 
 def find_approved_artifacts(requests: EarlierRequests, steps: Sequence[VersionChange]) -> set[int]:
-    """Return the artifacts whose requested content was approved as a change and deployed there before."""
-    requested = {(step.to.artifact_id, step.to.digest, step.to.uri) for step in steps}
+    """Return the artifacts whose content and commit were approved as a change and deployed there."""
+    requested = {
+        (step.to.artifact_id, step.to.digest, step.to.uri, step.to.commit) for step in steps
+    }
     return {
         version.artifact_id
         for row in _get_with_content(requests, [step.to for step in steps])
         if (version := row.version)
-        and (version.artifact_id, version.digest, version.uri) in requested
+        and (version.artifact_id, version.digest, version.uri, version.commit) in requested
         and row.was_approved(as_change=True)
     }
 

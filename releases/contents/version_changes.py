@@ -54,6 +54,13 @@ class VersionChange:
         return bool(self.replaced) or self.is_relocated or not is_certain
 
     @property
+    def changes_content_or_commit(self) -> bool:
+        """Another commit with the deployed digest can still change how it is deployed."""
+        return self.changes_content or any(
+            deployed.version.commit != self.to.commit for deployed in self.present
+        )
+
+    @property
     def undone(self) -> list[DeployedVersion]:
         """The replaced versions that are newer or were built later than the requested one."""
         return [
@@ -98,7 +105,7 @@ def build_version_changes(
     graph = VersionGraph(
         (step.to, pk)
         for step in steps
-        if step.changes_content
+        if step.changes_content_or_commit
         for pk in {step.deployed_id, *(row.version.pk for row in step.present)}
     )
     order = find_version_order(

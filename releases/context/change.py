@@ -1,5 +1,6 @@
 """``ChangeContext``: everything that the rules may know about one change request."""
 
+from dataclasses import replace
 from datetime import datetime
 from typing import Self
 
@@ -8,7 +9,7 @@ from django.db.models import F, QuerySet
 from django.utils import timezone
 
 from catalog.artifacts.identity import SameContent, find_same_content, prefetch_same_content
-from catalog.models import ArtifactVersion
+from catalog.models import ArtifactVersion, UserKind
 from common.db.compiled_query import compiled_query
 from releases.approvals.duties.involvement import get_recorded_involvement
 from releases.blockers.start_check import DeploymentStartCheck, check_deployment_start
@@ -23,6 +24,7 @@ from releases.contents.deployed_versions import DeployedVersion, present_in
 from releases.contents.included_versions import NON_CUMULATIVE_KINDS
 from releases.contents.same_releases import OverlappingRelease, find_overlapping_releases
 from releases.contents.values import changes_values
+from releases.contents.values_history import ValuesHistory, find_values_history
 from releases.contents.version_changes import VersionChange, build_version_changes
 from releases.contents.version_graph import VersionGraph
 from releases.context.fact import ExpiredContextError, fact
@@ -220,7 +222,23 @@ class ChangeContext:
 
     @fact
     def history(self) -> ChangeHistory:
-        """The versions, commits and authors that the change adds."""
+        """The versions, commits and authors that the release and the Helm values add."""
+        release, values = self.release_history, self.values_history
+        commits = {**release.commits, **{row["id"]: row["title"] for row in values.commits}}
+        return replace(release, credits=[*release.credits, *values.credits], commits=commits)
+
+    @fact
+    def values_history(self) -> ValuesHistory:
+        """Empty unless CI sent changed values. A person who sends them is involved as the requester."""
+        request = self.change_request
+        is_sent = (
+            self.changes_values and request.kind != ChangeKind.ROLLBACK and not request.imported
+        )
+        is_from_ci = is_sent and request.requested_by.kind == UserKind.SERVICE
+        return find_values_history(request) if is_from_ci else ValuesHistory()
+
+    @fact
+    def release_history(self) -> ChangeHistory:
         return find_change_history(self.environment.pk, self.steps, self.past.requests)
 
     @fact
@@ -238,8 +256,10 @@ class ChangeContext:
 
     @fact
     def commits(self) -> ReleaseCommits:
-        """The same, corrected by the project's Git providers."""
-        return self.commit_provider(self.reported_commits, self._commit_ranges)
+        """The same, corrected by the project's Git providers, and with those of the Helm values."""
+        commits = self.commit_provider(self.reported_commits, self._commit_ranges)
+        values = self.values_history
+        return commits.including(values.commits, values.repository, "Helm values")
 
     @property
     def _commit_ranges(self) -> list[tuple[ArtifactVersion, int | None]]:

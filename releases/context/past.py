@@ -82,7 +82,7 @@ class PastFacts(FactGroup):
 
     @fact
     def refusals(self) -> list[Refusal]:
-        """The rejected and quarantined builds with one of the change's commits."""
+        """The rejected, rolled back and quarantined builds with one of the change's commits."""
         return load_refusals(self._change)
 
     @fact

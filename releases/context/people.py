@@ -1,6 +1,7 @@
 """The people behind a change request, and those who could approve it."""
 
 from collections.abc import Collection, Iterable, Sequence
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from django.db.models import QuerySet, prefetch_related_objects
@@ -20,6 +21,7 @@ from releases.contents.change_history import find_change_history
 from releases.contents.claims import Claim, get_new_versions
 from releases.contents.version_changes import VersionChange
 from releases.context.fact import FactGroup, fact
+from releases.context.loaders.author_gaps import find_author_gaps
 from releases.models import Evidence
 from releases.policy.document import ApprovalRule
 
@@ -97,13 +99,28 @@ class PeopleFacts(FactGroup):
 
     @fact
     def authors(self) -> ReleaseAuthors:
+        """The listed authors, and an unknown one for each of ``author_gaps``."""
+        listed, gaps = self.listed_authors, self.author_gaps
+        return replace(
+            listed,
+            unknown=(*listed.unknown, *gaps),
+            unmatched=(*listed.unmatched, *({} for _ in gaps)),
+            has_only_bots=listed.has_only_bots and not gaps,
+        )
+
+    @fact
+    def author_gaps(self) -> list[str]:
+        return list(find_author_gaps(self._change))
+
+    @fact
+    def listed_authors(self) -> ReleaseAuthors:
         return match_authors(self._change.history.credits)
 
     def get_authors_of(self, steps: Sequence[VersionChange]) -> ReleaseAuthors:
-        """Return the authors of a part of the change."""
+        """Return the authors of some artifacts and of the Helm values."""
         change = self._change
         history = find_change_history(change.environment.pk, steps, change.past.requests)
-        return match_authors(history.credits)
+        return match_authors([*history.credits, *change.values_history.credits])
 
     @fact
     def legacy_approvers(self) -> set[int] | None:

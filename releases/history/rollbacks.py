@@ -17,7 +17,7 @@ def find_restored_request(
     versions: Sequence[ArtifactVersion],
     by_source: Mapping[int, ChangeRequest],
 ) -> ChangeRequest | None:
-    """Return the latest request that deployed what a rollback would: the same digests and locations.
+    """Return the latest request that deployed the rollback's digests, locations and commits.
 
     Returns None for any other kind of change. ``check_rollback`` decides whether the environment may
     return to that state. Of the report-only deployments, only those that ran until enforcement count.
@@ -50,11 +50,23 @@ def find_restored_request(
         {request.release_id for request in requests},
         pins_images=pins_images(change_request.environment_id, versions),
     )
-    requests = [request for request in requests if request.release_id not in relocated]
+    different = {*relocated, *_find_releases_of_other_commits(change_request, versions, requests)}
+    requests = [request for request in requests if request.release_id not in different]
     if any(request.not_applied for request in requests):
         skipped = find_skipped_artifacts(change_request, versions)
         requests = [request for request in requests if skipped >= {*request.not_applied}]
     return _select_request(change_request, requests, versions)
+
+
+def _find_releases_of_other_commits(
+    rollback: ChangeRequest, versions: Sequence[ArtifactVersion], requests: Sequence[ChangeRequest]
+) -> set[int]:
+    """A release with the same digests and another commit has other deployment scripts."""
+    sources = {(version.artifact_id, version.commit) for version in versions}
+    items = ReleaseItem.objects.filter(
+        release__in={request.release_id for request in requests} - {rollback.release_id}
+    ).values_list("release", "artifact_version__artifact", "artifact_version__commit")
+    return {release for release, artifact, commit in items if (artifact, commit) not in sources}
 
 
 def _applies_skipped_item(

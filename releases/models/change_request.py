@@ -244,6 +244,8 @@ class ChangeRequest(Confirmable):
         HelmValues, models.PROTECT, null=True, blank=True, related_name="+", db_index=False
     )
     """Null if the deployed values carry over; see ``releases.contents.values``."""
+    values_source = models.JSONField(null=True, blank=True, editable=False)
+    """The commits that CI sent with the values; see ``releases.contents.values_history``."""
     imported = models.JSONField(null=True, blank=True)
     """For an import, the live state that it approves without deploying anything."""
     report_only = models.BooleanField(default=False, db_default=False, editable=False)

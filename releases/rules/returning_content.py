@@ -15,12 +15,18 @@ from releases.reasons import Reason, Risk
 def find_refused_commits(context: ChangeContext) -> list[Reason]:
     """Return the refusals whose commit has not been approved in the environment since."""
     reasons = []
-    for version, commit, at, number, builds in context.past.refusals:
+    for version, commit, at, number, builds, is_rolled_back in context.past.refusals:
         # An unchanged item is part of every approved release, which says nothing about its commit.
-        is_added = version.commit in context.history.commits
-        if is_added and any(row.was_approved() and row.at > at for row in builds):
+        is_added = version.commit in context.release_history.commits
+        if is_rolled_back:
+            reason = Risk.REFUSED_COMMIT(
+                "It brings back commit {commit:.8} of CR-{change_request}, which was rolled back.",
+                commit=commit,
+                change_request=number,
+            )
+        elif is_added and any(row.was_approved() and row.at > at for row in builds):
             continue
-        if number:
+        elif number:
             reason = Risk.REFUSED_COMMIT(
                 "It includes commit {commit:.8}, which was rejected in CR-{change_request}.",
                 commit=commit,

@@ -28,7 +28,7 @@ from releases.policy.document import Policy
 T = TypeVar("T")
 
 _ITEM_FIELDS: Final = (
-    "artifact_version__file_name",
+    "artifact_version__file_name", "artifact_version__commit",
     "release_id", "source_id", "artifact_version__version", "artifact_version__digest",
     "artifact_version__artifact__name", "artifact_version__artifact__kind",
     "artifact_version__artifact__project_id", "artifact_version__platform_digests",
@@ -210,6 +210,7 @@ def _rebuild_deployed_version(recorded: Mapping[str, Any], to: ArtifactVersion) 
         artifact=to.artifact,
         version=recorded["version"],
         digest=recorded["digest"],
+        commit=to.commit,  # the deployed one is not recorded
     )
     return DeployedVersion(
         environment_id=0,

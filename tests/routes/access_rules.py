@@ -131,6 +131,7 @@ api/v1/projects/<slug:slug>/environments/<slug:name>/at/
 api/v1/projects/<slug:slug>/environments/<slug:name>/gate/
 api/v1/projects/<slug:slug>/environments/<slug:name>/gate/build/
 api/v1/projects/<slug:slug>/environments/<slug:name>/gate/claim/
+api/v1/projects/<slug:slug>/environments/<slug:name>/values-base/
 api/v1/projects/<slug:slug>/environments/<slug:name>/gate/report-only/
 api/v1/projects/<slug:slug>/environments/<slug:name>/readiness/
 api/v1/projects/<slug:slug>/environments/<slug:name>/gate/result/

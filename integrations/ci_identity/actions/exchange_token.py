@@ -15,6 +15,7 @@ from common.governance import Safeguard, governed
 from integrations.ci_identity.audit_events import CiIdentityEvent
 from integrations.ci_identity.errors import IdentityNotTrusted, IdentityTokenReused
 from integrations.ci_identity.issuers.base import Claims
+from integrations.ci_identity.issuers.registry import get_issuer_types
 from integrations.ci_identity.models import Trust, UsedToken
 from integrations.ci_identity.verification import (
     LEEWAY_SECONDS,
@@ -53,6 +54,7 @@ def exchange_identity_token(
         scopes=scopes,
         expires_at=timezone.now() + API_TOKEN_LIFETIME,
         trust=selected[0],
+        job_source=get_issuer_types()[selected[0].kind].get_job_source(claims),
         by=get_system_user(),
     )
 

@@ -37,6 +37,7 @@ class Azure(OidcIssuerType):
     example_claim = "rpo_ref=refs/tags/*"
     ref_claims = frozenset({"rpo_ref"})
     repository_claims = ("sub", "def_id", "rpo_id")
+    source_claims = ("rpo_uri", "rpo_ver", "rpo_ref")
     logged_claims = ("sub", "rpo_ref", "rpo_ver", "run_id")
     identity_help = (
         "For a pipeline, enter p://ORGANIZATION/PROJECT/PIPELINE and add the claims prj_id, def_id "

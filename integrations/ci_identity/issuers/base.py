@@ -22,13 +22,14 @@ class OidcIssuerType:
         default_url: the issuer URL, if there is a standard one; otherwise see ``example_url``.
         identity_claims: the immutable IDs that every trust must specify, with their formats.
         optional_claims: other claims that a trust can require.
-        repository_claims: the claims that name one repository or pipeline, which are never copied.
+        repository_claims: the claims that name one repository or pipeline, which a copy replaces.
             By default, all identity claims.
         example_claim: a sample ``name=value`` line for the form.
         ref_claims: the optional claims that accept ``refs/tags/*``.
         manual_run_claims: each tells a manual or triggered run from a push to the same ref.
         algorithms: accepted signature algorithms; never read from the token.
         logged_claims: claims that identify the run in the audit log.
+        source_claims: the claims with the run's repository, commit and ref, if tokens have them.
         identity_help: tells users where to find the IDs.
     """
 
@@ -45,6 +46,7 @@ class OidcIssuerType:
     manual_run_claims: ClassVar[Sequence[Mapping[str, str]]] = ()
     algorithms: ClassVar[tuple[str, ...]] = ("RS256",)
     logged_claims: ClassVar[tuple[str, ...]] = ("sub",)
+    source_claims: ClassVar[tuple[str, str, str] | None] = None
     identity_help: ClassVar[str]
 
     def get_claim(self, claims: Claims, name: str) -> str | None:
@@ -58,6 +60,20 @@ class OidcIssuerType:
         """Return the identity claims joined into one string, or None if one is missing."""
         parts = [self.get_claim(claims, name) for name in self.identity_claims]
         return " ".join(map(str, parts)) if all(parts) else None
+
+    def get_job_source(self, claims: Claims) -> tuple[str, str]:
+        """Return the run's repository and commit, or empty strings.
+
+        A pull request's token names a temporary merge, while its job may build the branch.
+        """
+        if self.source_claims is None:
+            return "", ""
+        repository, commit, ref = (
+            self.get_claim(claims, name) or "" for name in self.source_claims
+        )
+        is_merge = ref.startswith(("refs/pull/", "refs/merge-requests/"))
+        is_known = repository and re.fullmatch(r"[0-9a-f]{40,64}", commit) and not is_merge
+        return (repository, commit) if is_known else ("", "")
 
     def get_trustable_identities(self, claims: Claims) -> list[str]:
         """Return every identity under which a trust can cover this job."""

@@ -27,8 +27,14 @@ class GitLab(OidcIssuerType):
     ref_claims = frozenset({"ref_path"})
     manual_run_claims = tuple({"pipeline_source": name} for name in ("api", "trigger", "web"))
     repository_claims = ("project_id", "ci_config_ref_uri")
+    source_claims = ("project_path", "sha", "ref_path")
     logged_claims = ("project_path", "ref_path", "sha", "pipeline_id", "job_id")
     identity_help = "In a job, the IDs are $CI_PROJECT_ID and $CI_PROJECT_NAMESPACE_ID."
+
+    def get_job_source(self, claims: Claims) -> tuple[str, str]:
+        """A merged results pipeline has the ref of its source branch."""
+        is_merge = claims.get("pipeline_source") == "merge_request_event"
+        return ("", "") if is_merge else super().get_job_source(claims)
 
     def get_denial_reason(self, claims: Claims, required: Mapping[str, str]) -> str:
         """Reject merge request pipelines, because those from forks can run in the parent project."""

@@ -83,13 +83,13 @@ def build_common_parser() -> argparse.ArgumentParser:
     return flags
 
 
-def read_values_file(path: str) -> str:
-    """Return the text of a Helm values file. The server parses it."""
+def read_values_file(path: str) -> tuple[str, str]:
+    """Return the path and text of a Helm values file. The server parses it."""
     try:
         content = Path(path).read_bytes()
         is_utf16 = content.startswith((b"\xff\xfe", b"\xfe\xff"))  # from Windows PowerShell
         # An empty file is sent too, so that it is rejected instead of ignored.
-        return content.decode("utf-16" if is_utf16 else "utf-8-sig") or "\n"
+        return os.path.realpath(path), content.decode("utf-16" if is_utf16 else "utf-8-sig") or "\n"
     except UnicodeDecodeError:
         raise argparse.ArgumentTypeError(f"cannot read {path}; save it as UTF-8") from None
     except OSError as error:

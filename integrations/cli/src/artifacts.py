@@ -27,6 +27,7 @@ _CORRECTABLE_FIELDS = {
     "rebuild",
     "source.other_commits",
     "source.build_url",
+    "source.tag_object",
     "source.starting_commit",
 }
 
@@ -88,8 +89,9 @@ def remove_rejected_fields(body: dict[str, Any], rejected: set[str]) -> None:
         body["artifact"] = body["artifact"] if file_name.endswith(".whl") else file_name
     if "source.other_commits" in rejected:
         downgrade_source(body["source"], rejected)
-    if "source.build_url" in rejected:
-        body["source"].pop("build_url", None)
+    for name in ("build_url", "tag_object"):
+        if f"source.{name}" in rejected:
+            body["source"].pop(name, None)
 
 
 def post_artifact_version(

@@ -11,6 +11,7 @@ from integrations.cli.src.api_client import ApiClient
 from integrations.cli.src.errors import EXIT_USAGE, CommandError, MissingBuildError
 from integrations.cli.src.releases import get_release, is_single_model
 from integrations.cli.src.reruns import check_repeated_request, list_ignored_options
+from integrations.cli.src.values import describe_values
 
 UNFINISHED_STATES = (
     "deploying", "verifying", "queued", "scheduled", "approved", "awaiting_approval", "checking",
@@ -35,17 +36,9 @@ def submit_change_request(client: ApiClient, release: int | str, args: argparse.
         "environment": args.environment,
         "kind": args.change_kind,
     }
-    names = (
-        "reason",
-        "not_before",
-        "when",
-        "ticket",
-        "incident",
-        "commit",
-        "values",
-        "no_downgrade",
-    )
+    names = ("reason", "not_before", "when", "ticket", "incident", "commit", "no_downgrade")
     body.update({name: getattr(args, name) for name in names if getattr(args, name)})
+    body.update(describe_values(client, args) if args.values else {})
     request, is_new = create_or_get_request(client, body, version)
     if not is_new and request["state"] == "deployed" and args.redeploy:
         body.pop("values", None)  # they are the deployed ones, which carry over

@@ -52,12 +52,12 @@ WORKSPACE_VARIABLES = {
 """By marker, the variable with the directory that contains the job's checkouts."""
 
 
-def find_workspace_repository() -> str:
-    """Return the root of the current repository if the CI system checked it out, or ""."""
+def find_workspace_repository(directory: str = "") -> str:
+    """Return the root of a directory's repository if the CI system checked it out, or ""."""
     workspace = os.environ.get(WORKSPACE_VARIABLES.get(detect_ci().marker, ""))
     if not workspace:
         return ""
-    workspace, directory = os.path.realpath(os.path.expanduser(workspace)), os.getcwd()
+    workspace, directory = os.path.realpath(os.path.expanduser(workspace)), directory or os.getcwd()
     while f"{directory}{os.sep}".startswith(f"{workspace}{os.sep}"):
         if os.path.exists(os.path.join(directory, ".git")):
             return directory

@@ -20,6 +20,7 @@ if TYPE_CHECKING:
 NO_BASE_COMMIT = "0" * 40
 MAX_COMMITS = 500
 """The server's limit. It treats a list of this length as truncated."""
+MAX_TAG_BYTES = 75_000
 _EXACT_HISTORY = ("--no-replace-objects", "--literal-pathspecs")
 
 
@@ -51,12 +52,14 @@ def parse_server_time(timestamp: str) -> int:
 
 
 class Checkout:
-    """The Git repository in the working directory, if there is one."""
+    """The Git repository in the given or the working directory, if there is one."""
 
-    def __init__(self) -> None:
+    def __init__(self, directory: str = "") -> None:
         # In a container job, another user owns the checkout (actions/checkout#1048).
-        trusted = find_workspace_repository()
+        trusted = find_workspace_repository(directory)
         self._git = ["git", "-c", f"safe.directory={trusted}"] if trusted else ["git"]
+        self._git += ["-C", directory] if directory else []
+        self._directory = directory
         process = run_process(*self._git, "rev-parse", "--verify", "HEAD")
         self.error = ""
         if process is None:
@@ -76,12 +79,28 @@ class Checkout:
 
     def get_repository_url(self) -> str:
         """Return the repository URL without embedded credentials."""
-        url = (
-            expand_variables(detect_ci().repository_url)
-            or self.git("remote", "get-url", "origin")
-            or ""
-        )
+        ci, origin = detect_ci(), self.git("remote", "get-url", "origin") or ""
+        url, commit = expand_variables(ci.repository_url) or origin, expand_variables(ci.commit)
+        names = {
+            tuple(re.split("[/:]", row.lower().rstrip("/").removesuffix(".git"))[-2:])
+            for row in (url, origin)
+        }
+        if ":" in origin and len(names) > 1 and commit and not self.is_ancestor(commit, commit):
+            url = origin  # the job has checked out another repository than its own
         return re.sub(r"^(\w+://)[^/@]*@", r"\1", url)[:500]
+
+    def read_job_tag(self) -> str:
+        """Return the annotated tag that the job runs for in Base64, or "". Its token may name that."""
+        import subprocess
+        from base64 import b64encode
+
+        ci = detect_ci()
+        for name in filter(None, map(expand_variables, (ci.commit, ci.tag))):
+            command = [*self._git, "cat-file", "tag", name]
+            content = subprocess.run(command, capture_output=True, check=False).stdout
+            if 0 < len(content) <= MAX_TAG_BYTES:
+                return b64encode(content).decode()
+        return ""
 
     def find_fork_point(self, ref: str) -> str:
         """Return the given tag or commit, or where its branch left this history."""
@@ -212,6 +231,7 @@ class Checkout:
     def _get_shallow_commits(self) -> set[str]:
         """Return the commits whose parents a shallow clone left out."""
         path = self.git("rev-parse", "--git-path", "shallow")
+        path = path and os.path.join(self._directory, path)
         return set(read_text(path).split()) if path and os.path.isfile(path) else set()
 
 

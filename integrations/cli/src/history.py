@@ -212,6 +212,7 @@ def collect_source_details(
             "the previous version instead, use release --reuse."
         )
     source |= {"paths": paths, "repository": checkout.get_repository_url()}
+    source["tag_object"] = checkout.read_job_tag()
     return {name: value for name, value in source.items() if value or name == "other_commits"}
 
 

@@ -1,4 +1,4 @@
-"""Commits that were rejected in an environment or quarantined, under whatever digest they return."""
+"""Commits that were rejected, rolled back or quarantined, under whatever digest they return."""
 
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
@@ -6,12 +6,15 @@ from datetime import datetime
 from itertools import chain
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from django.db.models import F, Q, QuerySet
+from django.contrib.postgres.fields import ArrayField
+from django.db.models import F, Func, Q, QuerySet, TextField
 
 from catalog.models import ArtifactVersion, Bar
 from common.db.compiled_query import compiled_query, compiled_values
 from releases.contents.earlier_requests import EarlierRequest
-from releases.models import ReleaseItem
+from releases.contents.included_versions import NON_CUMULATIVE_KINDS
+from releases.models import ChangeKind, ChangeRequest, ReleaseItem
+from releases.models.change_request import IS_FULLY_DEPLOYED
 from releases.states import ChangeRequestState
 
 if TYPE_CHECKING:
@@ -24,24 +27,27 @@ class Refusal(NamedTuple):
     version: ArtifactVersion
     commit: str
     at: datetime
-    rejected_in: int | None
+    number: int | None
     """The request's number; None for a quarantine."""
     builds: Sequence[EarlierRequest] = ()
     """The requests for any build of the version's own commit."""
+    is_rolled_back: bool = False
 
 
 def load_refusals(context: "ChangeContext") -> list[Refusal]:
     """Leave out the requested digests, which have their own rules, and a rollback's approved versions."""
-    approved = context.past.get_accepted(context.changed if context.restored else ())
-    built = {version.commit for version in context.changed if version not in approved}
-    commits = {*context.history.commits, *built} - {""}
+    changed = [step.to for step in context.steps if step.changes_content_or_commit]
+    approved = context.past.get_accepted(changed if context.restored else ())
+    built = {version.commit for version in changed if version not in approved}
+    commits = {*context.release_history.commits, *built} - {""}
     if not built or not commits:
         return []
     digests = {version.digest for version in context.changed}
     refusals = [
         row
-        for row in (*_find_rejections(context, commits), *_find_quarantines(context, commits))
+        for row in (*_find_in_requests(context, commits), *_find_quarantines(context, commits))
         if row.version.digest not in digests
+        or (row.is_rolled_back and context.kind == ChangeKind.EMERGENCY)
     ]
     builds = find_builds([row.version for row in refusals])
     context.past.requests.of(chain(*builds.values()))
@@ -63,13 +69,39 @@ def find_builds(
     return {row: by_commit[row.artifact_id, row.commit] for row in built}
 
 
-def _find_rejections(context: "ChangeContext", commits: Collection[str]) -> Iterator[Refusal]:
-    versions = _load_rejected_builds(context.environment.pk, sorted(commits))
-    for row in context.past.requests.of(versions):
-        if row.version and row.was_rejected():
-            refused = (row.version.commit, *(row.rejected_commits or ()))
-            if commit := next((pk for pk in refused if pk in commits), ""):
-                yield Refusal(row.version, commit, row.state_since, row.number)
+def _find_in_requests(context: "ChangeContext", commits: Collection[str]) -> Iterator[Refusal]:
+    added = dict(_load_refused_requests(context.environment.pk, sorted(commits)))
+    if not added:
+        return
+    versions = ArtifactVersion.objects.filter(releases__change_requests__in=added)
+    rows = context.past.requests.of(versions.select_related("artifact"))
+    with_content = {row.number for row in rows if row.was_rejected()}
+    for row in rows:
+        if row.version is None or row.number not in added:
+            continue
+        is_rolled_back = row.state != ChangeRequestState.REJECTED
+        if is_rolled_back:
+            returning = _get_added_commits(context, row.version)
+            refused = [pk for pk in (row.version.commit, *added[row.number]) if pk in returning]
+        elif row.was_rejected():
+            refused = [row.version.commit, *(row.rejected_commits or ())]
+        else:  # the request may have had only new commits
+            refused = [] if row.number in with_content else list(row.rejected_commits or ())
+        if commit := next((pk for pk in refused if pk in commits), ""):
+            yield Refusal(
+                row.version, commit, row.state_since, row.number, is_rolled_back=is_rolled_back
+            )
+
+
+def _get_added_commits(context: "ChangeContext", version: ArtifactVersion) -> set[str]:
+    """Return the commits that the change adds to the version's artifact. A rollback adds none."""
+    artifact, history = version.artifact, context.release_history
+    if context.restored or artifact.kind in NON_CUMULATIVE_KINDS:
+        return set()
+    return history.commits.keys() & {
+        *(row.commit for row in history.versions if row.artifact_id == artifact.pk),
+        *(row.id for row in context.reported_commits.new if artifact.name in row.artifacts),
+    }
 
 
 def _find_quarantines(context: "ChangeContext", commits: Collection[str]) -> Iterator[Refusal]:
@@ -85,7 +117,7 @@ def _find_quarantines(context: "ChangeContext", commits: Collection[str]) -> Ite
         added = (
             entry["id"]
             for entry in vars(row)["listed"] or ()
-            if entry["id"] in context.history.commits
+            if entry["id"] in context.release_history.commits
         )
         if commit := row.commit if row.commit in commits else next(added, ""):
             yield Refusal(row, commit, times[row.digest], None)
@@ -96,13 +128,25 @@ def _load_builds(artifacts: list[int], commits: list[str]) -> QuerySet[ArtifactV
     return ArtifactVersion.objects.filter(artifact__in=artifacts, commit__in=commits)
 
 
-@compiled_query("artifact")
-def _load_rejected_builds(environment_id: int, commits: list[str]) -> QuerySet[ArtifactVersion]:
-    return ArtifactVersion.objects.filter(
-        Q(commit__in=commits) | Q(releases__change_requests__rejected_commits__overlap=commits),
-        releases__change_requests__environment=environment_id,
-        releases__change_requests__state=ChangeRequestState.REJECTED,
+@compiled_values
+def _load_refused_requests(environment_id: int, commits: list[str]) -> QuerySet[Any, Any]:
+    """Select the number and the added commits of rejected and rolled back requests."""
+    added = Func(
+        "summary",
+        template="ARRAY(SELECT jsonb_array_elements_text(%(expressions)s -> 'commits'))",
+        output_field=ArrayField(TextField()),
     )
+    requests = ChangeRequest.objects.annotate(added=added).filter(
+        Q(state=ChangeRequestState.REJECTED)
+        | Q(deployed_at__isnull=False)
+        | Q(taken_back_by__deployed_at__isnull=False),
+        ~IS_FULLY_DEPLOYED,
+        Q(release__artifact_versions__commit__in=commits)
+        | Q(rejected_commits__overlap=commits)
+        | Q(added__overlap=commits),
+        environment=environment_id,
+    )
+    return requests.order_by().values_list("number", "added")
 
 
 @compiled_values

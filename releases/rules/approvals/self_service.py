@@ -117,7 +117,7 @@ def _drop_settled(context: ChangeContext, blocks: Sequence[LiftedBlock]) -> list
 
 def _find_declared_authors(context: ChangeContext) -> Iterator[Reason]:
     """Naming the authors of new content lifts the block on unknown authors."""
-    unchanged = {step.to.pk for step in context.steps if not step.changes_content}
+    unchanged = {step.to.pk for step in context.steps if not step.changes_content_or_commit}
     declared = [
         row for row in context.people.authors.declared if not unchanged >= {*row.version_ids}
     ]

@@ -41,7 +41,8 @@ def classify_standard_change(
             if (count := sum(gate.outcome.outcome == verdict for gate in gates))
         },
     }
-    against = [*_check_conditions(standard, change_request, changed, gates)]
+    checked = [*changed, *_select_commit_changes(context, standard, gates)]
+    against = [*_check_conditions(standard, change_request, checked, gates)]
     if context.changes_values:
         against.append(ApprovalNeed.CHANGED_VALUES("It changes the Helm values."))
     # Unchanged artifacts only accompany a change. Without any change, they are what is requested.
@@ -51,6 +52,25 @@ def classify_standard_change(
         against += _check_labels(standard, step, history)
     against += _check_moved_images(standard, steps)
     return StandardChangeResult(inputs, tuple(against))
+
+
+def _select_commit_changes(
+    context: ChangeContext, standard: StandardChangeRules, gates: Sequence[GateFinding]
+) -> list[VersionChange]:
+    """A new commit that changes no digest must meet the conditions with one of its artifacts."""
+    covered = {version.commit for version in context.changed}
+    steps = [
+        step
+        for step in context.steps
+        if step.changes_content_or_commit and step.to.commit not in covered
+        if not step.to.source_paths or context.history.credits
+    ]
+
+    def count_reasons(step: VersionChange) -> int:
+        return len([*_check_conditions(standard, context.change_request, [step], gates)])
+
+    best = {step.to.commit: step for step in sorted(steps, key=count_reasons, reverse=True)}
+    return list(best.values())
 
 
 def _serialize_change(step: VersionChange) -> dict[str, Any]:

@@ -30,9 +30,12 @@ def resolve_unknown_authors(
     if context.restored and not finding.is_passing:
         outcome = GateOutcome.not_applicable("This content ran in this environment before.")
     elif not finding.is_passing and policy.unknown_authors is UnknownAuthorsAction.SECOND_APPROVER:
-        message = f"Some authors are unknown: {_list_unknown(authors)}. Two people must review the change."
+        message = _describe_unknown(authors, needs_two_people=True)
         outcome, needs_two_people = GateOutcome(GateVerdict.WARN, message), True
-    if outcome.outcome == GateVerdict.PASS and approved and _has_warning(approved):
+    if context.people.author_gaps:
+        needs_two_people = policy.unknown_authors is not UnknownAuthorsAction.ALLOW
+        outcome = _add_gaps(context, outcome, needs_two_people=needs_two_people)
+    elif outcome.outcome == GateVerdict.PASS and _has_verdict(approved, GateVerdict.WARN):
         # The verdict is part of the statement, and good news must not invalidate an approval.
         message = f"An author was unknown at the first approval. {outcome.message}"
         outcome = GateOutcome(GateVerdict.WARN, message)
@@ -42,8 +45,30 @@ def resolve_unknown_authors(
 
 
 def _get_authors(context: ChangeContext) -> ReleaseAuthors:
-    people = context.people
-    return people.authors if people.legacy_approvers is None else people.authors.as_legacy()
+    authors = context.people.listed_authors
+    return authors if context.people.legacy_approvers is None else authors.as_legacy()
+
+
+def _add_gaps(
+    context: ChangeContext, outcome: GateOutcome, *, needs_two_people: bool
+) -> GateOutcome:
+    """No account can be linked to such an author, so it never blocks. Earlier approvals stay valid."""
+    if outcome.outcome not in {GateVerdict.PASS, GateVerdict.WARN}:
+        return outcome
+    is_approved = _has_verdict(context.approved_statement, outcome.outcome)
+    return GateOutcome(
+        outcome.outcome if is_approved else GateVerdict.WARN,
+        _describe_unknown(context.people.authors, needs_two_people=needs_two_people),
+    )
+
+
+def _describe_unknown(authors: ReleaseAuthors, *, needs_two_people: bool) -> str:
+    effect = (
+        "Two people must review the change"
+        if needs_two_people
+        else "The policy allows unknown authors"
+    )
+    return f"Some authors are unknown: {_list_unknown(authors)}. {effect}."
 
 
 def _get_outcome(policy: Policy, authors: ReleaseAuthors) -> GateOutcome:
@@ -53,10 +78,7 @@ def _get_outcome(policy: Policy, authors: ReleaseAuthors) -> GateOutcome:
         since = " since the repository's starting commit" if authors.has_former_authors else ""
         return GateOutcome(GateVerdict.PASS, f"Every commit author{since} has a Gatehouse account.")
     if policy.unknown_authors is UnknownAuthorsAction.ALLOW:
-        return GateOutcome(
-            GateVerdict.WARN,
-            f"Some authors are unknown: {_list_unknown(authors)}. The policy allows unknown authors.",
-        )
+        return GateOutcome(GateVerdict.WARN, _describe_unknown(authors, needs_two_people=False))
     return GateOutcome(
         GateVerdict.FAIL,
         f"Separation of duties cannot be enforced while an author is unknown: {_list_unknown(authors)}.",
@@ -72,8 +94,8 @@ def _list_unknown(authors: ReleaseAuthors) -> str:
     return "; ".join(authors.unknown[:5]) + (f"; and {more} more" if more else "")
 
 
-def _has_warning(statement: Statement) -> bool:
-    return any(
-        (gate["gate"], gate["outcome"]) == (KNOWN_AUTHORS_GATE, GateVerdict.WARN)
+def _has_verdict(statement: Statement | None, verdict: GateVerdict) -> bool:
+    return statement is not None and any(
+        (gate["gate"], gate["outcome"]) == (KNOWN_AUTHORS_GATE, verdict)
         for gate in statement.document["gates"]
     )

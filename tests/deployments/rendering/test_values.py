@@ -158,7 +158,7 @@ def test_invalid_values_are_rejected(text, message):
 def test_values_file_is_read_as_it_was_saved(tmp_path, encoding, newline):
     path = tmp_path / "values.yaml"
     path.write_text("# Staging\na: |\n  é\n  b\nc: 1\n", encoding=encoding, newline=newline)
-    assert parse_values(read_values_file(str(path))) == {"a": "é\nb\n", "c": 1}
+    assert parse_values(read_values_file(str(path))[1]) == {"a": "é\nb\n", "c": 1}
 
 
 def test_standard_change_waits_for_its_diff_and_is_judged_on_it(shop):

@@ -7,8 +7,9 @@ account run.
 import pytest
 
 from releases.actions.add_quarantine import add_quarantine
-from releases.actions.approve import approve
+from releases.actions.approve import approve, confirm_change
 from releases.actions.submit import submit
+from releases.changes.list_rows import is_listed
 from releases.policy_presets import get_policy_presets
 from tests.guarantees.one_person.case import Case
 from tests.guarantees.one_person.derived_moves import get_all_moves
@@ -26,11 +27,11 @@ EVALUATION = {"evalId": "1", "results": {"prompts": [{"label": "Answer.", "metri
 COMMIT, NEXT_COMMIT = "a" * 40, "b" * 40
 
 
-def build(world, site, label, commit, email, base, *, by):
+def build(world, site, label, commit, email, base, *, by, **fields):
     authors = [{"email": email}]
     commits = [{"id": commit, "title": "A change", "authors": authors}]
     source = {"commit": commit, "authors": authors, "commits": commits, "authors_since": base}
-    return site.destination.build(world.project, label, **source, by=by)
+    return site.destination.build(world.project, label, **source, **fields, by=by)
 
 
 def release_as_ci(world, site, version) -> Case:
@@ -91,7 +92,8 @@ def approve_as_colleagues(case):
     def decide(request):
         while others := set(request.waiting_for) - {case.person.pk}:
             user = type(case.person).objects.get(pk=min(others))
-            approve(request.number, statement_digest=request.statement.digest, by=user)
+            action = confirm_change if is_listed(request.rules, "can_confirm", user) else approve
+            action(request.number, statement_digest=request.statement.digest, by=user)
             request.refresh_from_db()
 
     run_workers(decide=decide)

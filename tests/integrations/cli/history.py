@@ -23,9 +23,9 @@ RELEASED_CLIENT = Path(__file__).parents[2] / "upgrades/b2e28b56/gatehouse.py.gz
 
 
 class Repository:
-    def __init__(self, path, url):
+    def __init__(self, path, url, scenario=None):
         self.path, self.url, self.client = path, url, CLIENT
-        self.scenario = DeploymentScenario.make()
+        self.scenario = scenario or DeploymentScenario.make()
         self.project = self.scenario.project
         self.ci = factories.service_account(self.project).user
         self.token = create_api_token(self.ci, ["read", "artifacts", "releases", "changes"])

@@ -8,7 +8,7 @@ from django.db import migrations, models
 
 class Migration(migrations.Migration):
     dependencies = [
-        ("releases", "0057_changerequest_commit"),
+        ("releases", "0058_values_source"),
     ]
 
     operations = [

@@ -1,0 +1,105 @@
+"""The commits and authors behind the Helm values that CI sends.
+
+A request stores the `repository` and `commit` of its values, and the `commits` after `authors_since`.
+"""
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any, Final, NamedTuple
+
+from django.db.models import Q
+
+from catalog.artifacts.author_accounts import find_accounts, get_identity_keys, needs_account
+from catalog.artifacts.authors import BEFORE_STARTING_COMMIT_KEY
+from catalog.artifacts.coding_agents import is_coding_agent
+from catalog.artifacts.commits import MAX_COMMITS, validate_commits
+from catalog.artifacts.job_source import find_contradicting_commit, may_be_same_repository
+from catalog.db.validation import raise_if_errors
+from catalog.models import User
+from catalog.models.artifact import REPORTED_BY_CI
+from releases.contents.change_history import AuthorCredit, group_commits_by_person
+from releases.contents.own_commits import find_own_commits
+from releases.models import ChangeRequest
+from releases.models.change_request import IS_FULLY_DEPLOYED
+
+VALUES_NAME: Final = "the values file"
+
+
+class ValuesHistory(NamedTuple):
+    """What changed values add to a change."""
+
+    repository: str = ""
+    commits: Sequence[Mapping[str, Any]] = ()
+    credits: Sequence[AuthorCredit] = ()
+    gap: str = ""
+    """Why an author may be missing."""
+
+
+def clean_values_source(source: Mapping[str, Any] | None, *, by: User) -> dict[str, Any] | None:
+    """Return what to store: nothing from a person, or against the job's identity token.
+
+    Raises:
+        InvalidInput: a commit is invalid.
+    """
+    if not source:
+        return None
+    commits, errors = validate_commits(source.get("commits", ()))
+    raise_if_errors({f"values_source.{name}": messages for name, messages in errors.items()})
+    fields = {name: source.get(name, "") for name in ("repository", "commit", "authors_since")}
+    ids = [fields["commit"], *(row["id"] for row in commits)]
+    other = find_contradicting_commit(by, fields["repository"], ids, source.get("tag_object", ""))
+    return None if by.is_person or other else fields | {"commits": commits}
+
+
+def find_values_base(
+    environment_id: int, repository: str, *, before: ChangeRequest | None = None
+) -> str:
+    """Return the commit of the deployed values or, failing that, of their release; or ""."""
+    deployed = ChangeRequest.objects.filter(
+        environment=environment_id, deployed_at__isnull=False, helm_values__isnull=False
+    ).order_by("-deployed_at")
+    if before and before.deployed_at:
+        deployed = deployed.filter(deployed_at__lt=before.deployed_at)
+    if (last := deployed.first()) is None:
+        return ""
+    reported = deployed.filter(values_source__isnull=False, confirmation_ids=[])
+    for condition in (Q(helm_values=last.helm_values_id), IS_FULLY_DEPLOYED):
+        if source := reported.filter(condition).values_list("values_source", flat=True).first():
+            return str(source["commit"])
+    builds = last.release.artifact_versions.filter(REPORTED_BY_CI, model_version=None).exclude(
+        commit=""
+    )
+    return next(
+        (row.commit for row in builds if may_be_same_repository(row.repository, repository)), ""
+    )
+
+
+def find_values_history(request: ChangeRequest) -> ValuesHistory:
+    """Return the history of values that differ from the deployed ones."""
+    source = request.values_source
+    if not source or not source["commits"]:
+        return ValuesHistory(gap="CI changed the Helm values without a new commit")
+    commits, gap = source["commits"], ""
+    base = find_values_base(request.environment_id, source["repository"], before=request)
+    ancestors = {source["authors_since"], *(row["id"] for row in commits)} - {source["commit"]}
+    if base not in ancestors:
+        gap = "the commits of the Helm values do not continue from the deployed values"
+    elif unnamed := next(filter(_lacks_person, commits), None):
+        gap = f"commit {unnamed['id'][:8]} of the Helm values names no person"
+    return ValuesHistory(source["repository"], commits, list(_credit_authors(commits)), gap)
+
+
+def _credit_authors(commits: Sequence[Mapping[str, Any]]) -> Iterator[AuthorCredit]:
+    earlier = {row["id"] for row in commits if BEFORE_STARTING_COMMIT_KEY in row}
+    for person, ids in group_commits_by_person(commits, find_own_commits(commits)).items():
+        mark = {BEFORE_STARTING_COMMIT_KEY: "true"} if earlier.issuperset(ids) else {}
+        known = tuple(dict.fromkeys(ids)) if len(commits) < MAX_COMMITS else ()
+        yield AuthorCredit(dict(person) | mark, VALUES_NAME, commits=known, latest_commit=ids[0])
+
+
+def _lacks_person(commit: Mapping[str, Any]) -> bool:
+    """Return whether it has no author, or a coding agent and nobody who directed it."""
+    authors = commit.get("authors", ())
+    if BEFORE_STARTING_COMMIT_KEY in commit or (authors and not any(map(is_coding_agent, authors))):
+        return False
+    keys = {key for author in filter(needs_account, authors) for key in get_identity_keys(author)}
+    return not any(user.is_person for user in find_accounts(keys).values())

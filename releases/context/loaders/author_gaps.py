@@ -1,0 +1,41 @@
+"""The parts of a change whose author no commit names."""
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+from releases.contents.included_versions import NON_CUMULATIVE_KINDS
+from releases.models import ChangeKind
+
+if TYPE_CHECKING:
+    from releases.context.change import ChangeContext
+
+
+def find_author_gaps(context: "ChangeContext") -> Iterator[str]:
+    """Yield a message for each. They count only in a protected environment that has approval rules."""
+    if not context.environment.protected or context.restored or context.change_request.imported:
+        return
+    if not (context.effective.policy and context.effective.policy.approvals):
+        return
+    if gap := context.values_history.gap:
+        yield gap
+    for version in context.history.contradicted:
+        yield (
+            f"{version} names commit {version.commit[:8]}, but its CI job ran for "
+            f"{version.token_commit[:8]}"
+        )
+    if context.kind == ChangeKind.PROMOTION and _removes_commits(context):
+        yield "this promotion removes deployed commits, and no commit shows who decided that"
+
+
+def _removes_commits(context: "ChangeContext") -> bool:
+    """A downgrade does, even if CI listed no commits."""
+    pairs = [
+        (step, row)
+        for step in context.steps
+        for row in step.present
+        if step.to.artifact.kind not in NON_CUMULATIVE_KINDS
+        and row.version.commit not in {"", step.to.commit}
+        and (step.to.pk, row.version.pk) not in step.order.descents
+    ]
+    is_downgrade = any(step.is_downgrade_from(row) for step, row in pairs)
+    return is_downgrade or bool(pairs and context.commits.taken_back)
