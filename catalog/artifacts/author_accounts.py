@@ -3,6 +3,7 @@
 from collections.abc import Collection, Mapping
 from typing import Final, TypeAlias
 
+from django.conf import settings
 from django.db.models import QuerySet
 from django.db.models.functions import Lower
 
@@ -40,7 +41,7 @@ def get_identity_keys(author: object) -> list[IdentityKey]:
 
 
 def is_merge_committer(author: object) -> bool:
-    return _has_name(author, MERGE_COMMITTERS)
+    return _has_name(author, MERGE_COMMITTERS.union(map(str.lower, settings.MERGE_COMMITTERS)))
 
 
 def is_dependency_bot(author: object) -> bool:

@@ -6,18 +6,28 @@ from django.contrib import messages
 from django.shortcuts import get_object_or_404
 from django.urls import reverse
 from django.utils.functional import cached_property
+from django.utils.text import slugify
 
 from catalog.actions.add_identity import add_identity
+from catalog.actions.create_service_account import create_service_account
 from catalog.actions.identity_claims import (
     claim_identity,
     confirm_identity_claim,
     reject_identity_claim,
 )
-from catalog.artifacts.unmatched_authors import find_unmatched_authors, get_claims
+from catalog.artifacts.author_accounts import get_identity_keys
+from catalog.artifacts.unmatched_authors import (
+    MAX_AUTHOR_LISTS,
+    PROVIDER_AUTHORS,
+    find_unmatched_authors,
+    get_claims,
+)
 from catalog.db.validation import check_text
 from catalog.errors import DomainError, InvalidInput, NotPermitted
-from catalog.models import IdentityClaim, User
+from catalog.models import IdentityClaim, User, UserKind
 from catalog.permissions import GlobalPermission, has_global_permission, require_global_permission
+from catalog.protection.errors import ApprovalRequired
+from catalog.protection.proposal_context import review_together
 from catalog.views.page import PageAction
 from catalog.views.projects import ProjectPage
 
@@ -70,6 +80,8 @@ class LinkAuthor(AuthorAction):
         _ = self.project  # Check visibility first.
         require_global_permission(GlobalPermission.MANAGE_USERS, self.caller)
         username = check_text("username", self.request.POST.get("username", ""), max_length=150)
+        if "bot" in self.request.POST:
+            return self._link_bot(username.strip())
         account = User.objects.filter(username__iexact=username.strip()).first()
         if account is None:
             raise InvalidInput.for_field(
@@ -77,6 +89,37 @@ class LinkAuthor(AuthorAction):
             )
         identity = add_identity(account, **self.identity, by=self.caller)
         return f"Linked {identity.value} to {account.display_name}."
+
+    def _link_bot(self, username: str) -> str:
+        """Link the author's address and login to a service account, which is created if needed."""
+        key = self.identity["kind"], self.identity["value"]
+        unmatched = {(row.kind, row.value) for row in find_unmatched_authors(self.project)}
+        if key not in unmatched:
+            raise InvalidInput("This author is not in the list. Reload the page.")
+        pulls = PROVIDER_AUTHORS.load()(self.project, key[1], MAX_AUTHOR_LISTS)
+        pairs = (get_identity_keys(author) for pull in pulls for author in pull.authors)
+        keys = sorted({key}.union(*(row for row in pairs if key in row)) & unmatched)
+        username = (
+            username
+            or slugify(keys[-1][1].partition("@")[0].replace("[", "-").replace("_", "-"))[:63]
+        )
+        account = User.objects.filter(username__iexact=username, kind=UserKind.SERVICE).first()
+        account = (
+            account
+            or create_service_account(
+                self.project, username=username, description="Bot", by=self.caller
+            ).user
+        )
+        proposal = None
+        with review_together():
+            for kind, value in keys:
+                try:
+                    add_identity(account, kind=kind, value=value, by=self.caller)
+                except ApprovalRequired as required:
+                    proposal = required
+        if proposal:
+            raise proposal
+        return f"Linked {', '.join(value for _, value in keys)} to the service account {account.username}."
 
 
 class ConfirmClaim(AuthorAction):

@@ -109,7 +109,7 @@ class RepositoryClient:
         )
         if wait is not None:
             until = datetime.fromtimestamp(time.time() + wait, UTC)
-            hint = "" if self._has_token else " Add a token to raise the limit."
+            hint = "" if self.has_token else " Add a token to raise the limit."
             raise TransientError(
                 f"The {self.provider_title} rate limit is exceeded until {until:%Y-%m-%d %H:%M} UTC.{hint}",
                 wait=wait,
@@ -120,7 +120,7 @@ class RepositoryClient:
                     f"{self.provider_title} rejected the token. It is invalid, has expired, or cannot read "
                     "this repository."
                 )
-                if self._has_token
+                if self.has_token
                 else f"{self.provider_title} requires a token for this repository."
             )
         if response.status != HTTPStatus.OK:
@@ -132,5 +132,5 @@ class RepositoryClient:
         return response.content
 
     @property
-    def _has_token(self) -> bool:
+    def has_token(self) -> bool:
         return bool({"authorization", "private-token"} & self.headers.keys())

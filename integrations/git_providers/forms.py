@@ -2,6 +2,7 @@
 
 from django import forms
 
+from catalog.forms.conditional_fields import show_field_when
 from catalog.secrets.fields import CredentialField
 from integrations.git_providers.registry import get_git_providers
 
@@ -16,9 +17,15 @@ class RepositoryForm(forms.Form):
         label="Access token",
         purpose="repository",
         required=False,
-        help_text="Not needed for public repositories or with the GitHub App.",
+        help_text="Not needed with the GitHub App. A public repository needs one only for code reviews.",
     )
     forge = forms.ChoiceField(label="Git provider", required=False)
+    gitlab_url = forms.CharField(
+        label="GitLab URL",
+        max_length=300,
+        required=False,
+        help_text="Only if GitLab is installed under a path, such as https://example.com/gitlab",
+    )
     tickets = forms.CharField(
         label="External ticket URL",
         max_length=300,
@@ -28,6 +35,7 @@ class RepositoryForm(forms.Form):
 
     def __init__(self, *args: object, **options: object) -> None:
         super().__init__(*args, **options)  # type: ignore[arg-type]  # as Django's own forms take them
+        show_field_when(self.fields["gitlab_url"], "forge", ["gitlab"])
         provider_field = self.fields["forge"]
         if isinstance(provider_field, forms.ChoiceField):
             choices = [(name, provider.title) for name, provider in get_git_providers().items()]

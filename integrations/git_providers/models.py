@@ -1,6 +1,7 @@
 """A project's repositories, and the comparisons and reviews fetched from their Git providers."""
 
 from dataclasses import asdict
+from datetime import timedelta
 from functools import cached_property
 from typing import Any, Final
 
@@ -17,11 +18,15 @@ from catalog.models import (
     UserKind,
 )
 from common.secret_names import mask_name
+from integrations.git_providers.branches import (
+    DEFAULT_BRANCH,
+    matches_branch,
+)
 from integrations.outbound.connection_lease import LeasedConnection
 from releases.contents.code_reviews import Merge
 
-DEFAULT_BRANCH: Final = "HEAD"
-"""In a list of release branches, the default branch when the repository was first read."""
+RETRY_INTERVAL: Final = timedelta(minutes=1)
+"""How long a merge or a lookup is kept before it may be read again."""
 _DETAILS: Final = ("merged_by", "pushed_by", "has_known_pushers", "branches")
 
 
@@ -115,6 +120,13 @@ class Repository(LeasedConnection):
     def branches(self) -> list[str]:
         """The release branches, or the default branch until they are set."""
         return self.resolve_branches(self.release_branches or [DEFAULT_BRANCH])
+
+    @property
+    def explicit_branches(self) -> list[str] | None:
+        return None if self.release_branches is None else self.branches
+
+    def is_on_release_branch(self, merge: Merge) -> bool:
+        return any(matches_branch(name, self.branches) for name in merge.branches or ())
 
     def resolve_branches(self, names: list[str]) -> list[str]:
         default = self.default_branch or DEFAULT_BRANCH

@@ -16,8 +16,12 @@ from integrations.git_providers.commit_ranges import ArtifactCommitRange, get_co
 from integrations.git_providers.comparison import compare_commits
 from integrations.git_providers.models import Comparison, Repository
 from integrations.git_providers.registry import get_git_providers
-from integrations.git_providers.reviews.sync import reevaluate_waiting_requests, sync_reviews
-from integrations.git_providers.secrets import get_token_secret_ref
+from integrations.git_providers.reviews.sync import (
+    check_connection,
+    reevaluate_waiting_requests,
+    sync_reviews,
+)
+from integrations.git_providers.secrets import get_api_url, get_token_secret_ref
 from integrations.github_app.access import find_assignment, use_repository_token
 from integrations.outbound.client import TransientError, load_secret
 from releases.contents.commits import get_commits_between
@@ -53,7 +57,7 @@ def sync_repository(pk: int) -> None:
 
 def _use_app_token(repository: Repository) -> AbstractContextManager[str]:
     """Provide the GitHub App's token if the repository has none and is assigned to the project."""
-    api_url = get_git_providers()[repository.forge].get_api_url(repository.address)
+    api_url = get_api_url(repository)
     assignment = None if repository.secret else find_assignment(repository.project_id, api_url)
     return use_repository_token(assignment, _APP_PERMISSIONS) if assignment else nullcontext("")
 
@@ -70,16 +74,13 @@ def build_repository_client(repository: Repository, *, app_token: str = "") -> R
         raise TransientError(
             f"The secret {repository.secret} is not a valid token. It must be one line of ASCII."
         )
-    return RepositoryClient(
-        provider.title, provider.get_api_url(repository.address), provider.get_headers(token)
-    )
+    return RepositoryClient(provider.title, get_api_url(repository), provider.get_headers(token))
 
 
 def _fetch_comparisons(repository: Repository, client: RepositoryClient) -> None:
     provider = get_git_providers()[repository.forge]
     try:
-        if repository.looked_at is None:
-            client.get()  # check access at once, so that a new repository shows its status
+        check_connection(repository, client)
         attribute_agent_commits(repository, provider, client)
         for step in _get_missing_ranges(repository):
             comparison = repository.comparisons.filter(base=step.base, head=step.head).first()

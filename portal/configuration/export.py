@@ -27,6 +27,7 @@ from portal.configuration.state import (
     describe_activation,
     describe_binding,
     describe_membership,
+    describe_repository,
     describe_role,
     load_projects,
     load_train_templates,
@@ -147,6 +148,9 @@ def export_project(state: ProjectState) -> dict[str, Any]:
         "secrets": [
             without_empty({"name": redact(name), "hosts": hosts})
             for name, hosts in state.secrets.items()
+        ],
+        "repositories": [
+            without_empty(redact(describe_repository(row))) for row in state.repositories
         ],
         "oci_registries": [
             without_empty(redact(describe(registry, REGISTRY_SETTINGS)))

@@ -19,6 +19,7 @@ from deployments.api.clusters import NewClusterSerializer
 from deployments.api.environments import EnvironmentChangesSerializer
 from deployments.api.targets import MAX_INT32, NewBindingSerializer, WantedTargetSerializer
 from deployments.trains.models import MAX_BAKE_SECONDS, MAX_NAME_LENGTH
+from integrations.git_providers.api.views import NewRepositorySerializer
 from integrations.monitoring.api import MonitoringRuleSettingsSerializer
 from models_registry.api.registries import NewRegistrySerializer
 from portal.configuration.credentials import is_secret_name
@@ -172,6 +173,7 @@ def _build_project_section() -> Section:
             "artifacts": Section(artifact, ("name",), is_partial=True),
             "service_accounts": Section(account, ("username",)),
             "secrets": Section(secret, ("name",)),
+            "repositories": Section(dict(NewRepositorySerializer().fields), ("address",)),
             "oci_registries": Section(dict(NewOciRegistrySerializer().fields), ("url",)),
             "model_registries": Section(
                 dict(NewRegistrySerializer().fields), ("name",), is_partial=True

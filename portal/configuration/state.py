@@ -18,10 +18,12 @@ from catalog.models import (
     User,
 )
 from catalog.secrets.models import StoredSecret
+from common.secret_names import mask_name
 from deployments.actions.add_binding import BindingSpec
 from deployments.executors.kubernetes.workloads import WORKLOADS
 from deployments.models import ModelBinding, Target, WorkloadBinding
 from deployments.trains.models import TrainTemplate
+from integrations.git_providers.models import Repository
 from integrations.monitoring.models import MonitoringRule
 from models_registry.models import Registry
 from releases.models import PolicyActivation, PolicyVersion
@@ -54,6 +56,7 @@ class ProjectState:
     artifacts: dict[str, Artifact] = field(default_factory=dict)
     service_accounts: dict[str, ServiceAccount] = field(default_factory=dict)
     secrets: dict[str, list[str]] = field(default_factory=dict)
+    repositories: list[Repository] = field(default_factory=list)
     registries: list[OciRegistry] = field(default_factory=list)
     model_registries: dict[str, Registry] = field(default_factory=dict)
     memberships: list[Membership] = field(default_factory=list)
@@ -92,13 +95,15 @@ def load_projects(projects: Iterable[Project]) -> dict[str, ProjectState]:
     secrets = StoredSecret.objects.active().filter(project__in=states)
     for project_id, name, hosts in secrets.values_list("project", "name", "hosts"):
         states[project_id].secrets[name] = hosts
-    _add_registries(states)
+    _add_connections(states)
     for membership in load_memberships(states):
         states[membership.project_id].memberships.append(membership)
     return {state.project.slug: state for state in states.values()}
 
 
-def _add_registries(states: dict[int, ProjectState]) -> None:
+def _add_connections(states: dict[int, ProjectState]) -> None:
+    for repository in Repository.objects.active().filter(project__in=states).order_by("address"):
+        states[repository.project_id].repositories.append(repository)
     for registry in OciRegistry.objects.active().filter(project__in=states).order_by("url"):
         states[registry.project_id].registries.append(registry)
     for row in Registry.objects.filter(project__in=states).order_by("name"):
@@ -159,6 +164,13 @@ def describe(row: object, names: Iterable[str]) -> dict[str, Any]:
 def without_empty(values: dict[str, Any]) -> dict[str, Any]:
     """Return the values that are set."""
     return {key: value for key, value in values.items() if value not in (None, "", [], {})}
+
+
+def describe_repository(repository: Repository) -> dict[str, Any]:
+    return describe(repository, ("address", "forge", "gitlab_url", "tickets")) | {
+        "secret": mask_name(repository.secret),
+        "release_branches": repository.explicit_branches,
+    }
 
 
 def describe_role(role: Role) -> dict[str, Any]:

@@ -252,6 +252,7 @@ MODELS_SYNC_SECONDS = env_int("MODELS_SYNC_SECONDS", default=60)
 MODELS_LEASE_SECONDS = env_int("MODELS_LEASE_SECONDS", default=300)
 # Email addresses and logins of coding agents, in addition to the built-in ones.
 CODING_AGENTS = env_list("CODING_AGENTS")
+MERGE_COMMITTERS = env_list("MERGE_COMMITTERS")
 # If MLflow is unavailable before a deployment, its last successful result stays valid for this
 # long.
 MODELS_BELIEVED_SECONDS = env_int("MODELS_BELIEVED_SECONDS", default=900)

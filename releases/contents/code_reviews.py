@@ -16,6 +16,7 @@ class ReviewProblem(TextChoices):
 
     DIRECT_PUSH = "direct_push", "The commit did not come through a merged pull request."
     CONTENT_DIFFERS = "content_differs", "The merged content differs from the pull request."
+    NOT_ON_RELEASE_BRANCH = "not_on_release_branch", "The commit has not reached a release branch."
     NOT_APPROVED = "not_approved", "The pull request was merged without approval."
     CHANGED_AFTER_APPROVAL = (
         "changed_after_approval",
@@ -76,7 +77,7 @@ FAILURES: Final = frozenset({
     ReviewProblem.DIRECT_PUSH, ReviewProblem.CONTENT_DIFFERS, ReviewProblem.NOT_APPROVED,
     ReviewProblem.CHANGED_AFTER_APPROVAL, ReviewProblem.CHANGES_REQUESTED, ReviewProblem.DISMISSED,
     ReviewProblem.BOT_REVIEW, ReviewProblem.SELF_REVIEW, ReviewProblem.NO_WRITE_ACCESS,
-    ReviewProblem.UNKNOWN_REVIEWER, ReviewProblem.NOT_AN_APPROVER,
+    ReviewProblem.UNKNOWN_REVIEWER, ReviewProblem.NOT_AN_APPROVER, ReviewProblem.NOT_ON_RELEASE_BRANCH,
 })  # fmt: skip
 """Every other problem is inconclusive."""
 
@@ -86,6 +87,7 @@ REMEDIES: Final = {
     ReviewProblem.UNKNOWN_REVIEWER: MATCH_USERS_HINT,
     ReviewProblem.UNKNOWN_AUTHOR: MATCH_USERS_HINT,
     ReviewProblem.UNKNOWN_DIRECTOR: "Add that person as an author on the version's page.",
+    ReviewProblem.NOT_ON_RELEASE_BRANCH: "Merge it into one, or edit the repository's release branches.",
     ReviewProblem.NOT_CONNECTED: REPOSITORY_HINT,
     ReviewProblem.UNCONFIRMED: REPOSITORY_HINT,
     ReviewProblem.PROVIDER_ERROR: f"{RETRY_HINT} {REPOSITORY_HINT}",
@@ -148,6 +150,8 @@ class ReviewedRange(NamedTuple):
     merges: Sequence[Merge] = ()
     lookup: Mapping[str, Any] | None = None
     connection_error: str = ""
+    accepts_other_branch: bool = False
+    """Whether a review counts only because the repository's release branches are not set."""
 
 
 ReviewedRangeLoader = Callable[

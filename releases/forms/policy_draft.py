@@ -170,6 +170,27 @@ def toggle_require_ci(document: Any, key: str) -> tuple[Any, str]:
     return changed, f"{_get_rule_title(gate)}: evidence must come from CI."
 
 
+def set_bot_paths(document: Any, login: str, paths: str) -> tuple[Any, str]:
+    """Return the document with the bot's paths in every code review gate, and a confirmation message.
+
+    Raises:
+        InvalidInput: the login is missing, or the document has no such gate.
+    """
+    changed = copy.deepcopy(document) if isinstance(document, dict) else {}
+    gates = [gate for gate in _get_rule_list(changed, "gates") if isinstance(gate, dict)]
+    checks = [gate["code_review"] for gate in gates if isinstance(gate.get("code_review"), dict)]
+    if not (login and checks):
+        raise InvalidInput(
+            "Enter the bot's username." if checks else "Add a code review gate first."
+        )
+    names = [name.strip() for name in paths.split(",") if name.strip()]
+    for check in checks:
+        bots = [row for row in _get_rule_list(check, "bots") if isinstance(row, dict)]
+        check["bots"] = [row for row in bots if str(row.get("login")).lower() != login.lower()]
+        check["bots"] += [{"login": login, "paths": names}] if names else []
+    return changed, f"{login} may push to {', '.join(names)}." if names else f"Removed {login}."
+
+
 def _get_ci_toggle_label(gate: Gate) -> str:
     """Return the label of the button that switches ``require_ci``; empty if the gate reads no reports."""
     if not gate.reads_reports:

@@ -142,6 +142,20 @@ def _matches(name: str, glob: str) -> bool:
 
 
 @dataclass(frozen=True, slots=True)
+class BotPath:
+    """A file or directory that a bot may change without review. `*` matches within one path segment."""
+
+    login: str
+    path: str
+
+    def allows(self, login: str, file: str) -> bool:
+        names, globs = file.split("/"), self.path.split("/")
+        return (
+            login == self.login and len(names) >= len(globs) and all(map(fnmatchcase, names, globs))
+        )
+
+
+@dataclass(frozen=True, slots=True)
 class Gate:
     """One gate of a policy: an `expression`, or one of the checks in `releases.gates.checks`.
 
@@ -165,6 +179,7 @@ class Gate:
     fairness: FairnessCheck | None = None
     licenses: LicenseCheck | None = None
     code_review: bool = False
+    bot_paths: frozenset[BotPath] = frozenset()
     excused_by: str | None = None
     require_ci: bool = False
     per_release: bool = False

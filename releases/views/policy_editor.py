@@ -36,6 +36,7 @@ from releases.forms.policy_draft import (
     describe_draft_time_limits,
     list_requirements,
     remove_requirement,
+    set_bot_paths,
     summarize_approval_rules,
     toggle_require_ci,
 )
@@ -122,31 +123,19 @@ class EditPolicyPage(FormPage, PolicyPage):
     def post(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
         """Save the document, or validate or modify it and show the result without saving."""
         data = request.POST
-        if not {"add", "remove", "toggle_ci", "check"} & data.keys():
+        if not {"add", "remove", "toggle_ci", "set_bot", "check"} & data.keys():
             return super().post(request, **kwargs)
         form = self.get_form(request.POST)
         if "check" in data:
             return self.render_page(form=form, is_checked=True)
         if not form.is_valid():
             return self.render_page(HTTPStatus.UNPROCESSABLE_ENTITY, form=form)
-        document = form.cleaned_data["document"]
         try:
-            if "add" in data:
-                if data["add"] == "signers":
-                    document, description = add_approval_rule(document, data.dict())
-                else:
-                    document, description = add_preset_gate(document, data["add"], data.dict())
-                message = f"Rule added: {description}. Not saved yet."
-            elif "toggle_ci" in data:
-                document, description = toggle_require_ci(document, data["toggle_ci"])
-                message = f"{description} Not saved yet."
-            else:
-                document, description = remove_requirement(document, data["remove"])
-                message = f"Rule removed: {description}. Not saved yet."
+            document, message = _edit_document(form.cleaned_data["document"], data.dict())
         except InvalidInput as error:
             form.add_error(None, error.message)
             return self.render_page(HTTPStatus.UNPROCESSABLE_ENTITY, form=form)
-        messages.success(request, message)
+        messages.success(request, f"{message} Not saved yet.")
         updated_form = PolicyDocumentForm(initial={"document": format_policy_json(document)})
         return self.render_page(
             form=updated_form, picked_from=data.get("add", "").partition(":")[0]
@@ -168,6 +157,7 @@ class EditPolicyPage(FormPage, PolicyPage):
         draft = {
             "problems": [_split_error(message) for message in errors],
             "asked": list_requirements(document, policy),
+            "reads_code_reviews": policy is not None and policy.reads_code_reviews,
             "signers": approval_rules,
             "separation_of_duties": describe_separation_of_duties(policy)[0] if policy else "",
             "short": warnings,
@@ -216,6 +206,22 @@ class EditPolicyPage(FormPage, PolicyPage):
 
     def get_success_url(self) -> str:
         return reverse("releases:policy", args=[self.policy.name])
+
+
+def _edit_document(document: Any, data: dict[str, Any]) -> tuple[Any, str]:
+    """Apply the selected button, and return the new document and a confirmation message."""
+    if "add" in data:
+        if data["add"] == "signers":
+            document, description = add_approval_rule(document, data)
+        else:
+            document, description = add_preset_gate(document, data["add"], data)
+        return document, f"Rule added: {description}."
+    if "set_bot" in data:
+        return set_bot_paths(document, data.get("bot_login", "").strip(), data.get("bot_paths", ""))
+    if "toggle_ci" in data:
+        return toggle_require_ci(document, data["toggle_ci"])
+    document, description = remove_requirement(document, data["remove"])
+    return document, f"Rule removed: {description}."
 
 
 def _parse_document(form: forms.Form) -> Any:

@@ -325,6 +325,7 @@ projects/<slug:slug>/pipeline/trigger/
 projects/<slug:slug>/set-up/
 projects/<slug:slug>/set-up/<slug:step>/
 projects/<slug:slug>/repositories/
+projects/<slug:slug>/repositories/<int:pk>/branches/
 projects/<slug:slug>/repositories/<int:pk>/forget/
 projects/<slug:slug>/secrets/
 projects/<slug:slug>/secrets/<str:name>/delete/

@@ -6,6 +6,9 @@ from catalog.permissions import Permission
 from catalog.protection.confirmations import CONFIRM_SOURCE_ACTION, request_confirmation
 from common.governance import Safeguard, governed
 from common.secret_names import mask_name
+from integrations.git_providers.branches import (
+    format_branches,
+)
 from integrations.git_providers.models import Repository
 from integrations.git_providers.registry import get_git_providers
 
@@ -22,6 +25,8 @@ def request_missing_confirmation(repository: Repository) -> None:
         details={
             "repository": repository.address,
             "Git provider": get_git_providers()[repository.forge].title,
+            "release branches": format_branches(repository.explicit_branches or ["all"]),
+            **({"GitLab URL": repository.gitlab_url} if repository.gitlab_url else {}),
             "token": mask_name(repository.secret) or None,
         },
         permission=Permission.MANAGE_PROJECT,

@@ -12,6 +12,7 @@ from catalog.api.strict import StrictCharField, StrictChoiceField, StrictSeriali
 from catalog.models import TokenScope as Scope
 from integrations.git_providers.actions.add_repository import add_repository
 from integrations.git_providers.actions.remove_repository import remove_repository
+from integrations.git_providers.actions.set_release_branches import set_release_branches
 from integrations.git_providers.models import Repository
 from integrations.git_providers.registry import get_git_providers
 
@@ -26,6 +27,16 @@ class RepositorySerializer(serializers.Serializer[Any]):
     forge = serializers.ChoiceField(_PROVIDER_CHOICES)
     address = serializers.CharField()
     tickets = serializers.CharField()
+    gitlab_url = serializers.CharField()
+    release_branches = serializers.ListField(
+        source="explicit_branches",
+        child=serializers.CharField(),
+        allow_null=True,
+        help_text="The branches whose reviews count. Null, for an older connection, accepts all.",
+    )
+    review_error = serializers.CharField(
+        help_text="What to change if the token cannot read reviews."
+    )
     trouble = serializers.CharField(help_text="The error from the last failed request, if any.")
     looked_at = serializers.DateTimeField(
         allow_null=True, help_text="When the Git provider last responded."
@@ -61,6 +72,27 @@ class NewRepositorySerializer(StrictSerializer):
         max_length=300,
         required=False,
         help_text="The URL prefix of tickets in an external tracker, without the ticket number.",
+    )
+    gitlab_url = StrictCharField(
+        max_length=300,
+        required=False,
+        help_text="GitLab's own URL, if it is installed under a path.",
+    )
+    release_branches = serializers.ListField(
+        child=StrictCharField(max_length=200),
+        required=False,
+        allow_empty=False,
+        help_text="By default, the default branch and the one chosen in the setup wizard.",
+    )
+
+
+class RepositoryChangesSerializer(StrictSerializer):
+    """A repository's new settings."""
+
+    release_branches = serializers.ListField(
+        child=StrictCharField(max_length=200),
+        allow_empty=False,
+        help_text="Names, or patterns such as release/*. HEAD is the default branch.",
     )
 
 
@@ -100,6 +132,21 @@ class RepositoriesView(BaseApiView):
 
 class RepositoryView(BaseApiView):
     """``repositories/{id}/``."""
+
+    @api_operation(
+        "projects",
+        "Set a repository's release branches",
+        name="repositories_update",
+        body=RepositoryChangesSerializer,
+        response=RepositorySerializer,
+        scope=Scope.ADMIN,
+    )
+    def patch(self, request: Request, pk: int) -> Response:
+        """Adding a branch needs a second person if the project has a protected environment."""
+        changes = self.validate_body(RepositoryChangesSerializer)
+        return Response(
+            RepositorySerializer(set_release_branches(pk, **changes, by=self.caller)).data
+        )
 
     @api_operation(
         "projects",

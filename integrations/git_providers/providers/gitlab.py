@@ -35,11 +35,7 @@ class GitLab(GitProvider):
     reference_prefix = "!"
 
     def get_api_url(self, url: str) -> str:
-        """Encode the whole project path as one URL segment."""
-        host, path = split_repository_url(url.partition("/-/")[0])
-        if len(path) < 2:  # noqa: PLR2004 -- group and project
-            return ""
-        return f"{host}/api/v4/projects/{quote('/'.join(path), safe='')}"
+        return build_api_url(url)
 
     def get_headers(self, token: str) -> Mapping[str, str]:
         """Accept a personal, project or group access token."""
@@ -82,6 +78,15 @@ class GitLab(GitProvider):
             yield from map(_parse_merge_request, payload)
             if len(payload) < PAGE_SIZE:
                 return
+
+
+def build_api_url(url: str, gitlab_url: str = "") -> str:
+    """Encode the whole project path as one URL segment. It starts after GitLab's own URL."""
+    host, path = split_repository_url(url.partition("/-/")[0])
+    path = path[len(split_repository_url(gitlab_url)[1]) :]
+    if len(path) < 2:  # noqa: PLR2004 -- group and project
+        return ""
+    return f"{gitlab_url or host}/api/v4/projects/{quote('/'.join(path), safe='')}"
 
 
 def parse_commit(payload: dict[str, Any]) -> ProviderCommit:

@@ -29,6 +29,7 @@ class GiteaReader(GitHubReader):
     """Needs the scopes ``read:repository`` and ``read:issue``."""
 
     provider = FORGE
+    access_hint = "Use a valid token with the scopes read:repository and read:issue."
     page_parameter = "limit"
     page_size = PAGE_SIZE
     _official: frozenset[str] = frozenset()
@@ -106,6 +107,9 @@ class GiteaReader(GitHubReader):
             if not page and any(row["type"] == "merge_pull" for row in events):
                 break
         return events
+
+    def _probe_access(self) -> None:
+        self.client.get("/issues", limit=1)
 
     def check_reviewer(self, login: str) -> ReviewProblem | None:
         if login in self._official and login in self._assignees:

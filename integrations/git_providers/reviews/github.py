@@ -55,6 +55,7 @@ class GitHubReader(ReviewReader):
     """Needs read access to contents and pull requests."""
 
     provider: ClassVar[GitProvider] = FORGE
+    access_hint = "Use the GitHub App, or a valid token of an account with write access."
 
     def __init__(self, client: RepositoryClient) -> None:
         super().__init__(client)
@@ -130,6 +131,10 @@ class GitHubReader(ReviewReader):
         if len(files) >= _MAX_COMPARED_FILES:
             raise IncompleteData
         return combine_files(map(_parse_file, files))
+
+    def _probe_access(self) -> None:
+        """This returns 403 to a classic token whose account cannot push (yegor256/rultor, issue 1407)."""
+        self.check_reviewer(self.client.base_url.split("/")[-2])
 
     def check_reviewer(self, login: str) -> ReviewProblem | None:
         try:

@@ -54,6 +54,7 @@ class GitLabReader(ReviewReader):
     """Needs the scope ``read_api``."""
 
     provider = FORGE
+    access_hint = "Use a valid token with the scope read_api, even for a public project."
     branches_path = "/repository/branches"
 
     def __init__(self, client: RepositoryClient) -> None:
@@ -174,6 +175,11 @@ class GitLabReader(ReviewReader):
         if comparison["compare_timeout"]:
             raise IncompleteData
         return combine_files(map(_parse_file, comparison["diffs"]))
+
+    def _probe_access(self) -> None:
+        """Diff versions always need a token (``lib/api/merge_request_diffs.rb``)."""
+        for item in self.client.get("/merge_requests", per_page=1):
+            self.client.get(f"/merge_requests/{int(item['iid'])}/versions")
 
     def check_reviewer(self, login: str) -> ReviewProblem | None:
         if _BOT.match(login):

@@ -138,8 +138,11 @@ def add_pushers(
     """Add the people behind a direct push to one of the branches, if the provider shows them."""
     pushes = fetch_commit_pushes(reader, commit.id, branches)
     logins = sorted({push.login for push in pushes})
+    if not (logins and all(logins)):
+        return
+    head = pushes[0].after
     # The log also lists the merge of a pull request as a push, by the account that merged it.
-    if logins and all(logins) and not reader.fetch_pull_requests(pushes[0].after):
+    if not any(pull.merge_commit in {head, ""} for pull in reader.fetch_pull_requests(head)):
         merge.authors = [*({"login": login} for login in logins), *get_commit_people(commit)]
         merge.commits, merge.branches = [commit.id], [pushes[0].branch]
         merge.pushed_by, merge.has_known_pushers = "" if logins[1:] else logins[0], True

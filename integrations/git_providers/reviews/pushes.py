@@ -6,6 +6,9 @@ from itertools import dropwhile, islice, pairwise
 from typing import Final
 
 from integrations.git_providers.base import ProviderCommit
+from integrations.git_providers.branches import (
+    matches_branch,
+)
 from integrations.git_providers.reviews.reader import PullRequest, Push, ReviewReader
 
 _LOG_DELAY: Final = timedelta(seconds=30)
@@ -56,6 +59,7 @@ def fetch_commit_pushes(reader: ReviewReader, commit: str, branches: Sequence[st
         return push.after in heads and push.before not in heads
 
     log = dropwhile(
-        lambda push: not (push.branch in branches and adds_commit(push)), reader.fetch_pushes()
+        lambda push: not (matches_branch(push.branch, branches) and adds_commit(push)),
+        reader.fetch_pushes(),
     )
     return list(filter(adds_commit, islice(log, _MAX_EARLIER_PUSHES)))

@@ -100,6 +100,7 @@ class ReviewReader(ABC):
     """Reads one repository. It caches responses, so use it for one lookup only."""
 
     provider: ClassVar[GitProvider]
+    access_hint: ClassVar[str]
     branches_path: ClassVar[str] = "/branches"
     page_parameter: ClassVar[str] = "per_page"
     page_size: ClassVar[int] = 100
@@ -156,6 +157,19 @@ class ReviewReader(ABC):
     @abstractmethod
     def fetch_file(self, commit: str, path: str) -> bytes:
         """Return the content of a file."""
+
+    @abstractmethod
+    def _probe_access(self) -> None:
+        """Call the endpoint that needs the most permissions."""
+
+    def can_read_reviews(self) -> bool:
+        try:
+            if self.client.has_token:
+                with suppress(*READ_ERRORS):
+                    self._probe_access()
+        except AccessDenied:
+            return False
+        return self.client.has_token
 
     def fetch_pushes(self, branch: str = "") -> Iterator[Push]:
         """Yield the pushes to one or all branches, newest first, as far as the provider shows them."""

@@ -1,6 +1,7 @@
 """Provide the stored reviews to the evaluation. Never calls a Git provider."""
 
 from collections.abc import Iterator, Mapping, Sequence
+from itertools import takewhile
 
 from django.db.models import TextField
 from django.db.models.functions import Cast
@@ -74,7 +75,21 @@ def _build_range(
         else:
             continue
         merges = [records[repository.pk, commit].merge for commit in commits]
-        return ReviewedRange(ReviewProblem(problem) if problem else None, merges), lookup.is_final
+        result = ReviewedRange(ReviewProblem(problem) if problem else None, merges)
+        # A merge that reached a release branch took the older ones with it.
+        outside = list(takewhile(lambda row: not repository.is_on_release_branch(row), merges))
+        is_read = all(merge.branches is not None for merge in merges)
+        if repository.release_branches is None:
+            result = result._replace(
+                accepts_other_branch=is_read and any(not row.problem for row in outside)
+            )
+        elif outside and not is_read:
+            break
+        else:
+            for merge in outside:
+                if merge.pushed_by or not merge.problem:
+                    merge.problem = ReviewProblem.NOT_ON_RELEASE_BRANCH
+        return result, lookup.is_final and is_read and not outside
     problem = ReviewProblem.PROVIDER_ERROR if repository.trouble else ReviewProblem.PENDING
     return ReviewedRange(problem, connection_error=repository.connection_error), False
 

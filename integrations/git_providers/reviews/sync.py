@@ -1,8 +1,8 @@
 """Read the reviews that open change requests wait for. The caller holds a lease, but no lock."""
 
 import time
-from datetime import timedelta
-from typing import Final
+from contextlib import suppress
+from dataclasses import replace
 
 import structlog
 from django.db import transaction
@@ -10,19 +10,30 @@ from django.db.models import Q, QuerySet
 from django.utils import timezone
 
 from integrations.git_providers.actions.request_confirmation import request_missing_confirmation
-from integrations.git_providers.client import RepositoryClient
-from integrations.git_providers.models import MergeRecord, Repository, ReviewLookup
+from integrations.git_providers.base import get_text_field
+from integrations.git_providers.client import AccessDenied, RepositoryClient, ResourceNotFound
+from integrations.git_providers.models import RETRY_INTERVAL, MergeRecord, Repository, ReviewLookup
 from integrations.git_providers.reviews.merges import MergeFinder, add_pushers
-from integrations.git_providers.reviews.reader import READ_ERRORS
+from integrations.git_providers.reviews.reader import READ_ERRORS, ReviewReader
 from integrations.git_providers.reviews.registry import READERS
 from integrations.outbound.connection_lease import LEASE_DURATION
 from releases.changes.reevaluation import mark_for_evaluation
 from releases.contents.code_reviews import ReviewProblem
 from releases.models import ChangeRequest
 
-RETRY_INTERVAL: Final = timedelta(minutes=1)
-
 log = structlog.get_logger(__name__)
+
+
+def check_connection(repository: Repository, client: RepositoryClient) -> None:
+    """Store the default branch, and whether the token can read reviews. Comparisons work without that."""
+    if repository.looked_at is None or not repository.default_branch:
+        default = get_text_field(client.get(), "default_branch")
+        repository.default_branch = repository.default_branch or default
+    elif not repository.review_error:
+        return
+    reader = READERS[repository.forge](client)
+    repository.review_error = "" if reader.can_read_reviews() else reader.access_hint
+    repository.save(update_fields=["default_branch", "review_error"])
 
 
 def sync_reviews(repository: Repository, client: RepositoryClient) -> None:
@@ -40,6 +51,11 @@ def sync_reviews(repository: Repository, client: RepositoryClient) -> None:
                 _read_range(lookup, client, row["version"], deadline)
             except TimeoutError:
                 return
+            except AccessDenied as error:
+                hint = READERS[repository.forge].access_hint
+                raise AccessDenied(
+                    f"{client.provider_title} denied access to the reviews. {hint}"
+                ) from error
             except READ_ERRORS as error:
                 log.warning("reviews_unreadable", repository=str(repository), why=repr(error))
                 lookup.problem, lookup.is_final = ReviewProblem.PROVIDER_ERROR, False
@@ -60,7 +76,14 @@ def _get_waiting(repository: Repository) -> QuerySet[ChangeRequest]:
 
 
 def _is_due(row: ReviewLookup | MergeRecord) -> bool:
-    return not row.is_final and row.read_at <= timezone.now() - RETRY_INTERVAL
+    return row.read_at <= timezone.now() - RETRY_INTERVAL
+
+
+def _needs_reading(record: MergeRecord) -> bool:
+    """Version 0.5.0 stored no details, and rejected some approvals that now count."""
+    if not record.details and all(review["problem"] for review in record.data["reviews"]):
+        return True
+    return not record.is_final and _is_due(record)
 
 
 def _may_be_cut_off(record: MergeRecord, lookup: ReviewLookup) -> bool:
@@ -83,10 +106,10 @@ def _read_range(
         return
     finder = MergeFinder(reader, lookup.base, commits)
     records = {row.commit: row for row in repository.merges.filter(commit__in=commits)}
-    commit = lookup.head
+    commit, is_reached = lookup.head, False
     while commit in commits and commit not in lookup.commits:
         record = records.get(commit)
-        if record is None or _is_due(record) or _may_be_cut_off(record, lookup):
+        if record is None or _needs_reading(record) or _may_be_cut_off(record, lookup):
             if time.monotonic() > deadline:
                 raise TimeoutError
             merge = finder.find(commit)
@@ -98,8 +121,28 @@ def _read_range(
                 commit=commit,
                 defaults={"merge": merge, "is_final": is_final, "version_id": version_id},
             )
+        if not is_reached or record.merge.branches is None:
+            _add_branches(record, reader, search=not is_reached)
+            is_reached |= repository.is_on_release_branch(record.merge)
         lookup.commits.append(commit)
         lookup.is_final &= record.is_final
         commit = record.data["previous"]
     if commit != lookup.base:
         lookup.problem = ReviewProblem.DIVERGED
+
+
+def _add_branches(record: MergeRecord, reader: ReviewReader, *, search: bool) -> None:
+    """A commit can reach a release branch after it was merged into another one."""
+    merge, repository = record.merge, record.repository
+    branches = list(merge.branches or ())
+    if search and not repository.is_on_release_branch(merge):
+        for name in repository.branches:
+            with suppress(ResourceNotFound):
+                head = reader.fetch_branch_head(name)
+                if head == merge.commit or (
+                    head and not reader.fetch_range(head, merge.commit).count
+                ):
+                    branches.append(name)
+    if branches != merge.branches:
+        record.merge = replace(merge, branches=branches)
+        record.save(update_fields=["details"])

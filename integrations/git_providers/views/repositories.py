@@ -4,7 +4,7 @@ from typing import Any, ClassVar
 
 from django import forms
 from django.http import HttpRequest, HttpResponse
-from django.shortcuts import redirect
+from django.shortcuts import get_object_or_404, redirect
 from django.urls import reverse
 
 from catalog.permissions import Permission
@@ -13,6 +13,7 @@ from catalog.secrets.models import SecretSource
 from catalog.views.projects import ProjectPage
 from integrations.git_providers.actions.add_repository import add_repository
 from integrations.git_providers.actions.remove_repository import remove_repository
+from integrations.git_providers.actions.set_release_branches import set_release_branches
 from integrations.git_providers.forms import RepositoryForm
 from integrations.git_providers.registry import get_git_providers
 
@@ -52,14 +53,28 @@ class RepositoriesPage(CredentialFormPage, ProjectPage):
         return reverse("forges:repositories", args=[self.project.slug])
 
 
-class RemoveRepositoryAction(RepositoriesPage):
-    """``/projects/<slug>/repositories/<pk>/forget/``."""
+class RepositoryAction(RepositoriesPage):
+    """An action on one row. Errors appear as a banner."""
 
     form_class = None
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
         """Redirect users who arrive here after signing in again."""
         return redirect(self.get_success_url())
+
+
+class SetReleaseBranchesAction(RepositoryAction):
+    """``/projects/<slug>/repositories/<pk>/branches/``."""
+
+    def perform_action(self, fields: dict[str, Any]) -> str:
+        repository = get_object_or_404(self.project.repositories, pk=self.kwargs["pk"])
+        names = self.request.POST.get("release_branches", "").replace(",", " ").split()
+        set_release_branches(repository.pk, release_branches=names, by=self.caller)
+        return "Release branches saved."
+
+
+class RemoveRepositoryAction(RepositoryAction):
+    """``/projects/<slug>/repositories/<pk>/forget/``."""
 
     def perform_action(self, fields: dict[str, Any]) -> str:
         remove_repository(self.kwargs["pk"], by=self.caller)

@@ -27,6 +27,7 @@ from portal.configuration.steps.model_registries import apply_model_registries
 from portal.configuration.steps.monitoring_rules import apply_monitoring_rules
 from portal.configuration.steps.policies import apply_activation
 from portal.configuration.steps.registries import apply_registries
+from portal.configuration.steps.repositories import apply_repositories
 from portal.configuration.steps.targets import apply_target
 
 
@@ -74,6 +75,7 @@ def _apply_contents(run: Run, state: ProjectState, entry: Entry, *, is_new: bool
     _add_artifacts(run, state, entry)
     _add_service_accounts(run, state, entry)
     _check_secrets(run, state, entry)
+    apply_repositories(run, state, entry)
     apply_registries(run, state, entry)
     apply_model_registries(run, state, entry)
     environments = ensure_environments(run, state, entry)

@@ -41,7 +41,8 @@ class EnvironmentsForm(forms.Form):
     )
     reached = forms.ChoiceField(
         label="Deployed by",
-        help_text="Your own pipeline, Gatehouse to a connected cluster, or a person.",
+        help_text="Your own pipeline, Gatehouse to a connected cluster, or a person. With your pipeline, "
+        "Gatehouse does not watch the destination, so controls about outside changes stay “Not shown”.",
     )
     report_only = forms.BooleanField(
         label="Start in report-only mode",

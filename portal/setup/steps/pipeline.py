@@ -1,5 +1,6 @@
 """Setup step: create the CI service account, and let the pipeline sign in as it."""
 
+from contextlib import suppress
 from datetime import timedelta
 from typing import Any, Final
 
@@ -17,11 +18,13 @@ from catalog.models import ApiToken, ArtifactKind, Role, ServiceAccount
 from catalog.models.artifact import ARTIFACT_NAME_VALIDATOR
 from catalog.models.service_account import CI_JOB_SCOPES
 from catalog.permissions import Permission
+from catalog.protection.errors import ApprovalRequired
 from catalog.protection.proposal_context import review_together
 from deployments.executors.fields import PLAIN_TEXT_ATTRS
 from integrations.ci_identity.pipelines.plan import DEFAULT_BUILD_OUTPUT, is_pipeline_target
 from integrations.ci_identity.pipelines.snippet import build_snippet
 from integrations.ci_identity.pipelines.systems import CI_SYSTEMS
+from integrations.git_providers.actions.set_release_branches import set_release_branches
 from portal.setup.bindings import (
     bind_image,
     binds_workloads,
@@ -192,7 +195,7 @@ class PipelineStep(SetupStep):
 
     def submit(self, state: SetupState, fields: dict[str, Any]) -> str | OneTimeResult:
         """Create the service account if needed, and an OIDC trust or a token that is shown only once."""
-        kind = fields["system"]
+        kind, previous_branch = fields["system"], state.project.pipeline_settings.get("branch")
         state.project.pipeline_settings = set_pipeline_settings(
             state.project,
             system=kind,
@@ -203,6 +206,8 @@ class PipelineStep(SetupStep):
             build_output=fields["build_output"] or DEFAULT_BUILD_OUTPUT,
             by=state.caller,
         ).pipeline_settings
+        if fields.get("branch") and fields["branch"] != previous_branch:
+            _add_release_branch(state, fields["branch"])
         if "image" in fields:
             _bind_first_image(state, fields)
         account = _get_or_create_account(state)
@@ -229,6 +234,16 @@ class PipelineStep(SetupStep):
         )
         snippet = build_snippet(state.project, kind)._replace(uses_oidc=False)
         return OneTimeResult({"token": token, "snippet": snippet})
+
+
+def _add_release_branch(state: SetupState, branch: str) -> None:
+    """In a protected project, this proposes the change, and setup continues."""
+    if state.permissions.has(Permission.MANAGE_PROJECT):
+        for row in state.project.repositories.active().filter(release_branches__isnull=False):
+            with suppress(ApprovalRequired):
+                set_release_branches(
+                    row.pk, release_branches=[*row.branches, branch], by=state.caller
+                )
 
 
 def _find_newest_token(state: SetupState) -> ApiToken | None:

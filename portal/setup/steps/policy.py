@@ -79,9 +79,13 @@ class PolicyStep(SetupStep):
                 "No policy is published yet. Ask a user who can edit policies to create one."
             ]
             return StepProgress(messages=messages)
-        return StepProgress(
-            0 < len(state.environments) == len(messages), messages, links=_link_repositories(state)
-        )
+        is_done = 0 < len(state.environments) == len(messages)
+        if not messages or state.project.repositories.active():
+            return StepProgress(is_done, messages)
+        purpose = "Connect a repository to show who is behind bots' commits."
+        label = "Connect repository" + (" for code review" if state.reads_code_reviews else "")
+        url = reverse("forges:repositories", args=[state.project.slug])
+        return StepProgress(is_done, [*messages, purpose], links=[(url, label)])
 
     def get_form(self, state: SetupState, data: Any = None) -> forms.Form | None:
         """Preselect the policies used in other environments of the same tier."""
@@ -104,17 +108,6 @@ class PolicyStep(SetupStep):
                 )
             activate_policy(environment, version, by=state.caller)
         return "Policies saved."
-
-
-def _link_repositories(state: SetupState) -> list[tuple[str, str]]:
-    if not state.reads_code_reviews or state.project.repositories.active():
-        return []
-    return [
-        (
-            reverse("forges:repositories", args=[state.project.slug]),
-            "Connect repository for code review",
-        )
-    ]
 
 
 def _describe(

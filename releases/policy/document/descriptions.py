@@ -60,7 +60,7 @@ _FIELD_ORDER: Final = (
     "checked_by",
     "name", "title", "applies_to", "kinds", "artifacts", "model_risk_tiers",
     "evidence", "per_release", "require_ci",
-    "excused_by", "expression", "code_review", "compare",
+    "excused_by", "expression", "code_review", "bots", "login", "paths", "compare",
     "reproducibility", "fairness", "metrics", "no_champion", "metric", "dataset", "slice",
     "greater_is_better",
     "threshold", "min_absolute_change", "min_relative_change", "checks", "dataset_strength", "preset",
@@ -307,7 +307,16 @@ def _describe_inputs(gate: Gate) -> list[str]:
 
 def _describe_check(gate: Gate) -> list[str]:
     if gate.code_review:
-        return ["Checks that every commit came through an independently approved pull request."]
+        paths: dict[str, list[str]] = {}
+        for row in gate.bot_paths:
+            paths.setdefault(row.login, []).append(row.path)
+        return [
+            "Checks that every commit came through an independently approved pull request.",
+            *(
+                f"The bot {login} may push to {', '.join(sorted(paths[login]))}."
+                for login in sorted(paths)
+            ),
+        ]
     if gate.compare:
         return _describe_comparison(gate.compare)
     if gate.reproducibility:

@@ -22,6 +22,7 @@ from releases.gates.checks import (
     UnknownLicenseAction,
 )
 from releases.gates.gate import (
+    BotPath,
     Gate,
     GateArtifactSelector,
     GateFailureAction,
@@ -289,6 +290,11 @@ def _parse_gate(gate: Mapping[str, Any]) -> Gate:
         fairness=_parse_fairness(gate["fairness"]) if "fairness" in gate else None,
         licenses=_parse_licenses(gate["licenses"]) if "licenses" in gate else None,
         code_review="code_review" in gate,
+        bot_paths=frozenset(
+            BotPath(bot["login"].lower(), path.rstrip("/"))
+            for bot in gate.get("code_review", {}).get("bots", ())
+            for path in bot["paths"]
+        ),
     )
 
 

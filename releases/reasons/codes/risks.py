@@ -39,6 +39,12 @@ class Risk(ReasonCode):
         Actor.APPROVER,
         "Review what the gate found before you approve.",
     )
+    RELEASE_BRANCHES_NOT_SET = (
+        "release_branches_not_set",
+        "A code review was accepted for a commit that is not on the default branch.",
+        Actor.PROJECT_MANAGER,
+        "Set the repository's release branches.",
+    )
     WAIVED_GATE = (
         "waived_gate",
         "A gate is waived.",

@@ -36,6 +36,7 @@ class _ItemReview:
     step: VersionChange
     source: ReviewedRange
     reviewers: set[int] = field(default_factory=set)
+    authors: set[int] = field(default_factory=set)
     problems: list[tuple[str, ReviewProblem]] = field(default_factory=list)
     """Each with its commit, which is empty for a problem of the whole range."""
 
@@ -64,33 +65,45 @@ def evaluate_code_review(
     gates = [gate for gate in context.gates.definitions if gate.code_review]
     if not gates:
         return [], None, set()
-    reviews = {row.step.to.pk: row for row in _select_merges(context)}
+    selected = {row.step.to.pk: row for row in _select_merges(context)}
     delegations = context.people.involvement.delegations
     matcher = ReviewerMatcher(
         context.gates.code_reviews.accounts, context.history.credits, delegations
     )
-    authors: set[int] = set()
-    for review in reviews.values():
-        for merge in review.source.merges:
-            result = matcher.find_reviewers(merge)
-            if isinstance(result, set):
-                review.reviewers |= result
-            else:
-                review.problems.append((merge.commit, result))
-                authors |= matcher.find_authors(merge)
-    findings = []
+    findings: list[GateFinding] = []
+    checked: list[_ItemReview] = []
     for gate in gates:
-        findings += [
-            _keep_warning(
-                _build_finding(context, gate, item, reviews.get(item.artifact_version_id)),
-                context.approved_statement,
-            )
+        items = {
+            item.artifact_version_id: item
             for item, data in context.gates.items
             if gate.applies_to.includes(data)
+        }
+        reviews = {
+            pk: _check_merges(row, gate, matcher) for pk, row in selected.items() if pk in items
+        }
+        checked += reviews.values()
+        findings += [
+            _keep_warning(
+                _build_finding(context, gate, item, reviews.get(pk)), context.approved_statement
+            )
+            for pk, item in items.items()
         ] or [GateFinding(gate.name, None, GateOutcome.not_applicable(), None)]
-    is_complete = all(version.pk in reviews for version in context.changed)
-    summary = _summarize(list(reviews.values()), is_complete=is_complete)
-    return findings, summary | {"authors": sorted(authors)}, authors
+    authors = {pk for review in checked for pk in review.authors}
+    summary = _summarize(checked, is_complete=all(row.pk in selected for row in context.changed))
+    lookups = [row.source.lookup for row in selected.values() if row.source.lookup]
+    return findings, summary | {"lookups": lookups, "authors": sorted(authors)}, authors
+
+
+def _check_merges(selected: _ItemReview, gate: Gate, matcher: ReviewerMatcher) -> _ItemReview:
+    review = _ItemReview(selected.step, selected.source, problems=list(selected.problems))
+    for merge in review.source.merges:
+        result = matcher.find_reviewers(merge)
+        if isinstance(result, set):
+            review.reviewers |= result
+        elif not matcher.is_allowed_push(merge, gate):
+            review.problems.append((merge.commit, result))
+            review.authors |= matcher.find_authors(merge)
+    return review
 
 
 def _select_merges(context: ChangeContext) -> Iterator[_ItemReview]:
@@ -126,6 +139,8 @@ def _build_finding(
         outcome = GateOutcome.not_applicable("This content ran in this environment before.")
         return GateFinding(gate.name, item, outcome, None)
     finding = GateFinding(gate.name, item, _get_outcome(gate, review), None)
+    if review.source.accepts_other_branch:
+        finding = finding.with_params(accepts_other_branch=True)
     if review.problems:
         urls = [merge.url for merge in review.pull_requests.values() if merge.url]
         finding = finding.with_params(
@@ -148,9 +163,12 @@ def _build_finding(
 def _get_outcome(gate: Gate, review: _ItemReview) -> GateOutcome:
     version, problems = review.step.to, review.problems
     if not problems:
+        bots = (
+            " or from an allowed bot" if any(row.pushed_by for row in review.source.merges) else ""
+        )
         return GateOutcome(
             GateVerdict.PASS,
-            f"{version}: Every commit came through an independently approved pull request.",
+            f"{version}: Every commit came through an independently approved pull request{bots}.",
         )
     verdict, default_remedy = gate.failure_verdict, ""
     if verdict != GateVerdict.WARN:
@@ -204,5 +222,4 @@ def _summarize(reviews: Sequence[_ItemReview], *, is_complete: bool) -> dict[str
         "problems": [
             {"commit": commit, "code": row.value, "message": row.label} for commit, row in problems
         ],
-        "lookups": [review.source.lookup for review in reviews if review.source.lookup],
     }

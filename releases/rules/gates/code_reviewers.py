@@ -11,6 +11,7 @@ from catalog.models import User
 from releases.contents.change_history import AuthorCredit
 from releases.contents.code_reviews import Merge, ReviewProblem
 from releases.context.loaders.code_reviews import ReviewAccounts, get_merge_authors
+from releases.gates import Gate
 
 
 class ReviewerMatcher:
@@ -37,7 +38,9 @@ class ReviewerMatcher:
                 default=ReviewProblem.NOT_APPROVED,
             )
         # An unknown author could be the reviewer's second account.
-        if any(needs_account(author) and not self._get_users(author) for author in authors):
+        if any(
+            needs_account(row) and not self._get_users(row) for row in self._get_writers(authors)
+        ):
             return ReviewProblem.UNKNOWN_AUTHOR
         has_person = any(user.is_person for author in authors for user in self._get_users(author))
         if any(map(is_coding_agent, authors)) and not has_person:
@@ -47,6 +50,32 @@ class ReviewerMatcher:
     def find_authors(self, merge: Merge) -> set[int]:
         """Return the IDs of the people who opened, wrote, pushed or directed a pull request."""
         return {user.pk for row in merge.authors for user in self._get_users(row) if user.is_person}
+
+    def is_allowed_push(self, merge: Merge, gate: Gate) -> bool:
+        """Return whether one of the gate's bots pushed it, and changed only its own paths."""
+        login = merge.pushed_by.lower()
+        return (
+            merge.problem == ReviewProblem.DIRECT_PUSH
+            and merge.files is not None
+            and any(row.login == login for row in gate.bot_paths)
+            and all(any(row.allows(login, file) for row in gate.bot_paths) for file in merge.files)
+            and not any(user.is_person for user in self._get_users({"login": login}))
+        )
+
+    def _get_writers(self, authors: Sequence[Mapping[str, str]]) -> list[Mapping[str, str]]:
+        """An eligible person who applies a suggestion has reviewed it, and replaces its author."""
+        appliers = ({"login": author.get("applied_by", "")} for author in authors)
+        return [
+            applier if any(map(self._is_eligible, self._get_users(applier))) else author
+            for author, applier in zip(authors, appliers, strict=True)
+        ]
+
+    def _is_eligible(self, user: User) -> bool:
+        return (
+            user.is_person
+            and user.is_active
+            and (self._approvers is None or user.pk in self._approvers)
+        )
 
     def _match_review(
         self, review: Mapping[str, str], authors: Sequence[Mapping[str, str]]
@@ -59,12 +88,16 @@ class ReviewerMatcher:
         if not user.is_person:
             return ReviewProblem.BOT_REVIEW
         at = datetime.fromisoformat(review["at"])
-        writers = {row.pk: "wrote it" for author in authors for row in self._get_users(author)}
+        writers = {
+            row.pk: "wrote it"
+            for author in self._get_writers(authors)
+            for row in self._get_users(author)
+        }
         if Involvement(writers, self._delegations, [(pk, at) for pk in writers]).reason(
             user.pk, at
         ):
             return ReviewProblem.SELF_REVIEW
-        if self._approvers is not None and user.pk not in self._approvers:
+        if not self._is_eligible(user):
             return ReviewProblem.NOT_AN_APPROVER
         return user
 

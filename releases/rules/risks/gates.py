@@ -125,6 +125,11 @@ def find_gate_warnings(gates: Sequence[GateFinding]) -> Iterator[Reason]:
         )
         risk = replace(risk, advice=first.outcome.satisfied_by, actor=first.actor)
         yield risk.with_link("#gates-title", "View gates")
+    if any(finding.params.get("accepts_other_branch") for finding in gates):
+        yield Risk.RELEASE_BRANCHES_NOT_SET(
+            "This change has commits that are not on the default branch. Their reviews count, "
+            "because the repository's release branches are not set."
+        )
 
 
 def find_manual_evidence(context: ChangeContext, gates: Sequence[GateFinding]) -> Iterator[Reason]:

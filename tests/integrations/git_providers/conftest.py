@@ -27,7 +27,7 @@ class FakeProvider:
     def __init__(self, kind, fake_api):
         self.kind, self.fake_api, self.home = kind, fake_api, API_PATHS[kind]
         self.address = f"{fake_api.url}/acme/api"
-        self.respond("", {"name": "api"})
+        self.respond("", {"name": "api", "default_branch": "main"})
         self.respond("/merge_requests" if kind == "gitlab" else "/pulls", [])
 
     def respond(self, path, body, status=200, **headers):

@@ -214,6 +214,7 @@ PROJECT_WRITES = {
     ),
     "secrets_set": ("POST", "projects/payments/secrets/", {"name": "token", "value": "x"}),
     "secrets_delete": ("DELETE", "projects/payments/secrets/token/", None),
+    "repositories_update": ("PATCH", "repositories/{repository}/", {"release_branches": ["main"]}),
     "repositories_delete": ("DELETE", "repositories/{repository}/", None),
     "signal_sources_create": (
         "POST",

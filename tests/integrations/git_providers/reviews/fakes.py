@@ -20,6 +20,8 @@ class FakeHistory(FakeProvider):
         super().__init__(kind, fake_api)
         self.is_gitlab, self.commits, self.files = kind == "gitlab", {}, {}
         self.head, self.ancestors, self.number = base, {base: set()}, 0
+        self.target, self.log = "main", []
+        self.respond(f"/repository/commits/{base}" if self.is_gitlab else f"/commits/{base}", {})
 
     def commit(self, *files, parents=(), email="ann@example.com", committer="", message="Change"):
         sha, parents = sha256(bytes(len(self.commits))).hexdigest()[:40], parents or [self.head]
@@ -46,7 +48,7 @@ class FakeHistory(FakeProvider):
                 "commit": details,
                 "parents": [{"sha": row} for row in parents],
             }
-            self.respond(f"/commits/{sha}", {"files": self._diff(files)})
+            self.respond(f"/commits/{sha}", self.commits[sha] | {"files": self._diff(files)})
         self.associate(sha)
         for other in self.ancestors:
             self._compare(other, sha)
@@ -55,6 +57,65 @@ class FakeHistory(FakeProvider):
 
     def push(self, *files, **fields):
         self.head = self.commit(*files, **fields)
+        return self.head
+
+    def log_push(self, login, before, after, branch="main", at=AT):
+        if self.is_gitlab:
+            data = {"ref_type": "branch", "ref": branch, "commit_from": before, "commit_to": after}
+            self.log.insert(0, {"author": {"username": login}, "created_at": at, "push_data": data})
+            self.respond("/events", [])
+            self.respond("/events?action=pushed&per_page=100&page=1", self.log)
+            self.respond(f"/repository/branches/{branch}", {"commit": {"id": after}})
+        else:
+            data = {"ref": f"refs/heads/{branch}", "before": before or "0" * 40, "after": after}
+            kind = "push" if before else "branch_creation"
+            self.log.insert(
+                0, {"actor": {"login": login}, "timestamp": at, "activity_type": kind} | data
+            )
+            self.respond("/activity", self.log)
+            self.respond(f"/branches/{branch}", {"commit": {"sha": after}})
+
+    def push_as(self, login, *files, branch="main", **fields):
+        self.log_push(login, self.head, self.push(*files, **fields), branch)
+        return self.head
+
+    def squash(self, *pushes, approved=-1, opener="ann"):
+        """Merge pushes of a login and a head, ten seconds apart. Ben approves five seconds after one."""
+        self.number += 1
+        heads, path = [head for _, head in pushes], f"/merge_requests/{self.number}"
+        commits = [
+            sha
+            for sha in self.commits
+            if sha in self.ancestors[heads[-1]] - self.ancestors[self.head]
+        ]
+        files = sorted(self._get_tree(heads[-1]) - self._get_tree(self.head))
+        versions, at = [], f"2026-12-01T10:00:{approved % len(pushes)}5Z"
+        for index, (login, head) in enumerate(pushes):
+            time = f"2026-12-01T10:00:{index}0Z"
+            self.log_push(login, [None, *heads][index], head, f"change-{self.number}", time)
+            shared = self.ancestors[head] & self.ancestors[self.head]
+            base = [BASE, *(sha for sha in self.commits if sha in shared)][-1]
+            versions.append(
+                {
+                    "id": index,
+                    "real_size": "1",
+                    "created_at": time,
+                    "base_commit_sha": base,
+                    "head_commit_sha": head,
+                }
+            )
+        self.push(*files)
+        # At GitHub, the approval has moved to the last head. GitLab's note is late.
+        add = self._add_merge_request if self.is_gitlab else self._add_pull_request
+        review = ("ben", "APPROVED", "2026-12-01T10:01:00Z" if self.is_gitlab else at)
+        self.pull = add(commits, files, [review], opener, "") | {"squash_commit_sha": self.head}
+        self.respond(f"{path}/versions", versions)
+        self.respond(
+            f"{path}/approvals",
+            {"approved_by": [{"user": {"id": 0, "username": "ben"}, "approved_at": at}]},
+        )
+        for sha in (self.head, *commits):
+            self.associate(sha, self.pull)
         return self.head
 
     def associate(self, sha, *pulls):
@@ -115,13 +176,15 @@ class FakeHistory(FakeProvider):
         path = f"/pulls/{self.number}"
         self.respond(f"{path}/commits", [self.commits[sha] for sha in commits])
         self.respond(f"{path}/files", self._diff(files))
-        self.respond(f"/issues/{self.number}/events", [])
+        self.respond(
+            f"/issues/{self.number}/events", [{"event": "merged", "actor": {"login": "ben"}}]
+        )
         items = [
             {
                 "user": {"login": login},
                 "state": state,
                 "submitted_at": at,
-                "commit_id": commits[at > AT],
+                "commit_id": commits[-1 if at > AT else 0],
             }
             for login, state, at in reviews
         ]
@@ -136,8 +199,13 @@ class FakeHistory(FakeProvider):
             "html_url": f"{self.address}{path}",
             "body": text,
             "user": {"login": opener},
-            "head": {"sha": commits[-1]},
-            "base": {"repo": {"full_name": "acme/api"}},
+            "head": {
+                "sha": commits[-1],
+                "ref": f"change-{self.number}",
+                "repo": {"full_name": "acme/api"},
+            },
+            "created_at": AT,
+            "base": {"ref": self.target, "repo": {"full_name": "acme/api"}},
             "merge_commit_sha": self.head,
             "merged_at": MERGED_AT,
         }
@@ -177,6 +245,10 @@ class FakeHistory(FakeProvider):
             "author": {"username": opener},
             "sha": commits[-1],
             "state": "merged",
+            "created_at": AT,
+            "source_branch": f"change-{self.number}",
+            "target_branch": self.target,
+            "merge_user": {"username": "ben"},
             "merge_commit_sha": None,
             "squash_commit_sha": None,
             "merged_at": MERGED_AT,

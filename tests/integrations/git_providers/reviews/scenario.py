@@ -1,9 +1,16 @@
 """A team under the Continuous delivery preset."""
 
+import pytest
+
 from catalog.actions.add_identity import add_identity
 from catalog.actions.decide_config_change import approve_config_change
+from catalog.protection.errors import ApprovalRequired
 from integrations.git_providers.actions.add_repository import add_repository
 from integrations.git_providers.sync import sync_repository
+from releases.actions.activate_policy import activate_policy
+from releases.actions.publish_policy import publish_policy
+from releases.actions.save_policy_version import save_policy_version
+from releases.forms.policy_draft import set_bot_paths
 from tests import factories
 from tests.releases.team import Team, author
 
@@ -25,6 +32,15 @@ class DeliveryTeam(Team):
         )
         if confirm:
             approve_config_change(self.repository.confirmation, by=self.ann)
+
+    def allow_bot(self, login, paths):
+        """Add or widen a bot, which must take two people."""
+        current = self.production.policy_activations.get(ended_at=None).policy_version
+        document, _ = set_bot_paths(current.document, login, paths)
+        draft = save_policy_version(current.policy, document=document, by=self.admin)
+        with pytest.raises(ApprovalRequired) as required:
+            activate_policy(self.production, publish_policy(draft, by=self.admin), by=self.admin)
+        approve_config_change(required.value.config_change, by=self.ann)
 
     def register(self, commit, artifact="api", *, label="", by=None, **fields):
         """Register a tested version whose label is its commit."""

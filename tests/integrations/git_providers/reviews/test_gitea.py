@@ -27,14 +27,18 @@ def repository():
 
 
 @pytest.fixture
-def release(db, secrets, repository):
+def team(db):
+    return DeliveryTeam()
+
+
+@pytest.fixture
+def release(team, secrets, repository):
     """Return a function that deploys the main branch and returns the problems."""
-    team = DeliveryTeam()
     (secrets / "gitea").write_text(repository.users["reader"].token)
     team.connect(repository.url, "gitea", secret="gitea")
 
-    def release():
-        request = team.check(repository.get_head())
+    def release(branch="main"):
+        request = team.check(repository.get_head(branch))
         assert (request.state == "queued") == (request.code_review["status"] == "passed")
         return get_codes(team.ship(request))
 
@@ -231,3 +235,58 @@ def test_commit_origins(repository, release):
             assert fetch(row["sha"]) == (writers, "ben"), style
     number = repository.open_pull_request("ann", **AS_BOT)
     assert fetch(repository.merge("ben", number)) == ({"ann", "bot"}, "ben")
+
+
+def test_approval_survives_only_the_same_diff(repository, release, checkout):
+    text = "a123456b123456"
+    for user, style in (("ann", "rebase"), ("ben", "merge"), ("ben", "rebase")):
+        number = checkout.propose(f"{user}-{style}", f"{text}x")
+        repository.review("ben", number)
+        checkout.merge(checkout.propose(f"ahead-{number}", f"0{text}"))
+        repository.update_branch(user, number, style)
+        repository.merge("ann", number)
+        assert release() == [], (user, style)
+        text = f"0{text}x"
+
+    for edit in ("revert", "indent", "mode"):
+        number = checkout.propose(edit, f"{text}y")
+        repository.review("ben", number)
+        checkout.merge(checkout.propose(f"ahead-{number}", f"9{text}"))
+        checkout.git("fetch")
+        checkout.git("checkout", edit)
+        checkout.git("merge", "--no-commit", "origin/main")
+        (checkout.path / "code").chmod(0o755 if edit == "mode" else 0o644)
+        checkout.push(
+            {"revert": f"{text}y", "indent": ["9", *text, " y"], "mode": f"9{text}y"}[edit]
+        )
+        repository.wait_for_push(number)
+        repository.merge("ann", number)
+        assert release() == ["changed_after_approval"], edit
+        checkout.merge(checkout.propose(f"reset-{number}", text))
+
+
+def test_suggestions_bots_and_branches(team, repository, release):
+    ann = {"name": "Ann", "email": "ann@example.com"}
+    for applier, codes in (("ann", []), ("ben", ["self_review"])):
+        number = repository.open_pull_request("ann")
+        repository.push(applier, number, "Fix\n\nCo-authored-by: Ben <ben@example.com>", author=ann)
+        repository.review("ben", number)
+        repository.merge("ann", number)
+        assert release() == codes
+
+    repository.add_user("bot")
+    team.allow_bot("bot", "changes")
+    for pusher, directory, codes in (
+        ("bot", "changes", []),
+        ("ann", "changes", ["direct_push"]),
+        ("bot", "src", ["direct_push"]),
+    ):
+        repository.wait_for_log(
+            repository.commit(pusher, "Release [skip ci]", directory=directory, **AS_BOT)
+        )
+        repository.merge_reviewed("ann", "ben")
+        assert release() == codes
+
+    repository.gitea.call("POST", f"{repository.api}/branches", new_branch_name="playground")
+    repository.merge_reviewed("ann", "ben", base="playground")
+    assert release("playground") == ["not_on_release_branch"]
