@@ -111,6 +111,7 @@ REVIEWED_OPERATIONS: Final = frozenset(
         "projects_archive",
         "projects_change",
         "projects_unarchive",
+        "repositories_update",
         "roles_change",
         "scim_tokens_create",
         "scim_users_link",

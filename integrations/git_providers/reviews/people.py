@@ -31,7 +31,7 @@ def add_people(
     revisions: RevisionComparer,
 ) -> None:
     """Set the authors and reviews. The commits in ``updates`` add nothing, so their authors do not count."""
-    log, is_complete = fetch_pull_pushes(reader, pull, commits)
+    log, is_complete = fetch_pull_pushes(reader, pull, commits, revisions)
     activity = reader.fetch_activity(pull, commits, log if is_complete else ())
     written, pushes = _remove_updates(
         pull, commits, log if is_complete else [*log, *activity.pushes[::-1]], updates, revisions
@@ -103,10 +103,15 @@ def _remove_updates(
     written = {row.id: row for row in commits if row.id not in updates}
     content_pushes = []
     for push in pushes:
-        if push.login != pull.author and revisions.is_update(push):
+        # A rebase before the pull request was opened can hide who pushed the original commits.
+        if push.login != pull.author and push.at >= pull.opened_at and revisions.is_update(push):
             old = {row.id: row for row in revisions.fetch_commits(push.before)}
             for row in revisions.fetch_commits(push.after):
-                if row.id not in old and written.pop(row.id, None) and not row.parents[1:]:
+                if (
+                    row.id not in old
+                    and written.pop(row.id, None) is not None
+                    and not row.parents[1:]
+                ):
                     # A rebase replaces the committer. The original commit has the real one.
                     written[row.id] = replace(row, people=row.people[:1])
                     written = old | written

@@ -10,13 +10,17 @@ from integrations.git_providers.branches import (
     matches_branch,
 )
 from integrations.git_providers.reviews.reader import PullRequest, Push, ReviewReader
+from integrations.git_providers.reviews.revisions import RevisionComparer
 
 _LOG_DELAY: Final = timedelta(seconds=30)
 _MAX_EARLIER_PUSHES: Final = 100
 
 
 def fetch_pull_pushes(
-    reader: ReviewReader, pull: PullRequest, commits: Sequence[ProviderCommit]
+    reader: ReviewReader,
+    pull: PullRequest,
+    commits: Sequence[ProviderCommit],
+    revisions: RevisionComparer,
 ) -> tuple[list[Push], bool]:
     """Return the pushes that built a pull request, newest first, and whether none is missing."""
     own = {row.id for row in commits}
@@ -32,7 +36,9 @@ def fetch_pull_pushes(
                 return [*pushes, push], False
             break
         pushes.append(push)
-        if push.before in {"", *bases} or (push.at < pull.opened_at and push.before not in own):
+        if push.before in {"", *bases} or (
+            push.at < pull.opened_at and push.before not in own and revisions.starts_over(push)
+        ):
             break
     else:
         return pushes, False

@@ -54,6 +54,12 @@ class RevisionComparer:
             )
         return False
 
+    def starts_over(self, push: Push) -> bool:
+        """Return whether the push builds on no earlier work on its branch."""
+        with suppress(IncompleteData, ResourceNotFound):
+            return all(row.id != push.before for row in self.fetch_commits(push.after))
+        return False
+
     def fetch_commits(self, head: str) -> Sequence[ProviderCommit]:
         """Return the commits that the pull request had at this head."""
         if not COMMIT_ID.fullmatch(head):

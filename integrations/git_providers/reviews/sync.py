@@ -117,10 +117,9 @@ def _read_range(
                 add_pushers(merge, reader, commits[commit], repository.branches)
             # A provider can take a moment to link a commit to its pull request, so ask twice.
             is_final = not merge.problem or record is not None
-            record, _ = repository.merges.update_or_create(
-                commit=commit,
-                defaults={"merge": merge, "is_final": is_final, "version_id": version_id},
-            )
+            record = record or MergeRecord(repository=repository, commit=commit)
+            record.merge, record.is_final, record.version_id = merge, is_final, version_id
+            record.save()
         if not is_reached or record.merge.branches is None:
             _add_branches(record, reader, search=not is_reached)
             is_reached |= repository.is_on_release_branch(record.merge)

@@ -112,6 +112,13 @@ def _describe_pattern_error(error: ValidationError) -> str:
     if "0-9]{1,15}" in str(_expected(error)):
         below = "" if str(_expected(error)).startswith("^-") else ", not below zero"
         return f"{_quoted(error)} is not a valid number. Write it like {_DECIMAL}{below}."
+    if "bots" in error.absolute_path:
+        example = (
+            "username, such as release-bot"
+            if "login" in error.absolute_path
+            else "relative path, such as CHANGELOG.md"
+        )
+        return f"{_quoted(error)} is not a {example}."
     return (
         f"{_quoted(error)} is not a valid name. Use up to 63 lowercase letters, digits and "
         "hyphens, and start and end with a letter or digit."

@@ -4,8 +4,9 @@ import json
 
 import pytest
 
+from catalog.actions.add_identity import add_identity
 from catalog.actions.decide_config_change import approve_config_change
-from catalog.models import ConfigChange, Identity
+from catalog.models import ConfigChange, Identity, get_system_user
 from integrations.git_providers.erasure import erase
 from integrations.git_providers.models import MergeRecord
 from releases.actions.save_policy_version import find_policy_errors
@@ -22,8 +23,13 @@ PRESET = get_policy_presets()["continuous-delivery"]["document"]
 @both
 @pytest.mark.slow
 def test_allowed_bot_applies_to_stored_pushes(team, git):
-    git.push_as("Release-Bot", "CHANGELOG.md", "apps/api/VERSION", email=BOT)
-    request = team.check(git.merge())
+    pushed = git.push_as("Release-Bot", "CHANGELOG.md", "apps/api/VERSION", email=BOT)
+    add_identity(team.ci, kind="email", value=BOT, by=get_system_user())
+    commits = [
+        {"id": commit, "title": "Change", "authors": [{"email": email}]}
+        for commit, email in ((git.merge(), "ann@example.com"), (pushed, BOT))
+    ]
+    request = team.check(git.head, commits=commits)
     team.allow_bot("release-bot", "CHANGELOG.md")
     assert get_codes(team.refresh(request)) == ["direct_push"]
     team.allow_bot("release-bot", "CHANGELOG.md, apps/*/VERSION")

@@ -46,6 +46,14 @@ def test_rebase_does_not_hide_an_earlier_push(team, git):
     old, base = git.commit("a"), git.push("b")
     git.squash(("ben", old), ("ben", git.commit("a", committer=BEN)))
     assert find_problem(team, git, base) == "self_review"
+    git.pull["created_at"] = "2026-12-01T10:00:11Z"
+    assert find_problem(team, git, base) == "self_review"
+
+    first = git.commit("c")
+    second, base = git.commit("d", parents=[first]), git.push("e")
+    git.squash(("ben", first), ("ann", second), ("ann", git.commit("c", "d")))
+    git.pull["created_at"] = "2026-12-01T10:00:11Z"
+    assert find_problem(team, git, base) == "self_review"
 
 
 @both
