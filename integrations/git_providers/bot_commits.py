@@ -70,7 +70,7 @@ def find_recorded_authors(
         identities=[]
     )
     rows = rows.filter(record__change_request__project=project) if project else rows
-    rows = rows.filter(identities__icontains=text).order_by("-pk")
+    rows = rows.filter(identities__icontains=text).exclude(record__version_ids=[]).order_by("-pk")
     for project_id, versions, identities in rows.values_list(
         "record__change_request__project", "record__version_ids", "identities"
     )[:limit]:

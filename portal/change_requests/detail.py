@@ -111,10 +111,8 @@ class ChangeRequestDetail:
     @cached_property
     def record(self) -> ChangeRecord | None:
         """What was known when the request started or closed."""
-        number = self.change_request.number
-        if self.change_request.state in OPEN_STATES:
-            return None
-        return ChangeRecord.objects.filter(pk=number).first()
+        is_open = self.change_request.state in OPEN_STATES
+        return None if is_open else getattr(self.change_request, "record", None)
 
     @cached_property
     def commits(self) -> ReleaseCommits:

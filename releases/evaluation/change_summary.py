@@ -42,6 +42,7 @@ def summarize_change(evaluation: ChangeRequestEvaluation) -> dict[str, Any]:
         "versions": [version.pk for version in versions],
         "author_counts": [len(version.authors) for version in versions],
         "deployed_versions": sorted(map(list, context.applied_ids.items())),
+        "has_values_commits": bool(context.values_history.commits),
         "is_rollback": context.restored is not None,
         "origins": list(_find_origins(evaluation)),
     }

@@ -16,7 +16,7 @@ from catalog.artifacts.commits import MAX_COMMITS, get_commit_people
 from catalog.models import ArtifactVersion
 from common.db.compiled_query import compiled_query
 from releases.contents.included_versions import NON_CUMULATIVE_KINDS
-from releases.models import ChangeRecord, CommitLookup
+from releases.models import ChangeRecord, ChangeRequest, CommitLookup
 from releases.records.authorship import Accounts, Authorship, Party, identify, is_unknown
 from releases.records.independence import get_bot_commits
 
@@ -34,17 +34,17 @@ def load_accounts(authors: Iterable[Mapping[str, str]]) -> Accounts:
 
 def list_authors(
     summary: Mapping[str, Any],
-    unmatched: Sequence[Mapping[str, str]],
+    request: ChangeRequest,
     versions: Sequence[ArtifactVersion],
     accounts: Accounts,
 ) -> list[Party]:
     """Return the authors that an evaluation found, and the dependency bots, with their commits."""
-    unknown = [identify(author, {}) for author in unmatched]
+    unknown = [identify(author, {}) for author in request.unknown_authors or ()]
     parties: dict[str, Party] = {_get_key(party): party for party in unknown}
     parties |= {_get_key({"user": pk}): {"user": pk} for pk in summary["authors"]}
     unlisted, own = set(), {key: set[str]() for key in parties}
     commits = {key: set[str]() for key in parties}
-    for author, commit, is_first in _iter_authors(summary, versions):
+    for author, commit, is_first in _iter_authors(summary, request, versions):
         party = identify(author, {})
         if not party or _get_key(party) not in parties:
             party = identify(author, accounts)
@@ -88,7 +88,7 @@ def list_lookups(
     if authorship["is_rollback"] or not authorship["decisions"]:
         return
     listed = {
-        commit["id"]: (commit, version) for version in versions for commit in get_commits(version)
+        commit["id"]: (commit, url) for commit, url in iter_commits(record.change_request, versions)
     }
     wanted = get_bot_commits(authorship)
     for party in authorship["authors"]:
@@ -99,7 +99,18 @@ def list_lookups(
             wanted.update(ids)
     wanted.difference_update(*(origin["commits"] for origin in authorship["origins"]))
     for pk in sorted(wanted & listed.keys()):
-        yield CommitLookup(record=record, commit=pk, repository=listed[pk][1].repository)
+        yield CommitLookup(record=record, commit=pk, repository=listed[pk][1])
+
+
+def iter_commits(
+    request: ChangeRequest, versions: Iterable[ArtifactVersion]
+) -> Iterator[tuple[Commit, str]]:
+    """Yield the commits of the versions and of changed Helm values, each with its repository."""
+    yield from (
+        (commit, version.repository) for version in versions for commit in get_commits(version)
+    )
+    if (source := request.values_source) and (request.summary or {}).get("has_values_commits"):
+        yield from ((commit, source["repository"]) for commit in source["commits"])
 
 
 def get_commits(version: ArtifactVersion) -> Sequence[Commit]:
@@ -115,17 +126,17 @@ def _may_be_merge(commit: Commit) -> bool:
 
 
 def _iter_authors(
-    summary: Mapping[str, Any], versions: Sequence[ArtifactVersion]
+    summary: Mapping[str, Any], request: ChangeRequest, versions: Sequence[ArtifactVersion]
 ) -> Iterator[tuple[Mapping[str, str], str, bool]]:
     """Yield each author with a commit's ID, empty if CI listed none, and whether they may be its first."""
     is_complete = summary["commit_count"] == len(summary["commits"])
     added = set(summary["commits"])
-    for version in versions:
-        listed = get_commits(version)
-        commits = [commit for commit in listed if not is_complete or commit["id"] in added]
-        for commit in commits:
+    for commit, _ in iter_commits(request, versions):
+        if not is_complete or commit["id"] in added:
             for position, author in enumerate(get_commit_people(commit)):
                 yield author, commit["id"], position == 0
+    for version in versions:
+        listed = get_commits(version)
         named = {frozenset(row.items()) for commit in listed for row in get_commit_people(commit)}
         has_code = bool(added) and version.artifact.kind not in NON_CUMULATIVE_KINDS
         for author in version.authors:

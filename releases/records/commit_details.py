@@ -6,7 +6,7 @@ from typing import Any
 from releases.contents.commits import Commit, Reference, ReleaseCommits, get_author_names
 from releases.context.change import ChangeContext
 from releases.models import ChangeRecord, ChangeRequest
-from releases.records.authors import get_commits, load_versions
+from releases.records.authors import iter_commits, load_versions
 
 
 def capture_commits(request: ChangeRequest, deployed_ids: dict[int, int]) -> dict[str, Any]:
@@ -30,7 +30,7 @@ def load_commits(record: ChangeRecord) -> ReleaseCommits | None:
         return None
     versions = load_versions(record.version_ids) if details["new"] else ()
     names = {
-        row["id"]: get_author_names(row) for version in versions for row in get_commits(version)
+        row["id"]: get_author_names(row) for row, _ in iter_commits(record.change_request, versions)
     }
     return ReleaseCommits(
         **details

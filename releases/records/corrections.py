@@ -9,6 +9,7 @@ from django.db import IntegrityError, transaction
 
 from catalog.artifacts.author_accounts import needs_account
 from catalog.artifacts.authors import BEFORE_STARTING_COMMIT_KEY
+from catalog.models import IdentityKind
 from common.db.raw_sql import fetch_with_custom_plan
 from releases.contents.code_reviews import CommitOrigin
 from releases.models import ChangeRecord, CommitLookup, CorrectionCause, RecordCorrection
@@ -20,10 +21,14 @@ from releases.states import OPEN_STATES
 
 BATCH_SIZE: Final = 1000
 
-MAY_BE_OUTDATED_SQL: Final = """(rec.identities IS DISTINCT FROM '[]'
+MAY_BE_OUTDATED_SQL: Final = f"""(rec.identities IS NULL OR rec.identities <> '[]' AND EXISTS (
+        SELECT FROM jsonb_path_query(rec.identities, '$[*].*') name
+        WHERE EXISTS (SELECT FROM catalog_user WHERE email <> '' AND lower(email) = name ->> 0 OFFSET 0)
+            OR EXISTS (SELECT FROM catalog_identity
+                WHERE kind IN {tuple(IdentityKind.values)} AND lower(value) = name ->> 0 OFFSET 0))
     OR EXISTS (SELECT FROM releases_recordcorrection WHERE record_id = rec.change_request_id OFFSET 0)
     OR rec.author_counts <> ARRAY(SELECT jsonb_array_length(authors) FROM catalog_artifactversion
-        WHERE id = ANY(rec.version_ids) ORDER BY id))"""
+        WHERE id = ANY(rec.version_ids) ORDER BY id))"""  # noqa: S608 -- constants
 """Whether the record ``rec`` is missing, or a linked identity or an added author could correct it."""
 
 _CANDIDATES_SQL: Final = f"""
@@ -53,7 +58,9 @@ def update_records(numbers: Collection[int]) -> None:
         records = (
             ChangeRecord.objects.filter(pk__in=candidates).defer("commit_details").order_by("pk")
         )
-        _correct_authors(list(records.prefetch_related("corrections")))
+        _correct_authors(
+            list(records.select_related("change_request").prefetch_related("corrections"))
+        )
 
 
 def add_origins(number: int, origins: Mapping[str, CommitOrigin | None]) -> None:

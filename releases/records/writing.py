@@ -12,6 +12,7 @@ from django.db.models.fields.json import KT
 from django.db.models.functions import Coalesce
 
 from catalog.access.delegations import load_delegations
+from catalog.artifacts.commits import get_commit_people
 from catalog.models import Deputy, Environment, Tier
 from common.db.compiled_query import compiled_values
 from releases.models import (
@@ -26,6 +27,7 @@ from releases.models import (
 from releases.reasons import Effect
 from releases.reasons.stored import get_reasons, serialize_recorded_risk
 from releases.records.authors import (
+    iter_commits,
     list_authors,
     list_lookups,
     list_skipped_authors,
@@ -81,27 +83,35 @@ def _build(
     decisions = _load_decisions(requests)
     ids = sorted({pk for summary in summaries.values() for pk in summary["versions"]})
     all_versions = {row.pk: row for row in load_versions(ids)} if ids else {}
-    accounts = load_accounts(author for row in all_versions.values() for author in row.authors)
+    authors = [author for row in all_versions.values() for author in row.authors]
+    authors += [
+        person
+        for row in requests
+        for commit, _ in iter_commits(row, ())
+        for person in get_commit_people(commit)
+    ]
+    accounts = load_accounts(authors)
     records, lookups = [], list[CommitLookup]()
     for request in requests:
         summary, other = summaries[request.pk], surroundings[request.pk]
         versions = [all_versions[pk] for pk in summary["versions"]]
         review = request.code_review
         authorship: Authorship = {
-            "authors": list_authors(summary, request.unknown_authors or (), versions, accounts),
+            "authors": list_authors(summary, request, versions, accounts),
             "skipped": list_skipped_authors(summary, versions, accounts),
             "origins": summary["origins"],
             "decisions": decisions[request.pk],
             "excluded": sorted({request.requested_by_id, *other.excluded}),
             "required": sum(rule["required"] for rule in request.rules),
             "needs_two_people": any(rule.get("needs_two_people") for rule in request.rules),
-            "is_reviewed": bool(review and review["status"] == "passed"),
+            "is_reviewed": bool(review and review["status"] == "passed")
+            and not summary.get("has_values_commits"),
             "is_rollback": summary["is_rollback"],
             "is_import": request.imported is not None,
             "is_report_only": request.report_only,
         }
         record = ChangeRecord(
-            change_request_id=request.pk,
+            change_request=request,
             is_reconstructed=commit_details is None,
             tier=other.tier,
             was_deployed_earlier=other.was_deployed_earlier

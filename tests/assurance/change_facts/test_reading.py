@@ -23,7 +23,7 @@ from catalog.derived.maintenance import compare_table
 from catalog.models.derived import StaleMark
 from common.db.raw_sql import fetch_with_custom_plan
 from releases.actions.review_emergency import review_emergency
-from releases.models import Approval, ChangeRequest, Review
+from releases.models import Approval, Review
 from tests import factories
 from tests.assurance.change_facts.comparison import (
     CHECKS,
@@ -32,7 +32,12 @@ from tests.assurance.change_facts.comparison import (
     read_insights,
     store,
 )
-from tests.assurance.change_report.report import api_client, read_rows, run_check
+from tests.assurance.change_report.report import (
+    api_client,
+    read_rows,
+    run_check,
+    store_as_version_0_5,
+)
 from tests.releases.team import Team
 
 pytestmark = pytest.mark.django_db
@@ -67,7 +72,7 @@ def test_every_scope_matches_a_fresh_evaluation(kept_world):
     world.deployed(world.request(first.release, world.production), result="failed")
     world.deployed(slow)
     world.rejected(world.request())
-    ChangeRequest.objects.update(tests="failed", reason="")
+    store_as_version_0_5(tests="failed", reason="")
     Approval.objects.update(person_name="")
     store()
     for shown in (0, 1, 2):
@@ -93,6 +98,7 @@ def test_stored_rows_of_other_projects_are_not_counted(team):
 def test_linked_address_is_an_exception_before_and_after_the_sweep(team):
     change = ship(team, "home@example.org")
     Approval.objects.filter(pk=change.approvals.latest("pk").pk).update(voided_at=timezone.now())
+    store_as_version_0_5()
     store()
     assert count("makers-did-not-sign") == (1, 0, 1)
     approver = change.approvals.get(voided_at=None).person

@@ -101,7 +101,9 @@ def test_approval_by_trainer_with_mlflow_identity_is_an_exception(world):
     world.deployed()
     add_identity(world.sofia, kind="mlflow", value="Anna.K", by=factories.admin())
     assert run_check("makers-did-not-sign").exceptions == 0
-    execute_sql("""UPDATE catalog_artifactversion SET authors = '[{"mlflow": "anna.k"}]'""")
+    execute_sql(
+        """UPDATE catalog_artifactversion SET authors = authors || '[{"mlflow": "anna.k"}]'"""
+    )
     assert run_check("makers-did-not-sign").exceptions == 1
 
 
@@ -225,6 +227,6 @@ def test_query_count_does_not_grow_with_changes(world, django_assert_num_queries
     control = [find_control("soc2/CC8.1")]
     for _ in range(2):
         world.deployed()
-        # BEGIN, the settings, the stale changes, the stored outcomes, the checks, COMMIT
-        with django_assert_num_queries(6):
+        # BEGIN, the settings, older activations, stale changes, their records, outcomes, checks, COMMIT
+        with django_assert_num_queries(8):
             evaluate_controls(control, ControlScope(projects=None), whole=True)

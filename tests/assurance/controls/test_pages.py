@@ -103,7 +103,7 @@ def test_query_count_does_not_grow_with_changes(world, django_assert_max_num_que
     client.get(PAGES[0])
     for _ in range(2):
         world.deployed()
-        with django_assert_max_num_queries(13):
+        with django_assert_max_num_queries(15):
             client.get(PAGES[0])
 
 

@@ -20,7 +20,7 @@ EXPECTED = {
     "comment": (0, 7, []),
     "first approval": (1, 38, []),
     "last approval": (1, 42, ["deployments.carry_out"]),
-    "start": (1, 68, []),
+    "start": (1, 79, []),  # eleven of them write the change record
     "gate": (1, 65, []),
     "result": (0, 37, ["releases.reevaluate"]),
 }

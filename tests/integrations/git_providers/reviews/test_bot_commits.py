@@ -12,6 +12,7 @@ from tests.assurance.change_report.report import read_rows, run_check
 from tests.integrations.git_providers.reviews.scenario import DeliveryTeam
 from tests.integrations.git_providers.reviews.test_gitea import pytestmark, repository  # noqa: F401 -- fixtures
 from tests.releases.team import author
+from tests.support.wait import wait_for
 
 RENOVATE = {"name": "Renovate Bot", "email": "bot@renovateapp.com"}
 
@@ -75,7 +76,7 @@ def test_connected_repository_keeps_the_writer_from_approving_alone(git):
     honest = team.sync(request_update(team, git))
     assert team.approve(honest, team.ann) == "queued"
     team.ship(honest)
-    assert JOB.get_due_ids() == [team.repository.pk]
+    assert wait_for(JOB.get_due_ids) == [team.repository.pk]
 
     fixed = team.sync(request_update(team, git, fixer="ann"))
 
