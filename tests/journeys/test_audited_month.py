@@ -53,7 +53,7 @@ def repository():
         repository = GiteaRepository(
             gitea, "orders", {"orders.py": ORDERS, "test_orders.py": TESTS}
         )
-        for name in ("bob", "carol"):
+        for name in ("bob", "carol", "guest", "renovate", "releaser"):
             repository.add_user(name)
         yield repository
 
@@ -102,7 +102,7 @@ class Orders:
 def set_up(reader, repository, kubeconfig) -> Orders:
     orders = Orders(reader, repository)
     create_first_account(reader)
-    set_up_project(reader, "carol", policy=POLICY, running_version=repository.get_head())
+    set_up_project(reader, "carol", policy=POLICY)
     reader.follow(f"""
         ```sh
         export KUBECONFIG={kubeconfig} GATEHOUSE_URL=http://localhost:8123 GATEHOUSE_PROJECT=orders
@@ -152,17 +152,82 @@ def play_clean_releases(orders) -> dict[str, str]:
     return {first: "", orders.wait()[0]: ""}
 
 
+def approve_configuration(reader) -> None:
+    reader.sign_in("bob")
+    reader.open("http://localhost:8123/config-changes/")
+    links = reader.page.locator("main li a[href*='/config-changes/']")
+    for url in dict.fromkeys(links.evaluate_all("links => links.map(link => link.href)")):
+        reader.page.goto(url)
+        reader.select("Approve")
+
+
+def merge_update(repository) -> None:
+    """After the release bot's push, Bob approves and squashes Renovate's pull request."""
+    repository.wait_for_log(repository.commit("releaser", "Release [skip ci]", directory="changes"))
+    number = repository.open_pull_request("renovate", "Update a dependency")
+    repository.review("bob", number)
+    repository.merge("bob", number)
+
+
+def set_up_bots(orders) -> dict[str, str]:
+    """Alice names the bots and the author of the first commit, and Bob reviews that."""
+    reader = orders.reader
+    reader.follow("""
+        Open <http://localhost:8123/policies/continuous-delivery-after-staging/>, sign in as `alice`,
+        select **Edit**, enter `releaser` in **Bot's username**, enter `changes` in **Paths**,
+        and select **Set bot**. Select **Save draft**, select **Publish**, select **Publish**,
+        and select **Activate in selected environments**.
+        Open <http://localhost:8123/people/>, select **Sam**,
+        enter `acme@example.com` in **Email address or username**, and select **Add identity**.
+    """)
+    approve_configuration(reader)
+    merge_update(orders.repository)
+    orders.pull()
+    reader.run("sh ~/release.sh &\n")
+    orders.open_request()
+    reader.sign_in("alice")
+    for name in ("renovate", "releaser"):
+        reader.open("http://localhost:8123/projects/orders/unmatched-authors/")
+        row = reader.page.locator("main li").filter(has_text=name).first
+        row.get_by_role("button", name="This is a bot").click()
+        reader.page.wait_for_load_state()
+    approve_configuration(reader)
+    return {orders.wait()[0]: ""}
+
+
+def play_honest_changes(orders) -> dict[str, str]:
+    """A release without approvers would time out if anything waited for a person."""
+    repository, labels = orders.repository, []
+    merge_update(repository)
+    labels.append(orders.release()[0])
+
+    number = repository.open_pull_request("carol")
+    repository.push("carol", number, "Apply a suggestion\n\nCo-authored-by: Bob <bob@example.com>")
+    repository.review("bob", number)
+    repository.merge("carol", number)
+    labels.append(orders.release()[0])
+
+    for style in ("merge", "rebase"):
+        number = repository.open_pull_request("carol")
+        repository.review("bob", number)
+        repository.merge_reviewed("bob", "carol")
+        repository.update_branch("carol", number, style)
+        repository.merge("bob", number, style)
+        labels.append(orders.release()[0])
+
+    number = repository.open_pull_request("guest")
+    repository.review("bob", number)
+    repository.merge("carol", number, "merge")
+    labels.append(orders.release("bob", "carol")[0])
+
+    repository.commit("carol", "Push to main")
+    labels.append(orders.release("bob")[0])
+    return dict.fromkeys(labels, "")
+
+
 def play_exceptions(orders) -> dict[str, str]:
     """Return the expected exception of each change request."""
     reader, repository, expected = orders.reader, orders.repository, {}
-
-    repository.commit("carol", "Push to main")
-    expected[orders.release("bob")[0]] = "code_review"
-
-    number = repository.open_pull_request("carol", author={"name": "X", "email": "x@example.org"})
-    repository.review("bob", number)
-    repository.merge("carol", number, "merge")
-    expected[orders.release("bob", "carol")[0]] = "unknown_author"
 
     repository.merge_reviewed("carol", "bob")
     orders.pull()
@@ -251,7 +316,9 @@ def check_audit(reader, expected: dict[str, str], unwatched: list[str], status: 
     )
     text = page.inner_text("main")
     checks = page.locator("#counted li").filter(
-        has_not_text=re.compile("Standard changes dep|static CI|checked nothing")
+        has_not_text=re.compile(
+            "Standard changes dep|static CI|checked nothing|after a failed code"
+        )
     )
     listed = set(checks.locator("tbody th").all_inner_texts())
     flagged = {
@@ -262,12 +329,22 @@ def check_audit(reader, expected: dict[str, str], unwatched: list[str], status: 
 
 
 @pytest.mark.no_rerun
-@pytest.mark.timeout(900)
+@pytest.mark.timeout(1500)
 def test_auditor_sees_exactly_the_exceptions(kubeconfig, repository, reader):
     orders = set_up(reader, repository, kubeconfig)
     expected = play_clean_releases(orders)
+    reader.follow("""
+        Open <http://localhost:8123/audit/compliance/soc2/CC8.1/?tier=production>, and sign in as `aud`.
+        The page shows **This first release skips earlier commits**.
+    """)
+
+    expected |= set_up_bots(orders) | play_honest_changes(orders)
     reader.sign_in("aud")
     check_audit(reader, expected, [], "Met")
+    reader.follow("""
+        Open <http://localhost:8123/audit/change-report/?tier=production>.
+        The page shows **Merged by Bob** and **Independent changed from unknown to yes**.
+    """)
 
     expected |= play_exceptions(orders)
 

@@ -235,7 +235,7 @@ class Clone:
     ) -> "_Result":
         require_git()
         if arguments[0] != "init" and not (self._directory / "HEAD").exists():
-            self._check("init", "--bare", "--template=")
+            self._check("init", "--quiet", "--bare", "--template=")
         # The configuration has secrets, so it goes in the environment and not on the command line.
         options = {**_CONFIG, **(config or {})}
         environment = {
