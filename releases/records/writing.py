@@ -189,7 +189,10 @@ def _load_surroundings(numbers: list[int]) -> QuerySet[Any, Any]:
         at=Coalesce("deployments__started_at", "state_since"),
         base=Coalesce("release__base", "release"),
     )
-    return requests.values_list(
+    was_deployed = Exists(deployed.filter(release=base)) | Exists(
+        deployed.filter(release__base=base)
+    )
+    return requests.annotate(was_deployed=was_deployed).values_list(
         "pk",
         Coalesce(
             KT("stated__environment__tier"),
@@ -197,7 +200,7 @@ def _load_surroundings(numbers: list[int]) -> QuerySet[Any, Any]:
             output_field=TextField(),
         ),
         Exists(earlier),
-        Exists(deployed.filter(release=base)) | Exists(deployed.filter(release__base=base)),
+        "was_deployed",
         Exists(waived),
         ArraySubquery(excluded.values("person")),
     )

@@ -154,7 +154,7 @@ def play_clean_releases(orders) -> dict[str, str]:
 
 def approve_configuration(reader) -> None:
     reader.sign_in("bob")
-    reader.open("http://localhost:8123/config-changes/")
+    reader.follow("Open <http://localhost:8123/config-changes/>.")
     links = reader.page.locator("main li a[href*='/config-changes/']")
     for url in dict.fromkeys(links.evaluate_all("links => links.map(link => link.href)")):
         reader.page.goto(url)
@@ -187,7 +187,7 @@ def set_up_bots(orders) -> dict[str, str]:
     orders.open_request()
     reader.sign_in("alice")
     for name in ("renovate", "releaser"):
-        reader.open("http://localhost:8123/projects/orders/unmatched-authors/")
+        reader.follow("Open <http://localhost:8123/projects/orders/unmatched-authors/>.")
         row = reader.page.locator("main li").filter(has_text=name).first
         row.get_by_role("button", name="This is a bot").click()
         reader.page.wait_for_load_state()
@@ -335,7 +335,7 @@ def test_auditor_sees_exactly_the_exceptions(kubeconfig, repository, reader):
     expected = play_clean_releases(orders)
     reader.follow("""
         Open <http://localhost:8123/audit/compliance/soc2/CC8.1/?tier=production>, and sign in as `aud`.
-        The page shows **This first release skips earlier commits**.
+        The page shows **Not shown. This first release skips earlier commits**.
     """)
 
     expected |= set_up_bots(orders) | play_honest_changes(orders)
@@ -343,7 +343,7 @@ def test_auditor_sees_exactly_the_exceptions(kubeconfig, repository, reader):
     check_audit(reader, expected, [], "Met")
     reader.follow("""
         Open <http://localhost:8123/audit/change-report/?tier=production>.
-        The page shows **Merged by Bob** and **Independent changed from unknown to yes**.
+        The page shows **Merged by Bob** and **Corrected on**.
     """)
 
     expected |= play_exceptions(orders)
