@@ -97,7 +97,7 @@ def _credit_authors(commits: Sequence[Mapping[str, Any]]) -> Iterator[AuthorCred
 
 
 def _lacks_person(commit: Mapping[str, Any]) -> bool:
-    """Return whether it has no author, or a coding agent and nobody who directed it."""
+    """Return whether it has no author, or a coding agent without a person."""
     authors = commit.get("authors", ())
     if BEFORE_STARTING_COMMIT_KEY in commit or (authors and not any(map(is_coding_agent, authors))):
         return False

@@ -29,6 +29,7 @@ FROM_CI = {**TESTS_PASS, "require_ci": True}
 
 def relabel(ground, version, label, artifact="", **fields):
     same = {"kind": version.artifact.kind, "digest": version.digest, "uri": version.uri}
+    same["commit"] = version.commit
     return ground.version(artifact or version.artifact.name, label, **same | fields)
 
 

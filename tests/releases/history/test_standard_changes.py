@@ -87,8 +87,8 @@ def test_adverse_history_follows_the_digest_to_a_new_label(ground, deploy, how):
         deploy(release=good.release, kind="rollback")
     for version in (bad, ground.version(version="1.4.3", digest=bad.digest)):
         assert f"{earlier.label} ({how})" in reasons(ground.asked(version))
-    # The next build includes the commit, which needs an approval only if it was rejected.
-    expected = {"awaiting_approval"} if how == "rejected" else {"queued", "scheduled"}
+    # The next build includes the commit, which a failed deployment says nothing about.
+    expected = {"queued", "scheduled"} if how == "failed" else {"awaiting_approval"}
     assert ground.asked(ground.version(version="1.4.4")).state in expected
 
 

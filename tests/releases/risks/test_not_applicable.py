@@ -67,7 +67,8 @@ def test_prerequisite_is_verified_only_if_the_deployment_checked_something(
     project.activate(requires={"verified_in": ["staging"]}, only=project.world.production)
     request = project.request(release=staged.release, environment=project.world.production)
     gate = get_gate(project, request, "verified in staging")
-    assert (gate["outcome"], gate["applicable"]) == ("pass", is_verified)
+    assert (gate["outcome"], gate["applicable"]) == ("pass", True)
+    assert ("was deployed to staging" in gate["detail"]) != is_verified
     assert ("was verified" in gate["detail"]) == is_verified
     assert project.get_risks(request) == {}
 

@@ -112,7 +112,7 @@ def test_the_registrar_of_a_new_label_cannot_approve_a_rollback_to_it(db):
     first = team.build("ann")
     for version in (first, team.build("ann")):
         team.ship(team.request(version))
-    label = team.build("cai", digest=first.digest, by=team.ben)
+    label = team.build("cai", digest=first.digest, commit=first.commit, by=team.ben)
     rollback = team.request(label, kind="rollback", reason="Errors.")
     with pytest.raises(SelfApproval, match="registered"):
         team.approve(rollback, team.ben)
