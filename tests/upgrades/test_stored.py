@@ -18,6 +18,7 @@ from django.urls import Resolver404, resolve
 from django.utils import timezone
 
 from assurance.actions.verify_log import run_log_verification
+from assurance.derived_tables import CHANGE_FACTS
 from assurance.packs.build import build_evidence_pack
 from assurance.packs.models import Pack
 from assurance.packs.request import request_pack
@@ -42,6 +43,7 @@ from releases.actions.unpin import unpin_environment
 from releases.evidence.storage import open_evidence_file
 from releases.models import ChangeRequest, Evidence, GateResult, LiftedBlock, Review
 from releases.states import OPEN_STATES
+from tests.assurance.change_report.report import read_rows, run_check
 from tests.deployments.delivery.scenario import observe
 from tests.e2e.api_client import ApiClient
 from tests.support.api_clients import create_api_client
@@ -339,6 +341,18 @@ def test_scheduled_request_deploys_on_time_after_upgrade(upgraded, cluster, monk
     deploy_and_wait(request.number, worker="worker")
     request.refresh_from_db()
     assert request.state == "deployed"
+
+
+def test_every_closed_request_gets_a_reconstructed_record(upgraded):
+    closed = ChangeRequest.objects.exclude(state__in=OPEN_STATES)
+
+    CHANGE_FACTS.refresh(CHANGE_FACTS.get_stale_keys())
+
+    assert set(closed.values_list("record__is_reconstructed", flat=True)) == {True}
+    rows = [row for row in read_rows() if row.approvers]
+    assert "yes" in {row.independent for row in rows}
+    assert [row for row in rows if row.independent == "no"] == []
+    assert run_check("policies-activated-by-others").cases
 
 
 def test_evidence_files_are_readable_after_upgrade(upgraded):

@@ -10,6 +10,7 @@ from releases.models import ChangeRecord
 from tests import factories
 from tests.assurance.change_facts.comparison import store
 from tests.assurance.change_report.report import PAGE, read_rows, run_check, store_as_version_0_5
+from tests.releases.approvals.duties.helpers import delegate
 from tests.releases.team import Team, author
 
 pytestmark = pytest.mark.django_db
@@ -181,3 +182,18 @@ def test_author_who_is_added_to_a_skipped_build_later_is_a_correction():
 
     assert run_check("makers-did-not-sign").exceptions == 1
     assert "from yes to no" in read_rows()[0].corrections[0]
+
+
+def test_delegate_is_named_and_counts_as_the_author_who_is_linked_later():
+    team = Team(
+        protected=False,
+        roles=[("ben", "security")],
+        separation_of_duties={"unknown_authors": "allow"},
+    )
+    delegate(team, team.ben, "security", team.cai)
+    ship(team, team.build("home@example.org"), team.cai)
+
+    [approver] = read_rows()[0].approvers
+    assert approver.label == f"{team.cai.display_name} as delegate of {team.ben.display_name}"
+    add_identity(team.ben, kind="email", value="home@example.org", by=team.admin)
+    assert_result("no", ["self_approved"], "exceptions")
