@@ -165,7 +165,7 @@ ONLY_IN_TEXT = {
     "releases_review.outcome", "releases_review.reviewed_by_id", "releases_waiver",
 }  # fmt: skip
 ONLY_FOR_MODELS = {
-    "catalog_artifact.name", "catalog_artifactversion.registered_by_id", "catalog_artifactversion.uri",
+    "catalog_artifact.name", "catalog_artifactversion.uri",
     "models_registry_earliermetrics", "models_registry_modelversion",
 }  # fmt: skip
 UNWATCHED = {
