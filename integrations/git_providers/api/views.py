@@ -2,6 +2,7 @@
 
 from typing import Any
 
+from django.shortcuts import get_object_or_404
 from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
@@ -143,6 +144,7 @@ class RepositoryView(BaseApiView):
     )
     def patch(self, request: Request, pk: int) -> Response:
         """Adding a branch needs a second person if the project has a protected environment."""
+        get_object_or_404(Repository.objects.visible_to(self.caller).active(), pk=pk)
         changes = self.validate_body(RepositoryChangesSerializer)
         return Response(
             RepositorySerializer(set_release_branches(pk, **changes, by=self.caller)).data
