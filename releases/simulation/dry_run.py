@@ -8,6 +8,7 @@ from django.utils import timezone
 from catalog.models import Environment, User
 from catalog.permissions import check_not_archived_or_retired
 from releases.actions.create_release import compute_content_digest, get_release_versions
+from releases.contents.values_history import ValuesHistory
 from releases.context.change import ChangeContext, load_release_items
 from releases.evaluation.evaluator import evaluate
 from releases.evaluation.result import ChangeRequestEvaluation
@@ -72,6 +73,7 @@ def simulate_change_request(
     )
     context = ChangeContext(request, at=now)
     context.items = items
+    context.values_history = ValuesHistory()  # only a submission has their commits
     return evaluate(context)
 
 
