@@ -28,7 +28,7 @@ def find_author_gaps(context: "ChangeContext") -> Iterator[str]:
 
 
 def _removes_commits(context: "ChangeContext") -> bool:
-    """A downgrade does, even if CI listed no commits."""
+    """A downgrade always does. Comparisons are not read, because one person can connect a repository."""
     pairs = [
         (step, row)
         for step in context.steps
@@ -38,4 +38,4 @@ def _removes_commits(context: "ChangeContext") -> bool:
         and (step.to.pk, row.version.pk) not in step.order.descents
     ]
     is_downgrade = any(step.is_downgrade_from(row) for step, row in pairs)
-    return is_downgrade or bool(pairs and context.commits.taken_back)
+    return is_downgrade or bool(pairs and context.reported_commits.taken_back)
