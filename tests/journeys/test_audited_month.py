@@ -335,8 +335,9 @@ def test_auditor_sees_exactly_the_exceptions(kubeconfig, repository, reader):
     expected = play_clean_releases(orders)
     reader.follow("""
         Open <http://localhost:8123/audit/compliance/soc2/CC8.1/?tier=production>, and sign in as `aud`.
-        The page shows **Not shown. This first release skips earlier commits**.
+        The page shows **Checks**.
     """)
+    assert "This first release skips earlier commits" in reader.page.inner_text("main")
 
     expected |= set_up_bots(orders) | play_honest_changes(orders)
     reader.sign_in("aud")
