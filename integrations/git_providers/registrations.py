@@ -19,8 +19,10 @@ def _load_reviewed_ranges() -> ReviewedRangeLoader:
 def _load_provider_authors() -> ProviderAuthorFinder:
     from integrations.git_providers.bot_commits import find_recorded_authors
     from integrations.git_providers.reviews.stored import find_provider_authors
+    from releases.contents.values_history import find_values_authors
 
-    return lambda *filters: chain(find_provider_authors(*filters), find_recorded_authors(*filters))
+    finders = (find_provider_authors, find_recorded_authors, find_values_authors)
+    return lambda *filters: chain.from_iterable(find(*filters) for find in finders)
 
 
 @COMMIT_PROVIDER.register

@@ -70,6 +70,7 @@ def _get_review_link(gate: GateResult, slug: str) -> tuple[str, str]:
     if problem in {
         ReviewProblem.NOT_CONNECTED,
         ReviewProblem.UNCONFIRMED,
+        ReviewProblem.NOT_ON_RELEASE_BRANCH,
         ReviewProblem.PROVIDER_ERROR,
     }:
         return reverse("forges:repositories", args=[slug]), "View repositories"

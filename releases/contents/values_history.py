@@ -13,8 +13,9 @@ from catalog.artifacts.authors import BEFORE_STARTING_COMMIT_KEY
 from catalog.artifacts.coding_agents import is_coding_agent
 from catalog.artifacts.commits import MAX_COMMITS, validate_commits
 from catalog.artifacts.job_source import find_contradicting_commit, may_be_same_repository
+from catalog.artifacts.unmatched_authors import ProviderAuthors
 from catalog.db.validation import raise_if_errors
-from catalog.models import User
+from catalog.models import Project, User
 from catalog.models.artifact import REPORTED_BY_CI
 from releases.contents.change_history import AuthorCredit, group_commits_by_person
 from releases.contents.own_commits import find_own_commits
@@ -103,3 +104,15 @@ def _lacks_person(commit: Mapping[str, Any]) -> bool:
         return False
     keys = {key for author in filter(needs_account, authors) for key in get_identity_keys(author)}
     return not any(user.is_person for user in find_accounts(keys).values())
+
+
+def find_values_authors(
+    project: Project | None, text: str, limit: int | None
+) -> Iterator[ProviderAuthors]:
+    """Yield the unknown authors of the newest requests with values, which no version may list."""
+    rows = ChangeRequest.objects.filter(
+        values_source__isnull=False, unknown_authors__icontains=text
+    )
+    rows = (rows.filter(project=project) if project else rows).exclude(unknown_authors=[])
+    for row in rows.values_list("project", "release__artifact_versions", "unknown_authors")[:limit]:
+        yield ProviderAuthors(*row)

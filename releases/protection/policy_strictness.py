@@ -189,6 +189,7 @@ _GATE_FIELDS: Final[Mapping[str, StrictnessComparator]] = {
     "on_inconclusive": _blocks,
     "max_age_hours": _smaller,
     "require_ci": _turned_on,
+    "bot_paths": lambda new, old: new <= old,
 }
 _STANDARD_FIELDS: Final[Mapping[str, StrictnessComparator]] = {
     "risk_tiers": _narrower,

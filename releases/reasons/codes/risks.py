@@ -75,7 +75,7 @@ class Risk(ReasonCode):
     )
     REFUSED_COMMIT = (
         "refused_commit",
-        "It includes a commit that was rejected or quarantined in another build.",
+        "It includes a commit that was rejected, rolled back or quarantined in another build.",
         *_READ_EARLIER,
     )
     FAILED_ATTEMPT = (
