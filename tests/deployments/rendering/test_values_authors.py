@@ -2,9 +2,12 @@
 
 import pytest
 
+from catalog.artifacts.unmatched_authors import find_unmatched_authors
 from catalog.models import Environment
+from releases.actions.withdraw import withdraw
 from releases.context.change import ChangeContext
 from releases.models import ChangeRequest
+from releases.records.commit_details import load_commits
 from tests import factories
 from tests.integrations.cli.conftest import server
 from tests.integrations.cli.history import Repository
@@ -91,3 +94,15 @@ def test_cli_sends_every_commit_since_the_deployed_values(shop, server, tmp_path
     repository.use_released_cli()
     repository.commit("ben", "env/v.yaml", "replicas: 4")
     assert send() == ({}, True)
+
+
+def test_values_by_a_bot_and_an_outsider_reach_the_record_and_the_unmatched_authors(shop):
+    ci, sent = protect(shop, next(iter(POLICIES))), source(2)
+    sent["commits"][0]["authors"] = [{"email": "bot@renovateapp.com"}, {"email": "x@example.org"}]
+    change = shop.ask(values={"replicas": 3}, values_source=sent, by=ci)
+    assert "x@example.org" in [row.value for row in find_unmatched_authors(change.project)]
+
+    record = withdraw(change.number, by=ci).record
+
+    assert record.result["doubts"] == ["unknown_author", "bot"]
+    assert [commit.id for commit in load_commits(record).new] == ["2" * 40]
