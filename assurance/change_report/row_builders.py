@@ -32,6 +32,9 @@ from releases.states import Independence, TestingStatus
 Record: TypeAlias = Mapping[str, Any]
 People: TypeAlias = Mapping[int, Person]
 
+_REVIEWING_AUTHOR_NOTE: Final = (
+    "A reviewer is also an author: of another pull request, a suggestion or a branch update."
+)
 _ORDER: Final = list(ExceptionCode)
 
 
@@ -77,6 +80,8 @@ def _build_deployment(key: int, at: datetime, record: Record, people: People) ->
         f"Not applied: {record['not_applied']}.": record["not_applied"],
         **dict.fromkeys(explain_independence(result), True),
         **{text: code == queries.FALLBACK for code, text, _, _ in record["remarks"] or ()},
+        _REVIEWING_AUTHOR_NOTE: review.get("status") == "passed"
+        and {*review["reviewers"]} & {*result["authors"]},
         ISSUER_NOTE: record["has_token_issuer"],
         RECONSTRUCTED: record["is_reconstructed"],
     }

@@ -241,7 +241,7 @@ def review_identity_addition(
         _review_identity(
             by,
             person,
-            "Add an author identity to an account",
+            f"Add an author identity to {'an' if person.is_person else 'a service'} account",
             before={},
             after={"identity": value},
             also_affects=reviewed,

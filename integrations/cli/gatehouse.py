@@ -3081,8 +3081,6 @@ def describe_values(client: ApiClient, args: argparse.Namespace) -> dict[str, An
     """Return the fields of a change request for ``--values``."""
     path, text = args.values
     checkout = Checkout(os.path.dirname(path))
-    if checkout.error and "safe.directory" not in checkout.error:
-        checkout, path = Checkout(), ""  # the job has generated the file elsewhere
     if checkout.error:
         client.console.warn(f"Cannot determine the authors of the values: {checkout.error}.")
         return {"values": text}
@@ -3112,10 +3110,16 @@ def list_values_commits(client: ApiClient, checkout: Checkout, base: str, path: 
             "Cannot determine the authors of the values in a shallow clone. Fetch the full history."
         )
         return []
+    if (
+        not checkout.git("ls-files", "--", path)
+        or checkout.git("diff", "--quiet", "HEAD", "--", path) is None
+    ):
+        client.console.warn(
+            "Cannot determine the authors of the values: the file is not committed."
+        )
+        return []
     if base:
         return describe_commit_range(checkout, base, "", (), ())["commits"]
-    if not path or checkout.git("diff", "--quiet", "HEAD", "--", path) is None:
-        return []  # the file's history does not explain its content
     start = checkout.find_starting_commit(client.get(client.project_path)["created_at"])
     commits = describe_commit_range(checkout, NO_BASE_COMMIT, start, [path], ())["commits"]
     head = checkout.list_commits(NO_BASE_COMMIT, (), "--max-count=1")

@@ -98,8 +98,11 @@ def list_lookups(
         ):
             wanted.update(ids)
     wanted.difference_update(*(origin["commits"] for origin in authorship["origins"]))
+    # Old history is slow to read, and settles nothing while some of its authors are unknown.
+    reads_history = not any(map(is_unknown, authorship["skipped"]))
     for pk in sorted(wanted & listed.keys()):
-        yield CommitLookup(record=record, commit=pk, repository=listed[pk][1])
+        if reads_history or BEFORE_STARTING_COMMIT_KEY not in listed[pk][0]:
+            yield CommitLookup(record=record, commit=pk, repository=listed[pk][1])
 
 
 def iter_commits(

@@ -286,7 +286,7 @@ def read_exceptions(path: Path) -> tuple[dict[str, str], list[str]]:
     rows = list(csv.DictReader(io.StringIO(path.read_text("utf-8-sig"))))
     changes = [row for row in rows if row["kind"] != "not_watched"]
     exceptions = {row["change_request"] or row["kind"]: row["exceptions"] for row in changes}
-    assert len(exceptions) == len(changes), changes
+    assert len(exceptions) == len(changes), path.read_text()
     return exceptions, [row["project"] for row in rows if row not in changes]
 
 

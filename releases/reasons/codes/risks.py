@@ -131,7 +131,7 @@ class Risk(ReasonCode):
     )
     ONLY_BOTS = (
         "only_bots",
-        "No person is among the authors of this change. Only service accounts wrote it.",
+        "No person is among the authors of this change. It names only bots, whose addresses anyone can use.",
         *_READ_COMMITS,
     )
     UNPROVEN_LOCATION = (

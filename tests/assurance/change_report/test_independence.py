@@ -6,7 +6,7 @@ from catalog.actions.add_authors import add_authors
 from catalog.actions.add_identity import add_identity
 from catalog.actions.remove_identity import remove_identity
 from catalog.models import User
-from releases.models import ChangeRecord
+from releases.models import ChangeRecord, CommitLookup
 from tests import factories
 from tests.assurance.change_facts.comparison import store
 from tests.assurance.change_report.report import PAGE, read_rows, run_check, store_as_version_0_5
@@ -197,3 +197,22 @@ def test_delegate_is_named_and_counts_as_the_author_who_is_linked_later():
     assert approver.label == f"{team.cai.display_name} as delegate of {team.ben.display_name}"
     add_identity(team.ben, kind="email", value="home@example.org", by=team.admin)
     assert_result("no", ["self_approved"], "exceptions")
+
+
+def test_old_commits_of_bots_are_looked_up_once_the_other_authors_are_known():
+    team = Team(protected=False)
+    commits = [
+        {"id": "b" * 40, "title": "New", "authors": [author("ben")]},
+        {"id": "a" * 40, "title": "Old", "authors": [author(RENOVATE)], "before_start": True},
+    ]
+    ship(
+        team,
+        team.build(commit="b" * 40, commits=commits, **SKIPPED_HISTORY["former author"]),
+        team.cai,
+    )
+    assert not CommitLookup.objects.exists()
+
+    add_identity(team.ann, kind="email", value="former@example.org", by=team.admin)
+
+    assert read_result() == ("unknown", [], "nothing")
+    assert CommitLookup.objects.get().commit == "a" * 40

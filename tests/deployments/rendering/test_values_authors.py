@@ -89,6 +89,7 @@ def test_cli_sends_every_commit_since_the_deployed_values(shop, server, tmp_path
     assert send() == ({"ben": (edit,), "cy": (other,)}, False)
     repository.git("switch", "--detach", first)
     assert send() == ({"ann": (first,)}, True)
+    repository.commit("cy")
     (repository.path / "env/v.yaml").write_text("replicas: 3")
     assert send() == ({}, True)
     repository.use_released_cli()

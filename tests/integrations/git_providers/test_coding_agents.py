@@ -18,7 +18,10 @@ JULES = {"email": "161369871+google-labs-jules[bot]@users.noreply.github.com"}
 RENOVATE = {"email": "29139614+renovate[bot]@users.noreply.github.com"}
 MERGER = {"name": "GitHub", "email": "noreply@github.com"}
 PRIYA = {"email": "priya@example.com"}
-ONLY_BOTS = "No person is among the authors of this change. Only service accounts wrote it."
+ONLY_BOTS = (
+    "No person is among the authors of this change. "
+    "It names only bots, whose addresses anyone can use."
+)
 
 
 @cached_fixture
