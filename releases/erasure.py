@@ -28,7 +28,7 @@ from releases.models import (
 )
 from releases.records.erasure import erase_in_records
 from releases.validation.findings import VALIDATOR_FINDING
-from releases.workflow.reason_erasure import erase_in_reasons, replace_name
+from releases.workflow.reason_erasure import erase_in_reasons, get_mentioned_names, replace_name
 
 
 def erase(person: User) -> ErasureResult:
@@ -181,9 +181,9 @@ def _pseudonymize(document: Any, person: User) -> Any:
 
 
 def _erase_in_gates(person: User) -> int:
-    """Erase full names and emails in gate messages. Usernames are too often ordinary words."""
+    """Erase full names and emails in gate messages."""
     mentioned = 0
-    for name in {person.full_name, person.email} - {""}:
+    for name in get_mentioned_names(person):
         for field in ("detail", "satisfied_by"):
             for result in GateResult.objects.filter(**{f"{field}__icontains": name}):
                 text = replace_name(getattr(result, field), name, person)

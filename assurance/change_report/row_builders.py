@@ -112,7 +112,7 @@ def _build_deployment(key: int, at: datetime, record: Record, people: People) ->
         independent=Independence(result["independent"]),
         exceptions=exceptions,
         notes=[note for note, applies in notes.items() if applies],
-        corrections=list(describe_corrections(record["result"], corrections)),
+        corrections=list(dict.fromkeys(describe_corrections(record["result"], corrections))),
         is_reconstructed=record["is_reconstructed"],
         needs_repository=result["independent"] == Independence.UNKNOWN
         and Doubt.BOT in result["doubts"],

@@ -1,5 +1,6 @@
 """The CPU time of the controls and the change report of all projects, requested in process."""
 
+import logging
 from collections.abc import Callable
 from http import HTTPStatus
 from itertools import islice
@@ -29,6 +30,7 @@ def prepare(machine: Machine) -> Callable[[], dict[str, float]]:
     CHANGE_FACTS.refresh(CHANGE_FACTS.get_stale_keys())
     with machine.postgres.superuser(DATABASE) as superuser:
         superuser.execute("VACUUM ANALYZE")
+    logging.disable(logging.INFO)
     client = Client(headers={"Host": "127.0.0.1"})
     client.force_login(User.objects.get(username="admin"))
     _measure(client)

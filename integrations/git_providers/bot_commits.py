@@ -81,7 +81,7 @@ def _correct_records(
     origins: dict[int, dict[str, CommitOrigin | None]] = {}
     try:
         for row in lookups:
-            # After a failure the key stays, so that this commit does not hold up the others.
+            # After a failure the key stays, so that this commit does not delay the others.
             key = f"commit-lookup:{repository.pk}:{row.pk}"
             if time.monotonic() < deadline and cache.add(key, 1, _RETRY_SECONDS):
                 origin = fetch_commit_origin(repository, client, row.commit)

@@ -56,7 +56,7 @@ def _build_code_review(result: dict[str, Any] | None) -> dict[str, Any] | None:
 
 
 def _build_independence(detail: ChangeRequestDetail) -> dict[str, Any] | None:
-    """Return the change report's result, for a deployment that somebody reviewed."""
+    """Return the change report's result, for a reviewed deployment."""
     record = detail.record
     if not (
         record
@@ -72,7 +72,7 @@ def _build_independence(detail: ChangeRequestDetail) -> dict[str, Any] | None:
             *([SELF_APPROVED] if result["is_self_approved"] else ()),
             *(DOUBTS[doubt] for doubt in result["doubts"] if doubt == Doubt.UNKNOWN_AUTHOR),
             *explain_independence(result),
-            *describe_corrections(record.result, corrections),
+            *dict.fromkeys(describe_corrections(record.result, corrections)),
         ],
     }
 

@@ -110,7 +110,7 @@ class ChangeRequestDetail:
 
     @cached_property
     def record(self) -> ChangeRecord | None:
-        """What was known when the request started or closed."""
+        """The change record, once the request has started or closed."""
         is_open = self.change_request.state in OPEN_STATES
         return None if is_open else getattr(self.change_request, "record", None)
 

@@ -1,4 +1,4 @@
-"""What was known about a change when it was decided, and what was discovered later."""
+"""Change records, their corrections, and the commits to look up for them."""
 
 from django.contrib.postgres.fields import ArrayField
 from django.contrib.postgres.indexes import GinIndex

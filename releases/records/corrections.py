@@ -13,7 +13,7 @@ from catalog.models import IdentityKind
 from common.db.raw_sql import fetch_with_custom_plan
 from releases.contents.code_reviews import CommitOrigin
 from releases.models import ChangeRecord, CommitLookup, CorrectionCause, RecordCorrection
-from releases.records.authors import list_lookups, load_accounts, load_versions
+from releases.records.authors import iter_commits, list_lookups, load_accounts, load_versions
 from releases.records.authorship import Accounts, Authorship, get_user_ids, identify, iter_parties
 from releases.records.independence import build_assessment
 from releases.records.writing import reconstruct_records
@@ -67,8 +67,11 @@ def add_origins(number: int, origins: Mapping[str, CommitOrigin | None]) -> None
     """Record what the Git provider showed about some commits, and end their lookups."""
     record = ChangeRecord.objects.prefetch_related("corrections").get(pk=number)
     authorship: Authorship = deepcopy(record.assessments[-1].authorship)
+    listed = iter_commits(record.change_request, load_versions(record.version_ids))
+    old = {commit["id"] for commit, _ in listed if BEFORE_STARTING_COMMIT_KEY in commit}
     for commit, origin in origins.items():
-        if origin:
+        # Whoever moved a repository to its provider has pushed all of its earlier commits.
+        if origin and (origin.merged_by or commit not in old):
             mergers = [{"login": origin.merged_by}] if origin.merged_by else []
             accounts = load_accounts([*origin.writers, *mergers])
             authorship["origins"].append(
@@ -82,7 +85,7 @@ def add_origins(number: int, origins: Mapping[str, CommitOrigin | None]) -> None
                 }
             )
     with suppress(IntegrityError), transaction.atomic():
-        if any(origins.values()):
+        if authorship != record.assessments[-1].authorship:
             _build_correction(record, authorship, CorrectionCause.PROVIDER_READ).save()
         record.lookups.filter(commit__in=origins).delete()
 

@@ -20,8 +20,8 @@ DOUBTS: Final[dict[str, str]] = {
         "connect and confirm the repository, and match its usernames."
     ),
     Doubt.SKIPPED_HISTORY: (
-        "This first release skips earlier commits, which the approver could have written. Link any "
-        "unmatched authors of those commits to accounts, or give the auditor their earlier reviews."
+        "This first release skips earlier commits, which the approver could have written. Add the "
+        "addresses of their authors to accounts, or give the auditor their earlier reviews."
     ),
 }
 """Each with its remedy."""
@@ -45,7 +45,7 @@ def explain_independence(result: IndependenceResult) -> Iterator[str]:
     yield from (_COVERED_DOUBTS[doubt] for doubt in result["covered_doubts"])
     if result["independent"] == Independence.UNKNOWN:
         yield from (
-            f"Not shown: {DOUBTS[doubt]}"
+            f"Independence is not shown. {DOUBTS[doubt]}"
             for doubt in result["doubts"]
             if doubt != Doubt.UNKNOWN_AUTHOR
         )

@@ -29,7 +29,7 @@ from tests.portal.pages.sample_project import FAILED, PASSED
 from tests.releases.team import Team
 
 AUTHORS = ("ann", "ben", "ann cai", "outsider@example.org", "bot@renovateapp.com")
-PRESENT_STATE = {"unprotected-production", "production-apart", "leavers-hold-nothing", "log-sealed"}
+PRESENT_STATE = {"unprotected-production", "leavers-hold-nothing", "log-sealed"}
 """These checks describe today."""
 CORRECTED = {"authors", "independent", "exceptions", "exception_details", "notes", "corrections"}
 

@@ -130,7 +130,11 @@ SELECT 'environment' AS about, p.slug || '/' || en.name AS id, p.slug || '/' || 
     nullif(EXISTS (SELECT FROM catalog_environment other WHERE other.project_id = en.project_id
         AND other.tier <> 'production' AND other.position < en.position
         AND other.created_at < {PERIOD_END_SQL}
-        AND coalesce(other.retired_at, 'infinity') >= {PERIOD_END_SQL}), false) AS holds,
+        AND coalesce(other.retired_at, 'infinity') >= {PERIOD_END_SQL})
+        OR EXISTS (SELECT FROM releases_changerequest cr
+                JOIN releases_changerecord rec ON rec.change_request_id = cr.number
+            WHERE cr.environment_id = en.id AND {IN_PERIOD_SQL.format("cr.deployed_at")}
+                AND rec.was_deployed_earlier IS NOT NULL OFFSET 0), false) AS holds,
     'Gatehouse knows no environment in which releases are tested before this one.' AS why,
     1::bigint AS cases
 FROM catalog_environment en JOIN catalog_project p ON p.id = en.project_id

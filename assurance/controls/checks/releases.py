@@ -30,7 +30,8 @@ MAX_ACCESS_REVIEW_AGE_DAYS: Final = 92
 _ACTIVATIONS_SQL: Final = f"""
 SELECT a.id, a.activated_at, a.activated_by_id, p.slug || '/' || en.name AS place,
     'environment/' || en.id AS stream, pol.name || ' v' || pv.number AS policy,
-    pv.created_by_id, pv.published_by_id, pv.digest, a.policy_version_id, en.project_id, a.is_stricter
+    pv.created_by_id, pv.published_by_id, pv.digest, a.policy_version_id, en.project_id, a.is_stricter,
+    a.environment_id
 FROM releases_policyactivation a
     JOIN releases_policyversion pv ON pv.id = a.policy_version_id
     JOIN releases_policy pol ON pol.id = pv.policy_id
@@ -58,14 +59,25 @@ _WITHOUT_WORDING: Final = (
     """regexp_replace(({})::text, '"(title|description)": "[^"]*"', '', 'g')"""
 )
 
-_ACTIVATION_APPROVED_SQL: Final = build_second_person_sql(
-    action="activate_policy",
-    row_id="a.id",
-    legacy_summary="'Activate the policy ' || a.policy || ' in '",
-    project_id="a.project_id",
-    user_id="a.activated_by_id",
-    at="a.activated_at",
-)
+
+def _build_approved_sql(activation: str) -> str:
+    return build_second_person_sql(
+        action="activate_policy",
+        row_id=f"{activation}.id",
+        legacy_summary="'Activate the policy ' || a.policy || ' in '",
+        project_id=f"{activation}.project_id",
+        user_id=f"{activation}.activated_by_id",
+        at=f"{activation}.activated_at",
+    )
+
+
+# A new environment gets the current version of a shared policy.
+_STARTS_WITH_ACCEPTED_SQL: Final = f"""(
+    NOT EXISTS (SELECT FROM releases_policyactivation WHERE environment_id = a.environment_id AND id < a.id)
+    AND EXISTS (SELECT FROM (SELECT act.*, en.project_id FROM releases_policyactivation act
+            JOIN catalog_environment en ON en.id = act.environment_id) other
+        WHERE other.policy_version_id = a.policy_version_id AND other.id < a.id AND (other.is_stricter
+            OR other.activated_by_id <> a.created_by_id OR {_build_approved_sql("other")})))"""
 
 _ACTIVATED_BY_OTHERS_SQL: Final = f"""
 WITH versions AS MATERIALIZED (
@@ -78,7 +90,7 @@ WITH versions AS MATERIALIZED (
 )
 SELECT 'environment' AS about, a.place AS id, a.policy || ' in ' || a.place AS label, a.activated_at AS at,
     a.activated_by_id <> a.created_by_id OR a.policy_version_id IN (SELECT id FROM presets)
-        OR a.is_stricter IS TRUE OR {_ACTIVATION_APPROVED_SQL} AS holds,
+        OR a.is_stricter IS TRUE OR {_build_approved_sql("a")} OR {_STARTS_WITH_ACCEPTED_SQL} AS holds,
     'The author of this policy version also activated it.' AS why, 1::bigint AS cases
 FROM activations a
 """

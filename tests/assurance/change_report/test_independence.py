@@ -6,7 +6,9 @@ from catalog.actions.add_authors import add_authors
 from catalog.actions.add_identity import add_identity
 from catalog.actions.remove_identity import remove_identity
 from catalog.models import User
+from releases.contents.code_reviews import CommitOrigin
 from releases.models import ChangeRecord, CommitLookup
+from releases.records.corrections import add_origins
 from tests import factories
 from tests.assurance.change_facts.comparison import store
 from tests.assurance.change_report.report import PAGE, read_rows, run_check, store_as_version_0_5
@@ -216,3 +218,7 @@ def test_old_commits_of_bots_are_looked_up_once_the_other_authors_are_known():
 
     assert read_result() == ("unknown", [], "nothing")
     assert CommitLookup.objects.get().commit == "a" * 40
+    add_origins(
+        ChangeRecord.objects.get().pk, {"a" * 40: CommitOrigin([author("cai")])}
+    )  # an imported history
+    assert (read_result(), CommitLookup.objects.count()) == (("unknown", [], "nothing"), 0)

@@ -85,6 +85,8 @@ def test_stricter_policy_is_a_note_and_a_weaker_one_an_exception(db):
             active.policy, document=active.document | {"approvals": approvals}, by=team.admin
         )
         activate_policy(team.production, publish_policy(draft, by=team.admin), by=team.admin)
+    stricter = active.policy.versions.get(number=2)
+    activate_policy(team.project.environments.get(name="staging"), stricter, by=team.admin)
 
     for _ in range(2):
         [note], [exception] = (

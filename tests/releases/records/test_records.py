@@ -10,7 +10,7 @@ from catalog.actions.request_erasure import request_erasure
 from catalog.actions.set_global_permissions import set_global_permissions
 from releases.actions.reject import reject
 from releases.actions.withdraw import withdraw
-from releases.models import ChangeRecord, ChangeRequest, RecordCorrection
+from releases.models import ChangeRecord, ChangeRequest, GateResult, RecordCorrection
 from tests.assurance.change_facts.comparison import store
 from tests.assurance.change_report.report import api_client, read_rows, store_as_version_0_5
 from tests.portal.pages.sample_project import FAILED
@@ -85,7 +85,7 @@ def test_sweep_reconstructs_the_requests_that_an_earlier_version_closed():
 @pytest.mark.parametrize("is_corrected", [True, False])
 def test_erasure_leaves_no_name_or_address_and_changes_no_result(is_corrected):
     team = Team(protected=False, roles=[("tomas", "developer")])
-    version = team.build("home@example.org")
+    version = team.build("Home@example.org")
     first = team.request(version)
     reject(
         first.number,
@@ -99,7 +99,13 @@ def test_erasure_leaves_no_name_or_address_and_changes_no_result(is_corrected):
         read_rows()
 
     def read_stored():
-        return str([*ChangeRecord.objects.values(), *RecordCorrection.objects.values()]).lower()
+        return str(
+            [
+                *ChangeRecord.objects.values(),
+                *RecordCorrection.objects.values(),
+                *GateResult.objects.values(),
+            ]
+        ).lower()
 
     personal = ("tomas", "home@", "private doubt")
     assert [text for text in personal if text not in read_stored()] == []
