@@ -265,7 +265,7 @@ def _build_release_summary(detail: ChangeRequestDetail) -> dict[str, Any]:
 
 
 def _get_old_label(detail: ChangeRequestDetail) -> str:
-    if detail.change_request.deployed_at:
+    if detail.change_request.deployed_at or detail.next_deployment_id:
         return "Previous"
     return "Last deployed" if detail.deployed_state.doubts else "Current"
 

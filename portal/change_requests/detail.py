@@ -87,7 +87,7 @@ class ChangeRequestDetail:
         context.applied_ids = {
             row.pk: running[row.name].version_id for row in artifacts if row.name in running
         }
-        context.deployment_id, context.version_graph = self._succeeded_deployment_id, None
+        context.deployment_id, context.version_graph = self.next_deployment_id, None
         context.commit_provider = partial(add_provider_details, repositories=data.repositories)
         context.past.overtaken_by = data.overtaken_by
         context.reports.severe_findings = data.severe_findings
@@ -180,22 +180,30 @@ class ChangeRequestDetail:
 
     @cached_property
     def deployed_state(self) -> DeployedState:
-        """The environment's current state or, if this request is deployed, the state before it."""
+        """The state that the request changes, changed or would have changed."""
         return get_deployed_state(
-            self.change_request.environment_id, before=self._succeeded_deployment_id
+            self.change_request.environment_id, before=self.next_deployment_id
         )
 
-    @property
-    def _succeeded_deployment_id(self) -> int | None:
-        deployment = self.deployment
-        return (
-            deployment.pk if deployment and deployment.state == DeploymentState.SUCCEEDED else None
+    @cached_property
+    def next_deployment_id(self) -> int | None:
+        """For a closed request, the first successful deployment after its last evaluation."""
+        request = self.change_request
+        if self.deployment and self.deployment.state == DeploymentState.SUCCEEDED:
+            return self.deployment.pk
+        if not (request.is_final and self.gates):
+            return None
+        later = Deployment.objects.filter(
+            environment=request.environment_id,
+            state=DeploymentState.SUCCEEDED,
+            finished_at__gt=self.gates[0].evaluated_at,
         )
+        return later.order_by("pk").values_list("pk", flat=True).first()
 
     @property
     def unknown_states(self) -> list[UnknownDeploymentState]:
         """The reasons why the live state is unknown, except this request's own deployment."""
-        if self.change_request.deployed_at:
+        if self.change_request.deployed_at or self.next_deployment_id:
             return []
         return [
             unknown_state

@@ -298,7 +298,7 @@ def check_audit(reader, expected: dict[str, str], unwatched: list[str], status: 
     assert read_exceptions(download(reader, "Export CSV")) == (expected, unwatched)
     shown = {
         re.sub(r"Finding \d+", "outside", row.locator("th a").inner_text()): " ".join(
-            item.get_attribute("data-code") for item in row.locator("details").all()
+            item.get_attribute("data-code") for item in row.locator("[data-code]").all()
         )
         for row in page.locator("main tbody tr").all()
     }
@@ -344,7 +344,7 @@ def test_auditor_sees_exactly_the_exceptions(kubeconfig, repository, reader):
     check_audit(reader, expected, [], "Met")
     reader.follow("""
         Open <http://localhost:8123/audit/change-report/?tier=production>.
-        The page shows **Merged by Bob** and **Corrected on**.
+        The page shows **Merged by Bob** and **Corrected**.
     """)
 
     expected |= play_exceptions(orders)

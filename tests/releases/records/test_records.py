@@ -31,7 +31,7 @@ ENDINGS = {
 @pytest.mark.parametrize("state", ENDINGS)
 def test_closed_request_keeps_its_risks_and_commits(state):
     team = Team()
-    team.ship(team.request(team.build("ann")))
+    first = team.ship(team.request(team.build("ann")))
     version = team.build("ben", by=team.ben)
     request = team.request(version)
     client, url = api_client(team.ann), f"/api/v1/change-requests/{request.number}/"
@@ -48,6 +48,7 @@ def test_closed_request_keeps_its_risks_and_commits(state):
     [commit] = page.context["commits"].new
     assert (commit.id, commit.authors) == (version.commit, ["ben@example.com"])
     assert not page.context["commits"].taken_back
+    assert page.context["passage"]["old_release"] == first.release.version
 
 
 def test_report_that_arrives_just_before_the_start_is_recorded():
