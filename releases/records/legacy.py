@@ -52,12 +52,11 @@ def complete_legacy_evaluations(requests: Sequence[ChangeRequest]) -> dict[int, 
         items[item.release_id].append(item.artifact_version)
     if older := [request for request in legacy if request.summary is None]:
         summaries |= _summarize_before_0_5(older, items)
-    builds = defaultdict(list)
-    for version in ArtifactVersion.objects.filter(
+    built = ArtifactVersion.objects.filter(
         artifact__in={row.artifact_id for versions in items.values() for row in versions},
         commit__in={commit for request in legacy for commit in summaries[request.pk]["commits"]},
-    ).order_by("pk"):
-        builds[version.artifact_id, version.commit].append(version)
+    ).order_by("artifact_id", "commit", "pk")
+    builds = {(row.artifact_id, row.commit): row for row in built.distinct("artifact_id", "commit")}
     for request in legacy:
         summary, running = summaries[request.pk], request.running or ()
         changed = [
@@ -69,7 +68,7 @@ def complete_legacy_evaluations(requests: Sequence[ChangeRequest]) -> dict[int, 
             skipped.pk: skipped
             for row in changed
             for commit in summary["commits"]
-            for skipped in builds[row.artifact_id, commit][:1]
+            if (skipped := builds.get((row.artifact_id, commit)))
         }
         first = [
             row for row in changed if all(row.artifact.name != old["artifact"] for old in running)
