@@ -67,7 +67,9 @@ CROSS JOIN LATERAL jsonb_populate_record(old, jsonb_build_object(
 INSERT INTO releases_statement
 SELECT made.* FROM part CROSS JOIN pattern JOIN releases_statement old ON old.id = pattern.statement_id
 CROSS JOIN LATERAL jsonb_populate_record(old, jsonb_build_object(
-        'id', part.id, 'change_request_id', part.id, 'digest', part.digest, 'made_at', part.at)) made;
+        'id', part.id, 'change_request_id', part.id, 'digest', part.digest, 'made_at', part.at,
+        'document', jsonb_set(old.document, '{environment,tier}',
+            (SELECT to_jsonb(tier) FROM catalog_environment WHERE id = part.environment)))) made;
 
 INSERT INTO releases_gateresult
 SELECT made.* FROM part CROSS JOIN pattern JOIN releases_gateresult old ON old.change_request_id = pattern.number

@@ -27,7 +27,7 @@ from releases.policy_presets.updates import get_former_document
 MAX_ACCESS_REVIEW_AGE_DAYS: Final = 92
 """One quarter. A project is an exception if it has gone longer without an access review."""
 
-_ACTIVATIONS_SQL: Final = f"""
+_ALL_ACTIVATIONS_SQL: Final = """
 SELECT a.id, a.activated_at, a.activated_by_id, p.slug || '/' || en.name AS place,
     'environment/' || en.id AS stream, pol.name || ' v' || pv.number AS policy,
     pv.created_by_id, pv.published_by_id, pv.digest, a.policy_version_id, en.project_id, a.is_stricter,
@@ -37,6 +37,8 @@ FROM releases_policyactivation a
     JOIN releases_policy pol ON pol.id = pv.policy_id
     JOIN catalog_environment en ON en.id = a.environment_id
     JOIN catalog_project p ON p.id = en.project_id
+"""
+_ACTIVATIONS_SQL: Final = f"""{_ALL_ACTIVATIONS_SQL}
 WHERE {IN_PERIOD_SQL.format("a.activated_at")} AND {IN_PROJECTS_SQL.format("p.slug")}
     AND {build_in_environment_sql("a.activated_at")}
 """
@@ -60,39 +62,40 @@ _WITHOUT_WORDING: Final = (
 )
 
 
-def _build_approved_sql(activation: str) -> str:
-    return build_second_person_sql(
-        action="activate_policy",
-        row_id=f"{activation}.id",
-        legacy_summary="'Activate the policy ' || a.policy || ' in '",
-        project_id=f"{activation}.project_id",
-        user_id=f"{activation}.activated_by_id",
-        at=f"{activation}.activated_at",
-    )
+_ACTIVATION_APPROVED_SQL: Final = build_second_person_sql(
+    action="activate_policy",
+    row_id="a.id",
+    legacy_summary="'Activate the policy ' || a.policy || ' in '",
+    project_id="a.project_id",
+    user_id="a.activated_by_id",
+    at="a.activated_at",
+)
 
 
-# A new environment gets the current version of a shared policy.
-_STARTS_WITH_ACCEPTED_SQL: Final = f"""(
-    NOT EXISTS (SELECT FROM releases_policyactivation WHERE environment_id = a.environment_id AND id < a.id)
-    AND EXISTS (SELECT FROM (SELECT act.*, en.project_id FROM releases_policyactivation act
-            JOIN catalog_environment en ON en.id = act.environment_id) other
-        WHERE other.policy_version_id = a.policy_version_id AND other.id < a.id AND (other.is_stricter
-            OR other.activated_by_id <> a.created_by_id OR {_build_approved_sql("other")})))"""
+# A new environment may start with a shared policy version that has passed elsewhere, in any period.
+_ACCEPTED_SQL: Final = f"""
+SELECT policy_version_id, min(id) AS since FROM ({_ALL_ACTIVATIONS_SQL}) a
+WHERE policy_version_id IN (SELECT id FROM versions)
+    AND (is_stricter OR activated_by_id <> created_by_id OR {_ACTIVATION_APPROVED_SQL})
+GROUP BY policy_version_id
+"""
 
 _ACTIVATED_BY_OTHERS_SQL: Final = f"""
 WITH versions AS MATERIALIZED (
     SELECT id, document FROM releases_policyversion
     WHERE id IN (SELECT policy_version_id FROM activations WHERE activated_by_id = created_by_id)
-), presets AS (
+), accepted AS MATERIALIZED ({_ACCEPTED_SQL}), presets AS (
     SELECT id FROM versions WHERE {_WITHOUT_WORDING.format("document - 'requires'")} IN (
         SELECT {_WITHOUT_WORDING.format("preset")}
         FROM jsonb_array_elements(convert_from(decode('{_PRESETS}', 'hex'), 'UTF8')::jsonb) preset)
 )
 SELECT 'environment' AS about, a.place AS id, a.policy || ' in ' || a.place AS label, a.activated_at AS at,
     a.activated_by_id <> a.created_by_id OR a.policy_version_id IN (SELECT id FROM presets)
-        OR a.is_stricter IS TRUE OR {_build_approved_sql("a")} OR {_STARTS_WITH_ACCEPTED_SQL} AS holds,
+        OR a.is_stricter IS TRUE OR {_ACTIVATION_APPROVED_SQL}
+        OR (accepted.since < a.id) IS TRUE AND NOT EXISTS (SELECT FROM releases_policyactivation
+            WHERE environment_id = a.environment_id AND id < a.id) AS holds,
     'The author of this policy version also activated it.' AS why, 1::bigint AS cases
-FROM activations a
+FROM activations a LEFT JOIN accepted USING (policy_version_id)
 """
 
 _TIGHTENED_SQL: Final = """
