@@ -24,16 +24,21 @@ def build_tier_at_sql(at: str) -> str:
         ORDER BY edit.id LIMIT 1) END, en.tier)"""
 
 
+def _build_equals_sql(expression: str, tier: str) -> str:
+    """PostgreSQL would expect a plain comparison to match one row in 200, and choose nested loops."""
+    return f"CASE {expression} WHEN {tier} THEN true ELSE false END"
+
+
 def build_had_tier_sql(tier: str, since: str, until: str) -> str:
     """Return the condition that the environment ``en`` had a tier at any point between two times."""
-    return f"""({build_tier_at_sql(since)} = {tier} OR {_WAS_EDITED_SQL} AND EXISTS (
+    return f"""({_build_equals_sql(build_tier_at_sql(since), tier)} OR {_WAS_EDITED_SQL} AND EXISTS (
         SELECT FROM {TIER_EDITS_SQL} WHERE edit.stream = 'environment/' || en.id AND new_tier = {tier}
             AND edited_at > {since} AND edited_at < {until}))"""
 
 
 def build_in_scope_sql(tier: str) -> str:
     """Return the condition on the current or a former name of ``en``, and on a record's tier."""
-    return f"({HAS_NAME_SQL} AND (%(tier)s::text IS NULL OR {tier} = %(tier)s))"
+    return f"({HAS_NAME_SQL} AND (%(tier)s::text IS NULL OR {_build_equals_sql(tier, '%(tier)s')}))"
 
 
 def build_in_environment_sql(at: str) -> str:
@@ -41,9 +46,9 @@ def build_in_environment_sql(at: str) -> str:
     return build_in_scope_sql(build_tier_at_sql(at))
 
 
-FINAL_TIER_SQL: Final = build_tier_at_sql(PERIOD_END_SQL)
-IN_ENVIRONMENT_SQL: Final = build_in_scope_sql(FINAL_TIER_SQL)
-"""For the state at the end of the period."""
+IS_PRODUCTION_SQL: Final = _build_equals_sql(build_tier_at_sql(PERIOD_END_SQL), "'production'")
+IN_ENVIRONMENT_SQL: Final = build_in_environment_sql(PERIOD_END_SQL)
+"""Both are for the state at the end of the period."""
 STATED_TIER_SQL: Final = """coalesce(
     (SELECT document #>> '{environment,tier}' FROM releases_statement WHERE id = cr.statement_id), en.tier)"""
 """The tier of the change request ``cr`` at its last evaluation."""

@@ -11,7 +11,7 @@ from assurance.rules.check import (
     ControlCheck,
     ControlCheckGroup,
 )
-from assurance.rules.environment_filter import FINAL_TIER_SQL, IN_ENVIRONMENT_SQL
+from assurance.rules.environment_filter import IN_ENVIRONMENT_SQL, IS_PRODUCTION_SQL
 from assurance.rules.second_person import build_second_person_sql
 
 _MAX_TOKEN_DAYS: Final = 366
@@ -138,7 +138,7 @@ SELECT 'environment' AS about, p.slug || '/' || en.name AS id, p.slug || '/' || 
     'Gatehouse knows no environment in which releases are tested before this one.' AS why,
     1::bigint AS cases
 FROM catalog_environment en JOIN catalog_project p ON p.id = en.project_id
-WHERE {FINAL_TIER_SQL} = 'production' AND {IN_USE_SQL} AND {IN_PROJECTS_SQL.format("p.slug")}
+WHERE {IS_PRODUCTION_SQL} AND {IN_USE_SQL} AND {IN_PROJECTS_SQL.format("p.slug")}
     AND {IN_ENVIRONMENT_SQL}
 """
 

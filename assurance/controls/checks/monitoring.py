@@ -11,8 +11,8 @@ from assurance.rules.check import (
     ControlCheckGroup,
 )
 from assurance.rules.environment_filter import (
-    FINAL_TIER_SQL,
     IN_ENVIRONMENT_SQL,
+    IS_PRODUCTION_SQL,
     build_in_environment_sql,
 )
 from deployments.findings.kinds.monitoring import KIND
@@ -32,7 +32,7 @@ FROM (
         JOIN releases_changerequest cr ON cr.release_id = i.release_id AND cr.deployed_at < {PERIOD_END_SQL}
         JOIN catalog_environment en ON en.id = cr.environment_id
         LEFT JOIN catalog_project p ON p.id = cr.project_id
-    WHERE a.kind = 'model' AND {FINAL_TIER_SQL} = 'production' AND a.id <> ALL(cr.not_applied)
+    WHERE a.kind = 'model' AND {IS_PRODUCTION_SQL} AND a.id <> ALL(cr.not_applied)
         AND (en.retired_at IS NULL OR en.retired_at > {PERIOD_END_SQL})
         AND {IN_PROJECTS_SQL.format("p.slug")} AND {IN_ENVIRONMENT_SQL}
     ORDER BY en.id, a.id, cr.deployed_at DESC
