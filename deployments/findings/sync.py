@@ -23,7 +23,7 @@ from deployments.findings.pointers import detect_pointer_problems
 from deployments.findings.registry import detect_problems, get_finding_kinds
 from deployments.findings.transitions import close_finding, open_finding, reopen_finding
 from deployments.live_state.deployed_versions import get_deployed_state
-from deployments.models import Deployment, Target
+from deployments.models import Deployment, DeploymentState, Target
 from deployments.observation.cache import NamespaceObservation
 from deployments.observation.model_references import ObservedModel
 from models_registry.models import Finding
@@ -46,8 +46,13 @@ def sync_findings(
     Differences are expected during a deployment, so only images that none explains are reported then.
     """
     now = timezone.now()
+    # Check this before reading the approved versions, because a deployment can end in between.
+    unobserved = Deployment.objects.unfinished()
+    if last := observation.after_deployment:
+        unobserved |= Deployment.objects.filter(state=DeploymentState.SUCCEEDED, pk__gt=last)
+    is_deploying = unobserved.filter(environment=environment).exists()
     context = replace(build_detection_context(environment, target, observation), models=models)
-    if Deployment.objects.unfinished().filter(environment=environment).exists():
+    if is_deploying:
         for kind, problem in pending.get_due(_detect_undeployed_images(context), now):
             _open(context, kind, problem)
         return

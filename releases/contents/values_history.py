@@ -114,5 +114,7 @@ def find_values_authors(
         values_source__isnull=False, unknown_authors__icontains=text
     )
     rows = (rows.filter(project=project) if project else rows).exclude(unknown_authors=[])
-    for row in rows.values_list("project", "release__artifact_versions", "unknown_authors")[:limit]:
-        yield ProviderAuthors(*row)
+    for project_id, version_id, authors in rows.values_list(
+        "project", "release__artifact_versions", "unknown_authors"
+    )[:limit]:
+        yield ProviderAuthors(project_id, version_id, authors or [])

@@ -295,7 +295,8 @@ def check_audit(reader, expected: dict[str, str], unwatched: list[str], status: 
     reader.follow(
         "Select **Inbox**, select **Audit**, select **Change report**, and select **This month**."
     )
-    assert read_exceptions(download(reader, "Export CSV")) == (expected, unwatched)
+    export = download(reader, "Export CSV")
+    assert read_exceptions(export) == (expected, unwatched), export.read_text()
     shown = {
         re.sub(r"Finding \d+", "outside", row.locator("th a").inner_text()): " ".join(
             item.get_attribute("data-code") for item in row.locator("[data-code]").all()

@@ -41,7 +41,7 @@ class SimulatedWatcher:
 
     def __init__(self, ground):
         self.ground = ground
-        self.waiting = ProblemGracePeriodTracker()
+        self.waiting, self.after_deployment = ProblemGracePeriodTracker(), None
 
     @property
     def target(self):
@@ -62,7 +62,11 @@ class SimulatedWatcher:
         workload = ObservedWorkload(
             "Deployment", "api", (specified,), is_degraded=short, is_stopped=not replicas
         )
-        observation = NamespaceObservation(tuple(sorted(images)), (workload,) if workloads else ())
+        observation = NamespaceObservation(
+            tuple(sorted(images)),
+            (workload,) if workloads else (),
+            after_deployment=self.after_deployment,
+        )
         record_live_state(self.target, ObservationResult(observation), self.waiting)
         return list(Finding.objects.unsettled().order_by("pk"))
 
@@ -111,6 +115,11 @@ def test_drift_is_detected_before_first_pod_starts(place, version):
     events = Event.objects.filter(stream=place.ground.staging.audit_stream).order_by("id")
     types = [event.type for event in events if "found" in event.type or "finding" in event.type]
     assert types == ["deployments.found", "deployments.finding_closed"]
+
+
+def test_observation_from_before_the_last_deployment_shows_no_drift(place, version):
+    place.after_deployment = -1
+    assert place.see(image(version.digest), specified=drifted_spec()) == []
 
 
 def test_project_page_shows_in_sync_only_when_observed(place, version, client):
