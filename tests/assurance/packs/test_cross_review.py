@@ -12,7 +12,7 @@ from catalog.actions.add_identity import add_identity
 from catalog.actions.issue_token import issue_token
 from catalog.models import ArtifactVersion
 from tests import factories
-from tests.assurance.change_report.report import read_rows
+from tests.assurance.change_report.report import read_rows, store_as_version_0_5
 from tests.assurance.controls.test_checks import run_check
 from tests.assurance.packs.pack_builder import assert_released_verifier_accepts
 from tests.assurance.packs.test_untampered_packs import assert_verified
@@ -69,6 +69,7 @@ def test_an_author_who_approved_alone_is_an_exception(db):
     team = Team(2)
     request = team.ship(team.request(team.build("ann", "ben")))
     request.approvals.filter(person=team.ben).update(voided_at=timezone.now())
+    store_as_version_0_5()
     assert len(get_findings()) == 1
 
 
@@ -76,7 +77,10 @@ def test_an_author_who_approved_alone_is_an_exception(db):
 def test_one_approval_is_unproven_until_the_author_is_known(db, owner, count):
     team = Team(separation_of_duties={"unknown_authors": "allow"})
     team.ship(team.request(team.build("7+octocat@users.noreply.github.com noreply@github.com")))
-    assert "unproven" in run_check("makers-did-not-sign", projects=("orders",)).not_shown[0].why
+    assert (
+        "could be an approver"
+        in run_check("makers-did-not-sign", projects=("orders",)).not_shown[0].why
+    )
     add_identity(getattr(team, owner), kind="scm_login", value="octocat", by=team.admin)
     assert ["also contributed" in why for why in get_findings()] == [True] * count
 
