@@ -35,6 +35,9 @@ People: TypeAlias = Mapping[int, Person]
 _REVIEWING_AUTHOR_NOTE: Final = (
     "A reviewer is also an author: of another pull request, a suggestion or a branch update."
 )
+_BOT_PUSHES_NOTE: Final = (
+    "No code reviewer: the change has only pushes by a bot that the policy allows."
+)
 _ORDER: Final = list(ExceptionCode)
 
 
@@ -82,6 +85,7 @@ def _build_deployment(key: int, at: datetime, record: Record, people: People) ->
         **{text: code == queries.FALLBACK for code, text, _, _ in record["remarks"] or ()},
         _REVIEWING_AUTHOR_NOTE: review.get("status") == "passed"
         and {*review["reviewers"]} & {*result["authors"]},
+        _BOT_PUSHES_NOTE: review.get("status") == "passed" and not review["reviewers"],
         ISSUER_NOTE: record["has_token_issuer"],
         RECONSTRUCTED: record["is_reconstructed"],
     }

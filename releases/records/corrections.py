@@ -69,11 +69,16 @@ def add_origins(number: int, origins: Mapping[str, CommitOrigin | None]) -> None
     authorship: Authorship = deepcopy(record.assessments[-1].authorship)
     listed = iter_commits(record.change_request, load_versions(record.version_ids))
     old = {commit["id"] for commit, _ in listed if BEFORE_STARTING_COMMIT_KEY in commit}
+    accounts = load_accounts(
+        person
+        for row in origins.values()
+        if row
+        for person in (*row.writers, {"login": row.merged_by})
+    )
     for commit, origin in origins.items():
-        # Whoever moved a repository to its provider has pushed all of its earlier commits.
+        # Importing a repository pushes all earlier commits, so their pusher need not be their author.
         if origin and (origin.merged_by or commit not in old):
             mergers = [{"login": origin.merged_by}] if origin.merged_by else []
-            accounts = load_accounts([*origin.writers, *mergers])
             authorship["origins"].append(
                 {
                     "commits": [commit],

@@ -1,4 +1,4 @@
-"""A request that starts or closes keeps what was known at that time."""
+"""A request that starts or closes keeps its last evaluation."""
 
 import pytest
 from django.utils import timezone

@@ -12,6 +12,7 @@ from integrations.git_providers.models import MergeRecord
 from releases.actions.save_policy_version import find_policy_errors
 from releases.forms.policy_draft import set_bot_paths
 from releases.policy_presets import get_policy_presets
+from tests.assurance.change_report.report import read_rows
 from tests.integrations.git_providers.reviews.fakes import FakeHistory
 from tests.integrations.git_providers.reviews.scenario import DeliveryTeam, get_codes
 from tests.integrations.git_providers.reviews.test_pull_requests import both
@@ -104,3 +105,9 @@ def test_bot_is_linked_in_one_step(team, git, is_new):
         approve_config_change(change, by=team.ann)
     assert Identity.objects.filter(user__username=name or "deps-bot").count() == 2
     assert team.refresh(request).state == "queued"
+
+
+def test_report_says_that_an_allowed_push_had_no_reviewer(team, git):
+    team.allow_bot("release-bot", "a")
+    team.ship(team.check(git.push_as("release-bot", "a")))
+    assert ["No code reviewer" in str(row.notes) for row in read_rows()] == [False, True]
