@@ -131,11 +131,11 @@ class GateArtifactSelector:
         names = {artifact, *filter(None, other_names)}
         return (not self.kinds or kind in self.kinds) and (
             not self.artifacts
-            or any(_matches(name, glob) for name in names for glob in self.artifacts)
+            or any(matches_glob(name, glob) for name in names for glob in self.artifacts)
         )
 
 
-def _matches(name: str, glob: str) -> bool:
+def matches_glob(name: str, glob: str) -> bool:
     """Brackets are a character class, or part of a name such as ``Credit [EU]``."""
     name, glob = normalize("NFC", name), normalize("NFC", glob)
     return fnmatchcase(name, glob) or fnmatchcase(name, glob.replace("[", "[[]"))

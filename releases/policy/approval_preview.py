@@ -7,6 +7,7 @@ from common.text_lists import join_with_and
 from releases.models import ChangeKind, PolicyActivation
 from releases.policy.baselines.effective import EffectivePolicy
 from releases.policy.document import ApprovalRule, Policy
+from releases.policy.document.descriptions import describe_condition
 
 
 def describe_required_approvals(
@@ -43,5 +44,7 @@ def _format_rule(rule: ApprovalRule) -> str:
     details = [f"{rule.required} approvals"] if rule.required > 1 else []
     if rule.model_risk_tiers:
         details.append(f"for {' or '.join(rule.model_risk_tiers)} risk models")
+    if rule.when:
+        details.append(describe_condition(rule.when))
     title = rule.title or rule.name
     return f"{title} ({', '.join(details)})" if details else title

@@ -5,6 +5,7 @@ from typing import Any
 
 from releases.models import ChangeKind
 from releases.policy.document import Policy
+from releases.policy.document.descriptions import describe_condition
 
 
 def summarize_for_review(document: Mapping[str, Any]) -> dict[str, Any]:
@@ -16,7 +17,9 @@ def summarize_for_review(document: Mapping[str, Any]) -> dict[str, Any]:
     policy = Policy.from_document(document)
     required = {
         kind: ", ".join(
-            f"{rule.required} of {rule.name}" for rule in policy.for_change_kind(kind).approvals
+            f"{rule.required} of {rule.name}"
+            + (f" ({describe_condition(rule.when)})" if rule.when else "")
+            for rule in policy.for_change_kind(kind).approvals
         )
         or "no approval required"
         for kind in ChangeKind.values

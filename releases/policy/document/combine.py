@@ -31,7 +31,13 @@ def prefix_with_baseline_name(name: str, policy: Policy) -> Policy:
 
     def rules(originals: Sequence[ApprovalRule]) -> tuple[ApprovalRule, ...]:
         return tuple(
-            replace(rule, name=prefix + rule.name, title=title(rule.title, rule.name))
+            replace(
+                rule,
+                name=prefix + rule.name,
+                title=title(rule.title, rule.name),
+                when=rule.when
+                and replace(rule.when, gates=tuple(prefix + gate for gate in rule.when.gates)),
+            )
             for rule in originals
         )
 
@@ -103,12 +109,13 @@ def combine_rules(rule_sets: Iterable[Sequence[ApprovalRule]]) -> tuple[Approval
             else:
                 unmatched.remove(index)
                 required = max(combined[index].required, rule.required)
-                combined[index] = replace(combined[index], required=required)
+                reasons = combined[index].reasons or rule.reasons
+                combined[index] = replace(combined[index], required=required, reasons=reasons)
     return tuple(combined)
 
 
 def _same_approvers(first: ApprovalRule, second: ApprovalRule) -> bool:
-    return all(
+    return first.when == second.when and all(
         set(getattr(first, field)) == set(getattr(second, field))
         for field in ("roles", "teams", "users", "model_risk_tiers")
     )

@@ -26,6 +26,7 @@ from releases.gates.gate import (
 from releases.gates.messages import format_report_name
 from releases.gates.references import reads_variable
 from releases.gates.reproducibility import CHECK_TITLES
+from releases.policy.document.conditions import CONFIGURATION_KIND, RuleCondition
 from releases.policy.document.document import ApprovalRule, Policy, UnknownAuthorsAction
 
 _ARTIFACT_KIND_LABELS: Final = {
@@ -66,7 +67,7 @@ _FIELD_ORDER: Final = (
     "threshold", "min_absolute_change", "min_relative_change", "checks", "dataset_strength", "preset",
     "min_ratio", "max_difference", "min_n", "attributes", "small_slices",
     "licenses", "allow", "deny", "unknown", "except", "on_fail", "on_inconclusive",
-    "satisfied_by", "max_age_hours", "required", "roles", "teams", "users",
+    "satisfied_by", "max_age_hours", "required", "roles", "teams", "users", "when",
     "verified_in", "soak_hours", "unknown_authors", "second_approver", "authors",
 )  # fmt: skip
 
@@ -180,6 +181,8 @@ def describe_standard_changes(policy: Policy) -> list[str]:
         return []
     always = "every gate passes without a warning, nothing is downgraded"
     sentences = [f"A promotion needs no approval if {always}, and all of these conditions are met:"]
+    if conditional := [rule.title or rule.name for rule in policy.approvals if rule.when]:
+        sentences.append(f"The condition of {_join_words(conditional, 'or')} does not match.")
     if standard.risk_tiers:
         sentences.append(f"The project's risk tier is {_join_words(standard.risk_tiers, 'or')}.")
     if standard.max_artifacts is not None:
@@ -433,7 +436,23 @@ def describe_approvers(rule: ApprovalRule) -> str:
     condition = ""
     if tiers := rule.model_risk_tiers:
         condition = f", if the release has a model with the risk tier {_join_words(tiers, 'or')}"
+    if rule.when:
+        condition += f", {describe_condition(rule.when)}"
     return f"{approvers} {', or '.join(groups)}{condition}."
+
+
+def describe_condition(condition: RuleCondition) -> str:
+    """Return a clause such as "when a model changes"."""
+    labels = {kind: f"a {label}" for kind, label in _ARTIFACT_KIND_LABELS.items()}
+    labels[CONFIGURATION_KIND] = "the configuration"
+    subjects = [label for kind, label in labels.items() if kind in condition.kinds]
+    if len(others := [label for label in labels.values() if label not in subjects]) < len(subjects):
+        subjects = [f"anything but {_join_words(others, 'or')}" if others else "anything"]
+    subjects = [*condition.artifacts, *condition.paths, *subjects]
+    clauses = [f"when {_join_words(subjects, 'or')} changes"] if subjects else []
+    if condition.gates:
+        clauses.append(f"when the gate {_join_words(condition.gates, 'or')} does not pass cleanly")
+    return ", or ".join(clauses)
 
 
 def _format_hours(number: int) -> str:

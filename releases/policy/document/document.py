@@ -29,6 +29,8 @@ from releases.gates.gate import (
     InconclusiveReportAction,
 )
 from releases.gates.references import get_referenced_fields
+from releases.policy.document.conditions import RuleCondition
+from releases.reasons.reason import Reason
 
 POLICY_SCHEMA_ID: Final = "gatehouse.policy/v1"
 DEFAULT_MIN_GROUP_SIZE: Final = 30
@@ -65,6 +67,9 @@ class ApprovalRule:
     """If set, the rule applies only to releases with a model in one of these tiers."""
     matches_anyone: bool = False
     """For built-in rules: every user who may approve in the environment counts."""
+    when: RuleCondition | None = None
+    reasons: tuple[Reason, ...] = field(default=(), compare=False)
+    """Why it applies to one change. They replace `when` once that is evaluated."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -176,6 +181,10 @@ class Policy:
     def all_approval_rules(self) -> tuple[ApprovalRule, ...]:
         """All approval rules, including those for emergency changes and rollbacks."""
         return (*self.approvals, *(self.emergency.approvals or ()), *(self.rollback or ()))
+
+    @property
+    def conditions(self) -> list[RuleCondition]:
+        return [rule.when for rule in self.all_approval_rules if rule.when]
 
     @property
     def reads_model_tiers(self) -> bool:
@@ -366,6 +375,9 @@ def _parse_approval_rule(rule: Mapping[str, Any]) -> ApprovalRule:
         teams=tuple(rule.get("teams", ())),
         users=tuple(rule.get("users", ())),
         model_risk_tiers=tuple(rule.get("model_risk_tiers", ())),
+        when=RuleCondition(**{name: tuple(values) for name, values in rule["when"].items()})
+        if "when" in rule
+        else None,
     )
 
 

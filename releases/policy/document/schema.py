@@ -149,8 +149,10 @@ _MESSAGE_BUILDERS: Final[Mapping[str, Callable[[ValidationError], str]]] = {
     "minLength": _describe_length_error,
     "maxLength": _describe_length_error,
     "minItems": _describe_count_error,
-    "minProperties": lambda _: (
-        "Specify at least one condition. Without one, no change would need approval."
+    "minProperties": lambda e: (
+        "Specify kinds, artifacts, paths or gates. For a rule that always applies, remove when."
+        if e.path[-1] == "when"
+        else "Specify at least one condition. Without one, no change would need approval."
     ),
     "maxItems": _describe_count_error,
 }

@@ -5,6 +5,7 @@ from collections.abc import Collection, Iterator, Mapping
 from typing import Any, Final
 
 from common.canonical import CanonicalizationError, canonical_bytes
+from releases.policy.document.conditions import RuleCondition, is_valid_path_pattern
 from releases.policy.document.document import ApprovalRule, Policy
 from releases.policy.document.gate_problems import find_gate_problems
 from releases.policy.document.problems import PolicyProblem, suggest_similar_name
@@ -48,7 +49,7 @@ def validate(
         *_check_soak(policy),
         *_check_standard_gates(policy),
         *_check_second_approver(document.get("separation_of_duties", {})),
-        *_rule_problems("$.approvals", policy.approvals, known_roles),
+        *_rule_problems("$.approvals", policy.approvals, policy, known_roles),
         *_problems_by_kind(policy, known_roles),
     ]
 
@@ -104,11 +105,11 @@ def _problems_by_kind(policy: Policy, known_roles: Collection[str]) -> Iterator[
         ("rollback", policy.rollback or ()),
     ):
         yield from _check_duplicate_names(f"{kind}.approvals", [rule.name for rule in rules])
-        yield from _rule_problems(f"$.{kind}.approvals", rules, known_roles)
+        yield from _rule_problems(f"$.{kind}.approvals", rules, policy, known_roles)
 
 
 def _rule_problems(
-    base_path: str, rules: tuple[ApprovalRule, ...], known_roles: Collection[str]
+    base_path: str, rules: tuple[ApprovalRule, ...], policy: Policy, known_roles: Collection[str]
 ) -> Iterator[PolicyProblem]:
     for index, rule in enumerate(rules):
         path = f"{base_path}[{index}]"
@@ -117,7 +118,24 @@ def _rule_problems(
                 path, f"The rule {rule.name} has no approvers. Specify roles, teams or users."
             )
         yield from _check_roles(path, rule, known_roles)
+        if rule.when:
+            yield from _check_condition(f"{path}.when", rule.when, policy)
     yield from _check_enough_users(base_path, rules)
+
+
+def _check_condition(
+    path: str, condition: RuleCondition, policy: Policy
+) -> Iterator[PolicyProblem]:
+    for index, name in enumerate(condition.gates):
+        if name not in {gate.name for gate in policy.gates}:
+            yield PolicyProblem(f"{path}.gates[{index}]", f"The policy has no gate named {name}.")
+    for index, pattern in enumerate(condition.paths):
+        if not is_valid_path_pattern(pattern):
+            yield PolicyProblem(
+                f"{path}.paths[{index}]",
+                f"{pattern} is not a valid path. Enter one path from the repository's root, with the "
+                "wildcards * and **, such as migrations/** or **/*.sql.",
+            )
 
 
 def _check_roles(
