@@ -4,6 +4,7 @@ from catalog.accounts.in_progress import UNFINISHED_WORK, UnfinishedWorkFinder
 from catalog.protection.rules import RULE_SOURCE, RuleSource
 from models_registry.display.sections import VERSION_SECTIONS, SectionProvider
 from models_registry.inventory.hooks import VALIDATOR_RULES, ValidatorRules
+from models_registry.sync.hooks import MODEL_CARDS, CardPreparer
 
 
 @RULE_SOURCE.register
@@ -11,6 +12,13 @@ def _load_rule_source() -> RuleSource:
     from releases.protection import rules
 
     return rules
+
+
+@MODEL_CARDS.register
+def _load_model_cards() -> CardPreparer:
+    from releases.actions.prepare_cards import prepare_model_cards
+
+    return prepare_model_cards
 
 
 @VALIDATOR_RULES.register

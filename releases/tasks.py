@@ -19,6 +19,7 @@ from models_registry.models import Registry
 from models_registry.sync.queue import MESSAGE_TTL_SECONDS
 from releases.actions.auto_promote import auto_promote
 from releases.actions.classify_reports import classify_reports
+from releases.actions.prepare_cards import prepare_model_cards
 from releases.actions.reevaluate import reevaluate as reevaluate_change_request
 from releases.changes.auto_promotion import AUTO_PROMOTE_TASK
 from releases.evaluation.result import MAX_EVALUATION_INTERVAL
@@ -28,6 +29,7 @@ from releases.models import AutoPromotion, ChangeRequest, Evidence
 from releases.models.change_request import AWAITS_DEPLOYER, ChangeRequestQuerySet
 from releases.models.evidence import UNCLASSIFIED
 from releases.states import APPROVED_STATES, OPEN_STATES
+from releases.workflow.apply_evaluation import PREPARE_CARD_TASK
 
 log = structlog.get_logger(__name__)
 
@@ -71,6 +73,13 @@ def run_auto_promotion(promotion_id: int) -> None:
     """Open an automatic promotion. Duplicate and late messages are harmless."""
     with use_request_origin(RequestOrigin("worker")):
         auto_promote(promotion_id)
+
+
+@shared_task(name=PREPARE_CARD_TASK, soft_time_limit=60)
+def prepare_card(version_id: int) -> None:
+    """Update a card that blocks a request. Each evaluation asks again, so a message may be lost."""
+    with use_request_origin(RequestOrigin("worker")):
+        prepare_model_cards([version_id])
 
 
 @shared_task(name="releases.sweep", soft_time_limit=120)

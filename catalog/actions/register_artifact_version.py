@@ -78,6 +78,7 @@ def register_artifact_version(  # noqa: PLR0913 -- one argument per API field
     earlier_authors: Sequence[Author] = (),
     commits: Sequence[Mapping[str, Any]] = (),
     other_commits: Sequence[str] | None = None,
+    changed_paths: Sequence[str] | None = None,
     paths: Sequence[str] = (),
     tag_object: str = "",
     truncated: bool = False,
@@ -102,6 +103,7 @@ def register_artifact_version(  # noqa: PLR0913 -- one argument per API field
         earlier_authors: the authors up to and including the starting commit.
         commits: the ID, title and optional authors of each commit since the last release, newest first.
         other_commits: the IDs of the remaining commits in that range. If given, the range is exact.
+        changed_paths: all files that differ from ``authors_since``.
         paths: the repository paths that the authors and commits are limited to, if any.
         tag_object: see ``catalog.artifacts.job_source``.
         truncated: whether the available history does not reach ``authors_since``.
@@ -148,7 +150,9 @@ def register_artifact_version(  # noqa: PLR0913 -- one argument per API field
             f"cannot change to {new_artifact.kind}."
         )
     history = CommitList(
-        commits=commit_list, other_commits=None if other_commits is None else list(other_commits)
+        commits=commit_list,
+        other_commits=None if other_commits is None else list(other_commits),
+        changed_paths=changed_paths,
     )
     new_version.token_commit = _find_token_commit(new_version, history, tag_object)
     existing = _find_existing_version(new_version)

@@ -17,7 +17,7 @@ from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictChoiceField, StrictSerializer
 from catalog.artifacts.authors import MAX_AUTHORS
 from catalog.artifacts.claims import is_confirmed_ci
-from catalog.artifacts.commits import MAX_COMMITS, MAX_OTHER_COMMITS
+from catalog.artifacts.commits import MAX_CHANGED_PATHS, MAX_COMMITS, MAX_OTHER_COMMITS
 from catalog.artifacts.definitions import DEFINED_KINDS
 from catalog.artifacts.source_paths import MAX_PATH_LENGTH, MAX_PATHS
 from catalog.errors import DomainError, NotFound
@@ -27,7 +27,7 @@ from catalog.models.quarantine import build_quarantines_sql
 
 _SOURCE_FIELDS = (
     "repository", "commit", "authors", "authors_since", "commits", "truncated", "build_url",
-    "starting_commit", "earlier_authors", "paths", "other_commits", "tag_object",
+    "starting_commit", "earlier_authors", "paths", "other_commits", "changed_paths", "tag_object",
 )  # fmt: skip
 
 
@@ -69,6 +69,16 @@ def build_tag_object_field() -> StrictCharField:
         required=False,
         help_text="The output of `git cat-file tag` in Base64, if the job runs for an annotated tag. "
         "It links the hash in the job's identity token to `commit`, and is not stored.",
+    )
+
+
+def build_changed_paths_field() -> serializers.ListField:
+    return serializers.ListField(
+        child=StrictCharField(max_length=500, allow_blank=True),
+        required=False,
+        max_length=MAX_CHANGED_PATHS,
+        help_text="Every file in the repository that differs from `authors_since`, with both names of a "
+        "renamed one. A submodule ends with a slash. Omit an incomplete list: then all count as changed.",
     )
 
 
@@ -122,6 +132,7 @@ class SourceSerializer(StrictSerializer):
         help_text="The repository paths that `authors` and `commits` are limited to. They must cover "
         "the artifact's `source_paths` in the project. Omit them for the whole repository.",
     )
+    changed_paths = build_changed_paths_field()
     tag_object = build_tag_object_field()
     truncated = serializers.BooleanField(
         required=False,

@@ -9,6 +9,7 @@ from catalog.errors import InvalidInput
 
 MAX_COMMITS: Final = 500
 MAX_OTHER_COMMITS: Final = 5000
+MAX_CHANGED_PATHS: Final = 3000
 PEOPLE_FIELDS: Final = ("authors", "committers")
 _OPTIONAL_FIELDS: Final = {*PEOPLE_FIELDS, BEFORE_STARTING_COMMIT_KEY}
 _MAX_TITLE_LENGTH: Final = 300

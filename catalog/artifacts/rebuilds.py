@@ -97,6 +97,7 @@ def inherit_history(
             setattr(rebuild, name, getattr(previous, name))
         if stored:
             history.commits, history.other_commits = stored.commits, stored.other_commits
+            history.changed_paths = stored.changed_paths
     rebuild.authors = merge_authors(previous.authors, rebuild.authors)
     rebuild.authors_named_by = previous.authors_named_by
     rebuild.repository = rebuild.repository or previous.repository

@@ -44,8 +44,9 @@ from releases.forms.calendar import LockForm
 from releases.history import DeployedChange, DeploymentHistory
 from releases.history.rollback_plans import describe_rollback
 from releases.models import ChangeKind, ChangeRequest, Pin, PolicyActivation
-from releases.policy.approval_preview import describe_required_approvals
+from releases.policy.approval_preview import describe_required_approvals, parse_loaded_policies
 from releases.policy.baselines.scope import build_baselines_annotation, filter_applicable_summaries
+from releases.policy.guarded_paths import find_rollback_warnings
 from releases.quarantine.lookup import is_quarantined_expression
 from releases.states import ACTIVE_STATES
 
@@ -100,6 +101,10 @@ class EnvironmentPage(BaseTargetPage):
             "rollback": rollback,
             "rollback_fields": [("shown", rollback.key)] if rollback else [],
             "rollback_items": describe_rollback(rollback, timeline) if rollback else [],
+            "rollback_warnings": rollback
+            and find_rollback_warnings(
+                parse_loaded_policies(policy, baselines), rollback, timeline
+            ),
             "rollback_approvers": describe_required_approvals(
                 policy, baselines, ChangeKind.ROLLBACK
             )

@@ -1713,6 +1713,8 @@ NO_BASE_COMMIT = "0" * 40
 MAX_COMMITS = 500
 """The server's limit. It treats a list of this length as truncated."""
 MAX_TAG_BYTES = 75_000
+MAX_CHANGED_PATHS = 3000
+MAX_PATH_LENGTH = 500
 _EXACT_HISTORY = ("--no-replace-objects", "--literal-pathspecs")
 
 
@@ -1860,6 +1862,25 @@ class Checkout:
                 }
             )
         return commits
+
+    def describe_changed_paths(self, since: str) -> dict[str, list[str]]:
+        """Return ``changed_paths``, or nothing if they are unknown or exceed the server's limits."""
+        options = ("-r", "-z", "--raw", "--no-renames", "--ignore-submodules=none")
+        diff = self.git(
+            "-C", self.root, *_EXACT_HISTORY, "diff-tree", *options, since, self.commit, "--"
+        )
+        fields = (diff or "").split("\0")
+        paths = [
+            "".join(char if char.isprintable() else "?" for char in path)
+            + ("/" if "160000" in status[1:].split()[:2] else "")  # the mode of a submodule
+            for status, path in zip(fields[::2], fields[1::2])
+        ]
+        is_too_long = any(len(json.dumps(path)) > MAX_PATH_LENGTH for path in paths)
+        return (
+            {}
+            if diff is None or is_too_long or paths[MAX_CHANGED_PATHS:]
+            else {"changed_paths": paths}
+        )
 
     def _merge_changes_paths(
         self, merge: str, parents: Sequence[str], paths: Sequence[str]
@@ -2134,7 +2155,8 @@ def collect_source_details(
         )
     source |= {"paths": paths, "repository": checkout.get_repository_url()}
     source["tag_object"] = checkout.read_job_tag()
-    return {name: value for name, value in source.items() if value or name == "other_commits"}
+    source = {name: value for name, value in source.items() if value or name == "other_commits"}
+    return source | checkout.describe_changed_paths(since)
 
 
 def suggest_running_commit(client: ApiClient, checkout: Checkout, artifact: str) -> None:
@@ -2204,6 +2226,7 @@ _CORRECTABLE_FIELDS = {
     "source.other_commits",
     "source.build_url",
     "source.tag_object",
+    "source.changed_paths",
     "source.starting_commit",
 }
 
@@ -2265,7 +2288,7 @@ def remove_rejected_fields(body: dict[str, Any], rejected: set[str]) -> None:
         body["artifact"] = body["artifact"] if file_name.endswith(".whl") else file_name
     if "source.other_commits" in rejected:
         downgrade_source(body["source"], rejected)
-    for name in ("build_url", "tag_object"):
+    for name in ("build_url", "tag_object", "changed_paths"):
         if f"source.{name}" in rejected:
             body["source"].pop(name, None)
 
@@ -3100,7 +3123,8 @@ def describe_values(client: ApiClient, args: argparse.Namespace) -> dict[str, An
         "commits": list_values_commits(client, checkout, base, path),
         "tag_object": checkout.read_job_tag(),
     }
-    return {"values": text, "values_source": {key: value for key, value in source.items() if value}}
+    source = {key: value for key, value in source.items() if value}
+    return {"values": text, "values_source": source | checkout.describe_changed_paths(base)}
 
 
 def list_values_commits(client: ApiClient, checkout: Checkout, base: str, path: str) -> Any:

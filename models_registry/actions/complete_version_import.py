@@ -24,6 +24,7 @@ from models_registry.sync.digests import (
     parse_flavors,
     parse_model_signature,
 )
+from models_registry.sync.hooks import MODEL_CARDS
 from models_registry.sync.metric_updates import SOURCE_GONE
 from models_registry.sync.registration import register_imported_version
 from models_registry.sync.snapshot import apply_measurements, compute_snapshot_digest, snapshot_run
@@ -117,6 +118,7 @@ def complete_version_import(
     )
     if get_retraining_tag(row) != previous_tag:
         link_retraining_request(row, by=by)
+    MODEL_CARDS.load()([row.artifact_version.pk])
     return row
 
 

@@ -47,7 +47,7 @@ from releases.evaluation.gate_summary import summarize_gates
 from releases.forms.calendar import OverrideForm
 from releases.forms.changes import CommentForm, ReviewForm, WithdrawForm
 from releases.models import ChangeRequest
-from releases.reasons import Effect, Notice, Reason
+from releases.reasons import ApprovalNeed, Effect, Notice, Reason
 from releases.reasons.explanation import select_current
 from releases.reasons.stored import get_reasons, render_notices
 from releases.states import (
@@ -118,8 +118,13 @@ def build_live_context(detail: ChangeRequestDetail, tabs: PageTabs) -> dict[str,
 def _build_status_context(detail: ChangeRequestDetail) -> dict[str, Any]:
     request = detail.change_request
     notices = select_current(request.state, get_reasons(request, Effect.APPROVAL, Effect.NOTICE))
+    shown_elsewhere = {
+        Notice.AUTO_ROLLBACK,
+        ApprovalNeed.RULE_CONDITION,
+        ApprovalNeed.UNCOVERED_CHANGE,
+    }
     return {
-        "notices": render_notices([row for row in notices if row.code != Notice.AUTO_ROLLBACK]),
+        "notices": render_notices([row for row in notices if row.code not in shown_elsewhere]),
         "steps": build_step_rows(detail),
         "deployment": detail.deployment,
         "open_conditions": [row for row in detail.conditions if row.is_open],

@@ -96,6 +96,7 @@ class RuleRow:
     required: int
     given: int
     missing: int
+    reason: str = ""
     note: str = ""
     eligible: list[str] = field(default_factory=list)
     signatures: list[ApprovalRow] = field(default_factory=list)
@@ -288,6 +289,7 @@ def _build_rule_row(rule: Mapping[str, Any], valid_approvals: Mapping[str, Appro
         required=required,
         given=given,
         missing=required - given,
+        reason=rule.get("reason", ""),
         note=describe_second_person(rule),
         eligible=[
             _format_approver(entry)

@@ -12,17 +12,16 @@ from catalog.models import User
 from catalog.templatetags.status_styles import StatusStyle, get_status_style
 from catalog.templatetags.ui import after_name
 from deployments.trains.states import FINISHED_STATES
+from portal.inbox.explanation import select_warning
 from portal.inbox.row import InboxRow
 from portal.inbox.section import InboxSection
 from releases.changes.list_rows import (
     RequestSummary,
     get_approvable_rules,
-    get_change_request_url,
     is_listed,
     load_summaries_by_number,
 )
 from releases.reasons.explanation import count_reviews
-from releases.reasons.legacy import read_legacy_risk
 from releases.reasons.stored import REASONS_COLUMN
 from releases.states import NOT_APPLICABLE, GateVerdict
 
@@ -87,13 +86,13 @@ def _build_row(section: InboxSection, request: RequestSummary, note: str, user: 
     return InboxRow(
         key=f"CR-{request.number}",
         label=f"CR-{request.number}",
-        url=get_change_request_url(request.number),
+        url=section.get_url(request, note),
         title=f"{request.project} {after_name(request.release, request.project)}",
         environment=request.environment,
         when=request.requested_at,
         reason=request.reason,
         ask=section.describe(request, note, user),
-        risk=read_legacy_risk(request.details["risk"]) if request.details["risk"] else None,
+        risk=select_warning(request),
         badges=tuple(_get_badges(section, request)),
         gates=_summarize_gates(request.details["gates"]),
         approvals=f"{given} of {required}" if required and not request.report_only else "",

@@ -16,7 +16,7 @@ class InboxRow:
         label: The item's short name, such as ``CR-12``, if it has one.
         reason: Why the item exists, in its author's words.
         ask: What the user must do or is waiting for, unless the section's title says so.
-        risk: The request's worst risk.
+        risk: The worst risk that the request adds.
         gates: The most serious gate outcome, labeled with its count.
         approvals: The progress, such as ``1 of 2``.
         approver_groups: The unmet rules that the user can approve for.

@@ -6,7 +6,7 @@ from typing import Any, Final
 from catalog.models import User
 from catalog.models.visibility import build_project_is_visible_sql
 from portal.inbox.row import InboxRow
-from releases.changes.list_rows import RequestSummary
+from releases.changes.list_rows import RequestSummary, get_change_request_url
 
 OWN_REQUESTS_CTE: Final = """mine AS (
     SELECT number, bool_or(signed) AS signed FROM (
@@ -89,6 +89,9 @@ class InboxSection:
     def describe(self, row: RequestSummary, note: str, user: User) -> str:
         """Return the row's message: the required action or the request's status."""
         return note
+
+    def get_url(self, row: RequestSummary, note: str) -> str:
+        return get_change_request_url(row.number)
 
     @property
     def from_clause(self) -> str:

@@ -12,11 +12,12 @@ from catalog.artifacts.rebuilds import get_next_label, select_usable_builds
 from catalog.db.locking import lock_row
 from catalog.db.validation import check_fields
 from catalog.errors import AlreadyExists
-from catalog.models import ArtifactVersion, Project, User
+from catalog.models import ArtifactKind, ArtifactVersion, Project, User
 from catalog.permissions import Permission, require_permission
 from common.canonical import canonical_digest
 from common.db.compiled_query import compiled_query
 from common.governance import Safeguard, governed
+from releases.actions.prepare_cards import prepare_model_cards
 from releases.audit_events import ReleaseEvent
 from releases.contents.rebuilds import get_release_origin, is_rebuild_of, load_release_builds
 from releases.errors import InvalidRelease
@@ -64,6 +65,7 @@ def create_release(
     )
     release.confirmation_ids = list(by.confirmation_ids)
     check_fields(release, "version", "notes")
+    prepare_model_cards([row.pk for row in versions if row.artifact.kind == ArtifactKind.MODEL])
     release.save()
     store_items(release, [ReleaseItem(artifact_version=item) for item in versions])
     return release

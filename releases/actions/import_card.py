@@ -13,7 +13,7 @@ from catalog.permissions import Permission, require_permission
 from common.canonical import Json
 from common.governance import Exemption, governed
 from releases.actions.add_evidence import MAX_FILE_NAME_LENGTH
-from releases.actions.save_card import get_model_card
+from releases.actions.save_card import get_model_card, store_card
 from releases.evidence.recording import record_evidence
 from releases.evidence.storage import hash_stream, store_evidence_file
 from releases.model_review.cards.content import (
@@ -30,7 +30,6 @@ from releases.model_review.cards.revisions import (
     can_own_card,
     get_current_revision,
     validate_card_draft,
-    write_card_revision,
 )
 from releases.models import CardRevision, CardSource, Evidence, ModelCard
 from report_formats.errors import EvidenceRefused
@@ -109,6 +108,7 @@ def _save_import(
     version: ArtifactVersion, found: ParsedCard, evidence: Evidence, *, replace: bool, by: User
 ) -> CardRevision:
     artifact = version.artifact
+    lock_row(artifact.project)
     version = lock_row(version)
     version.artifact = artifact
     evidence.artifact_version = version
@@ -127,16 +127,16 @@ def _save_import(
     )
     validate_card_draft(draft, version)
     record_evidence(evidence, _build_report(found, merged), by=by)
-    return write_card_revision(card, version, draft, by=by)
+    return store_card(card, version, draft, by=by)
 
 
 def _merge_document(
     card: ModelCard | None, version: ArtifactVersion, document: ParsedCard, *, replace: bool
 ) -> MergedCard:
     current = get_current_revision(card)
-    merged = MergedCard(dict(current.content) if current else {})
-    if current is not None:
-        merged.owner, merged.risk_tier = current.owner, current.risk_tier
+    merged = MergedCard({})
+    if current and not current.is_automatic:
+        merged = MergedCard(dict(current.content), current.owner, current.risk_tier)
     for name, value in document.content.items():
         if _merge_field(
             merged,
@@ -148,6 +148,12 @@ def _merge_document(
             merged.content[name] = value
     _merge_risk_tier(merged, document, replace=replace)
     _merge_owner(merged, version, document, replace=replace)
+    if current and current.is_automatic:  # it only fills in what the document lacks
+        merged.content = current.content | merged.content
+        merged.owner, merged.risk_tier = (
+            merged.owner or current.owner,
+            merged.risk_tier or current.risk_tier,
+        )
     return merged
 
 

@@ -6,26 +6,22 @@ from typing import Final
 from django.db import transaction
 from django.utils import timezone
 
-from audit.entries.timestamps import format_utc
-from audit.recording.record import record
 from catalog.db.locking import lock_row
 from catalog.db.validation import check_text
 from catalog.errors import InvalidInput, InvalidState, NotPermitted
 from catalog.models import User
 from catalog.permissions import Permission, require_permission
+from catalog.workers.enqueue import REEVALUATE_PROJECT_TASK, enqueue_task
 from common.governance import Safeguard, governed
 from releases.actions.save_card import get_model_card
-from releases.approvals.duties.involvement import get_model_involvement
-from releases.audit_events import ReleaseEvent
-from releases.changes.reevaluation import mark_for_evaluation
 from releases.errors import CardChanged, SelfReview
-from releases.evidence.recording import find_requests_with_version
 from releases.model_review.cards.review_schedule import (
     get_default_review_date,
     get_review_interval_months,
 )
-from releases.models import BlockKind, CardReview, CardRevision, LiftedBlock, ModelCard
+from releases.models import BlockKind, CardReview, LiftedBlock, ModelCard
 from releases.protection.lifted_blocks import record_lifted_block
+from releases.validation.card_reviews import WROTE_CARD, get_card_involvement, save_review
 
 MAX_TEXT_LENGTH: Final = 2000
 MAX_REVIEW_INTERVAL: Final = timedelta(days=10 * 366)
@@ -83,7 +79,7 @@ def review_model_card(
     current_revision = card.revisions.get(number=card.revision)
     if not send_back:
         _record_confirmation(card, by)
-    review = CardReview.objects.create(
+    review = CardReview(
         revision=current_revision,
         reviewed_by=by,
         reviewed_at=now,
@@ -92,37 +88,17 @@ def review_model_card(
         comment=comment,
         sent_back=send_back,
     )
-    card.is_sent_back = send_back
-    if not send_back:
-        card.reviewed_revision, card.reviewed_at, card.next_review_at = card.revision, now, due
-    card.save(update_fields=["is_sent_back", "reviewed_revision", "reviewed_at", "next_review_at"])
-    record(
-        ReleaseEvent.CARD_SENT_BACK if send_back else ReleaseEvent.CARD_REVIEWED,
-        subject=card,
-        by=by,
-        private={"reason": review.reason, "comment": review.comment},
-        revision=card.revision,
-        digest=current_revision.digest,
-        next_review=f"{due:%-d %B %Y}",
-        next_review_at=format_utc(due),
-    )
-    mark_for_evaluation(find_requests_with_version(version.pk))
+    save_review(card, review, by=by)
+    # Requests for later versions may rely on this review, or wait for it.
+    enqueue_task(REEVALUATE_PROJECT_TASK, card.project_id)
     return review
 
 
 def get_reviewer_conflict(card: ModelCard, account: User) -> str:
-    """Return why the account may not review the card, or an empty string.
-
-    Excluded are the authors of the current revision and of those since the last review, the people who
-    trained or registered the model, and their delegates.
-    """
-    since = min(card.reviewed_revision or 0, card.revision - 1)
-    revisions = CardRevision.objects.filter(card=card, number__gt=since)
-    authors = set(revisions.values_list("saved_by", flat=True))
-    if account.pk in authors:
+    """Return why the account may not review the card, or an empty string."""
+    reason = get_card_involvement(card).reason(account.pk, timezone.now())
+    if reason == WROTE_CARD:
         return "You edited this card, so another user must review it."
-    involvement = get_model_involvement(card.artifact_version).including(authors, "wrote this card")
-    reason = involvement.reason(account.pk, timezone.now())
     return f"You {reason}, so another user must review the card." if reason else ""
 
 

@@ -94,6 +94,10 @@ class CardSerializer(CardSummarySerializer):
     """A model card with its current revision."""
 
     missing = serializers.ListField(child=serializers.CharField())
+    review_carried_over = serializers.BooleanField(
+        source="is_review_carried_over",
+        help_text="Whether the review is that of another version with the same text.",
+    )
     standing = CardRevisionSerializer()
 
 
@@ -237,7 +241,7 @@ class _CardEndpoint(BaseApiView):
             name: getattr(card, name)
             for name in (
                 "project", "artifact_version", "artifact_version_id", "revision", "owner", "risk_tier",
-                "is_complete", "is_reviewed", "reviewed_at", "next_review_at",
+                "is_complete", "is_reviewed", "is_review_carried_over", "reviewed_at", "next_review_at",
             )
         }  # fmt: skip
         data |= {"is_overdue": card.is_overdue(), "missing": get_missing_revision_fields(revision)}

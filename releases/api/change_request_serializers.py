@@ -259,6 +259,7 @@ class RuleSerializer(serializers.Serializer[Any]):
     eligible = EligibleApproverSerializer(many=True)
     signed_by = UserReadSerializer(many=True)
     excluded = ExcludedApproverSerializer(many=True)
+    reason = serializers.CharField(required=False, help_text="Why a rule with `when` applies.")
     needs_two_people = serializers.BooleanField(
         required=False,
         help_text="Whether an unknown author makes the change need two people. This and the following "

@@ -6,7 +6,11 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.artifact_versions import CommitSerializer, build_tag_object_field
+from catalog.api.artifact_versions import (
+    CommitSerializer,
+    build_changed_paths_field,
+    build_tag_object_field,
+)
 from catalog.api.endpoint import BaseApiView
 from catalog.api.openapi import api_operation, query_parameter
 from catalog.api.strict import StrictCharField, StrictSerializer
@@ -31,6 +35,7 @@ class ValuesSourceSerializer(StrictSerializer):
         max_length=MAX_COMMITS,
         help_text="Every commit after `authors_since` or, without it, the file's history. Newest first.",
     )
+    changed_paths = build_changed_paths_field()
     tag_object = build_tag_object_field()
 
 

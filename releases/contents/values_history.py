@@ -33,6 +33,7 @@ class ValuesHistory(NamedTuple):
     credits: Sequence[AuthorCredit] = ()
     gap: str = ""
     """Why an author may be missing."""
+    changed_paths: Sequence[str] | None = None
 
 
 def clean_values_source(source: Mapping[str, Any] | None, *, by: User) -> dict[str, Any] | None:
@@ -48,7 +49,11 @@ def clean_values_source(source: Mapping[str, Any] | None, *, by: User) -> dict[s
     fields = {name: source.get(name, "") for name in ("repository", "commit", "authors_since")}
     ids = [fields["commit"], *(row["id"] for row in commits)]
     other = find_contradicting_commit(by, fields["repository"], ids, source.get("tag_object", ""))
-    return None if by.is_person or other else fields | {"commits": commits}
+    return (
+        None
+        if by.is_person or other
+        else fields | {"commits": commits, "changed_paths": source.get("changed_paths")}
+    )
 
 
 def find_values_base(
@@ -86,7 +91,8 @@ def find_values_history(request: ChangeRequest) -> ValuesHistory:
         gap = "the commits of the Helm values do not continue from the deployed values"
     elif unnamed := next(filter(_lacks_person, commits), None):
         gap = f"commit {unnamed['id'][:8]} of the Helm values names no person"
-    return ValuesHistory(source["repository"], commits, list(_credit_authors(commits)), gap)
+    paths = source.get("changed_paths") if base and base == source["authors_since"] else None
+    return ValuesHistory(source["repository"], commits, list(_credit_authors(commits)), gap, paths)
 
 
 def _credit_authors(commits: Sequence[Mapping[str, Any]]) -> Iterator[AuthorCredit]:

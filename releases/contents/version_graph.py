@@ -162,6 +162,11 @@ class VersionGraph:
         others = (row.other_commits if row else None) or ()
         return {node.commit, *others, *(commit["id"] for commit in self.get_commits(node))}
 
+    def get_changed_paths(self, node: VersionNode) -> Sequence[str] | None:
+        """Return the files in which a loaded version differs from its base, if CI has shown them."""
+        row = self._get_commit_list(node)
+        return row.changed_paths if row and not row.version.token_commit else None
+
     def _get_commit_list(self, node: VersionNode) -> CommitList | None:
         return getattr(self.versions[node.pk], "commit_list", None) if node.has_list else None
 

@@ -27,6 +27,7 @@ from releases.contents.values import changes_values
 from releases.contents.values_history import ValuesHistory, find_values_history
 from releases.contents.version_changes import VersionChange, build_version_changes
 from releases.contents.version_graph import VersionGraph
+from releases.context.differences import DifferenceFacts
 from releases.context.fact import ExpiredContextError, fact
 from releases.context.gates import GateFacts
 from releases.context.models import ModelFacts
@@ -77,6 +78,7 @@ class ChangeContext:
         self.past = PastFacts(self)
         self.models = ModelFacts(self)
         self.target = TargetFacts(self)
+        self.differences = DifferenceFacts(self)
         self._transactions: list[object] | None = list(connection.atomic_blocks)
 
     @classmethod

@@ -18,6 +18,11 @@ def serialize_rule_progress(evaluation: ChangeRequestEvaluation) -> list[dict[st
     if evaluation.policy is None or evaluation.approvers is None:
         return []
     titles = {rule.name: rule.title or rule.name for rule in evaluation.policy.approvals}
+    reasons = {
+        row.name: {"reason": row.reason.message}
+        for row in evaluation.policy.approvals
+        if row.reason
+    }
     approver_ids = {approval.person_id for approval in evaluation.approvals}
     people = evaluation.approvers.people
     excluded = get_exclusions(evaluation.approvers, evaluation.review)
@@ -30,6 +35,7 @@ def serialize_rule_progress(evaluation: ChangeRequestEvaluation) -> list[dict[st
             {
                 "name": progress.name,
                 "title": titles[progress.name],
+                **reasons.get(progress.name, {}),
                 "required": progress.required,
                 "given": progress.given,
                 "missing": progress.missing,

@@ -33,12 +33,14 @@ class ModelCardForm(forms.Form):
 
     owner = UserChoiceField(
         required=False,
-        help_text="The user who is responsible for the card and is notified when its review is overdue.",
+        help_text="The user who is responsible for the card and is notified when its review "
+        "is overdue. Required for a complete card.",
     )
     risk_tier = forms.ChoiceField(
         required=False,
         choices=[("", "Not specified"), *RiskTier.choices],
-        help_text="How much harm a wrong prediction can cause. Determines how often the card is reviewed.",
+        help_text="How much harm a wrong prediction can cause. Determines how often the card "
+        "is reviewed. Required for a complete card.",
     )
     note = forms.CharField(
         required=False,
@@ -52,6 +54,12 @@ class ModelCardForm(forms.Form):
         super().__init__(data, **options)
         for field in CARD_FIELDS:
             self.fields[field.name] = _build_form_field(field)
+        for name in (
+            "owner",
+            "risk_tier",
+            *(field.name for field in CARD_FIELDS if field.is_required),
+        ):
+            vars(self.fields[name])["is_needed"] = True  # an incomplete card can still be saved
         users = get_users_with_permission(Permission.VIEW_PROJECT, project).filter(
             kind=UserKind.PERSON, is_active=True
         )

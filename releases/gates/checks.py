@@ -52,6 +52,8 @@ class ComparisonCheck:
 
     metrics: tuple[MetricThreshold, ...]
     no_champion: NoChampionAction = NoChampionAction.BLOCK
+    spares_deployed: bool = False
+    """Whether the deployed version, and one that a rollback restores, get only a warning."""
 
 
 class ReproducibilityCheckName(StrEnum):

@@ -90,6 +90,8 @@ def evaluate_comparison(
         ),
         GateVerdict.PASS,
     )
+    if compare.spares_deployed and inputs.why_not_compared and not verdict.is_passing:
+        verdict = GateVerdict.WARN
     deciding = [result for result in results if result.verdict != GateVerdict.PASS] or results
     explanations = dict.fromkeys(result.explanation or result.message for result in deciding)
     return GateOutcome(

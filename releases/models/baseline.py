@@ -35,6 +35,8 @@ class BaselinePolicy(models.Model):
         settings.AUTH_USER_MODEL, models.PROTECT, null=True, blank=True, related_name="+"
     )
     """Set if the baseline ended without a replacement."""
+    knows_conditions = models.BooleanField(default=True, db_default=False, editable=False)
+    """False if version 0.5.0 wrote the row. A trigger then rejects a policy that involves `when`."""
 
     objects = BaselinePolicyQuerySet.as_manager()
 

@@ -9,7 +9,7 @@ from django.db import models
 from django.db.models import Exists, OuterRef, Q
 from django.utils import timezone
 
-from catalog.models import DIGEST, ArtifactVersion, Project, RiskTier
+from catalog.models import DIGEST, ArtifactVersion, Project, RiskTier, UserKind
 from common.canonical import canonical_bytes
 from releases.models.change_request import ChangeRequest
 from releases.models.evidence import Evidence
@@ -104,6 +104,8 @@ class ModelCard(models.Model):
     next_review_at = models.DateTimeField()
     is_sent_back = models.BooleanField(default=False, db_default=False)
     """Whether a reviewer requested changes to the current revision."""
+    carried_revision = models.PositiveIntegerField(null=True, blank=True)
+    """The number of the revision whose last review was carried over from another version."""
     created_at = models.DateTimeField(auto_now_add=True)
 
     objects = ModelCardQuerySet.as_manager()
@@ -139,6 +141,10 @@ class ModelCard(models.Model):
         return ModelCard.objects.filter(
             is_reviewed_expression("artifact_version"), pk=self.pk
         ).exists()
+
+    @property
+    def is_review_carried_over(self) -> bool:
+        return self.carried_revision == self.revision and self.is_reviewed
 
     def is_overdue(self, at: "datetime | None" = None) -> bool:
         """Return whether the review is overdue at that time (default: now)."""
@@ -198,6 +204,10 @@ class CardRevision(models.Model):
     def __str__(self) -> str:
         return f"revision {self.number} of the {self.card}"
 
+    @property
+    def is_automatic(self) -> bool:
+        return self.saved_by.kind == UserKind.SYSTEM
+
     def compute_digest(self) -> str:
         """Compute the digest from the row's current values."""
         document = {
@@ -223,6 +233,10 @@ class CardReview(models.Model):
     comment = models.TextField(blank=True)
     sent_back = models.BooleanField(default=False, db_default=False)
     """Whether changes were requested instead of confirming the revision."""
+    carried_from = models.ForeignKey(
+        "self", models.PROTECT, null=True, blank=True, related_name="+"
+    )
+    """The review of another version that this one repeats. ``reviewed_at`` is when it was carried over."""
 
     class Meta:
         ordering = ["-id"]

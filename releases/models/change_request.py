@@ -182,6 +182,8 @@ class ChangeRequest(Confirmable):
     """The progress of the approval rules at the last evaluation, for display; see releases.eligibility."""
     waiting_for = ArrayField(models.BigIntegerField(), default=list)
     """IDs of the users whose approval would count toward the quorum; used by the inbox."""
+    assignees = models.JSONField(default=dict, db_default={}, blank=True)
+    """User ID → the reason for which it waits for them; see ``releases.workflow.assignees``."""
     running = models.JSONField(default=list, null=True)
     """The deployed versions of its artifacts at the last evaluation; see releases.step.
 
@@ -317,6 +319,11 @@ class ChangeRequest(Confirmable):
                 fields=["waiting_for"],
                 condition=models.Q(state="awaiting_approval"),
                 name="inbox_of_a_person",
+            ),
+            GinIndex(
+                fields=["assignees"],
+                condition=models.Q(state__in=["blocked", "awaiting_approval", "scheduled"]),
+                name="request_assignees",
             ),
         ]
 

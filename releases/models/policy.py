@@ -111,6 +111,8 @@ class PolicyActivation(models.Model):
     ended_at = models.DateTimeField(null=True, blank=True)
     is_stricter = models.BooleanField(null=True, blank=True)
     """Whether it replaced a policy and weakened nothing. Null until an older activation is compared."""
+    knows_conditions = models.BooleanField(default=True, db_default=False, editable=False)
+    """False if version 0.5.0 wrote the row. A trigger then rejects a policy that involves `when`."""
 
     class Meta:
         ordering = ["-id"]

@@ -98,7 +98,26 @@ WHERE card.artifact_version_id = {version_id} AND revision.is_complete AND revie
             AND later.id > review.id AND later.reviewed_at <= {at}
         ORDER BY later.id DESC LIMIT 1) IS NOT TRUE
     AND NOT {involved}
+    AND (review.carried_from_id IS NULL OR {_build_origin_stands_sql(at)})
 OFFSET 0)"""
+
+
+def _build_origin_stands_sql(at: str) -> str:
+    """A carried-over review ends with its origin, and with an objection to a version in between."""
+    versions = "ANY(ARRAY[source.artifact_version_id, card.artifact_version_id])"
+    authors = f"ARRAY({build_authors_sql(versions)})"
+    involved = _build_involved_sql(
+        "origin.reviewed_by_id", "origin.reviewed_at", "card.project_id", authors
+    )
+    return f"""EXISTS (
+    SELECT FROM releases_cardreview origin
+        JOIN releases_cardrevision reviewed ON reviewed.id = origin.revision_id
+        JOIN releases_modelcard source ON source.id = reviewed.card_id
+    WHERE origin.id = review.carried_from_id AND NOT {involved} AND NOT EXISTS (
+        SELECT FROM releases_cardreview earlier JOIN releases_cardreview objection USING (revision_id)
+        WHERE origin.id IN (earlier.id, earlier.carried_from_id) AND earlier.id < review.id
+            AND objection.id > earlier.id AND objection.sent_back AND objection.reviewed_at <= {at})
+    OFFSET 0)"""
 
 
 def build_validation_state_sql(version_id: str, at: str, owner_id: str = "record.owner_id") -> str:

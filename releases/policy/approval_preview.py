@@ -19,10 +19,7 @@ def describe_required_approvals(
         activation: the environment's active policy, with its version loaded.
         baselines: the result of ``filter_applicable_summaries``.
     """
-    effective = EffectivePolicy(
-        own=Policy.from_document(activation.policy_version.document) if activation else None,
-        baselines={row["name"]: Policy.from_document(row["document"]) for row in baselines},
-    )
+    effective = parse_loaded_policies(activation, baselines)
     if effective.own is None or effective.policy is None:
         return "No policy is active, so the request will be blocked."
     if rules := effective.policy.for_change_kind(kind).approvals:
@@ -34,6 +31,15 @@ def describe_required_approvals(
     if rules := effective.policy.approvals:
         return f"Normally needs no approval. Exceptions need approval from {_format_rules(rules)}."
     return "The policy requires no approval."
+
+
+def parse_loaded_policies(
+    activation: PolicyActivation | None, baselines: Iterable[Mapping[str, Any]]
+) -> EffectivePolicy:
+    return EffectivePolicy(
+        own=Policy.from_document(activation.policy_version.document) if activation else None,
+        baselines={row["name"]: Policy.from_document(row["document"]) for row in baselines},
+    )
 
 
 def _format_rules(rules: Iterable[ApprovalRule]) -> str:

@@ -1,6 +1,8 @@
 """Offer a policy the changes that its preset has had since. Stored policies never change by themselves."""
 
+import json
 from collections.abc import Mapping
+from pathlib import Path
 from typing import Any, Final
 
 from releases.policy_presets import get_policy_presets
@@ -18,9 +20,11 @@ def get_preset_update(document: Mapping[str, Any]) -> dict[str, Any] | None:
     order = (
         {"requires": document["requires"]} if "requires" in document else {}
     )  # from the setup wizard
-    for preset in get_policy_presets().values():
+    for name, preset in get_policy_presets().items():
         current = preset["document"] | order
-        if document == get_former_document(current) != current:
+        if document != current and any(
+            document == row | order for row in list_former_documents(name)
+        ):
             return dict(current)
     scopes = {
         (gate["name"], gate.get("evidence")): gate["applies_to"]
@@ -35,6 +39,15 @@ def get_preset_update(document: Mapping[str, Any]) -> dict[str, Any] | None:
         for gate in document["gates"]
     ]
     return {**document, "gates": gates} if gates != document["gates"] else None
+
+
+def list_former_documents(name: str) -> list[dict[str, Any]]:
+    """Return a preset's document as version 0.5.0 installed it, and as earlier releases did."""
+    file = Path(__file__).parent / "former" / f"{name}.json"
+    document = (
+        json.loads(file.read_bytes()) if file.exists() else get_policy_presets()[name]["document"]
+    )
+    return [document, get_former_document(document)]
 
 
 def get_former_document(document: Mapping[str, Any]) -> dict[str, Any]:

@@ -4,26 +4,25 @@ The comparison is conservative: a difference that is not known to tighten counts
 fields that are added to the policy format later.
 """
 
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import fields
 from datetime import timedelta
 from fnmatch import fnmatchcase
 from glob import has_magic
-from itertools import combinations
 from typing import Any, Final
 
 from releases.calendar.start_times import DEFAULT_CHANGE_REQUEST_TTL
+from releases.gates.checks import MetricThreshold
 from releases.gates.gate import Gate
 from releases.models import ChangeKind
 from releases.policy.baselines.effective import EffectivePolicy
-from releases.policy.document import ApprovalRule, SemverBump, UnknownAuthorsAction
-from releases.policy.document.combine import combine_policies, combine_rules
+from releases.policy.document import SemverBump, UnknownAuthorsAction
+from releases.policy.document.combine import combine_policies
 from releases.policy.document.document import PromotionRequirement
-from releases.policy.quorum import QuorumRule, solve_quorum
+from releases.protection.approval_strictness import keeps_approvals
 from releases.rules.approvals.approval_free import has_approval_free_path
 
 StrictnessComparator = Callable[[Any, Any], bool]
-Rules = Sequence[ApprovalRule]
 
 _DEFAULT_TTL_HOURS: Final = DEFAULT_CHANGE_REQUEST_TTL // timedelta(hours=1)
 
@@ -36,67 +35,14 @@ def is_at_least_as_strict(new: EffectivePolicy, old: EffectivePolicy) -> bool:
     has_exemptions = any(has_approval_free_path(new, kind) for kind in ChangeKind)
     if has_exemptions and _reads_more_reports(merged[0].gates, merged[1].gates):
         return False
-    tiers = {
-        tier
-        for policy in merged
-        for rule in policy.all_approval_rules
-        for tier in rule.model_risk_tiers
-    }
-    return _compare(merged[0], merged[1], _POLICY_FIELDS) and all(
-        _implies(ours, theirs)
-        for present in _subsets(tiers)
-        for ours, theirs in _pair_rules(new.for_model_tiers(present), old.for_model_tiers(present))
-    )
-
-
-def _pair_rules(new: EffectivePolicy, old: EffectivePolicy) -> Iterator[tuple[Rules, Rules]]:
-    """Yield the new and the old approval rules for each path that a change can take."""
-    ordinary = _get_rules(new), _get_rules(old)
-    for kind in (ChangeKind.ROLLBACK, ChangeKind.EMERGENCY):
-        ours, theirs = _get_rules(new, kind), _get_rules(old, kind)
-        yield ours, theirs
-        # A change that may not use an approval-free path follows the ordinary rules.
-        yield ours or ordinary[0], theirs or ordinary[1]
-    standards = {name: layer.standard for name, layer in new.layers.items() if layer.standard}
     narrowed = {
         name
         for name, layer in old.layers.items()
         if layer.standard
-        and name in standards
-        and _compare(standards[name], layer.standard, _STANDARD_FIELDS)
+        and (ours := name in new.layers and new.layers[name].standard)
+        and _compare(ours, layer.standard, _STANDARD_FIELDS)
     }
-    for exempt in _subsets(standards):
-        yield _get_rules(new, exempt=exempt), _get_rules(old, exempt=exempt & narrowed)
-
-
-def _get_rules(
-    policy: EffectivePolicy, kind: str = ChangeKind.PROMOTION, *, exempt: Collection[str] = ()
-) -> Rules:
-    layers = [layer for name, layer in policy.layers.items() if name not in exempt]
-    return combine_rules(layer.for_change_kind(kind).approvals for layer in layers)
-
-
-def _implies(new: Rules, old: Rules) -> bool:
-    """Return whether each old approval can be matched with a new one from the same or fewer approvers."""
-    seats = [rule for rule in new for _ in range(rule.required)]
-
-    def find_seats(rule: ApprovalRule) -> frozenset[int]:
-        return frozenset(
-            index
-            for index, seat in enumerate(seats)
-            if all(
-                set(getattr(seat, name)) <= set(getattr(rule, name))
-                for name in ("roles", "teams", "users")
-            )
-        )
-
-    rules = [QuorumRule(str(i), rule.required, find_seats(rule)) for i, rule in enumerate(old)]
-    return solve_quorum(rules, set(range(len(seats)))).met
-
-
-def _subsets(names: Collection[str]) -> Iterator[set[str]]:
-    for size in range(len(names) + 1):
-        yield from map(set, combinations(names, size))
+    return _compare(merged[0], merged[1], _POLICY_FIELDS) and keeps_approvals(new, old, narrowed)
 
 
 def _compare(new: Any, old: Any, comparators: Mapping[str, StrictnessComparator]) -> bool:
@@ -118,6 +64,10 @@ def _ignored(_new: Any, _old: Any) -> bool:
 
 def _smaller(new: int | None, old: int | None) -> bool:
     return new is not None and (old is None or new <= old)
+
+
+def _larger(new: int | None, old: int | None) -> bool:
+    return new is not None and (old is None or new >= old)
 
 
 def _turned_on(new: object, _old: object) -> bool:
@@ -181,6 +131,23 @@ def _keeps_prerequisites(
     return all(name in ours and ours[name] >= hours for name, hours in theirs.items())
 
 
+def _keeps_thresholds(new: Sequence[MetricThreshold], old: Sequence[MetricThreshold]) -> bool:
+    def keeps(ours: MetricThreshold, theirs: MetricThreshold) -> bool:
+        limit = _larger if theirs.greater_is_better else _smaller
+        return _compare(
+            ours,
+            theirs,
+            {"threshold": limit, "min_absolute_change": _larger, "min_relative_change": _larger},
+        )
+
+    return all(any(keeps(ours, theirs) for ours in new) for theirs in old)
+
+
+_COMPARISON_FIELDS: Final[Mapping[str, StrictnessComparator]] = {
+    "metrics": _keeps_thresholds,
+    "no_champion": _blocks,
+    "spares_deployed": lambda new, _old: not new,
+}
 _GATE_FIELDS: Final[Mapping[str, StrictnessComparator]] = {
     "title": _ignored,
     "satisfied_by": _ignored,
@@ -189,6 +156,7 @@ _GATE_FIELDS: Final[Mapping[str, StrictnessComparator]] = {
     "on_inconclusive": _blocks,
     "max_age_hours": _smaller,
     "require_ci": _turned_on,
+    "compare": lambda new, old: bool(new and old) and _compare(new, old, _COMPARISON_FIELDS),
     "bot_paths": lambda new, old: new <= old,
 }
 _STANDARD_FIELDS: Final[Mapping[str, StrictnessComparator]] = {
@@ -198,7 +166,7 @@ _STANDARD_FIELDS: Final[Mapping[str, StrictnessComparator]] = {
     "max_artifacts": _smaller,
     "largest_jump": _smaller_jump,
 }
-# `_pair_rules` covers the approval rules.
+# `keeps_approvals` covers the approval rules.
 _POLICY_FIELDS: Final[Mapping[str, StrictnessComparator]] = {
     "gates": _keeps_gates,
     "approvals": _ignored,

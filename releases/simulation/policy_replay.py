@@ -30,7 +30,7 @@ from releases.policy.baselines.effective import (
 )
 from releases.policy.document import ApprovalRule, Policy, UnknownAuthorsAction
 from releases.policy.review import ReviewProgress
-from releases.rules.approvals.requirement import select_approval_rules
+from releases.rules.approvals.selection import select_approval_rules
 from releases.rules.gates.gate_finding import KNOWN_AUTHORS_GATE, GateFinding
 from releases.rules.gates.prior_verification import check_prior_verification
 from releases.rules.gates.single_gate import evaluate_on_items

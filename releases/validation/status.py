@@ -64,6 +64,10 @@ class ValidationStatus:
         }
         return GateValidation(facts, problem, _REMEDY if problem else "")
 
+    def awaits_validator(self, at: datetime) -> bool:
+        is_rejected = self.validation and self.validation.outcome == ValidationOutcome.REJECTED
+        return bool(self._describe_problem(at)) and not is_rejected
+
     def _describe_problem(self, at: datetime) -> str:
         if self.validation is None:
             return "No validation covers this version."

@@ -19,6 +19,7 @@ def find_review_baseline(card: ModelCard) -> CardRevision | None:
         CardReview.objects.filter(
             ~Exists(objections),
             sent_back=False,
+            carried_from=None,
             revision__card__artifact_version__artifact=card.artifact_version.artifact_id,
         )
         .exclude(revision__card=card, revision__number=card.revision)

@@ -7,7 +7,7 @@ from django import forms
 from django.core.exceptions import PermissionDenied
 from django.core.files.uploadedfile import UploadedFile
 from django.core.paginator import InvalidPage, Paginator
-from django.db.models import Exists, OuterRef, Q, QuerySet
+from django.db.models import Exists, F, OuterRef, Q, QuerySet
 from django.http import Http404, HttpRequest, HttpResponse, QueryDict
 from django.shortcuts import get_object_or_404
 from django.urls import reverse
@@ -16,10 +16,11 @@ from django.utils.functional import cached_property
 from audit.errors import InvalidAuditEvent
 from catalog.access.project_permissions import ProjectPermissions, get_project_permissions
 from catalog.errors import DomainError
-from catalog.models import ArtifactKind, ArtifactVersion, ProjectUserObjectPermission
+from catalog.models import ArtifactKind, ArtifactVersion, ProjectUserObjectPermission, User
 from catalog.permissions import Permission, is_administrator
 from catalog.views.action_errors import get_error_status
 from catalog.views.page import FormPage, Page, PageAction
+from models_registry.inventory.models import InventoryModel
 from releases.actions.import_card import import_model_card
 from releases.actions.review_card import get_reviewer_conflict, review_model_card
 from releases.actions.save_card import save_model_card
@@ -47,7 +48,7 @@ from releases.model_review.cards.display import (
 )
 from releases.model_review.cards.downloads import build_cyclonedx_download, build_readme_download
 from releases.model_review.cards.fields import CARD_FIELDS_BY_NAME
-from releases.model_review.cards.prefill import get_initial_card_content
+from releases.model_review.cards.prefill import get_initial_card_content, get_initial_ownership
 from releases.model_review.cards.review_schedule import get_review_interval_months
 from releases.model_review.cards.revisions import get_current_revision
 from releases.models import CardReview, CardRevision, CardSource, ModelCard
@@ -126,6 +127,7 @@ class ModelCardPage(Page):
             "groups": build_card_groups(revision.content),
             "missing": get_missing_revision_fields(revision),
             "badges": get_card_badges(card),
+            "differing_record": _find_differing_record(card),
             "months": get_review_interval_months(card.risk_tier),
             "revisions": self.revisions,
             "reviews": self._get_reviews(card),
@@ -217,9 +219,13 @@ class EditModelCard(_CardFormPage):
         """The form's initial values, their source, and a message that describes the source."""
         current = get_current_revision(self.card)
         if current is not None:
-            return _build_initial(current.content, current), CardSource.EDITED, ""
+            return (
+                _build_initial(current.content, current.owner, current.risk_tier),
+                CardSource.EDITED,
+                "",
+            )
         content, source, before = get_initial_card_content(self.version)
-        initial = _build_initial(content, before)
+        initial = _build_initial(content, *get_initial_ownership(self.version, before))
         return initial, source, _describe_prefill(content, before)
 
     def get_form(self, data: Any = None) -> forms.Form:
@@ -436,11 +442,21 @@ def parse_revision_number(value: str) -> int:
     return min(int(value), MAX_REVISION_NUMBER) if is_number else 0
 
 
-def _build_initial(content: Mapping[str, Any], revision: CardRevision | None) -> dict[str, Any]:
-    initial: dict[str, Any] = {**content_to_form_values(content)}
-    if revision is not None:
-        initial |= {"owner": revision.owner_id, "risk_tier": revision.risk_tier}
-    return initial
+def _build_initial(
+    content: Mapping[str, Any], owner: User | None, risk_tier: str
+) -> dict[str, Any]:
+    return {**content_to_form_values(content), "owner": owner and owner.pk, "risk_tier": risk_tier}
+
+
+def _find_differing_record(card: ModelCard) -> InventoryModel | None:
+    """Return the model's inventory record if it names another owner or risk tier."""
+    records = InventoryModel.objects.filter(artifact=card.artifact_version.artifact_id)
+    same = Q(owner=card.owner_id) if card.owner_id else Q(pk__isnull=False)
+    return (
+        records.exclude(same, risk_tier=card.risk_tier or F("risk_tier"))
+        .select_related("owner")
+        .first()
+    )
 
 
 def _describe_prefill(content: dict[str, Any], before: CardRevision | None) -> str:

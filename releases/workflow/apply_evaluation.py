@@ -13,6 +13,7 @@ from django.db.models import QuerySet, prefetch_related_objects
 from audit.recording.data_subjects import PersonalText
 from audit.recording.record import record
 from catalog.models import User
+from catalog.workers.enqueue import enqueue_task
 from common.db.compiled_query import compiled_query
 from common.db.prepared_statements import run_prepared_statement
 from releases.approvals.statement import describe_statement_changes
@@ -29,14 +30,18 @@ from releases.evaluation.result import ChangeRequestEvaluation
 from releases.evaluation.would_block import find_would_block
 from releases.models import Approval, ChangeRequest, GateResult, Statement
 from releases.reasons import Effect, Reason
+from releases.reasons.reason import Actor
 from releases.reasons.stored import get_reasons, set_reasons
 from releases.states import APPROVED_STATES, ChangeRequestState, ChangeRequestTransition
+from releases.workflow.assignees import find_assignees
 from releases.workflow.contributors import sync_contributors
 from releases.workflow.risks import store_risks
 from releases.workflow.transitions import apply_transition
 
 WORDING_VERSION = 6
 """Increase it when blocker messages are reworded, so that an upgrade does not report them as new."""
+
+PREPARE_CARD_TASK: Final = "releases.prepare_card"
 
 _apply_transition: Final = partial(apply_transition, save=False)
 """``apply_evaluation`` saves the request once, after all transitions."""
@@ -97,12 +102,20 @@ def apply_evaluation(
         _mark_approved(change_request, evaluation, by=by)
     elif not change_request.report_only:
         _queue_or_wait(change_request, evaluation.start, by=by)
+    change_request.assignees = find_assignees(evaluation)
     _save_changes(change_request, saved)
+    _prepare_blocking_cards(evaluation)
     if finds_risks and (number := find_overtaking_request(change_request.pk)):
         evaluation.context.past.overtaken_by = number
         store_risks(change_request, evaluation.find_risks())
     evaluation.context.expire()
     return evaluation
+
+
+def _prepare_blocking_cards(evaluation: ChangeRequestEvaluation) -> None:
+    for blocker in evaluation.blockers:
+        if blocker.actor in {Actor.CARD_AUTHOR, Actor.CARD_REVIEWER}:
+            enqueue_task(PREPARE_CARD_TASK, blocker.params["artifact_version"])
 
 
 def _save_changes(change_request: ChangeRequest, saved: Mapping[str, Any]) -> None:

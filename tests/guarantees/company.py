@@ -52,6 +52,16 @@ POLICIES = {
             allows_standard_patches=True,
             requires_passkey=True,
         ),
+        Policy(
+            "conditions",
+            BOTH_GATES,
+            (("security", 1),),
+            ON_CALL,
+            ON_CALL,
+            allows_standard_patches=True,
+            rules_for_new_images=(("risk", 1),),
+            rules_for_waived_scans=ON_CALL,
+        ),
         Policy("no-approvers", frozenset(), ()),
     ]
 }
@@ -121,7 +131,11 @@ def _publish(policy: Policy):
     document = {
         "schema": "gatehouse.policy/v1",
         "gates": [{"name": name, **GATES[name]} for name in sorted(policy.gates)],
-        "approvals": _build_rules(policy.rules),
+        "approvals": [
+            *_build_rules(policy.rules),
+            *_build_rules(policy.rules_for_new_images, when={"kinds": ["image"]}),
+            *_build_rules(policy.rules_for_waived_scans, when={"gates": ["scan"]}),
+        ],
         "separation_of_duties": {"unknown_authors": "allow"},
     }
     for kind, rules in [("emergency", policy.emergency_rules), ("rollback", policy.rollback_rules)]:
@@ -138,5 +152,5 @@ def _publish(policy: Policy):
     return publish_policy(draft, by=admin)
 
 
-def _build_rules(rules: Rules) -> list[dict]:
-    return [{"name": role, "roles": [role], "required": count} for role, count in rules]
+def _build_rules(rules: Rules, **fields) -> list[dict]:
+    return [{"name": role, "roles": [role], "required": count, **fields} for role, count in rules]

@@ -19,6 +19,8 @@ class Policy:
     rollback_rules: Rules | None = None
     allows_standard_patches: bool = False
     requires_passkey: bool = False
+    rules_for_new_images: Rules = ()
+    rules_for_waived_scans: Rules = ()
 
 
 @dataclass(frozen=True)

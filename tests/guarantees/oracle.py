@@ -120,7 +120,8 @@ def may_change_period(ledger: Ledger, user: str, period: Period) -> bool:
 def is_weaker(new: Policy, old: Policy) -> bool:
     fewer_approvers = any(dict(new.rules).get(role, 0) < count for role, count in old.rules)
     drops_passkey = old.requires_passkey and not new.requires_passkey
-    return fewer_approvers or drops_passkey or not old.gates <= new.gates
+    drops_conditions = bool(old.rules_for_new_images) and not new.rules_for_new_images
+    return fewer_approvers or drops_conditions or drops_passkey or not old.gates <= new.gates
 
 
 def _check_turn(ledger: Ledger, number: int) -> Iterator[str]:
@@ -213,11 +214,9 @@ def _check_promoted_content(ledger: Ledger, request: Request) -> Iterator[str]:
 
 
 def _check_approvals(ledger: Ledger, request: Request, policy: Policy) -> Iterator[str]:
-    if policy.allows_standard_patches and is_standard(ledger, request):
-        return
     special = {"emergency": policy.emergency_rules, "rollback": policy.rollback_rules}
     rules = special.get(get_effective_kind(ledger, request))
-    rules = policy.rules if rules is None else rules
+    rules = _select_ordinary_rules(ledger, request, policy) if rules is None else rules
     valid = {
         approval.user: approval
         for approval in request.approvals
@@ -227,6 +226,19 @@ def _check_approvals(ledger: Ledger, request: Request, policy: Policy) -> Iterat
     }
     if not _is_met(ledger, rules, list(valid.values())):
         yield f"G2: {policy.name} requires {rules}; valid approvals: {sorted(valid)}"
+
+
+def _select_ordinary_rules(ledger: Ledger, request: Request, policy: Policy) -> Rules:
+    """Rules with a matching condition apply to standard changes too."""
+    rules = () if policy.allows_standard_patches and is_standard(ledger, request) else policy.rules
+    if request.build is ledger.running:
+        return rules
+    scan = request.build.reports.get("scan")
+    return (
+        *rules,
+        *policy.rules_for_new_images,
+        *(() if scan and not scan.problems else policy.rules_for_waived_scans),
+    )
 
 
 def _is_current(ledger: Ledger, request: Request, approval: Approval) -> bool:

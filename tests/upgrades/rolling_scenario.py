@@ -7,7 +7,7 @@ from django.core.management import call_command
 from django.utils import timezone
 from rest_framework.test import APIClient
 
-from catalog.models import ApiToken, get_system_user
+from catalog.models import ApiToken, User, get_system_user
 from models_registry.actions.lease import claim_sync_lease, release_sync_lease
 from models_registry.actions.record_deletions import mark_versions_deleted
 from models_registry.models import RegisteredModel
@@ -42,14 +42,26 @@ def create_project(admin: ApiClient) -> None:
     admin.put(f"{ENVIRONMENT}policy/", {"policy": "rolling", "version": 1})
 
 
-def submit_change(engineer: ApiClient) -> str:
-    """Register an image, upload a report, and return the path of a request to deploy it."""
-    image = {"artifact": "api", "kind": "image", "version": "1", "digest": f"sha256:{'a' * 64}"}
-    version = engineer.post(f"{PROJECT}artifact-versions/", image | {"uri": "example.com/api"})
+def prepare_change(engineer: ApiClient, label: str) -> dict:
+    """Register an image, upload a report, and return the body of a request to deploy it."""
+    image = {"artifact": "api", "kind": "image", "version": label, "digest": f"sha256:{label * 64}"}
+    version = engineer.post(
+        f"{PROJECT}artifact-versions/",
+        image
+        | {
+            "uri": "example.com/api",
+            "source": {"authors": [{"email": User.objects.get(username="tom").email}]},
+        },
+    )
     engineer.upload(f"artifact-versions/{version['id']}/evidence/", "junit", JUNIT)
-    contents = {"version": "1", "artifact_versions": [version["id"]]}
+    contents = {"version": label, "artifact_versions": [version["id"]]}
     release = engineer.post(f"{PROJECT}releases/", contents)
-    body = {"release": release["id"], "environment": "test", "reason": "During the upgrade."}
+    return {"release": release["id"], "environment": "test", "reason": "During the upgrade."}
+
+
+def submit_change(engineer: ApiClient) -> str:
+    """Return the path of a request that awaits approval."""
+    body = prepare_change(engineer, "1")
     path = f"change-requests/{engineer.post(f'{PROJECT}change-requests/', body)['number']}/"
     wait_for_state(engineer, path, "awaiting_approval")
     return path
@@ -104,3 +116,16 @@ def _record_deletion_of_deployed_model() -> None:
 
 def wait_for_state(client: ApiClient, path: str, state: str) -> None:
     wait_for(lambda: client.get(path)["state"] == state, 90, every=0.3)
+
+
+def activate_conditions(*, old: ApiClient, new: APIClient) -> None:
+    """Require security for images, also in standard changes. Only the current code may activate that."""
+    rule = {"name": "images", "roles": ["security"], "required": 1, "when": {"kinds": ["image"]}}
+    new.post(
+        "/api/v1/policies/rolling/versions/",
+        POLICY | {"approvals": [rule], "standard": {"max_artifacts": 1}},
+    )
+    new.post("/api/v1/policies/rolling/versions/2/publish/")
+    version = {"policy": "rolling", "version": 2}
+    assert old.http.put(f"{ENVIRONMENT}policy/", json=version).is_error
+    assert new.put(f"/api/v1/{ENVIRONMENT}policy/", version).status_code == 200

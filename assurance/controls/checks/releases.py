@@ -22,7 +22,7 @@ from assurance.rules.environment_filter import (
 )
 from assurance.rules.second_person import build_second_person_sql
 from releases.policy_presets import get_policy_presets
-from releases.policy_presets.updates import get_former_document
+from releases.policy_presets.updates import list_former_documents
 
 MAX_ACCESS_REVIEW_AGE_DAYS: Final = 92
 """One quarter. A project is an exception if it has gone longer without an access review."""
@@ -53,8 +53,12 @@ FROM activations a
 
 # Nobody in the organization wrote a preset. The setup wizard adds the promotion order as `requires`, which
 # no preset has and which can only tighten it. Hex keeps quotes and percent signs out of the SQL.
-_DOCUMENTS: Final = [preset["document"] for preset in get_policy_presets().values()]
-_PRESETS: Final = json.dumps([*_DOCUMENTS, *map(get_former_document, _DOCUMENTS)]).encode().hex()
+_DOCUMENTS: Final = [
+    document
+    for name, preset in get_policy_presets().items()
+    for document in (preset["document"], *list_former_documents(name))
+]
+_PRESETS: Final = json.dumps(_DOCUMENTS).encode().hex()
 
 # Titles and descriptions decide nothing, and differ in presets that an earlier release installed.
 _WITHOUT_WORDING: Final = (

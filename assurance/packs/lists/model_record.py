@@ -142,7 +142,8 @@ SELECT v.version, r.number AS revision, r.digest, r.is_complete AS complete, r.r
 FROM {_REVISIONS} ORDER BY r.id DESC""",
     "card_reviews": f"""
 SELECT v.version, r.number AS revision, {_select_users("w.reviewed_by_id")} AS reviewed_by, w.reviewed_at,
-    CASE WHEN w.sent_back THEN 'changes requested' ELSE 'confirmed' END AS decision, w.comment
+    CASE WHEN w.sent_back THEN 'changes requested' WHEN w.carried_from_id IS NOT NULL THEN 'carried over'
+        ELSE 'confirmed' END AS decision, w.comment
 FROM {_REVISIONS} JOIN releases_cardreview w ON w.revision_id = r.id ORDER BY w.id DESC""",
     "parameters": f"""
 SELECT v.version, p.key AS parameter, p.value FROM {_VERSIONS}, jsonb_each(mv.parameters) p

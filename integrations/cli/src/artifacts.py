@@ -28,6 +28,7 @@ _CORRECTABLE_FIELDS = {
     "source.other_commits",
     "source.build_url",
     "source.tag_object",
+    "source.changed_paths",
     "source.starting_commit",
 }
 
@@ -89,7 +90,7 @@ def remove_rejected_fields(body: dict[str, Any], rejected: set[str]) -> None:
         body["artifact"] = body["artifact"] if file_name.endswith(".whl") else file_name
     if "source.other_commits" in rejected:
         downgrade_source(body["source"], rejected)
-    for name in ("build_url", "tag_object"):
+    for name in ("build_url", "tag_object", "changed_paths"):
         if f"source.{name}" in rejected:
             body["source"].pop(name, None)
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import re
 import time
@@ -21,6 +22,8 @@ NO_BASE_COMMIT = "0" * 40
 MAX_COMMITS = 500
 """The server's limit. It treats a list of this length as truncated."""
 MAX_TAG_BYTES = 75_000
+MAX_CHANGED_PATHS = 3000
+MAX_PATH_LENGTH = 500
 _EXACT_HISTORY = ("--no-replace-objects", "--literal-pathspecs")
 
 
@@ -168,6 +171,25 @@ class Checkout:
                 }
             )
         return commits
+
+    def describe_changed_paths(self, since: str) -> dict[str, list[str]]:
+        """Return ``changed_paths``, or nothing if they are unknown or exceed the server's limits."""
+        options = ("-r", "-z", "--raw", "--no-renames", "--ignore-submodules=none")
+        diff = self.git(
+            "-C", self.root, *_EXACT_HISTORY, "diff-tree", *options, since, self.commit, "--"
+        )
+        fields = (diff or "").split("\0")
+        paths = [
+            "".join(char if char.isprintable() else "?" for char in path)
+            + ("/" if "160000" in status[1:].split()[:2] else "")  # the mode of a submodule
+            for status, path in zip(fields[::2], fields[1::2])
+        ]
+        is_too_long = any(len(json.dumps(path)) > MAX_PATH_LENGTH for path in paths)
+        return (
+            {}
+            if diff is None or is_too_long or paths[MAX_CHANGED_PATHS:]
+            else {"changed_paths": paths}
+        )
 
     def _merge_changes_paths(
         self, merge: str, parents: Sequence[str], paths: Sequence[str]

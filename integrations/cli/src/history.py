@@ -213,7 +213,8 @@ def collect_source_details(
         )
     source |= {"paths": paths, "repository": checkout.get_repository_url()}
     source["tag_object"] = checkout.read_job_tag()
-    return {name: value for name, value in source.items() if value or name == "other_commits"}
+    source = {name: value for name, value in source.items() if value or name == "other_commits"}
+    return source | checkout.describe_changed_paths(since)
 
 
 def suggest_running_commit(client: ApiClient, checkout: Checkout, artifact: str) -> None:

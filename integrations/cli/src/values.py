@@ -35,7 +35,8 @@ def describe_values(client: ApiClient, args: argparse.Namespace) -> dict[str, An
         "commits": list_values_commits(client, checkout, base, path),
         "tag_object": checkout.read_job_tag(),
     }
-    return {"values": text, "values_source": {key: value for key, value in source.items() if value}}
+    source = {key: value for key, value in source.items() if value}
+    return {"values": text, "values_source": source | checkout.describe_changed_paths(base)}
 
 
 def list_values_commits(client: ApiClient, checkout: Checkout, base: str, path: str) -> Any:

@@ -1,4 +1,4 @@
-"""Inbox section: release trains that have stopped and need a decision."""
+"""Inbox section: release trains that are paused or have stopped, and need a decision."""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -7,6 +7,7 @@ from typing import Final
 from catalog.models.visibility import build_project_is_visible_sql
 from catalog.templatetags.status_styles import get_status_style
 from deployments.trains.models import ReleaseTrain
+from deployments.trains.states import TrainState
 from portal.inbox.row import InboxRow
 from portal.inbox.section import InboxSection, build_can_deploy_sql
 
@@ -20,7 +21,7 @@ class StoppedTrainsSection(InboxSection):
     source = f"""trains_releasetrain train
         JOIN trains_trainmember member ON member.train_id = train.id
         JOIN releases_changerequest request ON request.number = member.change_request_id
-        WHERE train.state IN ('stopped', 'rollback_stopped')
+        WHERE train.state IN ('paused', 'stopped', 'rollback_stopped')
           AND (%(caller)s IN (train.created_by_id, train.rollback_by_id)
             OR member.problem <> '' AND {build_can_deploy_sql("request.environment_id")})"""
     order = "cr.number"
@@ -44,7 +45,12 @@ class StoppedTrainsSection(InboxSection):
                 title=train.name,
                 when=train.state_since,
                 reason="Release train",
-                badges=(replace(get_status_style("failed"), label=train.get_state_display()),),
+                badges=(
+                    replace(
+                        get_status_style("warn" if train.state == TrainState.PAUSED else "failed"),
+                        label=train.get_state_display(),
+                    ),
+                ),
             )
             for train in ReleaseTrain.objects.filter(pk__in=ids).order_by("pk")
         ]

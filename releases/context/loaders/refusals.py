@@ -39,7 +39,7 @@ def load_refusals(context: "ChangeContext") -> list[Refusal]:
     changed = [step.to for step in context.steps if step.changes_content_or_commit]
     approved = context.past.get_accepted(changed if context.restored else ())
     built = {version.commit for version in changed if version not in approved}
-    commits = {*context.release_history.commits, *built} - {""}
+    commits = {*context.release_history.commits, *built} - {"", *_find_accepted_training(context)}
     if not built or not commits:
         return []
     digests = {version.digest for version in context.changed}
@@ -55,6 +55,26 @@ def load_refusals(context: "ChangeContext") -> list[Refusal]:
         row._replace(builds=context.past.requests.of(builds.get(row.version, ())))
         for row in refusals
     ]
+
+
+def _find_accepted_training(context: "ChangeContext") -> set[str]:
+    """Return the commits that trained the deployed models, unless the change also ships them as code."""
+    trained = {
+        row.version.commit
+        for step in context.steps
+        for row in step.present
+        if step.changes_content and step.to.artifact.kind in NON_CUMULATIVE_KINDS and row.is_certain
+    }
+    code = [
+        step.to.commit
+        for step in context.steps
+        if step.changes_content_or_commit and step.to.artifact.kind not in NON_CUMULATIVE_KINDS
+    ]
+    return (
+        trained - {*code, *(row.id for row in context.reported_commits.new)}
+        if trained and code
+        else trained
+    )
 
 
 def find_builds(

@@ -15,6 +15,7 @@ from releases.gates.gate import GateModelCard
 from releases.model_review.cards.content import get_missing_fields
 from releases.models import CardReview, CardRevision, ModelCard
 from releases.models.card import is_reviewed_expression
+from releases.reasons.reason import Actor
 
 
 @dataclass(frozen=True)
@@ -24,11 +25,13 @@ class ModelCardState:
     Attributes:
         digest: The revision's digest, which is part of the approval statement.
         next_review_at: When the card becomes overdue.
+        actor: Who must complete or review the card, if anyone.
     """
 
     digest: str
     next_review_at: datetime
     gate_input: GateModelCard
+    actor: Actor
 
 
 ModelCardStateMap: TypeAlias = Mapping[int, ModelCardState]
@@ -40,7 +43,7 @@ def load_card_states(versions: Collection[ArtifactVersion], at: datetime) -> Mod
     rows = CardRevision.objects.filter(
         card__artifact_version__in=versions, number=F("card__revision")
     ).annotate(is_reviewed=is_reviewed_expression("card__artifact_version"))
-    objections = _find_objections(versions)
+    objections = find_objections(versions)
     return {
         row.card.artifact_version_id: _build_state(
             row, at, objections.get(row.card.artifact_version_id)
@@ -49,7 +52,7 @@ def load_card_states(versions: Collection[ArtifactVersion], at: datetime) -> Mod
     }
 
 
-def _find_objections(versions: Collection[ArtifactVersion]) -> dict[int, CardReview]:
+def find_objections(versions: Collection[ArtifactVersion]) -> dict[int, CardReview]:
     """Return the latest review of the same content under another name, if it requested changes."""
     sources = find_fact_sources(versions)
     reviews = CardReview.objects.filter(
@@ -99,8 +102,12 @@ def _build_state(
     if overdue or not is_reviewed:
         remedies.append("Ask a user who did not write the card to review it.")
     message = f"Model card: {'; '.join(problems)}." if problems else ""
+    actor = Actor.CARD_AUTHOR if missing or card.is_sent_back else Actor.CARD_REVIEWER
     return ModelCardState(
-        revision.digest, card.next_review_at, GateModelCard(facts, message, " ".join(remedies))
+        revision.digest,
+        card.next_review_at,
+        GateModelCard(facts, message, " ".join(remedies)),
+        actor if problems else Actor.NONE,
     )
 
 
@@ -111,4 +118,6 @@ def _describe_missing_review(card: ModelCard, objection: CardReview | None) -> s
         return f"changes were requested on the {objection.revision.card}"
     if card.reviewed_revision != card.revision:
         return f"revision {card.revision} has not been reviewed"
+    if card.carried_revision == card.revision:
+        return "the review that was carried over no longer stands"
     return "its reviewer trained or registered the model, or acted for someone who did"

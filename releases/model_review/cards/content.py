@@ -111,10 +111,15 @@ def diff_card_metrics(
     ]
 
 
+def shorten_number(text: str) -> str:
+    """Round a metric for display. The card keeps every digit."""
+    return f"{float(text):.6g}" if re.fullmatch(r"-?[0-9]{1,6}\.[0-9]{7,}", text) else text
+
+
 def _index_metrics(content: Mapping[str, Any]) -> dict[tuple[str, str], list[str]]:
     values: dict[tuple[str, str], list[str]] = {}
     for row in content.get("metrics", ()):
-        value = row.get("value", "")
+        value = shorten_number(row.get("value", ""))
         if row.get("low") or row.get("high"):
             value += f" ({row.get('low', '?')} to {row.get('high', '?')})"
         values.setdefault((row["type"], row.get("slice", "")), []).append(value)

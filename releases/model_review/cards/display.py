@@ -7,6 +7,7 @@ from typing import Any, Final
 
 from django.utils import timezone
 
+from releases.model_review.cards.content import shorten_number
 from releases.model_review.cards.fields import (
     CARD_FIELD_GROUPS,
     CARD_FIELDS_BY_NAME,
@@ -67,7 +68,11 @@ def get_card_badges(card: ModelCard) -> list[Badge]:
         else Badge(label="Incomplete", tone="warn", icon="progress"),
         Badge(label="Changes requested", tone="bad", icon="arrow-back-up")
         if card.is_sent_back
-        else Badge(label="Reviewed", tone="good", icon="user-check")
+        else Badge(
+            label="Review carried over" if card.carried_revision == card.revision else "Reviewed",
+            tone="good",
+            icon="user-check",
+        )
         if card.is_reviewed
         else Badge(label="Not reviewed", tone="warn", icon="user-x"),
     ]
@@ -121,5 +126,5 @@ def _build_field(field: CardField, value: Any) -> DisplayField:
     return DisplayField(
         title=field.title,
         columns=[column.label for column in used],
-        rows=[[row.get(column.name, "") for column in used] for row in value],
+        rows=[[shorten_number(row.get(column.name, "")) for column in used] for row in value],
     )

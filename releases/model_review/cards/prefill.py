@@ -1,13 +1,19 @@
 """Prefill a new model card from registry metadata and from another version's card."""
 
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 import orjson
+from django.db.models import Q
 
-from catalog.models import ArtifactVersion
+from catalog.models import ArtifactVersion, User, UserKind
+from models_registry.inventory.models import InventoryModel
 from models_registry.models import ModelVersion
-from releases.model_review.cards.content import CardContent
+from releases.model_review.cards.content import CardContent, CardTableRow
+from releases.model_review.cards.fields import MAX_TABLE_ROWS
 from releases.model_review.cards.import_result import ParsedCard
+from releases.model_review.cards.revisions import can_own_card
+from releases.model_review.comparison.version_data import ModelVersionData, load_version_data
 from releases.models import CardRevision, CardSource
 
 
@@ -16,19 +22,87 @@ def get_initial_card_content(
 ) -> tuple[CardContent, CardSource, CardRevision | None]:
     """Return the first revision's content, its source, and the revision it was copied from, if any.
 
-    Descriptive fields come from the latest card of the model's other versions. Datasets and metrics
-    are specific to a version and are never copied.
+    The text comes from the model's latest card. Metrics and dataset digests are never copied.
     """
     previous = _get_latest_other_revision(version)
-    content: CardContent = {}
-    if previous is not None:
-        version_specific = {"datasets", "metrics"}
-        content = {
-            name: value for name, value in previous.content.items() if name not in version_specific
+    versions = [version, *([previous.card.artifact_version] if previous else ())]
+    data = load_version_data(versions, at=None)
+    content = _get_recorded_content(data[version.pk])
+    if previous is None:
+        card = ParsedCard(CardSource.SNAPSHOT, "snapshot")
+        purposes = InventoryModel.objects.filter(artifact=version.artifact_id).exclude(purpose="")
+        card.add_rows("intended_use", [("purpose", row.purpose) for row in purposes])
+        content |= card.content
+        return content, CardSource.SNAPSHOT if content else CardSource.EDITED, None
+    recorded = _get_recorded_content(data[versions[1].pk])
+    return _merge(previous.content, recorded, content), CardSource.COPIED, previous
+
+
+def get_initial_ownership(
+    version: ArtifactVersion, previous: CardRevision | None
+) -> tuple[User | None, str]:
+    """Return the owner and risk tier in the inventory, unless a card has named others since."""
+    record = InventoryModel.objects.filter(
+        artifact=version.artifact_id, edited_at__isnull=False
+    ).first()
+    is_newer = previous and record and record.edited_at and record.edited_at < previous.saved_at
+    sources = [row for row in ((previous, record) if is_newer else (record, previous)) if row]
+    owner = next(
+        (row.owner for row in sources if row.owner and can_own_card(row.owner, version)), None
+    )
+    return owner, next((row.risk_tier for row in sources if row.risk_tier), "")
+
+
+def _merge(
+    written: Mapping[str, Any], old: Mapping[str, Any], new: Mapping[str, Any]
+) -> CardContent:
+    """Apply to the written card what differs between its version's recorded data and the new one's."""
+    content = {**written, **{name: value for name, value in new.items() if value != old.get(name)}}
+    if written.get("overview") != old.get("overview"):  # the card does not follow the description
+        content["overview"] = written.get("overview")
+    content["metrics"] = new.get("metrics")
+    content["datasets"] = _merge_datasets(
+        *(side.get("datasets", ()) for side in (written, old, new))
+    )
+    return {name: value for name, value in content.items() if value}
+
+
+def _merge_datasets(
+    written: Sequence[CardTableRow], old: Sequence[CardTableRow], new: Sequence[CardTableRow]
+) -> list[CardTableRow]:
+    """Keep what people wrote about each recorded dataset, and the datasets that only they named."""
+    recorded = {(row["name"], *cell) for row in old for cell in row.items()}
+    notes = {
+        row["name"]: {
+            key: text
+            for key, text in row.items()
+            if key != "digest" and (row["name"], key, text) not in recorded
         }
-    content |= get_registry_content(ModelVersion.objects.filter(artifact_version=version).first())
-    source = CardSource.COPIED if previous else CardSource.SNAPSHOT
-    return content, source if content else CardSource.EDITED, previous
+        for row in written
+    }
+    names = {row["name"] for row in (*old, *new)}
+    rows = [row | notes.get(row["name"], {}) for row in new]
+    return [*rows, *(row for name, row in notes.items() if name not in names)][:MAX_TABLE_ROWS]
+
+
+def _get_recorded_content(data: ModelVersionData) -> CardContent:
+    """Return the registry's data or, where it has none, that of the uploaded reports."""
+    card = ParsedCard(CardSource.SNAPSHOT, "snapshot")
+    card.add_rows(
+        "datasets",
+        [("datasets", {"name": row.name, "digest": row.strongest.digest}) for row in data.datasets],
+    )
+    values = [
+        row for rows in data.measures.by_key.values() for row in rows if row.value is not None
+    ]
+    card.add_rows(
+        "metrics",
+        [
+            ("metrics", {"type": row.metric, "value": str(row.value), "slice": row.slice})
+            for row in values
+        ],
+    )
+    return card.content | get_registry_content(data.record)
 
 
 def get_registry_content(record: ModelVersion | None) -> CardContent:
@@ -83,8 +157,12 @@ def _format_column(column: dict[str, Any]) -> str:
 
 
 def _get_latest_other_revision(version: ArtifactVersion) -> CardRevision | None:
+    """Automatic cards are only copies, until someone reviews one."""
     rows = CardRevision.objects.filter(card__artifact_version__artifact=version.artifact_id)
+    rows = rows.filter(
+        ~Q(saved_by__kind=UserKind.SYSTEM) | Q(reviews__sent_back=False, reviews__carried_from=None)
+    )
     others = rows.exclude(card__artifact_version=version).select_related(
         "card__artifact_version__artifact", "owner"
     )
-    return others.order_by("-card__artifact_version", "-number").first()
+    return others.order_by("-card__artifact_version_id", "-number").first()

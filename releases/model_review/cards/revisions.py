@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field
+from datetime import datetime
 from typing import Any, Final
 
 from django.utils import timezone
@@ -44,6 +45,8 @@ class ModelCardDraft:
     evidence: Evidence | None = None
     taken: dict[str, list[str]] = field(default_factory=dict)
     left_out: list[dict[str, str]] = field(default_factory=list)
+    review_by: datetime | None = None
+    """The due date of the copied card, so that retraining does not postpone a review."""
 
     @property
     def missing(self) -> list[str]:
@@ -159,7 +162,9 @@ def _update_card(
     card.is_complete, card.is_sent_back = not draft.missing, False
     # A higher risk tier can bring the review forward. Only a review can postpone it.
     card.next_review_at = min(
-        card.next_review_at, get_default_review_date(draft.risk_tier, after=now)
+        card.next_review_at,
+        draft.review_by or card.next_review_at,
+        get_default_review_date(draft.risk_tier, after=now),
     )
     card.save()
     return card

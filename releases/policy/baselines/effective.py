@@ -3,7 +3,7 @@
 Read policies through this module. Reading a `PolicyActivation` directly misses the baselines.
 """
 
-from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property, reduce
 from operator import or_
@@ -14,14 +14,11 @@ from django.db.models import Q, QuerySet
 from catalog.models import Environment
 from common.db.compiled_query import compiled_query
 from releases.models import BaselinePolicy, ChangeRequest, PolicyActivation, PolicyVersion
-from releases.policy.document import Policy, StandardChangeRules
+from releases.policy.document import Policy
 from releases.policy.document.combine import (
     combine_policies,
-    combine_rules,
     prefix_with_baseline_name,
 )
-from releases.policy.standard_change_result import StandardChangeResult
-from releases.reasons import ApprovalNeed, Reason
 
 
 @dataclass(frozen=True)
@@ -79,51 +76,6 @@ class EffectivePolicy:
             name: prefix_with_baseline_name(name, policy) for name, policy in self.baselines.items()
         }
         return layers | ({"": self.own} if self.own else {})
-
-    def apply_standard_changes(
-        self,
-        policy: Policy,
-        kind: str,
-        classify: Callable[[StandardChangeRules], StandardChangeResult],
-    ) -> tuple[Policy, StandardChangeResult | None]:
-        """Return `policy` without the approval rules that a standard change is exempt from, and the result.
-
-        A `standard` section exempts a change from the rules of its own document only. The change is
-        reported as standard only if no rule remains.
-        """
-        results = {
-            name: classify(layer.standard) for name, layer in self.layers.items() if layer.standard
-        }
-        if not results:
-            return policy, None
-        remaining, against = [], []
-        for name, layer in self.layers.items():
-            result, rules = results.get(name), layer.for_change_kind(kind).approvals
-            if result is not None and result.is_standard:
-                continue
-            remaining.append(rules)
-            if result is not None and (rules or not self.baselines):
-                against += [
-                    _attribute_to_baseline(row, name) if name else row for row in result.reasons
-                ]
-            elif rules:
-                source = f"The baseline {name}" if name else "The environment's policy"
-                against.append(
-                    ApprovalNeed.ALWAYS_REVIEWED(
-                        "{source} requires approval for every change.", source=source
-                    )
-                )
-        if not against and not any(result.is_standard for result in results.values()):
-            against = [reason for result in results.values() for reason in result.reasons]
-        return (
-            replace(policy, approvals=combine_rules(remaining)),
-            replace(next(iter(results.values())), reasons=tuple(against)),
-        )
-
-
-def _attribute_to_baseline(reason: Reason, name: str) -> Reason:
-    template = "Baseline {baseline}: " + reason.template
-    return replace(reason, template=template, params={**reason.params, "baseline": name})
 
 
 def get_effective_policy(environment: Environment) -> EffectivePolicy:

@@ -109,8 +109,8 @@ def combine_rules(rule_sets: Iterable[Sequence[ApprovalRule]]) -> tuple[Approval
             else:
                 unmatched.remove(index)
                 required = max(combined[index].required, rule.required)
-                reasons = combined[index].reasons or rule.reasons
-                combined[index] = replace(combined[index], required=required, reasons=reasons)
+                reason = combined[index].reason or rule.reason
+                combined[index] = replace(combined[index], required=required, reason=reason)
     return tuple(combined)
 
 

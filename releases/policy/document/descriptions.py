@@ -63,7 +63,7 @@ _FIELD_ORDER: Final = (
     "evidence", "per_release", "require_ci",
     "excused_by", "expression", "code_review", "bots", "login", "paths", "compare",
     "reproducibility", "fairness", "metrics", "no_champion", "metric", "dataset", "slice",
-    "greater_is_better",
+    "deployed_versions", "greater_is_better",
     "threshold", "min_absolute_change", "min_relative_change", "checks", "dataset_strength", "preset",
     "min_ratio", "max_difference", "min_n", "attributes", "small_slices",
     "licenses", "allow", "deny", "unknown", "except", "on_fail", "on_inconclusive",
@@ -343,6 +343,8 @@ def _describe_comparison(compare: ComparisonCheck) -> list[str]:
             if compare.no_champion == NoChampionAction.PASS
             else "Blocks if no version is deployed yet."
         )
+    if compare.spares_deployed:
+        sentences.append("An unchanged version or a rollback only gets a warning.")
     return sentences
 
 

@@ -68,8 +68,8 @@ class ApprovalRule:
     matches_anyone: bool = False
     """For built-in rules: every user who may approve in the environment counts."""
     when: RuleCondition | None = None
-    reasons: tuple[Reason, ...] = field(default=(), compare=False)
-    """Why it applies to one change. They replace `when` once that is evaluated."""
+    reason: Reason | None = field(default=None, compare=False)
+    """Why it applies to one change. It replaces `when` once that is evaluated."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -311,6 +311,7 @@ def _parse_compare(compare: Mapping[str, Any]) -> ComparisonCheck:
     return ComparisonCheck(
         metrics=tuple(_parse_threshold(metric) for metric in compare["metrics"]),
         no_champion=NoChampionAction(compare.get("no_champion", "block")),
+        spares_deployed=compare.get("deployed_versions") == "warn",
     )
 
 

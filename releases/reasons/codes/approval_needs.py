@@ -16,6 +16,16 @@ class ApprovalNeed(ReasonCode):
         "A policy or baseline requires approval for every change.",
         *_REVIEW,
     )
+    RULE_CONDITION = (
+        "rule_condition",
+        "The change matches the condition of an approval rule.",
+        *_REVIEW,
+    )
+    UNCOVERED_CHANGE = (
+        "uncovered_change",
+        "No approval rule covers a part of the change, so all rules apply.",
+        *_REVIEW,
+    )
     NOT_A_PROMOTION = "not_a_promotion", "Only promotions can be standard changes.", *_REVIEW
     RISK_TIER = "risk_tier", "Standard changes do not cover the project's risk tier.", *_REVIEW
     TOO_MANY_ARTIFACTS = (

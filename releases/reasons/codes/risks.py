@@ -159,6 +159,12 @@ class Risk(ReasonCode):
         "The rollback goes back past earlier good versions.",
         *_CHECK_VERSIONS,
     )
+    GUARDED_PATHS = (
+        "guarded_paths",
+        "A rollback or emergency change crosses paths for which a promotion needs another approval.",
+        Actor.APPROVER,
+        "Check with the owners of these paths that the change is safe.",
+    )
     NOT_APPLIED = (
         "not_applied",
         "The target will not apply an item.",

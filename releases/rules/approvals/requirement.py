@@ -6,14 +6,14 @@ from typing import Final, NamedTuple
 
 from catalog.access.involvement import InvolvementDetail
 from releases.approvals.duties.involvement import ChangeInvolvement
+from releases.approvals.eligibility import find_approvers
 from releases.context.change import ChangeContext
-from releases.policy.document import ApprovalRule, Policy, StandardChangeRules
+from releases.policy.document import ApprovalRule, Policy
 from releases.policy.standard_change_result import StandardChangeResult
 from releases.reasons import ApprovalNeed, Effect, Ineligibility, Reason
 from releases.rules.approvals.approval_free import explain_never_approved, find_content_reasons
+from releases.rules.approvals.selection import select_approval_rules
 from releases.rules.approvals.self_service import find_self_service
-from releases.rules.approvals.standard_changes import classify_standard_change
-from releases.rules.gates.gate_finding import GateFinding
 from releases.rules.gates.stage import GateCheck
 from releases.rules.returning_content import find_location_problems
 
@@ -39,10 +39,12 @@ class ApprovalRequirement(NamedTuple):
 
     @property
     def reasons(self) -> list[Reason]:
-        """Why the change needs approval, if the policy exempts some changes."""
+        """Why the conditional rules apply, and why the change is not exempt from the others."""
         if not self.policy or not self.policy.approvals:
             return []
-        reasons = self.standard.reasons if self.standard else ()
+        reasons = list(dict.fromkeys(rule.reason for rule in self.policy.approvals if rule.reason))
+        standard = self.standard.reasons if self.standard else ()
+        reasons += [reason for reason in standard if reason.code != ApprovalNeed.RULE_CONDITION]
         codes = {reason.code for reason in reasons}
         return [*reasons, *(reason for reason in self.objections if reason.code not in codes)]
 
@@ -61,26 +63,26 @@ def determine_requirement(context: ChangeContext, gates: GateCheck) -> ApprovalR
     if needs_anyone and not policy.approvals:
         policy = replace(policy, approvals=(_INDEPENDENT_REVIEW,))
     involvement = gates.involvement.including(lifters, _LIFTED_BLOCK)
+    if gates.needs_two_people and _has_one_candidate(context, policy, involvement):
+        second = replace(
+            _INDEPENDENT_REVIEW, name="second person", reason=ApprovalNeed.SECOND_PERSON()
+        )
+        policy = replace(policy, approvals=(*policy.approvals, second))
     return ApprovalRequirement(policy, involvement, standard, objections, self_service)
 
 
-def select_approval_rules(
-    context: ChangeContext,
-    policy: Policy,
-    gates: Sequence[GateFinding],
-    objections: Sequence[Reason],
-) -> tuple[Policy, StandardChangeResult | None]:
-    """Return the policy without the rules that the change is exempt from, and its classification."""
-
-    def classify(section: StandardChangeRules) -> StandardChangeResult:
-        result = classify_standard_change(context, section, gates)
-        return replace(result, reasons=tuple(dict.fromkeys([*result.reasons, *objections])))
-
-    effective = context.effective
-    policy, standard = effective.apply_standard_changes(policy, context.kind, classify)
-    if objections and not policy.approvals and effective.policy:
-        policy = replace(policy, approvals=effective.policy.approvals)
-    return policy, standard
+def _has_one_candidate(
+    context: ChangeContext, policy: Policy, involvement: ChangeInvolvement
+) -> bool:
+    """Return whether conditions left a single approver, who cannot be two people."""
+    rules = policy.approvals
+    if not all(rule.reason for rule in rules):
+        return False
+    approvers = find_approvers(
+        context.people.get_members(rules), rules, involvement, (), context.at
+    )
+    review = approvers.start_review(policy, needs_two_people=True)
+    return len({person for rule in review.rules for person in rule.eligible}) == 1
 
 
 def _find_objections(

@@ -6,6 +6,7 @@ from dataclasses import replace
 from datetime import datetime
 from functools import partial
 
+from catalog.models import ArtifactKind
 from releases.approvals.duties.manual_evidence import (
     IGNORED_VEX_MESSAGE,
     block_manual_evidence,
@@ -27,6 +28,7 @@ from releases.gates.multi_report import select_reports
 from releases.gates.vex import describe_suppressed, get_vex_statements, suppress_findings
 from releases.gates.violations import find_unwaived_violations
 from releases.models import Release, ReleaseItem
+from releases.reasons.reason import Actor
 from releases.rules.gates.gate_finding import GateFinding
 from releases.rules.gates.manifest_gates import evaluate_on_diff, reads_manifest_diff
 from releases.rules.gates.model_metrics import add_registry_metrics
@@ -126,6 +128,7 @@ def _evaluate_with_validation(
         expires_at=min(filter(None, ends), default=None),
         inputs=(*finding.inputs, *status.inputs),
         reads_validation=True,
+        actor=finding.actor or (Actor.VALIDATOR if status.awaits_validator(at) else ""),
     )
 
 
@@ -228,6 +231,7 @@ def _evaluate_on_item(
         missing=reports.missing,
     )
     outcome = evaluate(gate_reports).with_note(after=vex_note)
+    needs_card = reads_card(gate) and item_data.kind == ArtifactKind.MODEL
     finding = GateFinding(
         gate.name,
         item,
@@ -239,6 +243,7 @@ def _evaluate_on_item(
         inputs=tuple(inputs),
         sources=reports.rows,
         params=params,
+        actor=card.actor if card else Actor.CARD_AUTHOR if needs_card else "",
     )
     if gate_inputs.comparisons is None or not gate.reads_model_metrics:
         return finding

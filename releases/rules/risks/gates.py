@@ -34,7 +34,14 @@ def find_unblocked_failures(
         if GateVerdict.FAIL in verdicts or (verdicts and is_named):
             continue
         is_minor = is_named or verdicts == {GateVerdict.PASS} or not failure.still_counts(unless=())
-        risk = Risk.FAILED_REPORT("{detail}", detail=failure.message, report=report.pk)
+        is_deployed = report.artifact_version_id in context.applied_ids.values()
+        risk = Risk.FAILED_REPORT(
+            "{detail}",
+            detail=failure.message,
+            report=report.pk,
+            is_deployed=is_deployed,
+            is_summary=is_named,
+        )
         risks.append(
             risk.with_link(report.get_absolute_url(), "View report").serious(when=not is_minor)
         )
@@ -107,9 +114,14 @@ def find_waived_gates(context: ChangeContext, gates: Sequence[GateFinding]) -> I
             ).serious()
 
 
-def find_gate_warnings(gates: Sequence[GateFinding]) -> Iterator[Reason]:
+def find_gate_warnings(context: ChangeContext, gates: Sequence[GateFinding]) -> Iterator[Reason]:
     """Yield the first warning of each gate. Unknown authors that the policy allows are ordinary."""
     warnings = defaultdict(list)
+    unchanged = [
+        step.to
+        for step in context.steps
+        if not (step.changes_content_or_commit or context.changes_values)
+    ]
     for finding in gates:
         if finding.outcome.outcome == GateVerdict.WARN and finding.gate != KNOWN_AUTHORS_GATE:
             warnings[finding.gate].append(finding)
@@ -121,6 +133,9 @@ def find_gate_warnings(gates: Sequence[GateFinding]) -> Iterator[Reason]:
             gate=name,
             detail=first.outcome.description,
             others=len(others),
+            is_deployed=all(
+                row.item and row.item.artifact_version in unchanged for row in (first, *others)
+            ),
             **first.params,
         )
         risk = replace(risk, advice=first.outcome.satisfied_by, actor=first.actor)

@@ -50,11 +50,13 @@ def _name_severe_vulnerabilities(scans: VulnerabilitySummary) -> Iterator[Reason
                 row.flaw.id, f"{row.flaw.id} in {row.flaw.where or row.artifact}{note}"
             )
         if names:
-            is_serious = rating == "critical" or not all(row.is_deployed for row in rows)
+            is_deployed = all(row.is_deployed for row in rows)
+            is_serious = rating == "critical" or not is_deployed
             risk = Risk.VULNERABILITY(
                 "{rating} vulnerabilit{count:plural y,ies}: {findings}.",
                 rating=rating.capitalize(),
                 count=len(names),
+                is_deployed=is_deployed,
                 findings=join_first([*names.values()], _MAX_NAMED),
                 named_ids=[*names][:_MAX_NAMED],
             )

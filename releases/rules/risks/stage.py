@@ -7,6 +7,7 @@ from typing import Final
 from releases.context.change import ChangeContext
 from releases.models import GateResult
 from releases.reasons import Reason, Risk
+from releases.rules.approvals.conditions import find_skipped_path_rules
 from releases.rules.credentials import find_unconfirmed_credentials
 from releases.rules.gates.gate_finding import GateFinding
 from releases.rules.returning_content import (
@@ -58,6 +59,7 @@ def find_evaluated_risks(
     return [
         *find_not_applied(context),
         *find_partial_rollback(context),
+        *find_skipped_path_rules(context),
         *earlier,
         *(
             row
@@ -84,7 +86,7 @@ def find_evaluated_risks(
         *find_downgrades(context),
         *find_removed_quarantines(context),
         *find_location_problems(context),
-        *find_gate_warnings(gates),
+        *find_gate_warnings(context, gates),
         *find_manual_evidence(context, gates),
     ]
 

@@ -1,0 +1,112 @@
+"""Select the approval rules whose conditions match a change."""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+
+from common.text_lists import join_first
+from releases.context.change import ChangeContext
+from releases.context.differences import ChangedPart
+from releases.gates.gate import Gate
+from releases.policy.document import ApprovalRule
+from releases.policy.document.conditions import CONFIGURATION_KIND, RuleCondition
+from releases.policy.guarded_paths import find_guarded_paths, summarize_paths
+from releases.reasons import ApprovalNeed, Reason
+from releases.rules.gates.gate_finding import GateFinding
+from releases.rules.gates.manifest_gates import reads_manifest_diff
+from releases.states import GateVerdict
+
+
+def apply_conditions(
+    context: ChangeContext,
+    gates: Sequence[GateFinding],
+    rules: Sequence[ApprovalRule],
+    *,
+    is_standard: bool = False,
+) -> list[ApprovalRule]:
+    """Return those of one document's rules that apply. Only a standard change can be left without any."""
+    conditions = [rule.when for rule in rules if rule.when]
+    is_all_conditional = rules and len(conditions) == len(rules)
+    uncovered = (
+        _find_uncovered(context, conditions) if is_all_conditional and not is_standard else None
+    )
+    selected = []
+    for rule in rules:
+        if rule.when is None:
+            selected += [] if is_standard else [rule]
+        elif causes := list(dict.fromkeys(_find_causes(context, gates, rule.when))):
+            reason = ApprovalNeed.RULE_CONDITION(
+                "{title} is required because {causes}.",
+                rule=rule.name,
+                title=rule.title or rule.name,
+                causes=causes,
+            )
+            selected.append(replace(rule, when=None, reason=reason))
+        elif uncovered:
+            selected.append(replace(rule, when=None, reason=uncovered))
+    return selected
+
+
+def _find_causes(
+    context: ChangeContext, gates: Sequence[GateFinding], condition: RuleCondition
+) -> Iterator[str]:
+    differences = context.differences
+    subjects = [
+        part.label for part in differences.parts if condition.matches_item(part.kind, part.names)
+    ]
+    by_part = differences.paths if condition.paths else {}
+    if files := summarize_paths(
+        condition, {path for paths in by_part.values() for path in paths or ()}
+    ):
+        subjects.append(files)
+    if subjects:
+        yield f"it changes {join_first(subjects)}"
+    elif unknown := [label for label, paths in by_part.items() if paths is None]:
+        yield f"the changed files of {join_first(unknown)} are unknown"
+    if not differences.parts and CONFIGURATION_KIND in condition.kinds:
+        yield "it is a redeployment"
+    for gate in (row for row in context.gates.definitions if row.name in condition.gates):
+        results = (row for row in gates if row.gate == gate.name)
+        if any(
+            row.outcome.outcome != GateVerdict.PASS and _is_changed(context, gate, row)
+            for row in results
+        ):
+            yield f"the gate “{gate.title or gate.name}” did not pass cleanly"
+
+
+def _is_changed(context: ChangeContext, gate: Gate, finding: GateFinding) -> bool:
+    """A manifest diff describes the whole change, whichever item it is attached to."""
+    if finding.item is None or gate.per_release or reads_manifest_diff(gate):
+        return True
+    moved = (
+        step.to for step in context.steps if step.changes_content_or_commit and gate.code_review
+    )
+    return finding.item.artifact_version in {*context.differences.items, *moved}
+
+
+def _find_uncovered(context: ChangeContext, conditions: Sequence[RuleCondition]) -> Reason | None:
+    parts = context.differences.parts or [ChangedPart("a redeployment")]
+    labels = [part.label for part in parts if not _is_covered(context, conditions, part)]
+    template = "No rule covers {parts}, so all rules apply."
+    return ApprovalNeed.UNCOVERED_CHANGE(template, parts=labels) if labels else None
+
+
+def _is_covered(
+    context: ChangeContext, conditions: Sequence[RuleCondition], part: ChangedPart
+) -> bool:
+    """Paths must match every file, and gates cover nothing: changing more never asks fewer people."""
+    if any(row.matches_item(part.kind, part.names) for row in conditions):
+        return True
+    paths = (
+        context.differences.paths.get(part.label) if any(row.paths for row in conditions) else None
+    )
+    return bool(paths) and all(
+        any(row.matches_path(path.rstrip("/")) for row in conditions) for path in paths or ()
+    )
+
+
+def find_skipped_path_rules(context: ChangeContext) -> Iterator[Reason]:
+    """Yield a risk for each rule on paths that a rollback's or an emergency's own rules replace."""
+    ordinary = context.effective.policy.approvals if context.effective.policy else ()
+    own = context.policy.approvals if context.policy else ()
+    if rules := [rule for rule in ordinary if rule.when and rule.when.paths and rule not in own]:
+        yield from find_guarded_paths(rules, list(context.differences.paths.values()))
