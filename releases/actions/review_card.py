@@ -21,7 +21,7 @@ from releases.model_review.cards.review_schedule import (
 )
 from releases.models import BlockKind, CardReview, LiftedBlock, ModelCard
 from releases.protection.lifted_blocks import record_lifted_block
-from releases.validation.card_reviews import WROTE_CARD, get_card_involvement, save_review
+from releases.validation.card_reviews import find_card_authors, get_card_involvement, save_review
 
 MAX_TEXT_LENGTH: Final = 2000
 MAX_REVIEW_INTERVAL: Final = timedelta(days=10 * 366)
@@ -96,9 +96,9 @@ def review_model_card(
 
 def get_reviewer_conflict(card: ModelCard, account: User) -> str:
     """Return why the account may not review the card, or an empty string."""
-    reason = get_card_involvement(card).reason(account.pk, timezone.now())
-    if reason == WROTE_CARD:
+    if account.pk in (authors := find_card_authors(card)):
         return "You edited this card, so another user must review it."
+    reason = get_card_involvement(card, authors).reason(account.pk, timezone.now())
     return f"You {reason}, so another user must review the card." if reason else ""
 
 

@@ -77,7 +77,7 @@ class DifferenceFacts(FactGroup):
     def paths(self) -> dict[str, Paths]:
         """The changed repository paths, by the label of their part."""
         change, found = self._change, defaultdict(list)
-        for version, paths in self._find_item_paths():
+        for version, paths in self.item_paths:
             found[_describe_item(version).label if version in self.items else _SCRIPTS].append(
                 paths
             )
@@ -89,6 +89,10 @@ class DifferenceFacts(FactGroup):
                 None if is_claim else join_paths([change.values_history.changed_paths])
             )
         return {label: join_paths(groups) for label, groups in found.items()}
+
+    @fact
+    def item_paths(self) -> list[tuple[ArtifactVersion, Paths]]:
+        return list(self._find_item_paths())
 
     def _find_item_paths(self) -> Iterator[tuple[ArtifactVersion, Paths]]:
         """Either source is enough. If both know the range, a path from either counts."""

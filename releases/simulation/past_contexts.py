@@ -12,10 +12,12 @@ from django.db.models.functions import Coalesce
 
 from catalog.models import ArtifactVersion, Environment, UserKind
 from models_registry.inventory.tiers import find_risk_tiers
+from releases.contents.changed_paths import Paths, find_changed_paths
 from releases.contents.deployed_versions import DeployedVersion
 from releases.contents.earlier_requests import EarlierRequests
 from releases.contents.version_changes import VersionChange
 from releases.context.change import ChangeContext
+from releases.context.dry_run import DryRun
 from releases.context.gate_inputs import GateInputs
 from releases.context.loaders.prior_runs import PriorRun
 from releases.evidence.current_reports import CurrentReports, group_by_version
@@ -28,7 +30,7 @@ from releases.policy.document import Policy
 T = TypeVar("T")
 
 _ITEM_FIELDS: Final = (
-    "artifact_version__file_name", "artifact_version__commit",
+    "artifact_version__file_name", "artifact_version__commit", "artifact_version__authors_since",
     "release_id", "source_id", "artifact_version__version", "artifact_version__digest",
     "artifact_version__artifact__name", "artifact_version__artifact__kind",
     "artifact_version__artifact__project_id", "artifact_version__platform_digests",
@@ -78,16 +80,63 @@ def load_past_changes(
     tiers = find_risk_tiers(versions) if policy.reads_model_tiers else {}  # today's
     has_standard = any(layer.standard for layer in effective.layers.values())
     outcomes = VersionOutcomes(EarlierRequests(environment.pk), versions if has_standard else ())
+    has_paths = any(condition.paths for condition in policy.conditions)
+    paths = _load_paths(requests, items, environment) if has_paths else {}
     for request in (row for row in requests if row.pk in results):
         request.environment, request.project = environment, environment.project
         context = ChangeContext(request, at=request.state_since if request.is_final else None)
         context.active_policies, context.kind = effective, request.kind
         context.items = items[request.release_id]
         context.models.risk_tiers, context.past.outcomes = tiers, outcomes
-        context.steps = [_rebuild_step(request, row) for row in context.versions if has_standard]
+        context.steps = [
+            _rebuild_step(request, row)
+            for row in context.versions
+            if has_standard or policy.conditions
+        ]
+        if policy.conditions:
+            _set_differences(context, paths.get(request.pk, []))
         context.gates.inputs = _build_gate_inputs(context, reports)
         context.gates.prior_runs = _build_prior_runs(context, policy, verified)
         yield PastChange(context, results[request.pk], frozenset(contributors[request.pk]))
+
+
+def _set_differences(context: ChangeContext, paths: list[tuple[ArtifactVersion, Paths]]) -> None:
+    """Supply the facts that would otherwise describe today's target and deployed state."""
+    dry_run = context.change_request.dry_run
+    context.target.dry_run = DryRun(**dry_run) if dry_run else None
+    context.target.runs_new_commit, context.restored = False, None
+    context.differences.item_paths = paths
+
+
+def _load_paths(
+    requests: Sequence[ChangeRequest],
+    items: Mapping[int, Sequence[ReleaseItem]],
+    environment: Environment,
+) -> dict[int, list[tuple[ArtifactVersion, Paths]]]:
+    """Return the paths that CI reported for each request's changed items."""
+    labels = {
+        (request.pk, row["artifact"]): row["version"]
+        for request in requests
+        for row in request.running or ()
+    }
+    versions = ArtifactVersion.objects.filter(
+        artifact__project=environment.project_id, version__in={*labels.values()}
+    )
+    ids = {
+        (name, label): pk
+        for name, label, pk in versions.values_list("artifact__name", "version", "pk")
+    }
+    changes = []
+    for request in requests:
+        for version in (item.artifact_version for item in items[request.release_id]):
+            name = version.artifact.name
+            if (deployed := ids.get((name, labels.get((request.pk, name), "")))) != version.pk:
+                changes.append((request.pk, version, deployed))
+    found = find_changed_paths([(version, deployed) for _, version, deployed in changes])
+    return _group(
+        (number, (version, paths))
+        for (number, version, _), paths in zip(changes, found, strict=True)
+    )
 
 
 def _group(pairs: Iterable[tuple[int, T]]) -> dict[int, list[T]]:
@@ -105,7 +154,7 @@ def _load_requests(numbers: Sequence[int]) -> list[ChangeRequest]:
         .only(
             "number", "kind", "state", "state_since", "requested_at", "policy_version_id", "rules",
             "running", "dry_run", "project_id", "environment_id", "deployed_at", "helm_values_id", "imported",
-            "release__version", "release__content_digest", "release__restores",
+            "release__version", "release__content_digest", "release__restores", "delivery",
             "release__base__version", "release__base__content_digest",
             "requested_by__username", "requested_by__full_name",
             "requested_by__first_name", "requested_by__last_name",
@@ -211,6 +260,7 @@ def _rebuild_deployed_version(recorded: Mapping[str, Any], to: ArtifactVersion) 
         version=recorded["version"],
         digest=recorded["digest"],
         commit=to.commit,  # the deployed one is not recorded
+        uri=to.uri,
     )
     return DeployedVersion(
         environment_id=0,

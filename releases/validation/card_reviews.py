@@ -1,7 +1,6 @@
 """Who may review a model card, and when a review carries over. The caller locks the version."""
 
-from dataclasses import replace
-from typing import Any, Final
+from typing import Any
 
 from django.db.models import Exists, OuterRef
 from django.utils import timezone
@@ -17,18 +16,22 @@ from releases.model_review.cards.card_state import find_objections
 from releases.models import CardReview, CardRevision, ModelCard, ValidationOutcome
 from releases.validation.status import load_validation_statuses
 
-WROTE_CARD: Final = "wrote this card"
+
+def get_card_involvement(card: ModelCard, authors: set[int] | None = None) -> ChangeInvolvement:
+    """Return the model's trainers and registrars, and the card's authors."""
+    return get_model_involvement(card.artifact_version).including(
+        authors or find_card_authors(card), "wrote this card"
+    )
 
 
-def get_card_involvement(card: ModelCard) -> ChangeInvolvement:
-    """Return the model's trainers and registrars, and the authors of the card's unreviewed text."""
+def find_card_authors(card: ModelCard) -> set[int]:
+    """Return who wrote the current revision, and those since the last review."""
     since = min(card.reviewed_revision or 0, card.revision - 1)
     revisions = list(card.revisions.filter(number__gt=since).select_related("saved_by"))
     authors = {revision.saved_by_id for revision in revisions}
     if copied := next((revision for revision in revisions if revision.is_automatic), None):
         authors |= _find_copied_authors(card, copied)
-    involvement = get_model_involvement(card.artifact_version)
-    return replace(involvement, direct={**involvement.direct, **dict.fromkeys(authors, WROTE_CARD)})
+    return authors
 
 
 def _find_copied_authors(card: ModelCard, copy: CardRevision) -> set[int]:

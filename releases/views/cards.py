@@ -7,7 +7,7 @@ from django import forms
 from django.core.exceptions import PermissionDenied
 from django.core.files.uploadedfile import UploadedFile
 from django.core.paginator import InvalidPage, Paginator
-from django.db.models import Exists, F, OuterRef, Q, QuerySet
+from django.db.models import Exists, OuterRef, Q, QuerySet
 from django.http import Http404, HttpRequest, HttpResponse, QueryDict
 from django.shortcuts import get_object_or_404
 from django.urls import reverse
@@ -70,7 +70,7 @@ class ModelCardPage(Page):
     def version(self) -> ArtifactVersion:
         """The model version in the URL. Raises 404 if it is not visible or not a model."""
         visible = ArtifactVersion.objects.visible_to(self.caller).select_related(
-            "artifact__project"
+            "artifact__project", "artifact__inventory_model__owner"
         )
         return get_object_or_404(visible, pk=self.kwargs["pk"], artifact__kind=ArtifactKind.MODEL)
 
@@ -450,13 +450,13 @@ def _build_initial(
 
 def _find_differing_record(card: ModelCard) -> InventoryModel | None:
     """Return the model's inventory record if it names another owner or risk tier."""
-    records = InventoryModel.objects.filter(artifact=card.artifact_version.artifact_id)
-    same = Q(owner=card.owner_id) if card.owner_id else Q(pk__isnull=False)
-    return (
-        records.exclude(same, risk_tier=card.risk_tier or F("risk_tier"))
-        .select_related("owner")
-        .first()
+    record: InventoryModel | None = getattr(card.artifact_version.artifact, "inventory_model", None)
+    agrees = (
+        record
+        and card.owner_id in {None, record.owner_id}
+        and card.risk_tier in {"", record.risk_tier}
     )
+    return None if agrees else record
 
 
 def _describe_prefill(content: dict[str, Any], before: CardRevision | None) -> str:

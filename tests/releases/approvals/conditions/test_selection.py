@@ -1,13 +1,17 @@
 """Approval rules with `when` apply to what differs from the deployed state."""
 
 import pytest
+from django.db import connection
+from django.test.utils import CaptureQueriesContext
 
 from releases.actions.activate_baseline import activate_baseline
 from releases.actions.create_policy import create_policy
 from releases.actions.publish_policy import publish_policy
 from releases.actions.save_policy_version import save_policy_version
+from releases.policy.document import Policy
 from releases.policy.document.conditions import RuleCondition
 from releases.policy.document.validate import validate
+from releases.simulation.policy_replay import replay_policy
 from tests.portal.pages.sample_project import FAILED
 from tests.releases.approvals.conditions.scenario import (
     DATABASE,
@@ -188,3 +192,23 @@ def test_invalid_condition_is_rejected(when, message):
     }
     [problem] = validate(document, known_roles=["risk"])
     assert message in problem.sentence
+
+
+def test_replay_counts_the_changes_that_a_condition_would_have_matched(
+    team, django_assert_max_num_queries
+):
+    rules = [ENGINEERING, rule("security", paths=["auth/**"]), rule("risk", kinds=["model"])]
+    policy = Policy.from_document(SMALL_TEAM | {"approvals": rules})
+    team.deploy(team.change("auth/login.py"), model := team.train())
+    team.deploy(team.change("app.py"))
+    with CaptureQueriesContext(connection) as few:
+        replay_policy(policy, team.production)
+    for _ in range(2):
+        team.deploy(team.change("app.py"), model)
+    with django_assert_max_num_queries(len(few)):
+        result = replay_policy(policy, team.production)
+    assert {name: usage.asked for name, usage in result.rules.items()} == {
+        "engineering": 5,
+        "security": 2,
+        "risk": 1,
+    }
