@@ -1,7 +1,7 @@
-"""Whether a higher or a lower value of a metric is better. For display only: gates state their direction."""
+"""The order and direction of metrics, from their names. For display only: gates state their direction."""
 
 import re
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Final
 
 _HIGHER_IS_BETTER: Final = frozenset(
@@ -19,8 +19,13 @@ _LOWER_IS_BETTER: Final = frozenset(
     }
 )  # fmt: skip
 _USUAL: Final = (
-    "accuracy", "roc_auc", "f1", "auc", "r2", "rmse", "error", "loss", "precision", "recall",
+    "accuracy", "acc", "roc_auc", "f1", "rmse", "root_mean_squared_error", "r2", "mae",
+    "mean_absolute_error", "auc", "loss", "precision", "recall", "mse", "mean_squared_error",
 )  # fmt: skip
+_TIMINGS: Final = frozenset({"duration", "runtime", "second", "seconds", "time"})
+_SKLEARN_SCORES: Final = frozenset({"best_cv_score", "mean_test_score", "training_score"})
+_ESTIMATOR_SCORE: Final = re.compile(r"[A-Z][A-Za-z0-9]*_score(-\d+)?_.+")
+"""Autologging's name for ``model.score(X_test, y_test)``, such as ``SVC_score_X_test``."""
 _DERIVED: Final = frozenset(
     {
         "delta",
@@ -29,6 +34,7 @@ _DERIVED: Final = frozenset(
         "drop",
         "gap",
         "neg",
+        "rank",
         "ratio",
         "std",
         "threshold",
@@ -39,20 +45,44 @@ _DERIVED: Final = frozenset(
 """Words that change the meaning, as in ``accuracy_gap`` and scikit-learn's ``neg_log_loss``."""
 
 
-def rank_metric(metric: str) -> tuple[bool, bool, int]:
-    """Return a sort key that puts the usual scores first, and training values and counts last."""
-    name = metric.lower()
-    position = next((index for index, word in enumerate(_USUAL) if word in name), len(_USUAL))
-    return get_metric_direction(metric, {}) is None, name.startswith("train"), position
+def rank_metric(metric: str) -> tuple[bool, bool, bool, int]:
+    """Return a sort key: held-out scores, training scores, other values such as counts, and timings."""
+    usual = (index for index, word in enumerate(_USUAL) if _has_word(metric, [word]))
+    return (
+        is_timing(metric),
+        get_metric_direction(metric, {}) is None,
+        is_training_metric(metric),
+        next(usual, 1 if _ESTIMATOR_SCORE.fullmatch(metric) else len(_USUAL)),
+    )
 
 
 def get_metric_direction(metric: str, directions: Mapping[str, bool]) -> bool | None:
     """Return whether higher is better, from the policy or the words of the name. None if unknown."""
     if metric in directions:
         return directions[metric]
+    if _has_word(metric, _DERIVED):
+        return None
+    is_higher, is_lower = _has_word(metric, _HIGHER_IS_BETTER), _has_word(metric, _LOWER_IS_BETTER)
+    if is_higher != is_lower:
+        return is_higher
+    # scikit-learn's scorers always return higher values for better models.
+    return True if metric in _SKLEARN_SCORES or _ESTIMATOR_SCORE.fullmatch(metric) else None
+
+
+def is_training_metric(metric: str) -> bool:
+    """Return whether the name says that it was measured on the training data."""
+    return _has_word(metric, ("train", "training"))
+
+
+def is_cross_validation_score(metric: str) -> bool:
+    """Return whether it is a parameter search's score, which is held out but logged with the training data."""
+    return metric == "best_cv_score" or metric.startswith("mean_test_")
+
+
+def is_timing(metric: str) -> bool:
+    return _has_word(metric, _TIMINGS) and get_metric_direction(metric, {}) is None
+
+
+def _has_word(metric: str, words: Iterable[str]) -> bool:
     name = f"_{re.sub(r'[^a-z0-9]+', '_', metric.lower())}_"
-    is_higher, is_lower, is_derived = (
-        any(f"_{word}_" in name for word in words)
-        for words in (_HIGHER_IS_BETTER, _LOWER_IS_BETTER, _DERIVED)
-    )
-    return None if is_derived or is_higher == is_lower else is_higher
+    return any(f"_{word}_" in name for word in words)

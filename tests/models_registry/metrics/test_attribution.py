@@ -87,19 +87,25 @@ def test_later_run_replaces_the_last_step_but_not_the_training_curve():
         ("neg_log_loss", None),
         ("accuracy_gap", None),
         ("example_count", None),
+        ("SVC_score_X_test", True),
+        ("Pipeline_score-2_unknown_dataset", True),
+        ("Brier_score_test", False),
+        ("rank_test_accuracy", None),
+        ("mean_score_time", None),
     ],
 )
 def test_direction_follows_the_words_of_the_name(name, direction):
     assert get_metric_direction(name, {}) is direction
 
 
-def test_usual_scores_come_first():
-    names = [
-        "accuracy_score",
-        "roc_auc",
-        "f1_score",
-        "false_negatives",
-        "training_f1",
-        "example_count",
-    ]
-    assert sorted(set(names), key=rank_metric) == names
+@pytest.mark.parametrize(
+    "names",
+    [
+        "accuracy_score roc_auc f1_score false_negatives training_f1 example_count",
+        "SVC_score_X_test f1_score_X_test training_accuracy_score SVC_score-2_X_train",
+        "GridSearchCV_score_X_test mean_test_score training_score std_test_score mean_fit_time",
+        "root_mean_squared_error r2_score mean_absolute_error mean_squared_error max_error",
+    ],
+)
+def test_usual_scores_come_first(names):
+    assert sorted(reversed(names.split()), key=rank_metric) == names.split()
