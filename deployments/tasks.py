@@ -42,10 +42,11 @@ from deployments.runner.endpoints import (
 )
 from deployments.runner.model_checks import CHECK_MODELS_TASK, enqueue_model_checks, run_check_batch
 from deployments.runner.model_metrics import enqueue_metric_refreshes, refresh_due_metrics
+from deployments.runner.model_plots import enqueue_plot_imports, import_due_plots
 from deployments.runner.polling import poll_target
 from deployments.targets.connection_test import CONNECTION_TEST_TASK, run_pending_test
 from models_registry.models import Finding
-from models_registry.sync.queue import POLL_TARGET_TASK, REFRESH_METRICS_TASK
+from models_registry.sync.queue import IMPORT_PLOTS_TASK, POLL_TARGET_TASK, REFRESH_METRICS_TASK
 from releases.changes.queue import (
     CHECK_OVERDUE_TASK,
     DEPLOY_TASK,
@@ -125,8 +126,15 @@ def refresh_model_metrics(registry_id: int) -> None:
 
 @shared_task(name="deployments.sweep_model_metrics", soft_time_limit=60)
 def sweep_model_metrics() -> None:
-    """Enqueue the model versions whose metrics are due to be read again."""
+    """Enqueue the model versions whose metrics or plots are due to be read again."""
     enqueue_metric_refreshes()
+    enqueue_plot_imports()
+
+
+@shared_task(name=IMPORT_PLOTS_TASK)
+def import_model_plots(registry_id: int) -> None:
+    """Import the plots of a registry's marked model versions."""
+    run_external_call("model plots", import_due_plots, registry_id, is_long=True)
 
 
 @shared_task(name=RECHECK_PROJECT_TASK, soft_time_limit=300)

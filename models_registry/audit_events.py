@@ -52,6 +52,7 @@ class ModelEvent(EventName):
         "models_registry.metrics_corrected",
         "The metrics of {object} were imported again after an upgrade: {what}.",
     )
+    PLOTS_IMPORTED = "models_registry.plots_imported", "Plots of {object} were imported: {what}."
     VERSION_MISSED = "models_registry.version_missed", "Deployment of {object} is blocked: {why}"
     VERSION_THERE_AGAIN = (
         "models_registry.version_there_again",

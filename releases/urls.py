@@ -12,6 +12,7 @@ from releases.views import (
     deploy_model,
     evidence_kinds,
     periods,
+    plots,
     policies,
     policy_editor,
     policy_rollout,
@@ -189,6 +190,7 @@ policy_patterns: list[URLPattern | URLResolver] = [
 ]
 
 card_patterns: list[URLPattern | URLResolver] = [
+    path("model-plots/<int:pk>/", plots.PlotImage.as_view(), name="model-plot"),
     path("model-cards/", cards.ModelCardsPage.as_view(), name="cards"),
     path(MODEL_CARD_PATH, cards.ModelCardPage.as_view(), name="card"),
     path(f"{MODEL_CARD_PATH}edit/", cards.EditModelCard.as_view(), name="edit-card"),

@@ -12,6 +12,7 @@ from models_registry.clients.base import RemoteMeasurements
 from models_registry.models import ModelVersion
 from models_registry.models.version import ModelVersionQuerySet
 from models_registry.sync.metric_updates import schedule_metric_refresh, store_measurements
+from models_registry.sync.plots import schedule_plot_import
 from releases.changes.reevaluation import mark_for_evaluation
 from releases.models import ReleaseItem
 from releases.states import ChangeRequestState
@@ -44,6 +45,7 @@ def record_model_metrics(
     if not error:
         row.mlflow_model_id = version.mlflow_model_id
         has_new_values |= store_measurements(row, found, at=started_at, by=get_system_user())
+        schedule_plot_import(row)
     row.metrics_checked_at, row.metrics_error = started_at, error
     if row.metrics_due_at == version.metrics_due_at:  # otherwise it was requested again meanwhile
         row.metrics_due_at = None

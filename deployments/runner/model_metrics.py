@@ -32,7 +32,7 @@ _LOCK_SECONDS: Final = 60
 
 
 def enqueue_metric_refreshes() -> None:
-    """Queue the versions in open requests, their champions, new versions and uncorrected deployed ones."""
+    """Queue the versions in open requests, their champions, new versions and unread deployed ones."""
     now, versions = timezone.now(), ModelVersion.objects.refreshable()
     projects = Registry.objects.read().values("project")
     environments = list(Environment.objects.in_use().filter(project__in=projects))
@@ -42,9 +42,10 @@ def enqueue_metric_refreshes() -> None:
     recent = versions.filter(registered_at__gt=now - NEW_VERSION_AGE).order_by("-registered_at")
     newest = list(recent.values_list("pk", flat=True)[:NEWEST_VERSIONS])
     of_model = requests.filter(release__artifact_versions__artifact=OuterRef("model__artifact"))
+    is_unread = Q(metrics_read_at=None) | Q(plots_checked_at=None, plots_due_at=None)
     is_watched = (
         Q(artifact_version__in=requested)
-        | Q(Q(metrics_read_at=None) | Exists(of_model), artifact_version__in=deployed)
+        | Q(is_unread | Exists(of_model), artifact_version__in=deployed)
         | Q(pk__in=newest)
     )
     is_stale = (

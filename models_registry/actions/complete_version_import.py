@@ -25,7 +25,8 @@ from models_registry.sync.digests import (
     parse_model_signature,
 )
 from models_registry.sync.hooks import MODEL_CARDS
-from models_registry.sync.metric_updates import SOURCE_GONE
+from models_registry.sync.metric_updates import NEWEST_VERSIONS, SOURCE_GONE
+from models_registry.sync.plots import schedule_plot_import
 from models_registry.sync.registration import register_imported_version
 from models_registry.sync.snapshot import apply_measurements, compute_snapshot_digest, snapshot_run
 
@@ -105,6 +106,9 @@ def complete_version_import(
     row.snapshot_digest = compute_snapshot_digest(row)
     digest = _apply_file_scan(row, read)
     row.artifact_version = register_imported_version(row, digest, by=by)
+    much_newer = row.model.versions.filter(number__gte=row.number + NEWEST_VERSIONS)
+    if row.is_refreshable and not much_newer.exists():
+        schedule_plot_import(row)
     row.save()
     record(
         ModelEvent.VERSION_COMPLETED,

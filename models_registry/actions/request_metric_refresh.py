@@ -1,4 +1,4 @@
-"""Request that a version's metrics are read from its registry again."""
+"""Request that a version's metrics and plots are read from its registry again."""
 
 from django.db import transaction
 
@@ -30,4 +30,5 @@ def request_metric_refresh(version: ModelVersion, *, by: User) -> None:
             "imported version with a run or a logged model."
         )
     record(ModelEvent.METRIC_REFRESH_REQUESTED, subject=version, by=by)
+    rows.update(plots_fingerprint="")
     schedule_metric_refresh(rows)

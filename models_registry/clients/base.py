@@ -154,6 +154,26 @@ class RemoteFile:
     """The hexadecimal SHA-256 that the store pins the content to, so the file need not be read."""
 
 
+@dataclass(frozen=True)
+class RemotePlot:
+    """A file of a run that is named like an image. The fields are those of ``ModelPlot``."""
+
+    experiment_id: str
+    run_id: str
+    path: str
+    size: int | None
+    dataset: str
+    evaluated_at: datetime | None
+
+
+@dataclass
+class PlotListing:
+    """The plots of one model, newest run first, and warnings about those that were left out."""
+
+    plots: list[RemotePlot] = field(default_factory=list)
+    remarks: list[str] = field(default_factory=list)
+
+
 class ModelRegistry(Protocol):
     """A model registry client.
 
@@ -217,6 +237,17 @@ class MeasurementSource(Protocol):
 
     def measurements(self, run_id: str, model_id: str) -> RemoteMeasurements | None:
         """Return the model's latest value per metric and dataset, or None if its sources are gone."""
+
+
+@runtime_checkable
+class PlotSource(Protocol):
+    """A client whose registry keeps the plots of evaluations."""
+
+    def plots(self, run_id: str, model_id: str, *, is_run_shared: bool) -> PlotListing:
+        """List the model's plots. ``is_run_shared`` means that the run also produced another model."""
+
+    def read_plot(self, plot: RemotePlot) -> Iterator[bytes]:
+        """Stream the content of a plot."""
 
 
 @runtime_checkable

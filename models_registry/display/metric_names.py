@@ -75,7 +75,7 @@ def is_training_metric(metric: str) -> bool:
 
 
 def is_cross_validation_score(metric: str) -> bool:
-    """Return whether it is a parameter search's score, which is held out but logged with the training data."""
+    """Return whether it is a search's score, which is held out but logged with the training data."""
     return metric == "best_cv_score" or metric.startswith("mean_test_")
 
 

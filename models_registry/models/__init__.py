@@ -5,6 +5,7 @@ from models_registry.models.alias import AliasOrder, AliasOrderState, Environmen
 from models_registry.models.earlier_metrics import EarlierMetrics
 from models_registry.models.finding import Finding, FindingKind, FindingState, Severity
 from models_registry.models.hint import Hint, WebhookDelivery
+from models_registry.models.plot import ModelPlot
 from models_registry.models.proof import DigestProof
 from models_registry.models.registered_model import RegisteredModel
 from models_registry.models.registry import Registry, Sync, SyncPhase, SyncResult
@@ -29,6 +30,7 @@ __all__ = [
     "Hint",
     "Intake",
     "IntegrityOutcome",
+    "ModelPlot",
     "ModelVersion",
     "Origin",
     "RegisteredModel",

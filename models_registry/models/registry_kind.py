@@ -44,6 +44,10 @@ class RegistryKind(ABC):
         """Return a message if the URL is that of an unsupported service. Makes no network calls."""
         return ""
 
+    def build_run_url(self, registry: "Registry", experiment_id: str, run_id: str) -> str:
+        """Return the link to a run, or an empty string if the product has none."""
+        return ""
+
     def build_page_url(self, model: "RegisteredModel", number: int | None = None) -> str:
         """Return the page of a model or version in the registry's own UI, or an empty string."""
         return ""

@@ -148,6 +148,15 @@ class ModelVersion(models.Model):
     metrics_error = models.TextField(blank=True, default="", db_default="")
     """Why the last read failed. Empty if it succeeded."""
 
+    # Importing plots, separately from the metrics so that a download delays no decision.
+    plots_due_at = models.DateTimeField(null=True, blank=True)
+    """When an import was requested. Null if none is waiting."""
+    plots_checked_at = models.DateTimeField(null=True, blank=True)
+    plots_fingerprint = models.TextField(blank=True, default="", db_default="")
+    """Digest of the last listing whose files were all read. Empty to download them again."""
+    plot_remarks = ArrayField(models.TextField(), default=list, db_default=[], blank=True)
+    """What the last import skipped, and why."""
+
     # Snapshot: provenance.
     source = models.TextField(blank=True)
     """As registered, such as ``models:/m-…`` or ``s3://bucket/path``."""
@@ -249,6 +258,11 @@ class ModelVersion(models.Model):
                 condition=models.Q(metrics_due_at__isnull=False),
                 name="versions_with_metrics_due",
             ),
+            models.Index(
+                fields=["plots_due_at"],
+                condition=models.Q(plots_due_at__isnull=False),
+                name="versions_with_plots_due",
+            ),
             GinIndex(
                 fields=["datasets"], opclasses=["jsonb_path_ops"], name="versions_by_their_data"
             ),
@@ -312,6 +326,14 @@ class ModelVersion(models.Model):
     def registry_url(self) -> str:
         """The link to the version in its registry, if any. Reads the model's registry and artifact."""
         return "" if self.gone_at else self.model.get_registry_url(self.number)
+
+    @property
+    def run_url(self) -> str:
+        """The link to the training run, if any. Reads the model's registry."""
+        if self.run_deleted_at or not (self.run_id and self.experiment_id):
+            return ""
+        registry = self.model.registry
+        return registry.product.build_run_url(registry, self.experiment_id, self.run_id)
 
     @property
     def audit_stream(self) -> str:

@@ -3,6 +3,7 @@
 from catalog.workers import enqueue
 
 REFRESH_METRICS_TASK = "deployments.refresh_model_metrics"
+IMPORT_PLOTS_TASK = "deployments.import_model_plots"
 CHECK_VERSION_TASK = "models_registry.confirm"
 SYNC_REGISTRY_TASK = "models_registry.sync"
 SYNC_HINTED_MODELS_TASK = "models_registry.look_at_hints"
@@ -29,6 +30,10 @@ def enqueue_version_check(version_id: int) -> None:
 
 def enqueue_metric_refresh(registry_id: int) -> None:
     enqueue.enqueue_task(REFRESH_METRICS_TASK, registry_id, expires=MESSAGE_TTL_SECONDS)
+
+
+def enqueue_plot_import(registry_id: int) -> None:
+    enqueue.enqueue_task(IMPORT_PLOTS_TASK, registry_id, expires=MESSAGE_TTL_SECONDS)
 
 
 def enqueue_file_scan(registry_id: int) -> None:

@@ -10,6 +10,7 @@ from audit.models import Checkpoint
 from audit.recording.origin import RequestOrigin, use_request_origin
 from audit.recording.record import record
 from catalog.models import get_system_user
+from models_registry.models import ModelPlot
 from portal.audit_events import PortalEvent
 from portal.backup.archive import ArchiveWriter
 from portal.backup.database import dump_database, get_latest_migrations, require_owner
@@ -60,7 +61,10 @@ def write_backup(output: IO[bytes]) -> str:
 
 
 def _has_evidence_files() -> bool:
-    return Evidence.objects.filter(is_kept=True, pruned_at=None).exists()
+    return (
+        Evidence.objects.filter(is_kept=True, pruned_at=None).exists()
+        or ModelPlot.objects.filter(pruned_at=None).exists()
+    )
 
 
 def _is_log_shared() -> bool:

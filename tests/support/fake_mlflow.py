@@ -614,6 +614,10 @@ class Handler(BaseHTTPRequestHandler):
             path = unquote(parts.path.removeprefix(PRESIGNED))
             if not self.inject_fault("presigned", {"path": path}):
                 self.send_body(501, b'{"error_code": "NOT_IMPLEMENTED"}')
+        elif parts.path == "/get-artifact":
+            params = dict(parse_qsl(parts.query))
+            root = key_of(run_of(self.standin, params)["info"]["artifact_uri"])
+            self.artifact(parts._replace(path=f"{root}/{params['path']}"), body)
         elif parts.path == VERSION_ARTIFACT:
             self.file_of_version(dict(parse_qsl(parts.query)))
         elif parts.path in self.standin.other_apis:

@@ -48,6 +48,10 @@ class ComparisonEvaluator:
     def has_manual_reports(self, data: ModelVersionData) -> bool:
         return any(report.pk in self.manual_reports for report in data.reports)
 
+    def is_deployed(self, version: ArtifactVersion) -> bool:
+        champion = self.champions.get((self.change_request.environment_id, version.artifact_id))
+        return champion is not None and champion.version.pk == version.pk
+
     def get_records(self, gate: Gate, version: ArtifactVersion) -> list[ModelVersion]:
         """Return the registry records whose metrics the gate reads for this version."""
         champion = self.champions.get((self.change_request.environment_id, version.artifact_id))

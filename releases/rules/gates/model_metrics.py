@@ -62,7 +62,8 @@ def require_current_metrics(
 ) -> GateFinding:
     """Make the result unknown until the metrics have been read once since the submission.
 
-    A later outage changes no result, so it invalidates no approval.
+    A later outage changes no result, so it invalidates no approval. During an outage, a model that the
+    request does not change is judged on its stored values.
     """
     if evaluator is None or finding.item is None or not gate.reads_model_metrics:
         return finding
@@ -74,6 +75,8 @@ def require_current_metrics(
         if not record.is_refreshable or (read_at and read_at >= request.requested_at):
             continue
         is_pending = checked_at is None or checked_at < request.requested_at
+        if read_at and not is_pending and evaluator.is_deployed(finding.item.artifact_version):
+            continue
         cause = "they are being read from MLflow" if is_pending else "MLflow could not be read"
         outcome = GateOutcome(
             GateVerdict.INCONCLUSIVE,

@@ -108,4 +108,4 @@ def test_direction_follows_the_words_of_the_name(name, direction):
     ],
 )
 def test_usual_scores_come_first(names):
-    assert sorted(reversed(names.split()), key=rank_metric) == names.split()
+    assert sorted(names.split()[::-1], key=rank_metric) == names.split()

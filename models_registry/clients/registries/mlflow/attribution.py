@@ -11,7 +11,8 @@ A run's own metrics name neither a model nor a dataset. MLflow 3.19 also links t
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from itertools import pairwise
 from typing import Any, Final
 
 from models_registry.clients.base import RemoteRun
@@ -32,6 +33,7 @@ class LoggedModel:
     """Halfway through ``log_model``, because a value's time comes from the client's clock."""
     parameters: dict[str, str]
     metrics: list[Metric]
+    name: str = ""
 
     def may_be_copy(self, metric: Metric) -> bool:
         """Return whether ``log_model`` may have copied the value from the run."""
@@ -47,12 +49,35 @@ def parse_logged_model(row: Mapping[str, Any]) -> LoggedModel:
         id=to_text(info.get("model_id")),
         run_id=to_text(info.get("source_run_id")),
         logged_at=created + min(duration // 2, _MAX_CLOCK_TOLERANCE_MS),
+        name=to_text(info.get("name")),
         parameters=parse_key_values(data, "params"),
         metrics=[
             parse_metric(metric) | {"run": to_text(metric.get("run_id"))}
             for metric in get_object_list(data, "metrics")
         ],
     )
+
+
+def merge_parameter_search(
+    model: LoggedModel | None, others: Sequence[LoggedModel]
+) -> tuple[LoggedModel | None, Sequence[LoggedModel]]:
+    """Treat a parameter search and its best estimator as one model, and return it and the other models.
+
+    scikit-learn autologging logs the search as ``model``, directly followed by ``best_estimator``. The
+    search predicts with that estimator, but gets all the test scores.
+    """
+    if model is None:
+        return model, others
+    siblings = [row for row in (model, *others) if row.run_id == model.run_id]
+    for search, best in pairwise(sorted(siblings, key=lambda row: row.logged_at)):
+        is_search = any(row["key"] == "best_cv_score" for row in search.metrics)
+        names = search.name, best.name
+        if is_search and names == ("model", "best_estimator") and model in (search, best):
+            rest = [row for row in others if row not in (search, best)]
+            own = set(map(get_series, model.metrics))
+            scores = [row for row in select_own_values(search, rest) if get_series(row) not in own]
+            return replace(model, metrics=[*model.metrics, *scores]), rest
+    return model, others
 
 
 def select_own_values(model: LoggedModel, others: Sequence[LoggedModel]) -> list[Metric]:

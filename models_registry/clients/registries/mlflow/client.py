@@ -11,6 +11,7 @@ from typing import Any, Final
 from django.conf import settings
 
 from models_registry.clients.base import (
+    PlotListing,
     RegistryError,
     RegistryObjectNotVisible,
     RegistryRejected,
@@ -18,6 +19,7 @@ from models_registry.clients.base import (
     RemoteFile,
     RemoteMeasurements,
     RemoteModel,
+    RemotePlot,
     RemoteRun,
     RemoteVersion,
     VersionLocation,
@@ -47,6 +49,7 @@ from models_registry.clients.registries.mlflow.parsing import (
     parse_model_version,
     parse_run,
 )
+from models_registry.clients.registries.mlflow.plots import list_plots
 from models_registry.clients.registries.mlflow.transport import Transport
 from models_registry.clients.values import get_object_list, to_int, to_text
 
@@ -224,6 +227,15 @@ class MlflowRegistry:
     def measurements(self, run_id: str, model_id: str) -> RemoteMeasurements | None:
         """Return the metrics and parameters that belong to one model."""
         return read_measurements(self, run_id, model_id)
+
+    def plots(self, run_id: str, model_id: str, *, is_run_shared: bool) -> PlotListing:
+        """List the plots that belong to one model."""
+        return list_plots(self, self.transport, run_id, model_id, is_run_shared=is_run_shared)
+
+    def read_plot(self, plot: RemotePlot) -> Iterator[bytes]:
+        yield from self.transport.stream(
+            "/get-artifact", {"run_id": plot.run_id, "path": plot.path}
+        )
 
     def run(self, run_id: str) -> RemoteRun | None:
         """Return a run, or None if the account cannot see it."""

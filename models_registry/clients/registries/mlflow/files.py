@@ -9,6 +9,7 @@ in mlflow/server/handlers.py.
 
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
+from itertools import islice
 from typing import Any, Final
 from urllib.parse import urlsplit
 
@@ -29,6 +30,7 @@ from models_registry.clients.registries.mlflow.transport import Transport
 from models_registry.clients.values import get_object_list, to_int, to_text
 
 MAX_DEPTH: Final = 20
+MAX_RUN_FOLDERS: Final = 20
 _API: Final = "/api/2.0/mlflow"
 _HOSTED_ARTIFACTS_PATH: Final = "/api/2.0/mlflow-artifacts/artifacts"
 DOWNLOAD_PATH: Final = "/model-versions/get-artifact"
@@ -72,6 +74,25 @@ def list_version_files(transport: Transport, version: VersionLocation) -> list[R
 def read_file(transport: Transport, version: VersionLocation, path: str) -> Iterator[bytes]:
     params = {"name": version.model, "version": str(version.number), "path": path}
     yield from transport.stream(DOWNLOAD_PATH, params)
+
+
+def list_run_files(transport: Transport, run_id: str) -> tuple[list[RemoteFile], bool]:
+    """Return a run's files outside of model folders, and whether every folder was listed."""
+    files, folders = [], [""]
+    for folder in islice(folders, MAX_RUN_FOLDERS):
+        params = {"run_id": run_id, **({"path": folder} if folder else {})}
+        raw = transport.get(f"{_API}/artifacts/list", params)
+        rows = get_object_list(parse_json_object(raw or b"{}", "artifacts/list"), "files")
+        if any(row.get("path") == f"{folder}/MLmodel" for row in rows):
+            continue
+        for row in rows:
+            path = to_text(row.get("path"))
+            _validate_path(path, folder)
+            if row.get("is_dir"):
+                folders.append(path)
+            else:
+                files.append(RemoteFile(path, to_int(row.get("file_size"))))
+    return files, len(folders) <= MAX_RUN_FOLDERS
 
 
 def _check_run_source(transport: Transport, uri: str) -> None:

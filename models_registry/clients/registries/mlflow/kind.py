@@ -34,6 +34,11 @@ class Mlflow(RegistryKind):
             path = f"models/{name}/versions/{number}" if number else f"models/{name}"
         return f"{registry.tracking_url}/#/{path}?{urlencode(query)}".removesuffix("?")
 
+    def build_run_url(self, registry: Registry, experiment_id: str, run_id: str) -> str:
+        path = f"experiments/{quote(experiment_id, safe='')}/runs/{quote(run_id, safe='')}"
+        query = f"?{urlencode({'workspace': registry.workspace})}" if registry.workspace else ""
+        return f"{registry.tracking_url}/#/{path}{query}"
+
     def connect(self, registry: Registry, secret: str) -> ModelRegistry:
         """Return a client from the factory named in MODEL_REGISTRY_CLIENT."""
         factory = import_string(settings.MODEL_REGISTRY_CLIENT)

@@ -10,6 +10,7 @@ from models_registry.clients.metrics import Metric, get_series
 from models_registry.clients.registries.mlflow.attribution import (
     LoggedModel,
     is_ambiguous,
+    merge_parameter_search,
     select_latest_values,
     select_values,
 )
@@ -38,7 +39,9 @@ def read_measurements(
     if model is None and (run is None or model_id in run.model_ids):
         return None
     run = run or RemoteRun("")
-    others = _fetch_other_models(server, run, model)
+    model, others = merge_parameter_search(
+        model, fetch_other_models(server, run, model) if run.metrics else []
+    )
     own, unlinked = select_values(model, others, run)
     if len(run.datasets) > 1:  # the run has only the last value of a metric that was logged on each
         keys = [row["key"] for row in unlinked if row["step"] == 0][:MAX_HISTORIES]
@@ -67,11 +70,11 @@ def read_measurements(
     )
 
 
-def _fetch_other_models(
+def fetch_other_models(
     server: TrackingServer, run: RemoteRun, model: LoggedModel | None
 ) -> list[LoggedModel]:
     """Return the other models that the run logged or evaluated. MLflow 2 has no such endpoints."""
-    if not run.metrics or not (model or run.model_ids):
+    if not (model or run.model_ids):
         return []
     found: dict[str, LoggedModel | None] = {row.id: row for row in server.logged_models_of(run)}
     found |= {pk: server.logged_model(pk) for pk in run.model_ids if pk not in found}

@@ -1,0 +1,137 @@
+"""Find the plots of one model in the runs that trained or evaluated it.
+
+Files belong to a run, not to a model, and ``mlflow.models.evaluate`` uses the same file names for every
+model. It lists the models that it evaluated in the run's tag ``mlflow.datasets``.
+"""
+
+import re
+from collections import defaultdict
+from collections.abc import Sequence
+from typing import Final
+
+import orjson
+
+from models_registry.clients.base import (
+    PlotListing,
+    RegistryRejected,
+    RegistryServerError,
+    RemotePlot,
+    RemoteRun,
+)
+from models_registry.clients.metrics import Metric
+from models_registry.clients.registries.mlflow.attribution import (
+    LoggedModel,
+    merge_parameter_search,
+)
+from models_registry.clients.registries.mlflow.files import MAX_RUN_FOLDERS, list_run_files
+from models_registry.clients.registries.mlflow.measurements import (
+    TrackingServer,
+    fetch_other_models,
+)
+from models_registry.clients.registries.mlflow.parsing import parse_epoch_millis
+from models_registry.clients.registries.mlflow.transport import Transport
+from models_registry.clients.values import get_object_list, to_text
+
+MAX_RUNS: Final = 10
+_IMAGE_NAME: Final = re.compile(r".{1,500}\.(png|jpe?g|gif|webp|bmp|tiff?|svg)", re.IGNORECASE)
+_EVALUATION_PLOT: Final = re.compile(
+    r"(?P<prefix>[^/]*?)(confusion_matrix|(roc|precision_recall|lift|calibration)_curve_plot|shap_\w+_plot)\.png"
+)
+
+
+def list_plots(
+    server: TrackingServer, transport: Transport, run_id: str, model_id: str, *, is_run_shared: bool
+) -> PlotListing:
+    model, listing = server.logged_model(model_id), PlotListing()
+    run_id = (model and model.run_id) or run_id
+    values: dict[str, list[Metric]] = defaultdict(list)
+    for row in sorted(model.metrics if model else (), key=lambda row: -row["at"]):
+        values[row["run"]].append(row)
+    run_ids = list(filter(None, dict.fromkeys([*values, run_id])))
+    if len(run_ids) > MAX_RUNS:
+        listing.remarks.append(f"Only the newest {MAX_RUNS} runs were searched for plots.")
+    for pk in run_ids[:MAX_RUNS]:
+        if (run := server.run(pk)) is None:
+            listing.remarks.append(f"Cannot read run {pk[:8]}, so its plots are unknown.")
+            continue
+        plots = _list_images(transport, run, values[pk], listing.remarks)
+        if plots and (
+            (is_run_shared and pk == run_id) or _is_shared(server, run, model, values[pk])
+        ):
+            is_only_evaluated = model and _read_tag(run, "mlflow.datasets", "model") == {model.id}
+            own = [
+                row for row in plots if is_only_evaluated and _find_evaluation(row.path, values[pk])
+            ]
+            if own != plots:
+                listing.remarks.append(
+                    f"Skipped plots of run {pk[:8]} that may show another model. Evaluate each model "
+                    "in its own run."
+                )
+            plots = own
+        listing.plots += plots
+    return listing
+
+
+def _list_images(
+    transport: Transport, run: RemoteRun, values: Sequence[Metric], remarks: list[str]
+) -> list[RemotePlot]:
+    try:
+        files, is_complete = list_run_files(transport, run.run_id)
+    except (RegistryRejected, RegistryServerError) as error:
+        remarks.append(f"Cannot list the plots of run {run.run_id[:8]}. {error.sentence}")
+        return []
+    if not is_complete:
+        remarks.append(
+            f"Only {MAX_RUN_FOLDERS} folders of run {run.run_id[:8]} were searched for plots."
+        )
+    at = parse_epoch_millis(values[0]["at"]) if values else run.began_at
+    return [
+        RemotePlot(
+            run.experiment_id, run.run_id, file.path, file.size, _get_dataset(file.path, values), at
+        )
+        for file in files
+        if _IMAGE_NAME.fullmatch(file.path)
+    ]
+
+
+def _is_shared(
+    server: TrackingServer, run: RemoteRun, model: LoggedModel | None, values: Sequence[Metric]
+) -> bool:
+    """Return whether the run also logged, loaded or measured another model."""
+    _, others = merge_parameter_search(model, fetch_other_models(server, run, model))
+    counts = (
+        len(others) + bool(model),
+        len(_read_tag(run, "mlflow.datasets", "model")),
+        len(_read_tag(run, "mlflow.log-model.history", "artifact_path")),  # MLflow 2
+    )
+    if max(counts) > 1:
+        return True
+    if model is None:  # it may be an export of the run's model, but not of one that the run loaded
+        return any(other.run_id != run.run_id for other in others)
+    if not values or model.id in run.model_ids:
+        return False
+    # The low-level client does not record which models a run measures.
+    key = values[0]["key"]
+    return len(server.metric_history(run.run_id, key)) > sum(row["key"] == key for row in values)
+
+
+def _read_tag(run: RemoteRun, tag: str, field: str) -> set[str]:
+    """Return the values of one field in a tag that has a JSON list."""
+    try:
+        document = {tag: orjson.loads(run.tags.get(tag, "[]"))}
+    except orjson.JSONDecodeError:
+        return set()
+    return {to_text(row.get(field)) for row in get_object_list(document, tag)}
+
+
+def _find_evaluation(path: str, values: Sequence[Metric]) -> Metric | None:
+    """Return a value from the last call of ``evaluate`` that wrote the file, if any did."""
+    match = _EVALUATION_PLOT.fullmatch(path)
+    key = match and f"{match['prefix']}example_count"
+    return next((row for row in values if row["key"] == key), None)
+
+
+def _get_dataset(path: str, values: Sequence[Metric]) -> str:
+    value = _find_evaluation(path, values) or {}
+    name, digest = value.get("dataset", ""), value.get("dataset_digest", "")
+    return f"{name} ({digest[:8]})" if digest else str(name)
