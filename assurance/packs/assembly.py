@@ -4,6 +4,7 @@ from array import array
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass, field
+from datetime import datetime
 from typing import IO, Any, Final
 
 import orjson
@@ -23,6 +24,8 @@ from assurance.packs.lists import SOURCES
 from assurance.packs.lists.people import PEOPLE_POPULATION
 from assurance.packs.manifest_diffs import add_manifest_diffs
 from assurance.packs.model_record.files import ModelRecord, add_model_record
+from assurance.packs.model_record.opening import load_opening_models
+from assurance.packs.model_record.opening_layout import ReportOpening
 from assurance.packs.models import Pack
 from assurance.packs.omissions import OmissionReason
 from assurance.packs.population import PopulationSource
@@ -44,6 +47,7 @@ from assurance.packs.zip_file import PackZipArchive
 from audit.entries.timestamps import format_utc
 from audit.tlog.tiles import TILE_WIDTH
 from audit.verify import gatehouse_verify
+from models_registry.models import ModelPlot
 
 _REQUEST_TIME_SQL: Final = "SELECT recorded_at FROM audit_event WHERE id = %(event)s"
 _SEALED_CHANGES: Final = """
@@ -79,6 +83,7 @@ class PackAssembler:
     key: PackSigningKey
     progress: BuildProgress
     model: ModelRecord | None = field(default=None, init=False)
+    opening: ReportOpening = field(init=False)
 
     def write(self, out: IO[bytes]) -> BuildResult:
         """Write the ZIP file.
@@ -126,8 +131,23 @@ class PackAssembler:
         if scope.model:
             self.progress.step("Export model record", 1)
             self.model = add_model_record(archive, self.snapshot, parameters)
+        self._add_opening(archive, scope, at)
         self._add_reports(archive, log, scope, statement, samples, stamped)
         return len(indexes), samples
+
+    def _add_opening(self, archive: PackZipArchive, scope: PackScope, at: datetime) -> None:
+        self.opening = ReportOpening(archive)
+        for model in load_opening_models(scope, self.model, at):
+            self.opening.add_model(model)
+        if self.model:
+            for plot in ModelPlot.objects.filter(
+                version__model__artifact__project__slug=scope.project,
+                version__model__artifact__name=scope.artifact,
+                version__artifact_version__version__in=self.model.versions,
+                imported_at__lte=at,
+            ):
+                self.opening.add_file(plot)
+                self.progress.at(0)
 
     def _add_entries(
         self,
@@ -233,7 +253,9 @@ class PackAssembler:
         printed = metadata | {"requested_by": replace_unprintable_names(requester, usernames).name}
         archive.add(
             "report.pdf",
-            render_pack_report(printed, scope, statement, samples, self.model, usernames),
+            render_pack_report(
+                printed, scope, statement, samples, self.model, usernames, opening=self.opening
+            ),
         )
         self.progress.at(2)
         shown = metadata | {"requested_by": requester.name}
@@ -312,7 +334,7 @@ class PackAssembler:
         omitted |= {
             digest: str(OmissionReason.MISSING) for digest in reports if not reports[digest]
         }
-        counts = dict(Counter(omitted.values()))
+        counts = dict(Counter((omitted | self.opening.omitted).values()))
         return BuildResult(sha256, size, manifest_sha256, entries, log.size, counts)
 
 

@@ -76,6 +76,7 @@ CONTENTS
                         reconciliation.csv compares the database with the log
   population/columns.csv   a description of every column, and the list that it refers to
   model/                only in a model's record: its data as JSON lines, and its validation reports
+  plots/                evaluation plots of the models, if any, each named by its SHA-256
   samples/CR-…/         sampled changes: entries, proofs, timeline, names, attachments{drawn}
   samples/CR-…/manifest-diffs/   for Helm and GitOps changes, the masked diff that was approved
                         or rejected; summary.txt names the file for each approval statement

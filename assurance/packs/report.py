@@ -13,6 +13,7 @@ from assurance.packs.completeness import CompletenessStatement
 from assurance.packs.control import describe_control
 from assurance.packs.model_record.files import ModelRecord
 from assurance.packs.model_record.layout import iter_model_blocks
+from assurance.packs.model_record.opening_layout import ReportOpening
 from assurance.packs.printable_text import escape_missing_glyphs, replace_unprintable_names
 from assurance.packs.samples import SampledChange
 from assurance.packs.scope import PackMode, PackScope
@@ -78,6 +79,8 @@ def render_pack_report(
     samples: Sequence[SampledChange],
     model: ModelRecord | None = None,
     usernames: Mapping[str, str] = {},
+    *,
+    opening: ReportOpening | None = None,
 ) -> bytes:
     import typst  # noqa: PLC0415 -- a large library that only this function needs
 
@@ -86,12 +89,18 @@ def render_pack_report(
     )
     data = _build_report_data(metadata, scope, replace(statement, changes=changes), samples)
     document = _escape_recursively(
-        data | {"model": list(iter_model_blocks(model)) if model else []}
+        data
+        | {
+            "model": list(iter_model_blocks(model)) if model else [],
+            "opening": opening.blocks if opening else [],
+        }
     ) | {"steps": data["steps"]}  # commands keep their line breaks
     with tempfile.TemporaryDirectory(prefix="gatehouse-report-") as folder:
         directory = Path(folder)
         (directory / "report.json").write_bytes(orjson.dumps(document))
         (directory / "report.typ").write_bytes(_TEMPLATE.read_bytes())
+        for name, content in opening.images.items() if opening else ():
+            (directory / name).write_bytes(content)
         pdf: bytes = typst.compile(
             str(directory / "report.typ"),
             root=folder,

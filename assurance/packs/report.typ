@@ -30,11 +30,47 @@
   ..pairs.map(pair => (text(fill: luma(80), pair.at(0)), pair.at(1))).flatten(),
 )
 
+#let plots(part) = block(breakable: false, above: 1.2em, {
+  strong(part.title)
+  grid(columns: (1fr, 1fr), gutter: 4mm, ..part.plots.map(plot => {
+    set block(spacing: 0.5em)
+    block(text(size: 8.5pt, plot.caption))
+    if "file" in plot {
+      image(plot.file, alt: part.title + " of " + plot.caption, width: 100%, height: 54mm, fit: "contain")
+    }
+    if "sha256" in plot { block(text(size: 6pt, fill: luma(80), "SHA-256 " + plot.sha256)) }
+  }))
+})
+#let blocks(parts) = {
+  show table: set text(size: 9pt)
+  // Digests and identifiers have no spaces at which a line could break.
+  show regex("[^ ]{22,}"): it => it.text.clusters().chunks(8).map(part => box(part.join())).join()
+  for part in parts {
+    if "heading" in part { heading(level: part.level, part.heading) }
+    else if "facts" in part { facts(part.facts) }
+    else if "plots" in part { plots(part) }
+    else if "rows" in part {
+      // Long text in a narrow column must not take the width of the others.
+      let is-long(index) = part.rows.any(row => row.at(index).len() > 21)
+      let widths = part.wide.enumerate().map(((index, wide)) => {
+        if wide { 2fr } else if is-long(index) { 1fr } else { auto }
+      })
+      rows(widths, part.header, part.rows)
+    } else { par(part.text) }
+  }
+}
+
 #text(size: 22pt, weight: "bold", data.title)
 #v(0.2em)
 #text(size: 12pt, data.sentence)
 #v(0.6em)
 
+#blocks(data.opening)
+#if data.model.len() > 0 {
+  blocks(data.model)
+  [Times are in UTC. The folder `model/` has the complete data and the validation reports.]
+}
+#if data.opening.len() + data.model.len() > 0 [= About this pack]
 #facts(data.facts)
 
 = Change report
@@ -54,26 +90,6 @@
       if row.remarks != "" { (table.cell(colspan: 7, stroke: (top: none), strong(row.remarks)),) }
     }).flatten(),
   )
-}
-
-#if data.model.len() > 0 {
-  [Times are in UTC. The folder `model/` has the complete data and the validation reports.]
-  outline(title: none, depth: 1)
-  show table: set text(size: 9pt)
-  // Digests and identifiers have no spaces at which a line could break.
-  show regex("[^ ]{22,}"): it => it.text.clusters().chunks(8).map(part => box(part.join())).join()
-  for part in data.model {
-    if "heading" in part { heading(level: part.level, part.heading) }
-    else if "facts" in part { facts(part.facts) }
-    else if "rows" in part {
-      // Long text in a narrow column must not take the width of the others.
-      let is-long(index) = part.rows.any(row => row.at(index).len() > 21)
-      let widths = part.wide.enumerate().map(((index, wide)) => {
-        if wide { 2fr } else if is-long(index) { 1fr } else { auto }
-      })
-      rows(widths, part.header, part.rows)
-    } else { par(part.text) }
-  }
 }
 
 #if data.control != none [

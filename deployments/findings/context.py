@@ -61,7 +61,7 @@ class BindingState:
         """The approved version as display text."""
         if self.approved is None:
             return "nothing"
-        return f"{self.approved.artifact} {self.approved.version} (CR-{self.approved.number})"
+        return f"{self.approved.display_name} {self.approved.version} (CR-{self.approved.number})"
 
 
 @dataclass(frozen=True)

@@ -203,14 +203,15 @@ class UnknownDeploymentState:
 
     number: int
     artifacts: tuple[str, ...]
+    display_names: tuple[str, ...] = ()
 
     @property
     def sentence(self) -> str:
         """A user-facing explanation."""
         return (
             f"CR-{self.number} did not complete and may not have been fully rolled back, so the "
-            f"state of these artifacts is unknown: {', '.join(self.artifacts)}. Deploy them again "
-            "to resolve this."
+            f"state of these artifacts is unknown: {', '.join(self.display_names or self.artifacts)}. "
+            "Deploy them again to resolve this."
         )
 
 
@@ -380,17 +381,21 @@ def _quarantined_digests(items: Sequence[_Item]) -> set[str]:
 def _find_unknown_states(items: Sequence[_Item]) -> tuple[UnknownDeploymentState, ...]:
     """Return the deployments that left an artifact in an unknown state that has not been resolved since."""
     seen: set[str] = set()
-    unknown_artifacts: dict[int, list[str]] = {}
+    unknown_artifacts: dict[int, dict[str, str]] = {}
     for item in items:
         if item.artifact is None or item.artifact in seen:
             continue
         if item.is_certain:
             seen.add(item.artifact)
         elif item.is_unknown:
-            unknown_artifacts.setdefault(item.number, []).append(item.artifact)
+            unknown_artifacts.setdefault(item.number, {})[item.artifact] = (
+                item.registry_name or item.artifact
+            )
             seen.add(item.artifact)
     return tuple(
-        UnknownDeploymentState(number=number, artifacts=tuple(artifacts))
+        UnknownDeploymentState(
+            number=number, artifacts=tuple(artifacts), display_names=tuple(artifacts.values())
+        )
         for number, artifacts in unknown_artifacts.items()
     )
 

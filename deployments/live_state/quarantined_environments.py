@@ -89,5 +89,5 @@ def _load_quarantined_digests() -> "QuerySet[Bar, tuple[str]]":
 
 
 def _get_content_name(state: DeployedState, digest: str) -> str:
-    names = {version.digest: f"{version.artifact} {version.version}" for version in state.runs}
+    names = {version.digest: f"{version.display_name} {version.version}" for version in state.runs}
     return names.get(digest, f"Release {state.release}")

@@ -167,9 +167,15 @@ def _find_replaced(members: Sequence[TrainMember]) -> Iterator[Problem]:
             if release_id != request.release_id or deployed is None:
                 continue
             if deployed.digest != digest:
-                yield member, f"CR-{deployed.number} replaced {artifact} during the bake time."
+                yield (
+                    member,
+                    f"CR-{deployed.number} replaced {deployed.display_name} during the bake time.",
+                )
             elif any(artifact in doubt.artifacts for doubt in state.doubts):
-                yield member, f"A later deployment left {artifact} in an unknown state."
+                yield (
+                    member,
+                    f"A later deployment left {deployed.display_name} in an unknown state.",
+                )
 
 
 def _find_unobserved(members: Sequence[TrainMember]) -> Iterator[Problem]:

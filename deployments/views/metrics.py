@@ -23,7 +23,7 @@ class MetricHistoryPage(BaseEnvironmentPage):
             raise Http404("The artifact has never been deployed to this environment.")
         return {
             **super().get_context(),
-            "artifact": artifact,
+            "artifact": self.project.artifacts.get(name=artifact).display_name,
             "arrivals": periods[::-1],
             "charts": build_charts(
                 get_metric_series(self.environment, periods), periods, timezone.now()

@@ -137,7 +137,7 @@ class AddWorkloadBindingPage(FormPage, BaseEnvironmentPage):
             if name not in fields_with_defaults or value not in (None, "")
         }
         binding = add_binding(self.environment, artifact, BindingSpec(**given), by=self.caller)
-        return f"{artifact.name} was bound to {binding.place}."
+        return f"{artifact.display_name} was bound to {binding.place}."
 
     def get_success_url(self) -> str:
         return get_target_settings_url(self.environment)

@@ -1253,15 +1253,15 @@ def parse_model_reference(text: str) -> tuple[str, str]:
     return match[1], match[2]
 
 
-def add_model_option(parser: argparse.ArgumentParser) -> None:
+def add_model_option(parser: argparse.ArgumentParser, **options: Any) -> None:
     """Add the option that names a version in a model registry."""
     parser.add_argument(
         "--model",
         type=parse_model_reference,
-        action="append",
         metavar="NAME/N",
         help="model or prompt to include, by its name and version in the registry; waits for the "
         "import; can be repeated. One model alone needs no --version",
+        **(options or {"action": "append"}),
     )
 
 
@@ -1381,7 +1381,10 @@ def add_ship_arguments(parser: argparse.ArgumentParser) -> None:
         **ordered,
     )
     parser.add_argument(
-        "--report", metavar="FILE", help="report for the preceding artifact", **ordered
+        "--report",
+        metavar="FILE",
+        help="report for the preceding artifact or model",
+        **ordered,
     )
     parser.add_argument(
         "--reuse",
@@ -1392,12 +1395,18 @@ def add_ship_arguments(parser: argparse.ArgumentParser) -> None:
         "Helm target, a release without a new chart includes the deployed chart and other images, "
         "and a chart alone gets the deployed images",
     )
-    add_model_option(parser)
+    add_model_option(parser, action=OrderedAppendAction, dest="ordered_options")
     add_string_options(parser, since="for a first version: the tag or commit that runs today")
     add_rebuild_option(parser)
     parser.set_defaults(name="", kind="", bake_target="")
     add_report_options(parser)
     add_request_arguments(parser)
+
+
+def add_check_arguments(parser: argparse.ArgumentParser) -> None:
+    """Add the arguments of ``check``."""
+    add_environment_argument(parser)
+    add_model_option(parser)
 
 
 def add_verify_arguments(parser: argparse.ArgumentParser) -> None:
@@ -4194,24 +4203,45 @@ def handle_release(client: ApiClient, args: argparse.Namespace) -> int:
     return EXIT_SUCCESS
 
 
+def group_reports(client: ApiClient, args: argparse.Namespace) -> list[dict[Any, list[str]]]:
+    """Return the reports of each --artifact and of each --model."""
+    groups: dict[str, dict[Any, list[str]]] = {"--artifact": {}, "--model": {}}
+    owner, previous = "", ""
+    reports: list[str] = []
+    for flag, value in args.ordered_options or ():
+        if flag != "--report":
+            own = groups[flag].setdefault(value, [])
+            # Pipelines rely on "--artifact A --model M --report F" attaching F to A.
+            if reports or (owner, flag) != ("--artifact", "--model"):
+                owner, reports = flag, own
+            previous = flag
+            continue
+        if not owner:
+            raise CommandError(
+                EXIT_USAGE, "--report must follow the --artifact or --model that it belongs to."
+            )
+        if owner != previous:
+            client.console.warn(
+                f"{value} is attached to the preceding --artifact. If it is about the model, put "
+                "--model and its reports first."
+            )
+        reports.append(value)
+    return list(groups.values())
+
+
 def handle_ship(client: ApiClient, args: argparse.Namespace) -> int:
     """Run register, report, release and request in one command."""
-    reports_by_artifact: dict[str, list[str]] = {}
-    for flag, value in args.ordered_options or ():
-        if flag == "--artifact":
-            reports = reports_by_artifact.setdefault(value, [])
-        elif reports_by_artifact:
-            reports.append(value)
-        else:
-            raise CommandError(
-                EXIT_USAGE, "--report must follow the --artifact that it belongs to."
-            )
-    if not (reports_by_artifact or args.model or args.reuse):
+    reports_by_artifact, reports_by_model = group_reports(client, args)
+    if not (reports_by_artifact or reports_by_model or args.reuse):
         raise CommandError(
             EXIT_USAGE,
             "No artifact specified. Use --artifact IMAGE@sha256:… for each artifact, or --model NAME/N.",
         )
-    items = [import_model(client, name, number, args) for name, number in args.model]
+    items = []
+    for (name, number), reports in reports_by_model.items():
+        items.append(import_model(client, name, number, args))
+        if reports:
+            upload_reports(client, items[-1], reports, args)
     for reference, reports in reports_by_artifact.items():
         descriptions = describe_artifacts(reference, args, client.console)
         if reports:
@@ -4230,7 +4260,9 @@ def handle_ship(client: ApiClient, args: argparse.Namespace) -> int:
 
 def handle_check(client: ApiClient, args: argparse.Namespace) -> int:
     """Check whether a release would pass the gates, and list freezes and locks; nothing is created."""
-    body = {"release": resolve_version(args), "environment": args.environment}
+    models = [import_model(client, name, number, args)["id"] for name, number in args.model]
+    content = {"artifact_versions": models} if models else {"release": resolve_version(args)}
+    body = {**content, "environment": args.environment}
     try:
         result = client.post(f"{client.project_path}check/", body)
     except CommandError as error:
@@ -5402,7 +5434,7 @@ COMMANDS: dict[str, tuple[Callable[[ApiClient, argparse.Namespace], int], Any]] 
     "checkout": (handle_checkout, add_checkout_arguments),
     "deploy": (handle_deploy, add_deploy_arguments),
     "finish": (handle_finish, add_finish_arguments),
-    "check": (handle_check, add_environment_argument),
+    "check": (handle_check, add_check_arguments),
     "verify": (handle_verify, add_verify_arguments),
     "status": (handle_status, add_environment_argument),
     "withdraw": (handle_withdraw, add_withdraw_arguments),

@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from typing import Any, Final
 
-from django.db.models import Max, QuerySet
+from django.db.models import Max, Q, QuerySet
 from django.http import Http404, HttpRequest, HttpResponse
 from django.shortcuts import get_object_or_404, redirect
 from django.urls import reverse
@@ -148,6 +148,9 @@ class ModelVersionPage(Page):
     def get_context(self) -> dict[str, Any]:
         """Add the version's snapshot and the sections from other apps."""
         version, model = self.version, self.version.model
+        findings = Finding.objects.about_model(
+            model, model.artifact.project_id, model.artifact.name
+        ).filter(Q(version=version) | Q(facts__version=str(version.number)))
         return {
             "version": version,
             "model": model,
@@ -156,10 +159,7 @@ class ModelVersionPage(Page):
             "tags": sorted(without_status_tags(version.tags).items()),
             "inputs": version.signature.get("inputs", []),
             "outputs": version.signature.get("outputs", []),
-            "findings": [
-                (finding, None)
-                for finding in get_display_findings(Finding.objects.filter(version=version))
-            ],
+            "findings": [(finding, None) for finding in get_display_findings(findings)],
             "metrics": build_metrics_context(version, self.caller),
             "sections": get_version_sections(version, self.caller),
             "crumbs": get_model_breadcrumbs(model),

@@ -84,7 +84,9 @@ def _find_imported_versions(detail: ChangeRequestDetail) -> list[ModelVersion]:
     ]
     if not ids:
         return []
-    rows = ModelVersion.objects.filter(artifact_version__in=ids).only("model", "number", "gone_at")
+    rows = ModelVersion.objects.filter(artifact_version__in=ids).only(
+        "model", "number", "gone_at", "run_id", "experiment_id", "run_deleted_at"
+    )
     return list(rows.select_related("model__registry", "model__artifact").order_by("model__name"))
 
 

@@ -25,6 +25,7 @@ from portal.change_requests.gates_and_approvals import (
     summarize_approvals,
 )
 from portal.change_requests.manifest_diff import build_manifest_diff
+from portal.change_requests.models import build_model_summaries, get_model_tier
 from portal.change_requests.next_request import find_next_request
 from portal.change_requests.next_step import get_next_step
 from portal.change_requests.options import can_reschedule, get_options, get_waiver_request_rows
@@ -74,6 +75,7 @@ def build_page_context(detail: ChangeRequestDetail, tabs: PageTabs) -> dict[str,
         **build_live_context(detail, tabs),
         **_TAB_BUILDERS[tabs.current](detail),
         "crumbs": _build_breadcrumbs(detail),
+        "model_tier": get_model_tier(detail),
         "train": detail.data.train,
         "ticket_url": get_ticket_url(detail.change_request.ticket, detail),
         "request_fields": list(
@@ -166,6 +168,7 @@ def _build_overview_tab(detail: ChangeRequestDetail) -> dict[str, Any]:
     rows = build_diff_rows(detail, with_metrics=False)
     return {
         "passage": _build_release_summary(detail),
+        "models": build_model_summaries(detail),
         "contents": build_contents(detail),
         "previous_request": detail.data.previous_request,
         "doubts": detail.unknown_states,
@@ -233,7 +236,8 @@ def compute_page_version(detail: ChangeRequestDetail) -> str:
     statement = request.statement_id or 0
     external = f"{len(detail.data.quarantine_messages)}-{detail.data.overtaken_by or 0}"
     external += f"-{has_waiting_run(request):d}"
-    contents = crc32(repr((request.risks, request.code_review, detail.data.reports)).encode())
+    shown = request.risks, request.code_review, detail.data.reports, detail.data.plot_imports
+    contents = crc32(repr(shown).encode())
     return f"{request.state}-{detail.last_event}-{statement}-{steps}-{external}-{contents}"
 
 

@@ -237,6 +237,11 @@ SELECT json_build_object(
             ORDER BY coalesce(ev.remainder ->> 'outcome', ev.outcome) = 'pass', a.name, ev.id LIMIT 100
         ) report
     ),
+    'plot_imports', ARRAY(
+        SELECT mv.plots_fingerprint || mv.plot_remarks::text FROM releases_releaseitem ri
+        JOIN models_registry_modelversion mv ON mv.artifact_version_id = ri.artifact_version_id
+        WHERE ri.release_id = cr.release_id ORDER BY mv.id
+    ),
     'has_pending_aliases', cr.state = 'deployed' AND EXISTS (
         SELECT FROM models_registry_aliasorder o
         WHERE o.change_request = cr.number AND o.state NOT IN ('set', 'overtaken')

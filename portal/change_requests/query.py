@@ -92,6 +92,7 @@ class ChangeRequestData:
         previous_request: The ``number`` and ``state`` of the release's last request for this environment.
         jira_site: The URL of the project's Jira site, if it has one.
         reports: The first current reports of the release and its items, those with problems first.
+        plot_imports: A value for each model that changes with its plots.
         overrides: The request's overrides of calendar restrictions.
         has_pending_aliases: Whether the deployment has aliases left to move.
         has_conditions: Whether the project has any conditions, which need another query.
@@ -127,6 +128,7 @@ class ChangeRequestData:
     previous_request: dict[str, Any] | None
     jira_site: str
     reports: list[dict[str, Any]]
+    plot_imports: list[str]
     overrides: list[Override]
     has_pending_aliases: bool
     has_conditions: bool
@@ -192,6 +194,7 @@ def _build_data(data: dict[str, Any], user: User) -> ChangeRequestData:
         repositories=[build_instance(Repository, row) for row in data["repositories"] or ()],
         previous_request=data["previous_request"],
         jira_site=data["jira_site"] or "",
+        plot_imports=data["plot_imports"],
         reports=data["reports"] or [],
         overrides=[
             build_instance(Override, row["override"], given_by=build_instance(User, row["person"]))

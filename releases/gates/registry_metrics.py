@@ -94,7 +94,7 @@ class RegistryMetricCheck:
             read = frozenset(self._uploaded if read is None else read & self._uploaded)
         groups: dict[tuple[str, int], _Values] = {}
         for key in self.measures:
-            names = _get_fact_names("__".join(filter(None, key)))
+            names = get_fact_names("__".join(filter(None, key)))
             for name in sorted(names if read is None else names & read):
                 for row in self.measures.get(key, self.gate.dataset):
                     if row.is_from_registry and not self._get_replacement(name, row):
@@ -130,7 +130,7 @@ class RegistryMetricCheck:
         ]
 
 
-def _get_fact_names(metric: str) -> set[str]:
+def get_fact_names(metric: str) -> set[str]:
     """Return the registry's name, and the name that it would have in a report."""
     with suppress(EvidenceRejected):
         return {metric, normalize_metric_name(metric)}

@@ -108,6 +108,7 @@ from tests.releases.model_card_scenario import CONTENT
 from tests.releases.model_review.test_data_changes import ONE, lock
 from tests.releases.validation.helpers import condition, create_record, validate
 from tests.support.oidc_issuer import Signer
+from tests.support.plots import store_plot
 
 MARKER = "xyzzy"
 HIDDEN = f"{MARKER}-project"
@@ -281,6 +282,7 @@ def plant_models(world):
         digest_basis="files",
         description=TEXT,
     )
+    store_plot(imported, f"{MARKER}.png")
     imported.earlier_metrics.create(
         metrics=[{"key": MARKER, "value": 1, "step": 0, "at": 0}], parameters={}
     )

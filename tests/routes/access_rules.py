@@ -265,6 +265,7 @@ model-registries/<int:pk>/edit/
 model-registries/<int:pk>/live/
 model-registries/<int:pk>/sync/
 model-versions/<int:pk>/refresh/
+model-plots/<int:pk>/
 model-versions/<int:pk>/
 model-versions/<int:pk>/deploy/
 model-versions/<int:pk>/lineage/

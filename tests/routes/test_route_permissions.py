@@ -23,7 +23,7 @@ PKS = {
     "model-registries": "registry", "models": "model", "model-findings": "finding",
     "retraining-triggers": "trigger", "retraining-requests": "retraining", "deployments": "deployment",
     "destinations": "destination", "events": "event", "views": "view", "packs": "pack",
-    "model-inventory": "inventory_model",
+    "model-inventory": "inventory_model", "model-plots": "model_plot",
     "freezes": "freeze", "change-windows": "window",
     "calendar": "freeze", "claims": "claim",
     "release-trains": "train", "release-train-templates": "train_template",

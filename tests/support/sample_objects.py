@@ -57,6 +57,7 @@ from tests.releases.validation.helpers import condition, create_record, validate
 from tests.support.api_scenario import ApiScenario
 from tests.support.closed_port import CLOSED_URL
 from tests.support.oidc_issuer import Signer
+from tests.support.plots import store_plot
 
 
 def create_sample_objects(world: ApiScenario) -> dict[str, object]:
@@ -87,11 +88,13 @@ def create_sample_objects(world: ApiScenario) -> dict[str, object]:
         channel="slack", secret="chat", events=["deployed"], project=world.project, by=admin
     )
     retraining = _retraining_of(finding.model)
+    plot = store_plot(_model_version(finding.model))
     event = Event.objects.filter(project="payments").first()
     return {
         "registry": finding.model.registry_id,
         "model": finding.model.pk,
-        "model_version": _model_version(finding.model).pk,
+        "model_version": plot.version_id,
+        "model_plot": plot.pk,
         "inventory_model": save_inventory_record(
             world.project, "bureau", {"risk_tier": "low"}, by=admin
         ).pk,

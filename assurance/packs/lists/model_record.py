@@ -166,5 +166,8 @@ FROM {_VERSIONS} JOIN models_registry_earliermetrics e ON e.version_id = mv.id,
     jsonb_array_elements(e.metrics) m
 WHERE NOT mv.metrics @> jsonb_build_array(m)
 GROUP BY v.version, m.value ORDER BY replaced_at DESC, v.version, metric, dataset""",
+    "plots": f"""
+SELECT v.version, p.path, p.dataset, p.run_id AS run, p.sha256, p.imported_at, p.pruned_at
+FROM {_VERSIONS} JOIN models_registry_modelplot p ON p.version_id = mv.id ORDER BY p.id DESC""",
     "reports": _select_reports("e.is_monitoring IS NOT TRUE"),
 }

@@ -184,7 +184,7 @@ def _compare_versions(request: ChangeRequest) -> list[ArtifactChange]:
     versions = (item.artifact_version for item in request.release.items.all())
     return [
         ArtifactChange(
-            version.artifact.name,
+            version.artifact.display_name,
             " or ".join(entry["version"] for entry in deployed[version.artifact.name]),
             version.version,
             {entry["digest"] for entry in deployed[version.artifact.name]} == {version.digest},

@@ -7,6 +7,7 @@ import re
 from typing import Any
 
 from integrations.cli.src.arguments import (
+    add_environment_argument,
     add_request_arguments,
     add_string_options,
     require_names,
@@ -36,15 +37,15 @@ def parse_model_reference(text: str) -> tuple[str, str]:
     return match[1], match[2]
 
 
-def add_model_option(parser: argparse.ArgumentParser) -> None:
+def add_model_option(parser: argparse.ArgumentParser, **options: Any) -> None:
     """Add the option that names a version in a model registry."""
     parser.add_argument(
         "--model",
         type=parse_model_reference,
-        action="append",
         metavar="NAME/N",
         help="model or prompt to include, by its name and version in the registry; waits for the "
         "import; can be repeated. One model alone needs no --version",
+        **(options or {"action": "append"}),
     )
 
 
@@ -164,7 +165,10 @@ def add_ship_arguments(parser: argparse.ArgumentParser) -> None:
         **ordered,
     )
     parser.add_argument(
-        "--report", metavar="FILE", help="report for the preceding artifact", **ordered
+        "--report",
+        metavar="FILE",
+        help="report for the preceding artifact or model",
+        **ordered,
     )
     parser.add_argument(
         "--reuse",
@@ -175,12 +179,18 @@ def add_ship_arguments(parser: argparse.ArgumentParser) -> None:
         "Helm target, a release without a new chart includes the deployed chart and other images, "
         "and a chart alone gets the deployed images",
     )
-    add_model_option(parser)
+    add_model_option(parser, action=OrderedAppendAction, dest="ordered_options")
     add_string_options(parser, since="for a first version: the tag or commit that runs today")
     add_rebuild_option(parser)
     parser.set_defaults(name="", kind="", bake_target="")
     add_report_options(parser)
     add_request_arguments(parser)
+
+
+def add_check_arguments(parser: argparse.ArgumentParser) -> None:
+    """Add the arguments of ``check``."""
+    add_environment_argument(parser)
+    add_model_option(parser)
 
 
 def add_verify_arguments(parser: argparse.ArgumentParser) -> None:

@@ -111,24 +111,45 @@ def handle_release(client: ApiClient, args: argparse.Namespace) -> int:
     return EXIT_SUCCESS
 
 
+def group_reports(client: ApiClient, args: argparse.Namespace) -> list[dict[Any, list[str]]]:
+    """Return the reports of each --artifact and of each --model."""
+    groups: dict[str, dict[Any, list[str]]] = {"--artifact": {}, "--model": {}}
+    owner, previous = "", ""
+    reports: list[str] = []
+    for flag, value in args.ordered_options or ():
+        if flag != "--report":
+            own = groups[flag].setdefault(value, [])
+            # Pipelines rely on "--artifact A --model M --report F" attaching F to A.
+            if reports or (owner, flag) != ("--artifact", "--model"):
+                owner, reports = flag, own
+            previous = flag
+            continue
+        if not owner:
+            raise CommandError(
+                EXIT_USAGE, "--report must follow the --artifact or --model that it belongs to."
+            )
+        if owner != previous:
+            client.console.warn(
+                f"{value} is attached to the preceding --artifact. If it is about the model, put "
+                "--model and its reports first."
+            )
+        reports.append(value)
+    return list(groups.values())
+
+
 def handle_ship(client: ApiClient, args: argparse.Namespace) -> int:
     """Run register, report, release and request in one command."""
-    reports_by_artifact: dict[str, list[str]] = {}
-    for flag, value in args.ordered_options or ():
-        if flag == "--artifact":
-            reports = reports_by_artifact.setdefault(value, [])
-        elif reports_by_artifact:
-            reports.append(value)
-        else:
-            raise CommandError(
-                EXIT_USAGE, "--report must follow the --artifact that it belongs to."
-            )
-    if not (reports_by_artifact or args.model or args.reuse):
+    reports_by_artifact, reports_by_model = group_reports(client, args)
+    if not (reports_by_artifact or reports_by_model or args.reuse):
         raise CommandError(
             EXIT_USAGE,
             "No artifact specified. Use --artifact IMAGE@sha256:… for each artifact, or --model NAME/N.",
         )
-    items = [import_model(client, name, number, args) for name, number in args.model]
+    items = []
+    for (name, number), reports in reports_by_model.items():
+        items.append(import_model(client, name, number, args))
+        if reports:
+            upload_reports(client, items[-1], reports, args)
     for reference, reports in reports_by_artifact.items():
         descriptions = describe_artifacts(reference, args, client.console)
         if reports:
@@ -147,7 +168,9 @@ def handle_ship(client: ApiClient, args: argparse.Namespace) -> int:
 
 def handle_check(client: ApiClient, args: argparse.Namespace) -> int:
     """Check whether a release would pass the gates, and list freezes and locks; nothing is created."""
-    body = {"release": resolve_version(args), "environment": args.environment}
+    models = [import_model(client, name, number, args)["id"] for name, number in args.model]
+    content = {"artifact_versions": models} if models else {"release": resolve_version(args)}
+    body = {**content, "environment": args.environment}
     try:
         result = client.post(f"{client.project_path}check/", body)
     except CommandError as error:

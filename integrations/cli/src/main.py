@@ -38,6 +38,7 @@ from integrations.cli.src.arguments import (
     build_common_parser,
 )
 from integrations.cli.src.build_arguments import (
+    add_check_arguments,
     add_register_arguments,
     add_release_arguments,
     add_report_arguments,
@@ -144,7 +145,7 @@ COMMANDS: dict[str, tuple[Callable[[ApiClient, argparse.Namespace], int], Any]] 
     "checkout": (handle_checkout, add_checkout_arguments),
     "deploy": (handle_deploy, add_deploy_arguments),
     "finish": (handle_finish, add_finish_arguments),
-    "check": (handle_check, add_environment_argument),
+    "check": (handle_check, add_check_arguments),
     "verify": (handle_verify, add_verify_arguments),
     "status": (handle_status, add_environment_argument),
     "withdraw": (handle_withdraw, add_withdraw_arguments),

@@ -6,7 +6,13 @@ from decimal import Decimal
 from enum import StrEnum
 from typing import Any
 
-from models_registry.display.metric_names import get_metric_direction
+from models_registry.display.metric_names import (
+    get_metric_direction,
+    is_cross_validation_score,
+    is_timing,
+    is_training_metric,
+    rank_metric,
+)
 from releases.gates.measurements import (
     MetricKey,
     MetricMeasurement,
@@ -14,6 +20,7 @@ from releases.gates.measurements import (
     pair_measurements,
 )
 from releases.gates.references import get_referenced_fields
+from releases.gates.registry_metrics import get_fact_names
 from releases.model_review.comparison.champion import ChampionModelVersion
 from releases.model_review.comparison.dataset_changes import DatasetChange, compare_datasets
 from releases.model_review.comparison.version_data import ModelVersionData
@@ -82,6 +89,26 @@ class MetricComparisonRow:
         )
 
     @property
+    def is_held_out(self) -> bool:
+        """Whether neither its name nor its dataset says that it was measured on the training data."""
+        measure = self.challenger or self.champion
+        is_training = is_training_metric(self.metric) or (measure and measure.is_on_training_data)
+        return is_cross_validation_score(self.metric) or not is_training
+
+    @property
+    def rank(self) -> tuple[int, ...]:
+        """A sort key: the metrics that gates read, and then held-out scores."""
+        return (
+            not self.is_gated,
+            is_timing(self.metric),
+            self.greater_is_better is None,
+            not self.is_held_out,
+            self.challenger is None,
+            self.difference is None,
+            *rank_metric(self.metric),
+        )
+
+    @property
     def on_other_data(self) -> bool:
         """Whether the two values were not measured on the same data."""
         return bool(
@@ -111,6 +138,36 @@ class ModelVersionComparison:
     parameters: Sequence[ValueComparisonRow]
     data: Sequence[DatasetChange]
     code: Sequence[ValueComparisonRow]
+
+    @property
+    def scores(self) -> list[MetricComparisonRow]:
+        """The metrics that gates read and the held-out ones, by rank. Without any, those of the training."""
+        rows = [
+            row
+            for row in self.metrics
+            if row.is_gated or (row.challenger and not is_timing(row.metric))
+        ]
+        rows = [row for row in rows if row.is_gated or row.greater_is_better is not None] or rows
+        chosen = [row for row in rows if row.is_gated or row.is_held_out]
+        return sorted(chosen or rows, key=lambda row: row.rank)
+
+    @property
+    def regressions(self) -> list[MetricComparisonRow]:
+        """The scores and slices that got worse, unless the model improved overall.
+
+        It did if its first score is better, no gated one is worse, and most of the others are not worse.
+        """
+        scores = [row for row in self.scores if row.difference is not None]
+        scores = [row for row in scores if row.is_held_out] or scores
+        worse = [row for row in scores if row.change == MetricChange.WORSE]
+        better = [row for row in scores if row.change == MetricChange.BETTER]
+        has_improved = (
+            any(row.metric == scores[0].metric for row in better)
+            and not any(row.is_gated or row.metric == scores[0].metric for row in worse)
+            and len(better) >= len(worse)
+        )
+        slices = [row for row in self.slices if row.change == MetricChange.WORSE]
+        return [] if has_improved else [*worse, *slices]
 
     @property
     def is_same(self) -> bool:
@@ -171,7 +228,7 @@ def _compare_metrics(
                 challenger=row,
                 champion=other,
                 greater_is_better=get_metric_direction(key[0], directions),
-                is_gated=key[0] in gated,
+                is_gated=not gated.isdisjoint(get_fact_names(key[0])),
             )
 
 

@@ -8,11 +8,11 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from decimal import Decimal
+from operator import attrgetter
 from typing import Final
 
 from django.urls import reverse
 
-from models_registry.display.metric_names import rank_metric
 from releases.gates.checks import FOUR_FIFTHS_RULE_RATIO, FairnessCheck, ReproducibilityCheck
 from releases.gates.comparison import format_decimal
 from releases.gates.fairness import FairnessDisparity, compute_disparities
@@ -31,6 +31,8 @@ from releases.model_review.comparison.dataset_changes import (
 from report_formats.facts.dataset_versions import DIGEST_ALGORITHMS, detect_digest_algorithm
 
 MAX_METRICS: Final = 60
+MAX_HEADLINE_METRICS: Final = 3
+MAX_HEADLINE_ROWS: Final = 6
 MAX_GROUPS: Final = 40
 MAX_VALUES: Final = 100
 _MIN_SCALE: Final = Decimal("0.02")
@@ -72,7 +74,6 @@ class MetricRow:
     relative: str
     change_label: str
     tone: str
-    direction: str
     notes: list[str]
     bar: ChartBar | None
 
@@ -155,6 +156,10 @@ class ComparisonPanel:
     is_compared: bool
     summary: str = ""
     metrics: list[MetricRow] = field(default_factory=list)
+    headline: list[MetricRow] = field(default_factory=list)
+    regressions: list[str] = field(default_factory=list)
+    also_worse: list[str] = field(default_factory=list)
+    """The scores and slices outside of the headline that got worse."""
     scale: str = ""
     on_other_data: list[MetricComparisonRow] = field(default_factory=list)
     slices: list[SliceChart] = field(default_factory=list)
@@ -169,6 +174,14 @@ class ComparisonPanel:
     checks_summary: str = ""
     remarks: list[str] = field(default_factory=list)
 
+    @property
+    def metrics_by_source(self) -> list[tuple[str, list[MetricRow]]]:
+        """The rows of each source and dataset, with its description."""
+        groups: dict[str, list[MetricRow]] = {}
+        for row in self.metrics:
+            groups.setdefault(" · ".join(row.notes), []).append(row)
+        return list(groups.items())
+
 
 def build_comparison_panel(comparison: ModelVersionComparison, environment: str) -> ComparisonPanel:
     """Build the display data. ``environment`` is where the champion is deployed."""
@@ -178,9 +191,12 @@ def build_comparison_panel(comparison: ModelVersionComparison, environment: str)
         if challenger.record
         else []
     )
-    rows, scale = _build_metric_rows(sorted(comparison.metrics, key=_rank)[:MAX_METRICS])
+    rows, scale = _build_metric_rows(
+        sorted(comparison.metrics, key=attrgetter("rank"))[:MAX_METRICS]
+    )
     changed = [line for line in comparison.parameters if line.change != "unchanged"]
-    champion = comparison.champion
+    champion, scores = comparison.champion, comparison.scores
+    headline = _select_headline(scores)
     return ComparisonPanel(
         id=str(challenger.version.pk),
         challenger=str(challenger.version),
@@ -192,10 +208,17 @@ def build_comparison_panel(comparison: ModelVersionComparison, environment: str)
         is_compared=champion is not None and not comparison.is_same,
         summary=_summarize_metrics(comparison.metrics),
         metrics=rows,
+        headline=_build_metric_rows(headline)[0],
+        regressions=[_describe_change(line, scores) for line in comparison.regressions],
+        also_worse=[
+            _describe_change(line, scores)
+            for line in (*scores, *comparison.slices)
+            if line.change == MetricChange.WORSE and line not in headline
+        ],
         scale=scale,
         on_other_data=sorted(
             (line for line in (*comparison.metrics, *comparison.slices) if line.on_other_data),
-            key=_rank,
+            key=attrgetter("rank"),
         ),
         slices=_build_charts(comparison.slices),
         fairness=[
@@ -244,29 +267,42 @@ def _get_change_label(line: MetricComparisonRow) -> str:
     return _NOT_COMPARABLE if line.on_other_data else _CHANGE_LABELS[line.change]
 
 
-def _rank(line: MetricComparisonRow) -> tuple[int, ...]:
-    return (
-        not line.is_gated,
-        line.champion is None or line.challenger is None,
-        *rank_metric(line.metric),
-    )
+def _select_headline(scores: Sequence[MetricComparisonRow]) -> list[MetricComparisonRow]:
+    names = list(dict.fromkeys(line.metric for line in scores))[:MAX_HEADLINE_METRICS]
+    return [line for line in scores if line.is_gated or line.metric in names][:MAX_HEADLINE_ROWS]
+
+
+def _describe_change(line: MetricComparisonRow, lines: Sequence[MetricComparisonRow]) -> str:
+    """Return a description such as ``accuracy (0.6 against 0.912)``."""
+    name = line.challenger.name if line.challenger else line.metric
+    if sum(row.metric == name for row in lines) > 1 and (dataset := _name_dataset(line, lines)):
+        name += f" on {dataset}"
+    return f"{name} ({_format_measure(line.challenger)} against {_format_measure(line.champion)})"
+
+
+def _name_dataset(line: MetricComparisonRow, lines: Sequence[MetricComparisonRow]) -> str:
+    """Return the dataset's name, with its digest if another one has the same name."""
+    if (own := line.challenger) is None:
+        return ""
+    others = (row.challenger for row in lines if row.challenger)
+    if any(row.dataset_name == own.dataset_name and row.dataset != own.dataset for row in others):
+        return _shorten_digest(own.dataset_label, "")
+    return _shorten_digest(own.dataset_name or own.dataset, "")
 
 
 def _build_metric_rows(lines: Sequence[MetricComparisonRow]) -> tuple[list[MetricRow], str]:
     gains = [abs(line.gain) for line in lines if line.gain is not None]
     scale_max = max([_MIN_SCALE, *gains])
     return [
-        _build_metric_row(line, scale_max) for line in lines
+        _build_metric_row(line, scale_max, _name_dataset(line, lines)) for line in lines
     ], f"{format_decimal(round(scale_max * 100, 1))} %"
 
 
-def _build_metric_row(line: MetricComparisonRow, scale_max: Decimal) -> MetricRow:
+def _build_metric_row(line: MetricComparisonRow, scale_max: Decimal, dataset: str) -> MetricRow:
     return MetricRow(
         name=line.metric,
         on_other_data=line.on_other_data,
-        dataset=_shorten_digest(line.challenger.dataset_name or line.challenger.dataset, "")
-        if line.challenger
-        else "",
+        dataset=dataset,
         champion=_format_measure(line.champion),
         challenger=_format_measure(line.challenger),
         difference=_format_signed(line.difference),
@@ -275,7 +311,6 @@ def _build_metric_row(line: MetricComparisonRow, scale_max: Decimal) -> MetricRo
         else f"{_format_signed(round(line.relative * 100, 1))} %",
         change_label=_get_change_label(line),
         tone=_TONES.get(line.change, "neutral"),
-        direction=_describe_direction(line.greater_is_better),
         notes=_get_notes(line),
         bar=_build_bar(line, scale_max),
     )
@@ -309,12 +344,6 @@ def _describe_source(measure: MetricMeasurement) -> str:
     source = f"{measure.source} {measure.report}".strip()
     source += f" from {measure.environment}" if measure.environment else ""
     return f"{source}, dataset {dataset or 'not stated'}"
-
-
-def _describe_direction(greater_is_better: bool | None) -> str:  # noqa: FBT001 -- a tri-state value
-    if greater_is_better is None:
-        return "preferred direction unknown"
-    return "higher is better" if greater_is_better else "lower is better"
 
 
 def _build_charts(lines: Sequence[MetricComparisonRow]) -> list[SliceChart]:

@@ -4,6 +4,7 @@ from catalog.models import User
 from models_registry.display.sections import ModelVersionSection
 from models_registry.models import ModelVersion
 from releases.model_review.comparison.pages import compare_in_environment
+from releases.model_review.comparison.plots import load_plots, pair_plots
 
 
 def comparison_section(version: ModelVersion, _caller: User) -> ModelVersionSection | None:
@@ -13,9 +14,13 @@ def comparison_section(version: ModelVersion, _caller: User) -> ModelVersionSect
         return None
     artifact_version.artifact = version.model.artifact
     artifact_version.artifact.project = version.model.registry.project
-    comparison = compare_in_environment(artifact_version)
-    return (
-        ModelVersionSection("releases/comparison/section.html", {"against": comparison})
-        if comparison
-        else None
-    )
+    against = compare_in_environment(artifact_version)
+    champion = against.comparison.champion if against and against.panel.is_compared else None
+    record = champion.record if champion else None
+    plots = load_plots([version, record])
+    context = {
+        "against": against,
+        "version": version,
+        "plots": pair_plots(plots[version], plots[record], None),
+    }
+    return ModelVersionSection("releases/comparison/section.html", context, is_leading=True)

@@ -140,11 +140,11 @@ def _find_in_comparison(panel: ComparisonPanel) -> Iterator[Reason]:
             metrics=join_first(list(dict.fromkeys(line.metric for line in lines))),
             **sides,
         ).with_link(anchor, "View comparison")
-    worse = list(dict.fromkeys(row.name for row in panel.metrics if row.tone == "bad"))
-    worse += [chart.title for chart in panel.slices if chart.has_worse]
-    if worse:
+    if worse := panel.regressions:
         yield Risk.WORSE_MODEL(
-            "{version} is worse than {champion} in {metrics}.", metrics=join_first(worse), **sides
+            "{version} is worse than {champion} in {metrics}.",
+            metrics=join_first(worse, 2),
+            **sides,
         ).with_link(anchor, "View comparison")
     if unfair := [
         f"{row.attribute} ({row.percent})" for row in panel.fairness if row.tone == "bad"

@@ -35,6 +35,7 @@ from tests.factories import person
 from tests.models_registry.inventory.helpers import save
 from tests.releases.validation.helpers import REPORT, validate
 from tests.support.fake_forge import FakeForge
+from tests.support.plots import store_plot
 
 
 def export(ledger, folder, name=NAME):
@@ -58,6 +59,7 @@ def test_record_is_complete_isolated_and_verifiable(bank, ledger, tmp_path, sett
     EarlierMetrics.objects.create(
         version=bank.lab.version(NAME), metrics=earlier, parameters={"max_depth": "3"}
     )
+    store_plot(bank.lab.version(NAME))
     bank.move(2)
     bank.poll()
 

@@ -134,6 +134,7 @@ def test_other_version_is_drift_until_it_is_restored(service, scenario, api, get
     assert "Not running as approved" in get_page(
         f"/model-versions/{service.model(2).model_version.pk}/"
     )
+    assert finding.sentence in get_page(f"/model-versions/{service.model(1).model_version.pk}/")
     reader = create_api_client(factories.admin())
     assert finding.sentence in reader.get("/api/v1/audit/change-report/?tier=staging").text
     assert finding.sentence in reader.get("/api/v1/inventory/?package=numpy").text

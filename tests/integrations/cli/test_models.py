@@ -8,7 +8,7 @@ import pytest
 from deployments.actions.submit_manual_result import submit_manual_result
 from deployments.runner.model_metrics import refresh_due_metrics
 from models_registry.models import Hint
-from releases.models import ChangeRequest, Release
+from releases.models import ChangeRequest, Evidence, Release
 from tests import factories
 from tests.deployments.executors.gitops.scenario import turn
 from tests.deployments.scenario import DeploymentScenario
@@ -179,3 +179,27 @@ def test_rollback_restores_the_model_and_the_image(run, environments):
         assert (status, f"Rollback to {model}, {image}." in output) == (0, True), output
         assert "worker stays at 9" in output
     assert ChangeRequest.objects.filter(kind="rollback").count() == 1
+
+
+@pytest.mark.parametrize(
+    ("options", "kinds"),
+    [
+        ("--model fraud/1 --report a.json", ["model"]),
+        ("--artifact IMAGE --report a.json --model fraud/1 --report a.json", ["image", "model"]),
+        ("--artifact IMAGE --model fraud/1 --report a.json", ["image"]),
+    ],
+)
+def test_ship_attaches_reports_to_their_artifact_or_model(run, scenario, tmp_path, options, kinds):
+    factories.member("dana", scenario.project, "engineer")
+    (tmp_path / "a.json").write_text('{"accuracy": 0.9}')
+    words = options.replace("IMAGE", f"registry.example.com/api@sha256:{'1' * 64}").split()
+    _, output = run("ship", "staging", "--version", "1.0.0", "--report-kind", "metrics", *words)
+    assert (
+        sorted(Evidence.objects.values_list("artifact_version__artifact__kind", flat=True)) == kinds
+    ), output
+
+
+def test_check_evaluates_a_model_without_creating_a_release(run):
+    assert "Dry run" in run("check", "staging", "--model", f"{NAME}/2")[1]
+    assert run("check", "staging", "--model", "fraud/9")[0] == 2
+    assert not Release.objects.exists()

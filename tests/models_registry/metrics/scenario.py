@@ -1,6 +1,7 @@
 """A team that deploys MLflow 3 models to protected production."""
 
 from deployments.runner.model_metrics import enqueue_metric_refreshes, refresh_due_metrics
+from deployments.runner.model_plots import import_due_plots
 from models_registry.actions.create_registry import RegistrySpec, create_registry
 from models_registry.models import ModelVersion
 from tests.models_registry.scenario import MLMODEL, RegistryScenario
@@ -55,9 +56,10 @@ class ModelTeam(Team):
         return self.refresh(request)
 
     def poll(self, request=None):
-        """Run the periodic sweep and its job."""
+        """Run the periodic sweep and its jobs."""
         enqueue_metric_refreshes()
         refresh_due_metrics(self.mlflow.registry.pk)
+        import_due_plots(self.mlflow.registry.pk)
         return request and self.refresh(request)
 
 

@@ -108,4 +108,5 @@ def test_direction_follows_the_words_of_the_name(name, direction):
     ],
 )
 def test_usual_scores_come_first(names):
-    assert sorted(names.split()[::-1], key=rank_metric) == names.split()
+    ranks = list(map(rank_metric, names.split()))
+    assert ranks == sorted(set(ranks))

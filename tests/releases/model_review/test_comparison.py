@@ -337,7 +337,7 @@ def test_regression_is_a_risk_in_a_train_review(scene, client):
     request = request_with_gates(scene, model(scene, 0.7))
     client.force_login(scene.tom)
     response = client.get(f"/change-requests/{request.label}/risks/")
-    assert "is worse than credit 1.1.0 in auc." in response.text
+    assert "is worse than credit 1.1.0 in auc (0.7 against 0.8)." in response.text
 
 
 def test_regression_is_a_risk_on_the_overview_and_a_table_under_its_gate(scene, client):
@@ -345,6 +345,6 @@ def test_regression_is_a_risk_on_the_overview_and_a_table_under_its_gate(scene, 
     request = request_with_gates(scene, model(scene, 0.7))
     client.force_login(scene.tom)
     response = client.get(f"/change-requests/{request.label}/")
-    assert "is worse than credit 1.1.0 in auc." in response.text
+    assert "is worse than credit 1.1.0 in auc (0.7 against 0.8)." in response.text
     [row] = response.context["gates"][0].metrics[-1:]
     assert (row.metric, row.actual, row.note) == ("auc", "0.7", "credit 1.1.0 has 0.8")

@@ -1,0 +1,46 @@
+"""The PDF of a model, or of a request that changes one, opens with the model."""
+
+import pytest
+from django.utils import timezone
+
+from assurance.packs.model_record.opening import load_opening_models
+from assurance.packs.scope import PackScope
+from audit.verify import gatehouse_verify as verifier
+from models_registry.models import ModelPlot
+from tests.assurance.packs.pack_builder import (
+    assert_released_verifier_accepts,
+    extract_pack,
+    read_pack_zip,
+    run_verifier,
+)
+from tests.models_registry.metrics.scenario import ModelTeam, comparison_gate
+from tests.support.plots import build_png, store_plot
+
+
+@pytest.mark.django_db(transaction=True)
+def test_pack_has_the_scores_and_plots_of_the_decision(anna, ledger, tmp_path, settings):
+    settings.MODELS_SYNC_SECONDS = 0
+    team = ModelTeam(anna, comparison_gate())
+    for shade, accuracy in enumerate((0.9, 0.92)):
+        version = team.train(accuracy)
+        reviewed = store_plot(version, shade=shade)
+        request = team.ship(team.submit(version))
+    store_plot(version, shade=2)
+    ModelPlot.objects.filter(pk=store_plot(version, "lost 🙂.png").pk).update(sha256="0" * 64)
+    team.evaluate(version, 0.99)
+    team.poll()
+    scope = {"change_requests": (request.number,)}
+
+    [model] = load_opening_models(PackScope(**scope), None, timezone.now())
+    [row] = model.summary.panel.headline
+    assert (row.champion, row.challenger) == ("0.9", "0.92")
+    assert not load_opening_models(PackScope(project="other", **scope), None, timezone.now())
+    for fields in (scope, {"model": "credit"}):
+        pack = ledger.pack(team.admin, project="orders", **fields)
+        folder = extract_pack(read_pack_zip(pack), tmp_path / f"pack-{pack.pk}")
+        assert (folder / "plots" / reviewed.file_name).read_bytes() == build_png(1)
+        assert b"Confusion matrix of credit 2" in (folder / "report.pdf").read_bytes()
+        assert reviewed.sha256 in (folder / f"samples/{request.label}/events.jsonl").read_text()
+        assert pack.omitted_attachments == {"missing": 1}
+        assert run_verifier(folder, "--log-key", ledger.vkey)[0] == verifier.VERIFIED
+        assert_released_verifier_accepts(folder)
