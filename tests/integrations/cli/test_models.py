@@ -189,8 +189,7 @@ def test_rollback_restores_the_model_and_the_image(run, environments):
         ("--artifact IMAGE --model fraud/1 --report a.json", ["image"]),
     ],
 )
-def test_ship_attaches_reports_to_their_artifact_or_model(run, scenario, tmp_path, options, kinds):
-    factories.member("dana", scenario.project, "engineer")
+def test_ship_attaches_reports_to_their_artifact_or_model(run, tmp_path, options, kinds):
     (tmp_path / "a.json").write_text('{"accuracy": 0.9}')
     words = options.replace("IMAGE", f"registry.example.com/api@sha256:{'1' * 64}").split()
     _, output = run("ship", "staging", "--version", "1.0.0", "--report-kind", "metrics", *words)

@@ -2,7 +2,7 @@
 
 import pytest
 
-from models_registry.inventory.models import InventoryModel
+from tests.models_registry.inventory.helpers import save
 from tests.models_registry.metrics.scenario import comparison_gate, expression_gate, get_risks
 
 pytestmark = pytest.mark.integration
@@ -36,7 +36,7 @@ def test_pages_lead_with_the_purpose_the_tier_and_the_gated_metric(make_team):
     version = team.train(0.9)
     for key in ("val/profit", "mean_fit_time", "training_f1"):
         team.evaluate(version, 12.5, key=key)
-    InventoryModel.objects.update(purpose="Ranks applicants.", risk_tier="high")
+    save(team.project, "credit", purpose="Ranks applicants.", risk_tier="high")
     request, browser = team.submit(version), team.browser(team.ben)
     response = browser.get(f"/change-requests/{request.label}/")
     assert [row.name for row in response.context["models"][0].panel.headline] == [
@@ -48,7 +48,7 @@ def test_pages_lead_with_the_purpose_the_tier_and_the_gated_metric(make_team):
     page = browser.get(f"/models/{version.model_id}/", follow=True).text
     assert all(text in page for text in ("val/profit", "12.5", "Awaiting approval"))
     content = {"intended_use": ["Consumer loans"], "limitations": ["Untested for students"]}
-    SAVE
+    save_model_card(version.artifact_version, content, by=team.admin)
     page = team.read(request, team.ben)
     assert all(text in page for text in ("Consumer loans", "Untested for students", "/card/"))
 
