@@ -67,8 +67,10 @@
 
 #blocks(data.opening)
 #if data.model.len() > 0 {
-  blocks(data.model)
+  if data.opening.len() > 0 { pagebreak(weak: true) }
   [Times are in UTC. The folder `model/` has the complete data and the validation reports.]
+  outline(title: none, depth: 1)
+  blocks(data.model)
 }
 #if data.opening.len() + data.model.len() > 0 [= About this pack]
 #facts(data.facts)

@@ -59,6 +59,14 @@ def log_evaluations():
         evaluate(uri, features.assign(label=target)[300:], "regressor")
 
 
+def log_by_registered_name():
+    with mlflow.start_run():
+        register(fit(7), "named")
+    with mlflow.start_run():
+        evaluate(f"models:/{PREFIX}-named/1")
+        register(fit(9), "successor")
+
+
 def log_automatically():
     mlflow.sklearn.autolog(serialization_format="pickle")
     for depth in (2, 8):
@@ -78,4 +86,5 @@ def log_automatically():
 if __name__ == "__main__":
     mlflow.set_experiment(PREFIX)
     log_evaluations()
+    log_by_registered_name()
     log_automatically()

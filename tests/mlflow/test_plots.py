@@ -40,6 +40,7 @@ def test_each_model_has_its_own_plots_and_leads_with_held_out_scores(db, real_ml
         import_due_plots(scenario.registry.pk)
 
     counts = {"evaluated": 10, "chosen": 5, "sibling": 0, "shared": 0, "autolog": 3, "search": 3}
+    counts |= {"named": 5, "successor": 0}
     assert {name: len(summarize(name).plots) for name in counts} == counts
     pairs = summarize("evaluated").plots
     assert pairs[0].title == "Confusion matrix"

@@ -32,7 +32,7 @@ from report_formats.facts.dataset_versions import DIGEST_ALGORITHMS, detect_dige
 
 MAX_METRICS: Final = 60
 MAX_HEADLINE_METRICS: Final = 3
-MAX_HEADLINE_ROWS: Final = 6
+MAX_HEADLINE_ROWS: Final = 4
 MAX_GROUPS: Final = 40
 MAX_VALUES: Final = 100
 _MIN_SCALE: Final = Decimal("0.02")
@@ -275,9 +275,10 @@ def _select_headline(scores: Sequence[MetricComparisonRow]) -> list[MetricCompar
 def _describe_change(line: MetricComparisonRow, lines: Sequence[MetricComparisonRow]) -> str:
     """Return a description such as ``accuracy (0.6 against 0.912)``."""
     name = line.challenger.name if line.challenger else line.metric
-    if sum(row.metric == name for row in lines) > 1 and (dataset := _name_dataset(line, lines)):
-        name += f" on {dataset}"
-    return f"{name} ({_format_measure(line.challenger)} against {_format_measure(line.champion)})"
+    has_several = not line.slice and sum(row.metric == name for row in lines) > 1
+    dataset = _name_dataset(line, lines) if has_several else ""
+    change = f"{name} ({_format_measure(line.challenger)} against {_format_measure(line.champion)})"
+    return f"{change} on {dataset}" if dataset else change
 
 
 def _name_dataset(line: MetricComparisonRow, lines: Sequence[MetricComparisonRow]) -> str:
@@ -343,7 +344,7 @@ def _describe_source(measure: MetricMeasurement) -> str:
     dataset = _shorten_digest(measure.dataset_label, "")
     source = f"{measure.source} {measure.report}".strip()
     source += f" from {measure.environment}" if measure.environment else ""
-    return f"{source}, dataset {dataset or 'not stated'}"
+    return f"{source}, dataset {dataset.removeprefix('dataset ') or 'not stated'}"
 
 
 def _build_charts(lines: Sequence[MetricComparisonRow]) -> list[SliceChart]:

@@ -2,6 +2,7 @@
 
 import pytest
 
+from releases.actions.save_card import save_model_card
 from tests.models_registry.inventory.helpers import save
 from tests.models_registry.metrics.scenario import comparison_gate, expression_gate, get_risks
 
@@ -36,7 +37,7 @@ def test_pages_lead_with_the_purpose_the_tier_and_the_gated_metric(make_team):
     version = team.train(0.9)
     for key in ("val/profit", "mean_fit_time", "training_f1"):
         team.evaluate(version, 12.5, key=key)
-    save(team.project, "credit", purpose="Ranks applicants.", risk_tier="high")
+    save(team.project, "credit", team.admin.username, purpose="Ranks applicants.", risk_tier="high")
     request, browser = team.submit(version), team.browser(team.ben)
     response = browser.get(f"/change-requests/{request.label}/")
     assert [row.name for row in response.context["models"][0].panel.headline] == [

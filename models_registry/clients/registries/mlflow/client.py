@@ -49,7 +49,7 @@ from models_registry.clients.registries.mlflow.parsing import (
     parse_model_version,
     parse_run,
 )
-from models_registry.clients.registries.mlflow.plots import list_plots
+from models_registry.clients.registries.mlflow.plots import MAX_RUNS, list_plots
 from models_registry.clients.registries.mlflow.transport import Transport
 from models_registry.clients.values import get_object_list, to_int, to_text
 
@@ -231,6 +231,16 @@ class MlflowRegistry:
     def plots(self, run_id: str, model_id: str, *, is_run_shared: bool) -> PlotListing:
         """List the plots that belong to one model."""
         return list_plots(self, self.transport, run_id, model_id, is_run_shared=is_run_shared)
+
+    def evaluation_runs(self, model_id: str) -> list[RemoteRun]:
+        """Return the newest runs in which ``mlflow.models.evaluate`` evaluated the model."""
+        params = {
+            "experiment_ids": self._list_experiment_ids(),
+            "filter": f"tags.`mlflow.datasets` LIKE '%{model_id}%'",
+            "max_results": MAX_RUNS + 1,
+        }
+        page = self._build_page_fetcher("runs/search", params, post=True)("")
+        return list(map(parse_run, get_object_list(page.document, "runs")))
 
     def read_plot(self, plot: RemotePlot) -> Iterator[bytes]:
         yield from self.transport.stream(

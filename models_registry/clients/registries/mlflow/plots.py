@@ -7,7 +7,7 @@ model. It lists the models that it evaluated in the run's tag ``mlflow.datasets`
 import re
 from collections import defaultdict
 from collections.abc import Sequence
-from typing import Final
+from typing import Final, Protocol
 
 import orjson
 
@@ -28,7 +28,7 @@ from models_registry.clients.registries.mlflow.measurements import (
     TrackingServer,
     fetch_other_models,
 )
-from models_registry.clients.registries.mlflow.parsing import parse_epoch_millis
+from models_registry.clients.registries.mlflow.parsing import is_safe_id, parse_epoch_millis
 from models_registry.clients.registries.mlflow.transport import Transport
 from models_registry.clients.values import get_object_list, to_text
 
@@ -39,14 +39,21 @@ _EVALUATION_PLOT: Final = re.compile(
 )
 
 
+class EvaluationServer(TrackingServer, Protocol):
+    def evaluation_runs(self, model_id: str) -> list[RemoteRun]: ...
+
+
 def list_plots(
-    server: TrackingServer, transport: Transport, run_id: str, model_id: str, *, is_run_shared: bool
+    server: EvaluationServer,
+    transport: Transport,
+    run_id: str,
+    model_id: str,
+    *,
+    is_run_shared: bool,
 ) -> PlotListing:
     model, listing = server.logged_model(model_id), PlotListing()
     run_id = (model and model.run_id) or run_id
-    values: dict[str, list[Metric]] = defaultdict(list)
-    for row in sorted(model.metrics if model else (), key=lambda row: -row["at"]):
-        values[row["run"]].append(row)
+    values = _find_values_by_run(server, model)
     run_ids = list(filter(None, dict.fromkeys([*values, run_id])))
     if len(run_ids) > MAX_RUNS:
         listing.remarks.append(f"Only the newest {MAX_RUNS} runs were searched for plots.")
@@ -70,6 +77,23 @@ def list_plots(
             plots = own
         listing.plots += plots
     return listing
+
+
+def _find_values_by_run(
+    server: EvaluationServer, model: LoggedModel | None
+) -> dict[str, list[Metric]]:
+    """Return the model's values, newest first. MLflow links none to an evaluation of models:/NAME/1."""
+    rows = list(model.metrics) if model else []
+    linked = {row["run"] for row in rows}
+    for run in server.evaluation_runs(model.id) if model and is_safe_id(model.id) else ():
+        if run.run_id not in linked:
+            data = run.datasets[0] if len(run.datasets) == 1 else {"name": "", "digest": ""}
+            about = {"dataset": data["name"], "dataset_digest": data.get("said", data["digest"])}
+            rows += [{**row, **about, "run": run.run_id} for row in run.metrics]
+    values = defaultdict(list)
+    for row in sorted(rows, key=lambda row: -row["at"]):
+        values[row["run"]].append(row)
+    return values
 
 
 def _list_images(
@@ -99,16 +123,19 @@ def _is_shared(
 ) -> bool:
     """Return whether the run also logged, loaded or measured another model."""
     _, others = merge_parameter_search(model, fetch_other_models(server, run, model))
+    evaluated = _read_tag(run, "mlflow.datasets", "model")
     counts = (
         len(others) + bool(model),
-        len(_read_tag(run, "mlflow.datasets", "model")),
+        len(evaluated),
         len(_read_tag(run, "mlflow.log-model.history", "artifact_path")),  # MLflow 2
     )
     if max(counts) > 1:
         return True
     if model is None:  # it may be an export of the run's model, but not of one that the run loaded
         return any(other.run_id != run.run_id for other in others)
-    if not values or model.id in run.model_ids:
+    if evaluated - {"", model.id, *run.model_ids}:
+        return True
+    if not values or model.id in {*run.model_ids, *evaluated}:
         return False
     # The low-level client does not record which models a run measures.
     key = values[0]["key"]
