@@ -1,6 +1,8 @@
 """Recognize PNG and JPEG images by their content."""
 
 import struct
+import subprocess
+import sys
 import tempfile
 import zlib
 from pathlib import Path
@@ -15,6 +17,8 @@ _JPEG_SCAN_MARKER: Final = 0xFFDA
 _DAMAGED: Final = "truncated or damaged"
 _TEST_DOCUMENT: Final = """#set document(title: "Image", date: datetime(year: 2000, month: 1, day: 1))
 #image("image", alt: "Image", width: 5cm, height: 5cm, fit: "contain")"""
+_RENDER: Final = """import typst
+typst.compile("image.typ", pdf_standards=["a-2a", "ua-1"], ignore_system_fonts=True)"""
 
 
 class ImageRejected(Exception):
@@ -92,16 +96,20 @@ def _inspect_jpeg(content: bytes) -> RasterImage:
 
 
 def _decode(content: bytes) -> None:
-    """Decode it with the renderer of evidence packs, so that a stored image cannot fail a pack."""
-    import typst  # noqa: PLC0415 -- a large library that only this function needs
+    """Decode it with the renderer of evidence packs, so that a stored image cannot fail a pack.
 
+    The renderer keeps decoded images in memory, so it runs in a process of its own.
+    """
     with tempfile.TemporaryDirectory(prefix="gatehouse-image-") as folder:
         Path(folder, "image").write_bytes(content)
-        source = Path(folder, "image.typ")
-        source.write_text(_TEST_DOCUMENT)
+        Path(folder, "image.typ").write_text(_TEST_DOCUMENT)
         try:
-            typst.compile(
-                str(source), root=folder, pdf_standards=["a-2a", "ua-1"], ignore_system_fonts=True
+            subprocess.run(  # noqa: S603 -- a constant command
+                [sys.executable, "-c", _RENDER],
+                cwd=folder,
+                check=True,
+                capture_output=True,
+                timeout=60,
             )
-        except typst.TypstError as error:
+        except subprocess.SubprocessError as error:
             raise ImageRejected("cannot be decoded") from error

@@ -13,7 +13,7 @@ from releases.errors import EvidenceLost
 from releases.evidence.storage import open_evidence_file
 from releases.model_review.comparison.plots import PlotFigure
 
-_MAX_PIXELS: Final = 120_000_000
+_MAX_PIXELS: Final = 60_000_000
 """Of all images in the PDF, which are decoded in memory."""
 _MAX_BYTES: Final = 50_000_000
 
