@@ -4,7 +4,7 @@ Each provider is a function ``(version, caller) -> Section | None`` that runs a 
 queries. None omits the section.
 """
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
@@ -21,11 +21,13 @@ class ModelVersionSection:
         template: Renders one ``<section>``. Receives ``section`` and ``csrf_token``.
         context: The value of ``section`` in the template.
         is_leading: Whether it goes above the metrics.
+        first_metrics: The names that the metrics table starts with.
     """
 
     template: str
     context: Mapping[str, Any]
     is_leading: bool = False
+    first_metrics: Sequence[str] = ()
 
 
 SectionProvider = Callable[[ModelVersion, User], ModelVersionSection | None]

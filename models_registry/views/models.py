@@ -151,6 +151,8 @@ class ModelVersionPage(Page):
         findings = Finding.objects.about_model(
             model, model.artifact.project_id, model.artifact.name
         ).filter(Q(version=version) | Q(facts__version=str(version.number)))
+        sections = get_version_sections(version, self.caller)
+        first = {name for section in sections for name in section.first_metrics}
         return {
             "version": version,
             "model": model,
@@ -160,8 +162,8 @@ class ModelVersionPage(Page):
             "inputs": version.signature.get("inputs", []),
             "outputs": version.signature.get("outputs", []),
             "findings": [(finding, None) for finding in get_display_findings(findings)],
-            "metrics": build_metrics_context(version, self.caller),
-            "sections": get_version_sections(version, self.caller),
+            "metrics": build_metrics_context(version, self.caller, first),
+            "sections": sections,
             "crumbs": get_model_breadcrumbs(model),
         }
 

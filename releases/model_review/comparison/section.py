@@ -23,4 +23,5 @@ def comparison_section(version: ModelVersion, _caller: User) -> ModelVersionSect
         "version": version,
         "plots": pair_plots(plots[version], plots[record], None),
     }
-    return ModelVersionSection("releases/comparison/section.html", context, is_leading=True)
+    gated = [row.metric for row in against.comparison.metrics if row.is_gated] if against else []
+    return ModelVersionSection("releases/comparison/section.html", context, first_metrics=gated)

@@ -48,6 +48,8 @@ def test_pages_lead_with_the_purpose_the_tier_and_the_gated_metric(make_team):
     assert "High risk model" in response.text
     page = browser.get(f"/models/{version.model_id}/", follow=True).text
     assert all(text in page for text in ("val/profit", "12.5", "Awaiting approval"))
+    rows = browser.get(f"/model-versions/{version.pk}/").context["metrics"]["rows"]
+    assert rows[0]["key"] == "val/profit"
     content = {"intended_use": ["Consumer loans"], "limitations": ["Untested for students"]}
     save_model_card(version.artifact_version, content, by=team.admin)
     page = team.read(request, team.ben)

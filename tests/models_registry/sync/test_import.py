@@ -298,7 +298,7 @@ def test_file_reading_runs_in_time_limited_batches(lab, anna, monkeypatch):
     with capture_tasks() as enqueued:
         registry_sync.read_file_batch(lab.registry.pk)
     assert waiting.count() == 0
-    assert enqueued == []
+    assert [task for task, _ in enqueued] == ["deployments.import_model_plots"] * 2
 
 
 def test_trainer_is_an_author_of_the_version(lab, anna):
