@@ -29,7 +29,8 @@ def record_model_plots(version: ModelVersion, download: PlotDownload) -> None:
     """
     stored = list(version.plots.all()) if download.plots else []
     latest = {(row.run_id, row.path): row.sha256 for row in stored}
-    added, remarks = [], list(download.remarks)
+    added: list[ModelPlot] = []
+    remarks = list(download.remarks)
     for item in download.plots:
         plot = _build_plot(version, item)
         if latest.get((plot.run_id, plot.path)) == plot.sha256:

@@ -139,7 +139,7 @@ def _is_shared(
         return False
     # The low-level client does not record which models a run measures.
     key = values[0]["key"]
-    return len(server.metric_history(run.run_id, key)) > sum(row["key"] == key for row in values)
+    return len(server.metric_history(run.run_id, key)) > [row["key"] for row in values].count(key)
 
 
 def _read_tag(run: RemoteRun, tag: str, field: str) -> set[str]:
