@@ -107,8 +107,9 @@ def create_reviewed_card(version: ArtifactVersion, users: Mapping[str, User]) ->
 
 def create_provisional_card(version: ArtifactVersion, users: Mapping[str, User]) -> CardRevision:
     """Import and complete a model card, with a review that is valid for only one day."""
-    import_model_card(version, io.BytesIO(README.encode()), file_name="README.md", by=users["mei"])
-    imported = CardRevision.objects.get(card__artifact_version=version)
+    imported = import_model_card(
+        version, io.BytesIO(README.encode()), file_name="README.md", by=users["mei"]
+    )
     content, _, _ = get_initial_card_content(version)
     revision = save_model_card(
         version,

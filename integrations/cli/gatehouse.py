@@ -1383,7 +1383,7 @@ def add_ship_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--report",
         metavar="FILE",
-        help="report for the preceding artifact or model",
+        help="report for the preceding artifact or, before any artifact, model",
         **ordered,
     )
     parser.add_argument(
@@ -4212,7 +4212,7 @@ def group_reports(client: ApiClient, args: argparse.Namespace) -> list[dict[Any,
         if flag != "--report":
             own = groups[flag].setdefault(value, [])
             # Pipelines rely on "--artifact A --model M --report F" attaching F to A.
-            if reports or (owner, flag) != ("--artifact", "--model"):
+            if (owner, flag) != ("--artifact", "--model"):
                 owner, reports = flag, own
             previous = flag
             continue

@@ -70,6 +70,7 @@ def save_model_card(
     return store_card(card, version, draft, by=by)
 
 
+@governed(Exemption.MODEL_CARDS)
 def store_card(
     card: ModelCard | None, version: ArtifactVersion, draft: ModelCardDraft, *, by: User
 ) -> CardRevision:

@@ -11,6 +11,7 @@ from decimal import Decimal
 from fnmatch import fnmatchcase
 from typing import Final
 
+from common.text_lists import join_first
 from releases.gates import messages
 from releases.gates.checks import ComparisonCheck, MetricThreshold, NoChampionAction
 from releases.gates.gate import Gate, GateItem, GateOutcome
@@ -348,10 +349,13 @@ def _missing_metric_result(
     name += f" on the dataset {threshold.dataset}" if threshold.dataset else ""
     if others := inputs.challenger.get((metric, slices[0])):
         name += f", only on {_list_datasets(others)}"
+    message = f"No value was reported for {name}."
+    similar = sorted({other for other, _ in inputs.challenger if metric in other} - {metric})
     return _MetricResult(
         GateVerdict.INCONCLUSIVE,
-        f"No value was reported for {name}.",
+        message,
         f"{upload_hint} for {item}. {messages.suggest_logging(logged, is_alternative=True)}",
+        f"{message} Similar metrics: {join_first(similar)}." if similar and slices == [""] else "",
     )
 
 

@@ -55,7 +55,7 @@ def simulate_change_request(
             sealed_by=by,
         )
         items = [ReleaseItem(release=release, artifact_version=version) for version in versions]
-    if isinstance(content, Release) and kind != ChangeKind.ROLLBACK:
+    if kind != ChangeKind.ROLLBACK:
         release, items = _complete_release(release, items, environment, has_values=has_values)
     request = ChangeRequest(
         number=_UNSAVED_PK,

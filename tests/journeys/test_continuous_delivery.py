@@ -29,7 +29,7 @@ def remote():
         yield remote
 
 
-def test_a_reviewed_pull_request_deploys_without_approval(reader, remote):
+def test_a_reviewed_pull_request_deploys_by_itself_unless_it_has_a_migration(reader, remote):
     repository = Repository(reader, "orders", author="carol")
     repository.commit("carol", "Add up an order", {"orders.py": ORDERS, "test_orders.py": TESTS})
     remote.git(repository.path, "remote", "set-url", "origin", f"{remote.url}.git")
@@ -81,3 +81,30 @@ def test_a_reviewed_pull_request_deploys_without_approval(reader, remote):
     release()
     reader.run("wait $!\n")
     assert repository.read_deployments()[1:] == ["Round up (#1)", "Round down (#2)"]
+    require_review_of_migrations(reader, remote, repository, release)
+
+
+def require_review_of_migrations(reader, remote, repository, release):
+    """The build with the migration is skipped, and the next one still asks the database owner."""
+    reader.sign_in("alice")
+    reader.follow("""
+        Open <http://localhost:8123/policies/continuous-delivery/>, select **Edit**,
+        and select **For changes**.
+        Enter `Database` in **Title**, check **Release manager**,
+        enter `migrations/**` in **When these paths change**, and select **Save draft**.
+        Select **Publish and activate**, and select **Publish and activate** again to confirm.
+    """)
+    remote.merge_reviewed("carol", "bob", "Add tax")
+    release()
+    reader.run("wait $!\n")
+
+    remote.merge_reviewed("carol", "bob", "Drop a column", directory="migrations")
+    reader.sign_in("bob")
+    open_from_inbox(reader, release())
+    remote.merge_reviewed("carol", "bob", "Fix a typo")
+    open_from_inbox(reader, release())
+    reader.expect_text("Database is required because it changes migrations")
+    assert repository.read_deployments()[3:] == ["Add tax (#3)"]
+    reader.select("Approve")
+    reader.run("wait $!\n")
+    assert repository.read_deployments()[4:] == ["Fix a typo (#5)"]

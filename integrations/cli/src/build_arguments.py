@@ -167,7 +167,7 @@ def add_ship_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--report",
         metavar="FILE",
-        help="report for the preceding artifact or model",
+        help="report for the preceding artifact or, before any artifact, model",
         **ordered,
     )
     parser.add_argument(

@@ -120,7 +120,7 @@ def group_reports(client: ApiClient, args: argparse.Namespace) -> list[dict[Any,
         if flag != "--report":
             own = groups[flag].setdefault(value, [])
             # Pipelines rely on "--artifact A --model M --report F" attaching F to A.
-            if reports or (owner, flag) != ("--artifact", "--model"):
+            if (owner, flag) != ("--artifact", "--model"):
                 owner, reports = flag, own
             previous = flag
             continue

@@ -11,6 +11,7 @@ from assurance.controls.evaluation import run_checks
 from assurance.controls.scope import ControlScope
 from catalog.actions.add_identity import add_identity
 from catalog.models import Environment
+from deployments.runner.model_metrics import refresh_due_metrics
 from integrations.monitoring.actions.rules import create_rule
 from integrations.monitoring.spec import RuleSpec
 from models_registry.inventory.models import InventoryModel
@@ -18,6 +19,7 @@ from releases.actions.add_evidence import add_evidence
 from releases.actions.approve import approve
 from releases.actions.review_card import review_model_card
 from releases.actions.save_card import save_model_card
+from releases.actions.submit import submit
 from tests import factories
 from tests.deployments.executors.alias.scenario import AliasScenario
 from tests.deployments.executors.gitops.scenario import turn
@@ -121,7 +123,11 @@ class Bank(AliasScenario):
         )
         ground.policy("models", ground.production, **preset["document"])
         Environment.objects.filter(pk=ground.production.pk).update(protected=True)
-        request = ground.asked(release=release, environment=ground.production)
+        request = submit(
+            release, ground.production, reason="The spring release.", by=person("priya")
+        )
+        refresh_due_metrics(self.version(1).model_version.model.registry_id)
+        request = ground.complete_dry_run(request.number)
         assert request.state == "awaiting_approval", request.blocking
         for name in ("dana", "viktor", "rashid"):
             approve(request.number, statement_digest=request.statement.digest, by=person(name))

@@ -37,7 +37,10 @@ def release_model(shop, number):
 @pytest.mark.reasons("outdated_additions")
 def test_waiting_model_never_undoes_an_image(shop, chart, greeting, read, client):
     scenario, first = shop.ground, release_model(shop, 1)
-    assert simulate_change_request(first, scenario.staging, by=factories.admin()).blocking == []
+    for content in (first, [first.artifact_versions.get().pk]):
+        assert (
+            simulate_change_request(content, scenario.staging, by=factories.admin()).blocking == []
+        )
     deployed = deploy(scenario.request(release=first))
     assert (deployed.release.version, greeting()) == ("fraud-1-staging", "s3://models/fraud/1/")
 

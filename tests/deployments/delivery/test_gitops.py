@@ -5,6 +5,7 @@ import yaml
 
 from deployments.live_state.rollback import roll_back
 from deployments.rendering import render_kustomization
+from releases.policy_presets import get_policy_presets
 from tests import factories
 from tests.deployments.delivery.scenario import get_risks, get_variables
 from tests.deployments.executors.gitops.scenario import HELM, KUSTOMIZE, PLAIN, use_repository
@@ -182,3 +183,27 @@ def test_connection_test_offers_the_value(service, forge, client):
     assert "target/?bind=modelUri" in client.get(f"{environment}settings/target/").text
     form = client.get(f"{environment}target/?bind=modelUri").context["form"]
     assert form.initial["model_values"] == BOUND["model_values"]
+
+
+def test_values_that_load_another_model_ask_the_model_reviewer(service, forge, repository):
+    scenario = service.scenario
+    canary = "          - {name: CANARY_URI, value: {{ .Values.canary | default 0 | quote }} }\n"
+    repository.commit(
+        {"chart/templates/api.yaml": repository.read("chart/templates/api.yaml") + canary}
+    )
+    use_repository(scenario, forge.url, **BOUND)
+    service.deploy(image := scenario.version(), service.model(1))
+    scenario.policy(
+        "models", approvals=get_policy_presets()["model-and-service"]["document"]["approvals"]
+    )
+
+    def get_rules(version, **fields):
+        return [rule["name"] for rule in scenario.asked(version, **fields).rules]
+
+    assert get_rules(service.model(2)) == ["model-review"]
+    assert (
+        get_rules(scenario.version())
+        == get_rules(image, values={"canary": "off"})
+        == ["engineering"]
+    )
+    assert get_rules(image, values={"canary": "models:/churn/2"}) == ["model-review", "engineering"]

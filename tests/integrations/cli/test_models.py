@@ -185,7 +185,8 @@ def test_rollback_restores_the_model_and_the_image(run, environments):
     ("options", "kinds"),
     [
         ("--model fraud/1 --report a.json", ["model"]),
-        ("--artifact IMAGE --report a.json --model fraud/1 --report a.json", ["image", "model"]),
+        ("--model fraud/1 --report a.json --artifact IMAGE --report a.json", ["image", "model"]),
+        ("--artifact IMAGE --report a.json --model fraud/1 --report a.json", ["image"]),
         ("--artifact IMAGE --model fraud/1 --report a.json", ["image"]),
     ],
 )
