@@ -10,13 +10,14 @@ from assurance.controls.checks import get_all_checks
 from assurance.controls.evaluation import run_checks
 from assurance.controls.scope import ControlScope
 from catalog.actions.add_identity import add_identity
-from catalog.models import Environment
+from catalog.models import Environment, get_system_user
 from deployments.runner.model_metrics import refresh_due_metrics
 from integrations.monitoring.actions.rules import create_rule
 from integrations.monitoring.spec import RuleSpec
 from models_registry.inventory.models import InventoryModel
 from releases.actions.add_evidence import add_evidence
 from releases.actions.approve import approve
+from releases.actions.reevaluate import reevaluate
 from releases.actions.review_card import review_model_card
 from releases.actions.save_card import save_model_card
 from releases.actions.submit import submit
@@ -127,6 +128,7 @@ class Bank(AliasScenario):
             release, ground.production, reason="The spring release.", by=person("priya")
         )
         refresh_due_metrics(self.version(1).model_version.model.registry_id)
+        reevaluate(request.number, by=get_system_user())
         request = ground.complete_dry_run(request.number)
         assert request.state == "awaiting_approval", request.blocking
         for name in ("dana", "viktor", "rashid"):
