@@ -49,7 +49,7 @@ def export_configuration(user: User, slug: str = "") -> str:
     states = list(load_projects(projects.filter(slug=slug) if slug else projects).values())
     if slug and not states:
         raise NotFound(f"There is no active project {slug} that you have access to.")
-    roles, teams, policies = _find_shared_objects(states, only_used=bool(slug))
+    roles, teams, policies = _find_shared_objects(states, user, only_used=bool(slug))
     document = {
         "schema": SCHEMA,
         "roles": [without_empty({"slug": role.slug, **describe_role(role)}) for role in roles],
@@ -69,10 +69,14 @@ def export_configuration(user: User, slug: str = "") -> str:
 
 
 def _find_shared_objects(
-    states: Collection[ProjectState], *, only_used: bool
+    states: Collection[ProjectState], user: User, *, only_used: bool
 ) -> tuple[Sequence[Role], Sequence[Team], Sequence[Policy]]:
     published = PolicyVersion.objects.filter(state=PolicyVersion.State.PUBLISHED).order_by("number")
-    policies = Policy.objects.prefetch_related(Prefetch("versions", published)).order_by("name")
+    policies = (
+        Policy.objects.visible_to(user)
+        .prefetch_related(Prefetch("versions", published))
+        .order_by("name")
+    )
     roles = Role.objects.filter(built_in=False).order_by("slug")
     teams = Team.objects.prefetch_related(
         "members", "synced_members", "group_mappings__provider"

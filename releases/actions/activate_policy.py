@@ -38,6 +38,8 @@ def activate_policy(
         .get(pk=environment.pk)
     )
     require_permission(Permission.ACTIVATE_POLICY, by, locked)
+    if policy_version.policy.project_id not in {None, locked.project_id}:
+        raise InvalidPolicy.for_field("environment", "This policy belongs to another project.")
     if policy_version.state != PolicyVersion.State.PUBLISHED:
         raise InvalidPolicy.for_field("version", "Cannot activate a draft. Publish it first.")
     policy = Policy.from_document(policy_version.document)

@@ -6,12 +6,12 @@ from django.utils import timezone
 from audit.recording.record import record
 from catalog.errors import NotFound
 from catalog.models import Role, User
-from catalog.permissions import GlobalPermission, require_global_permission
 from common.governance import Safeguard, governed
 from releases.audit_events import ReleaseEvent
 from releases.errors import InvalidPolicy
 from releases.models import PolicyVersion
 from releases.policy.document import validate
+from releases.policy.editors import require_policy_editor
 
 
 @governed(Safeguard.ONLY_TIGHTENS)
@@ -20,7 +20,7 @@ def publish_policy(version: PolicyVersion, *, by: User) -> PolicyVersion:
     """Publish the draft. Does nothing if the version is already published.
 
     Raises:
-        NotPermitted: ``by`` may not edit policies.
+        NotPermitted: ``by`` may not edit this policy.
         InvalidPolicy: a role that it names was deleted after it was saved.
     """
     locked = (
@@ -31,7 +31,7 @@ def publish_policy(version: PolicyVersion, *, by: User) -> PolicyVersion:
     )
     if locked is None:
         raise NotFound("The policy version does not exist.")
-    require_global_permission(GlobalPermission.EDIT_POLICIES, by)
+    require_policy_editor(by, locked.policy)
     if locked.state == PolicyVersion.State.PUBLISHED:
         return locked
     problems = validate(

@@ -6,7 +6,6 @@ from django.db import transaction
 
 from audit.recording.record import record
 from catalog.models import Role, User
-from catalog.permissions import GlobalPermission, require_global_permission
 from common.canonical import CanonicalizationError, canonical_digest
 from common.governance import Safeguard, governed
 from releases.audit_events import ReleaseEvent
@@ -14,6 +13,8 @@ from releases.errors import InvalidPolicy
 from releases.evidence.custom_kinds import get_all_kinds
 from releases.models import Policy, PolicyVersion
 from releases.policy.document import validate
+from releases.policy.document.problems import PolicyProblem
+from releases.policy.editors import require_policy_editor
 
 
 @governed(Safeguard.ONLY_TIGHTENS)
@@ -22,11 +23,11 @@ def save_policy_version(policy: Policy, *, document: Any, by: User) -> PolicyVer
     """Save the document. An unpublished draft is replaced; a published version never is.
 
     Raises:
-        NotPermitted: ``by`` may not edit policies.
+        NotPermitted: ``by`` may not edit this policy.
         InvalidPolicy: the document is invalid or can never be satisfied; one message per problem.
     """
     locked = Policy.objects.select_for_update().get(pk=policy.pk)
-    require_global_permission(GlobalPermission.EDIT_POLICIES, by)
+    require_policy_editor(by, locked)
     digest = _validate_and_digest(document)
     newest = locked.versions.order_by("-number").first()
     if newest is not None and newest.state == PolicyVersion.State.DRAFT:
@@ -47,12 +48,15 @@ def save_policy_version(policy: Policy, *, document: Any, by: User) -> PolicyVer
     return version
 
 
-def find_policy_errors(document: Any) -> list[str]:
-    """Return the document's validation errors, each prefixed with its JSON path."""
+def find_policy_problems(document: Any) -> list[PolicyProblem]:
     roles = set(Role.objects.values_list("slug", flat=True))
     kinds = {kind.kind for kind in get_all_kinds()}
-    problems = validate(document, known_roles=roles, known_evidence_kinds=kinds)
-    return [f"{problem.path}: {problem.sentence}" for problem in problems]
+    return validate(document, known_roles=roles, known_evidence_kinds=kinds)
+
+
+def find_policy_errors(document: Any) -> list[str]:
+    """Return the document's validation errors, each prefixed with its JSON path."""
+    return [f"{problem.path}: {problem.sentence}" for problem in find_policy_problems(document)]
 
 
 def _validate_and_digest(document: Any) -> str:

@@ -138,7 +138,7 @@ class BaselinesView(BaseApiView):
         """Requires ``edit_policies``. Replaces the policy's active baseline, if it has one."""
         require_global_permission(GlobalPermission.EDIT_POLICIES, self.caller)
         params = _resolve_projects(self.validate_body(NewBaselineSerializer), self.caller)
-        version = find_version(params.pop("policy"), params.pop("version"))
+        version = find_version(params.pop("policy"), params.pop("version"), self.caller)
         baseline = activate_baseline(version, **params, by=self.caller)
         visible = BaselineVisibility(self.caller).annotate(baseline)
         return Response(BaselineSerializer(visible).data, status=201)
@@ -192,7 +192,7 @@ class BaselineReplayView(BaseApiView):
         require_global_permission(GlobalPermission.EDIT_POLICIES, self.caller)
         params = _resolve_projects(self.validate_body(BaselineSettingsSerializer), self.caller)
         proposal = build_baseline_proposal(
-            find_version(name, params.pop("version")), **params, by=self.caller
+            find_version(name, params.pop("version"), self.caller), **params, by=self.caller
         )
         report = replay_baseline(proposal.proposed, by=self.caller)
         return Response(BaselineReplaySerializer(report).data)

@@ -14,6 +14,7 @@ from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictIntegerField, StrictSerializer
 from catalog.errors import InvalidInput, NotFound
 from catalog.models import TokenScope as Scope
+from catalog.models import User
 from releases.actions.activate_policy import activate_policy
 from releases.actions.create_policy import create_policy
 from releases.actions.publish_policy import publish_policy
@@ -22,9 +23,10 @@ from releases.models import Policy, PolicyActivation, PolicyVersion
 
 
 class PolicySerializer(serializers.Serializer[Any]):
-    """A named, versioned policy that is shared by all projects."""
+    """A named, versioned policy. Without a project, it is shared by all."""
 
     name = serializers.CharField()
+    project = serializers.CharField(source="project.slug", default=None, allow_null=True)
     title = serializers.CharField()
     created_by = serializers.CharField(source="created_by.username")
     created_at = serializers.DateTimeField()
@@ -100,8 +102,11 @@ class PoliciesView(BaseApiView):
         "policies", "List policies", name="policies_list", response=PolicySerializer(many=True)
     )
     def get(self, request: Request) -> Response:
-        """Policies are shared by all projects and visible to every user."""
-        return self.list_response(Policy.objects.select_related("created_by"), PolicySerializer)
+        """Lists the shared policies, and those of the projects that the user can view."""
+        return self.list_response(
+            Policy.objects.visible_to(self.caller).select_related("created_by", "project"),
+            PolicySerializer,
+        )
 
     @api_operation(
         "policies",
@@ -124,7 +129,7 @@ class PolicyView(BaseApiView):
     @api_operation("policies", "Get a policy", name="policies_read", response=PolicySerializer)
     def get(self, request: Request, name: str) -> Response:
         """Returns the policy's metadata. The documents belong to its versions."""
-        return Response(PolicySerializer(_get_policy(name)).data)
+        return Response(PolicySerializer(_get_policy(name, self.caller)).data)
 
 
 class PolicyVersionsView(BaseApiView):
@@ -142,7 +147,9 @@ class PolicyVersionsView(BaseApiView):
     )
     def get(self, request: Request, name: str) -> Response:
         """Sorted newest first. Documents are omitted."""
-        rows = _get_policy(name).versions.select_related("policy", "created_by", "published_by")
+        rows = _get_policy(name, self.caller).versions.select_related(
+            "policy", "created_by", "published_by"
+        )
         return self.list_response(rows.defer("document"), PolicyVersionSummarySerializer)
 
     @api_operation(
@@ -155,11 +162,11 @@ class PolicyVersionsView(BaseApiView):
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, name: str) -> Response:
-        """Requires ``edit_policies``.
+        """Requires ``edit_policies``, or ``activate_policy`` for a project's own policy.
 
         Send the document or ``{"document": …}``. Replaces any existing draft.
         """
-        policy = _get_policy(name)
+        policy = _get_policy(name, self.caller)
         version = save_policy_version(
             policy, document=_unwrap_document(request.data), by=self.caller
         )
@@ -177,7 +184,7 @@ class PolicyVersionView(BaseApiView):
     )
     def get(self, request: Request, name: str, number: int) -> Response:
         """Includes the policy document."""
-        return Response(PolicyVersionSerializer(_get_version(name, number)).data)
+        return Response(PolicyVersionSerializer(_get_version(name, number, self.caller)).data)
 
 
 class PublishPolicyView(BaseApiView):
@@ -193,8 +200,8 @@ class PublishPolicyView(BaseApiView):
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, name: str, number: int) -> Response:
-        """Requires ``edit_policies``. Makes the version immutable but does not activate it."""
-        version = publish_policy(_get_version(name, number), by=self.caller)
+        """Requires the same permission as saving. Makes the version immutable but does not activate it."""
+        version = publish_policy(_get_version(name, number, self.caller), by=self.caller)
         return Response(PolicyVersionSerializer(version).data)
 
 
@@ -232,19 +239,19 @@ class EnvironmentPolicyView(BaseApiView):
         """Requires ``activate_policy`` in the environment. Open change requests are re-evaluated."""
         environment = self.get_environment(slug, name)
         params = self.validate_body(PolicyReferenceSerializer)
-        version = find_version(params["policy"], params["version"])
+        version = find_version(params["policy"], params["version"], self.caller)
         return Response(
             ActivationSerializer(activate_policy(environment, version, by=self.caller)).data
         )
 
 
-def find_version(policy: str, number: int) -> PolicyVersion:
+def find_version(policy: str, number: int, user: User) -> PolicyVersion:
     """Return the version that a request body names.
 
     Raises:
         InvalidInput: the policy or the version does not exist.
     """
-    versions = PolicyVersion.objects.filter(policy__name=policy)
+    versions = PolicyVersion.objects.visible_to(user).filter(policy__name=policy)
     version = versions.filter(number=number).select_related("policy").first()
     if version is None:
         field, value = ("version", number) if versions.exists() else ("policy", policy)
@@ -252,13 +259,13 @@ def find_version(policy: str, number: int) -> PolicyVersion:
     return version
 
 
-def _get_policy(name: str) -> Policy:
-    rows = Policy.objects.filter(name=name).select_related("created_by")
+def _get_policy(name: str, user: User) -> Policy:
+    rows = Policy.objects.visible_to(user).filter(name=name).select_related("created_by")
     return get_or_not_found(rows, f"no policy {name}")
 
 
-def _get_version(name: str, number: int) -> PolicyVersion:
-    rows = PolicyVersion.objects.filter(policy__name=name, number=number)
+def _get_version(name: str, number: int, user: User) -> PolicyVersion:
+    rows = PolicyVersion.objects.visible_to(user).filter(policy__name=name, number=number)
     related = rows.select_related("policy", "created_by", "published_by")
     return get_or_not_found(related, f"no version {number} of policy {name}")
 

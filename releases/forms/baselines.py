@@ -19,7 +19,8 @@ class BaselineForm(forms.Form):
     """A policy version and the environments that it applies to."""
 
     policy_version = _VersionField(
-        PolicyVersion.objects.select_related("policy")
+        PolicyVersion.objects.filter(policy__project=None)
+        .select_related("policy")
         .defer("document")
         .order_by("policy__title", "-number"),
         label="Policy",

@@ -3,7 +3,7 @@
 import io
 import json
 from collections.abc import Iterable, Mapping, Sequence
-from itertools import count, groupby
+from itertools import count
 from pathlib import Path
 from typing import Any, Final
 
@@ -11,9 +11,8 @@ from django import forms
 from django.db.models import QuerySet
 
 from catalog.errors import InvalidInput
-from catalog.models import Environment, Role
-from catalog.permissions import Permission
-from releases.forms.policy_draft import APPROVAL_SCOPES, format_gate_condition
+from catalog.models import Environment
+from releases.forms.policy_draft import format_gate_condition, get_rule_list
 from releases.forms.policy_time_limits import TimeLimitsForm
 from releases.models import PolicyActivation, PolicyVersion
 from releases.policy.document.descriptions import order_policy_fields
@@ -26,7 +25,6 @@ from report_formats.parsing.strict_json import read_json
 MAX_DOCUMENT_LENGTH: Final = 200_000
 """In characters. Enough for more than 50 gates with long descriptions."""
 
-MAX_REQUIRED_APPROVALS: Final = 20
 SAMPLE_POLICY_PATH: Final = Path(__file__).parent / "starting_policy.json"
 
 
@@ -114,67 +112,18 @@ def add_preset_gate(document: Any, preset_key: str, data: Mapping[str, str]) -> 
         gate = preset.build_gate(kind, values)
     except ValueError as error:
         raise InvalidInput(str(error)) from None
-    gates = _get_list(document, "gates")
-    gate["name"] = _make_unique_name(preset.name, gates)
+    gates = get_rule_list(document, "gates")
+    gate["name"] = make_unique_name(preset.name, gates)
     return {**document, "gates": [*gates, gate]}, str(gate["title"])
 
 
-def get_approver_roles() -> list[Role]:
-    """Return the roles that can approve changes."""
-    return [
-        role
-        for role in Role.objects.all()
-        if Permission.APPROVE_CHANGE.codename in role.permissions
-    ]
+def get_common_gates() -> dict[str, dict[str, Any]]:
+    """Return the gates of the policy presets, by name."""
+    presets = get_policy_presets().values()
+    return {gate["name"]: gate for preset in presets for gate in preset["document"]["gates"]}
 
 
-def add_approval_rule(document: Any, data: Mapping[str, str]) -> tuple[Any, str]:
-    """Add an approval rule and return the new document and a description of the rule.
-
-    ``data`` contains ``signer`` (a role slug), ``signers`` (the number of approvals) and ``signed``
-    (a key of ``APPROVAL_SCOPES``).
-
-    Raises:
-        InvalidInput: A value is invalid or the document is not an object.
-    """
-    role = next(
-        (candidate for candidate in get_approver_roles() if candidate.slug == data.get("signer")),
-        None,
-    )
-    number, scope = data.get("signers", ""), data.get("signed", "")
-    is_number = (
-        number.isascii() and number.isdecimal() and 1 <= int(number[:3]) <= MAX_REQUIRED_APPROVALS
-    )
-    if (
-        role is None
-        or scope not in APPROVAL_SCOPES
-        or not is_number
-        or not isinstance(document, dict)
-    ):
-        raise InvalidInput(
-            f"Cannot add the approval rule. Select a role, 1 to {MAX_REQUIRED_APPROVALS} approvals and the "
-            "changes it applies to, and make sure that the document is a JSON object."
-        )
-    section = document if scope == "approvals" else document.get(scope)
-    section = section if isinstance(section, dict) else {}
-    rules = _get_list(section, "approvals")
-    rule = {
-        "name": _make_unique_name(role.slug, rules),
-        "title": role.title,
-        "roles": [role.slug],
-        "required": int(number),
-    }
-    changed = {**section, "approvals": [*rules, rule]}
-    updated = changed if scope == "approvals" else {**document, scope: changed}
-    return updated, f"{role.title} approves {APPROVAL_SCOPES[scope]}"
-
-
-def _get_list(document: Mapping[str, Any], name: str) -> list[Any]:
-    value = document.get(name)
-    return value if isinstance(value, list) else []
-
-
-def _make_unique_name(name: str, others: Sequence[Any]) -> str:
+def make_unique_name(name: str, others: Sequence[Any]) -> str:
     """Return the name, with a numeric suffix if it is already taken."""
     taken = {item.get("name") for item in others if isinstance(item, dict)}
     numbered = (f"{name}-{number}" for number in count(2))
@@ -263,7 +212,7 @@ class PreviewEnvironmentForm(forms.Form):
 class ActivatePolicyForm(forms.Form):
     """Select the environment in which to activate a policy version."""
 
-    environment = forms.ModelChoiceField(
+    environment = _EnvironmentField(
         Environment.objects.none(), label="Environment", empty_label="Select an environment"
     )
 
@@ -285,12 +234,7 @@ class ActivatePolicyForm(forms.Form):
             field.queryset = visible.select_related("project")
             field.choices = [
                 ("", "Select an environment"),
-                *(
-                    (project, [(environment.pk, environment.name) for environment in group])
-                    for project, group in groupby(
-                        environments, lambda environment: environment.project.name
-                    )
-                ),
+                *((row.pk, field.label_from_instance(row)) for row in environments),
             ]
 
 

@@ -13,7 +13,6 @@ from catalog.errors import InvalidInput
 from catalog.models import Environment
 from catalog.zones import format_local_time
 from releases.approvals.eligibility import EligibleApprovers, find_rule_members
-from releases.gates import Gate
 from releases.policy.document import ApprovalRule, Policy
 from releases.policy.document.descriptions import (
     describe_approvers,
@@ -21,11 +20,16 @@ from releases.policy.document.descriptions import (
     describe_promotion_requirements,
     describe_time_limits,
 )
+from releases.policy.document.rule_groups import group_rules_by_condition
+from releases.policy.document.schema import find_schema_problems
 from releases.policy.quorum import QuorumRule, check_quorum_feasibility
 
 _LIST_FIELDS: Final = frozenset({"gates", "approvals"})
 """Document fields that are lists of rules. Other fields keep their rules under ``approvals``."""
 _PRIOR_VERIFICATION_TITLE: Final = "Prior verification in other environments"
+MISSING_RULE_MESSAGE: Final = (
+    "The policy does not contain that rule. Reload the page and try again."
+)
 
 APPROVAL_SCOPES: Final = {
     "approvals": "all changes",
@@ -70,18 +74,17 @@ def list_requirements(document: Any, policy: Policy | None = None) -> dict[str, 
     )
     requirements = {
         f"gates:{index}": {
-            "title": _get_rule_title(gate),
-            "rule": format_gate_condition(gate),
+            "title": get_rule_title(gate),
+            "rule": str(gate.get("expression", "")),
             "sentence": descriptions[index] if descriptions else "",
-            "ci_toggle": _get_ci_toggle_label(policy.gates[index]) if policy else "",
         }
-        for index, gate in enumerate(_get_rule_list(document, "gates"))
+        for index, gate in enumerate(get_rule_list(document, "gates"))
         if isinstance(gate, dict)
     }
-    if requires := document.get("requires"):
+    if document.get("requires"):
         requirements["requires"] = {
             "title": _PRIOR_VERIFICATION_TITLE,
-            "rule": json.dumps(requires, ensure_ascii=False),
+            "rule": "",
             "sentence": " ".join(describe_promotion_requirements(policy)) if policy else "",
         }
     return requirements
@@ -99,19 +102,20 @@ def summarize_approval_rules(
             ApprovalRuleSummary(
                 key=f"{kind}:{index}",
                 title=rule.title or rule.name,
-                scope=APPROVAL_SCOPES[kind],
+                scope="matching changes"
+                if rule.when and kind == "approvals"
+                else APPROVAL_SCOPES[kind],
                 description=describe_approvers(rule),
                 approvers=_format_approver_names(approvers, rule.name, now) if approvers else (),
             )
             for index, rule in enumerate(rules)
         ]
-        if approvers and (
-            warning := check_quorum_feasibility(
-                _exclude_absent_users(approvers, rules, now)
-            ).message
-        ):
-            warnings.append(warning)
-    return summaries, warnings
+        if approvers:
+            warnings += [
+                check_quorum_feasibility(_exclude_absent_users(approvers, group, now)).message
+                for group in group_rules_by_condition(rules)
+            ]
+    return summaries, list(dict.fromkeys(filter(None, warnings)))
 
 
 def _exclude_absent_users(
@@ -132,16 +136,18 @@ def remove_requirement(document: Any, key: str) -> tuple[Any, str]:
     """Remove a requirement and return the new document and the requirement's title.
 
     Raises:
-        InvalidInput: The requirement does not exist, or removing it would leave no approval rule.
+        InvalidInput: The requirement does not exist, or another setting depends on it.
     """
     updated = copy.deepcopy(document) if isinstance(document, dict) else {}
     if key == "requires" and updated.pop("requires", None):
         return updated, _PRIOR_VERIFICATION_TITLE
     field, _, index = key.partition(":")
-    rules = _get_rule_list(updated, field)
+    rules = get_rule_list(updated, field)
     if index not in map(str, range(len(rules))):
-        raise InvalidInput("The policy does not contain that rule. Reload the page and try again.")
+        raise InvalidInput(MISSING_RULE_MESSAGE)
     removed = rules.pop(int(index))
+    if field == "gates" and not find_schema_problems(document):
+        _check_gate_unused(Policy.from_document(document), removed)
     if not rules and field not in _LIST_FIELDS:
         # An empty list would require no approval. Without the list, the default rules apply.
         del updated[field]["approvals"]
@@ -150,24 +156,22 @@ def remove_requirement(document: Any, key: str) -> tuple[Any, str]:
                 "Removing this rule would allow rollbacks without approval. If you intend that, "
                 "edit the JSON document below."
             )
-    return updated, _get_rule_title(removed)
+    return updated, get_rule_title(removed)
 
 
-def toggle_require_ci(document: Any, key: str) -> tuple[Any, str]:
-    """Return the document with ``require_ci`` of one gate switched, and a confirmation message.
-
-    Raises:
-        InvalidInput: the document has no such gate.
-    """
-    changed = copy.deepcopy(document) if isinstance(document, dict) else {}
-    gates = {f"gates:{index}": gate for index, gate in enumerate(_get_rule_list(changed, "gates"))}
-    gate = gates.get(key)
-    if not isinstance(gate, dict):
-        raise InvalidInput("The document has no such gate.")
-    if gate.pop("require_ci", False):
-        return changed, f"{_get_rule_title(gate)}: manual evidence is accepted."
-    gate["require_ci"] = True
-    return changed, f"{_get_rule_title(gate)}: evidence must come from CI."
+def _check_gate_unused(policy: Policy, gate: Mapping[str, Any]) -> None:
+    dependents = [
+        f"the approval rule “{rule.title or rule.name}”"
+        for rule in policy.all_approval_rules
+        if rule.when and gate["name"] in rule.when.gates
+    ]
+    if policy.standard and gate["name"] in policy.standard.checked_by:
+        dependents.append("“Standard changes”")
+    if dependents:
+        raise InvalidInput(
+            f"Cannot remove “{get_rule_title(gate)}”, because it is a condition of "
+            f"{' and '.join(dependents)}. Select Edit there, and clear this gate first."
+        )
 
 
 def set_bot_paths(document: Any, login: str, paths: str) -> tuple[Any, str]:
@@ -177,7 +181,7 @@ def set_bot_paths(document: Any, login: str, paths: str) -> tuple[Any, str]:
         InvalidInput: the login is missing, or the document has no such gate.
     """
     changed = copy.deepcopy(document) if isinstance(document, dict) else {}
-    gates = [gate for gate in _get_rule_list(changed, "gates") if isinstance(gate, dict)]
+    gates = [gate for gate in get_rule_list(changed, "gates") if isinstance(gate, dict)]
     checks = [gate["code_review"] for gate in gates if isinstance(gate.get("code_review"), dict)]
     if not (login and checks):
         raise InvalidInput(
@@ -185,17 +189,10 @@ def set_bot_paths(document: Any, login: str, paths: str) -> tuple[Any, str]:
         )
     names = [name.strip() for name in paths.split(",") if name.strip()]
     for check in checks:
-        bots = [row for row in _get_rule_list(check, "bots") if isinstance(row, dict)]
+        bots = [row for row in get_rule_list(check, "bots") if isinstance(row, dict)]
         check["bots"] = [row for row in bots if str(row.get("login")).lower() != login.lower()]
         check["bots"] += [{"login": login, "paths": names}] if names else []
     return changed, f"{login} may push to {', '.join(names)}." if names else f"Removed {login}."
-
-
-def _get_ci_toggle_label(gate: Gate) -> str:
-    """Return the label of the button that switches ``require_ci``; empty if the gate reads no reports."""
-    if not gate.reads_reports:
-        return ""
-    return "Accept manual evidence" if gate.require_ci else "Require evidence from CI"
 
 
 def format_gate_condition(gate: Mapping[str, Any]) -> str:
@@ -206,7 +203,7 @@ def format_gate_condition(gate: Mapping[str, Any]) -> str:
     return json.dumps(condition, ensure_ascii=False)
 
 
-def _get_rule_list(document: Mapping[str, Any], field: str) -> list[Any]:
+def get_rule_list(document: Mapping[str, Any], field: str) -> list[Any]:
     """Return the gates or the approval rules under a field. The list is not a copy."""
     value = document.get(field)
     if field not in _LIST_FIELDS and isinstance(value, dict):
@@ -214,7 +211,7 @@ def _get_rule_list(document: Mapping[str, Any], field: str) -> list[Any]:
     return value if isinstance(value, list) else []
 
 
-def _get_rule_title(rule: Any) -> str:
+def get_rule_title(rule: Any) -> str:
     return str(rule.get("title") or rule.get("name")) if isinstance(rule, dict) else str(rule)
 
 

@@ -5,17 +5,31 @@ from typing import Any
 from django.conf import settings
 from django.db import models
 
-from catalog.models import DIGEST, Environment
+from catalog.models import DIGEST, Environment, Project, User
 from catalog.models.project import SLUG_VALIDATOR
 
 
+class PolicyQuerySet(models.QuerySet["Policy"]):
+    def visible_to(self, user: User) -> "PolicyQuerySet":
+        """Return the shared policies, and those of the projects that the user can view."""
+        return self.filter(
+            models.Q(project=None) | models.Q(project__in=Project.objects.visible_to(user))
+        )
+
+
 class Policy(models.Model):
-    """A named series of policy versions, shared by all projects."""
+    """A named series of policy versions."""
 
     name = models.CharField(max_length=63, unique=True, validators=[SLUG_VALIDATOR])
     title = models.CharField(max_length=100)
     created_by = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
     created_at = models.DateTimeField(auto_now_add=True)
+    project = models.ForeignKey(
+        Project, models.PROTECT, null=True, blank=True, related_name="policies"
+    )
+    """The only project that can see and use it. Null if all projects share it."""
+
+    objects = PolicyQuerySet.as_manager()
 
     class Meta:
         ordering = ["name"]
@@ -34,11 +48,17 @@ class Policy(models.Model):
         return {"type": "policy", "id": self.pk, "label": self.name}
 
     @property
-    def audit_project(self) -> None:
-        return
+    def audit_project(self) -> str | None:
+        return self.project.slug if self.project else None
 
 
 class PolicyVersionQuerySet(models.QuerySet["PolicyVersion"]):
+    def visible_to(self, user: User) -> "PolicyVersionQuerySet":
+        return self.filter(policy__in=Policy.objects.visible_to(user))
+
+    def usable_in(self, project: Project) -> "PolicyVersionQuerySet":
+        return self.filter(models.Q(policy__project=None) | models.Q(policy__project=project))
+
     def latest_published(self) -> "PolicyVersionQuerySet":
         """Return the versions that can be activated: the newest published one of each policy."""
         published = self.filter(state=PolicyVersion.State.PUBLISHED)
@@ -97,8 +117,8 @@ class PolicyVersion(models.Model):
         }
 
     @property
-    def audit_project(self) -> None:
-        return
+    def audit_project(self) -> str | None:
+        return self.policy.audit_project
 
 
 class PolicyActivation(models.Model):

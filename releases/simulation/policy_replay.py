@@ -2,8 +2,8 @@
 
 Each request is evaluated on the data of its last evaluation: the reports that were current, the
 prior deployments and the contributors. Role memberships are today's. Gates whose inputs have no
-history (comparisons, model cards) reuse the stored result if the gate is identical, and are
-otherwise reported as undetermined.
+history (comparisons, model cards) reuse the stored result if the gate is identical. Otherwise, a
+metric gate reads today's values, and the others are reported as undetermined.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -34,6 +34,7 @@ from releases.rules.approvals.selection import select_approval_rules
 from releases.rules.gates.gate_finding import KNOWN_AUTHORS_GATE, GateFinding
 from releases.rules.gates.prior_verification import check_prior_verification
 from releases.rules.gates.single_gate import evaluate_on_items
+from releases.simulation.past_comparisons import PastComparisons
 from releases.simulation.past_contexts import PastChange, load_past_changes
 from releases.states import GateVerdict
 
@@ -85,18 +86,26 @@ class PolicyReplayResult:
 
 
 def replay_policy(
-    policy: Policy, environment: Environment, *, since: datetime | None = None
+    policy: Policy,
+    environment: Environment,
+    *,
+    since: datetime | None = None,
+    limit: int = MAX_REPLAYED_REQUESTS,
 ) -> PolicyReplayResult:
     """Replay the environment's requests (default: the last 90 days) as if this were its own policy.
 
     The active baselines apply as well.
     """
     effective = replace(get_effective_policy(environment), own=policy)
-    return replay_effective_policy(effective, environment, since=since)
+    return replay_effective_policy(effective, environment, since=since, limit=limit)
 
 
 def replay_effective_policy(
-    effective: EffectivePolicy, environment: Environment, *, since: datetime | None = None
+    effective: EffectivePolicy,
+    environment: Environment,
+    *,
+    since: datetime | None = None,
+    limit: int = MAX_REPLAYED_REQUESTS,
 ) -> PolicyReplayResult:
     """Evaluate the environment's past change requests against these policies; some queries per 500."""
     policy = effective.policy
@@ -104,16 +113,16 @@ def replay_effective_policy(
         return PolicyReplayResult()
     start_time = since or timezone.now() - REPLAY_WINDOW
     queryset = ChangeRequest.objects.filter(environment=environment, requested_at__gte=start_time)
-    numbers = list(
-        queryset.order_by("-number").values_list("number", flat=True)[: MAX_REPLAYED_REQUESTS + 1]
-    )
-    replay_result = PolicyReplayResult(has_more=len(numbers) > MAX_REPLAYED_REQUESTS)
-    replayer, numbers = _Replayer(environment, replay_result), numbers[:MAX_REPLAYED_REQUESTS]
+    numbers = list(queryset.order_by("-number").values_list("number", flat=True)[: limit + 1])
+    replay_result = PolicyReplayResult(has_more=len(numbers) > limit)
+    replayer, numbers = _Replayer(environment, replay_result), numbers[:limit]
     for start in range(0, len(numbers), BATCH_SIZE):
-        for past in load_past_changes(
-            numbers[start : start + BATCH_SIZE], effective, policy, environment
-        ):
-            replayer.add(past, past.context.policy or policy)
+        batch = list(
+            load_past_changes(numbers[start : start + BATCH_SIZE], effective, policy, environment)
+        )
+        comparisons = PastComparisons([past.context for past in batch])
+        for past in batch:
+            replayer.add(past, past.context.policy or policy, comparisons)
     return replay_result
 
 
@@ -126,12 +135,12 @@ class _Replayer:
         self._find_members = cache(partial(find_rule_members, environment))
         self._find_shortage = cache(self._check_enough_approvers)
 
-    def add(self, past: PastChange, policy: Policy) -> None:
+    def add(self, past: PastChange, policy: Policy, comparisons: PastComparisons) -> None:
         result, request = self._result, past.context.change_request
         result.total += 1
         blockers = [row.detail for row in past.results if not GateVerdict(row.outcome).is_passing]
-        findings, undetermined = self._evaluate_gates(past, policy)
-        if failures := [row.outcome.message for row in findings if not row.is_passing]:
+        findings, undetermined = self._evaluate_gates(past, policy, comparisons)
+        if failures := [row.outcome.description for row in findings if not row.is_passing]:
             if not blockers:
                 _list(request, result.blocked, failures)
             return
@@ -164,7 +173,7 @@ class _Replayer:
         return review.check_feasibility(contributors).message
 
     def _evaluate_gates(
-        self, past: PastChange, policy: Policy
+        self, past: PastChange, policy: Policy, comparisons: PastComparisons
     ) -> tuple[list[GateFinding], list[str]]:
         """Return the findings of the gates that were not waived, and what cannot be evaluated."""
         context, undetermined = past.context, []
@@ -175,7 +184,10 @@ class _Replayer:
             for item, data in context.gates.items:
                 if not gate.applies_to.includes(data) or self._has_history(gate, item):
                     pairs.append((item, data))
-                elif finding := self._reuse_stored_result(past, gate, item):
+                elif finding := (
+                    self._reuse_stored_result(past, gate, item)
+                    or comparisons.evaluate(context, gate, item, data)
+                ):
                     findings.append(finding)
                 else:
                     undetermined.append(f"The result of {gate.title or gate.name}")

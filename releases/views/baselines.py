@@ -49,7 +49,7 @@ class RemoveBaseline(PageAction, BaselinesPage):
 
     def perform_action(self, fields: dict[str, Any]) -> str:
         """Propose the removal."""
-        policy = get_object_or_404(Policy, name=self.kwargs["name"])
+        policy = get_object_or_404(Policy, project=None, name=self.kwargs["name"])
         remove_baseline(policy, by=self.caller)
         return f"The baseline {policy.name} was removed."
 

@@ -46,12 +46,18 @@ from releases.policy.document.descriptions import (
     describe_standard_changes,
 )
 from releases.policy.document.difference import diff_policies
+from releases.policy.editors import can_edit_policy, describe_editors
 from releases.policy_presets.updates import get_preset_update
+from releases.simulation.policy_replay import REPLAY_WINDOW, replay_policy
 
 MAX_ENVIRONMENTS = 200
 """The maximum number of environments listed per policy."""
 
 VERSIONS_PAGE_SIZE = 20
+
+MAX_REPLAYS = 5
+REPLAYED_REQUESTS = 100
+"""A draft's page replays this many requests in each environment. The replay page has the rest."""
 
 
 class PoliciesPage(Page):
@@ -63,7 +69,7 @@ class PoliciesPage(Page):
         """List the policies with their latest version and how many environments use them."""
         newest = PolicyVersion.objects.filter(policy=OuterRef("pk")).order_by("-number")[:1]
         policies = paginate(
-            Policy.objects.annotate(
+            Policy.objects.visible_to(self.caller).annotate(
                 newest=Subquery(newest.values("number")),
                 newest_state=Subquery(newest.values("state")),
                 newest_document=Subquery(newest.values("document")),
@@ -100,7 +106,7 @@ class PolicyPage(Page):
 
     @cached_property
     def policy(self) -> Policy:
-        return get_object_or_404(Policy, name=self.kwargs["name"])
+        return get_object_or_404(Policy.objects.visible_to(self.caller), name=self.kwargs["name"])
 
     @cached_property
     def version(self) -> PolicyVersion | None:
@@ -113,17 +119,20 @@ class PolicyPage(Page):
         return versions.select_related("policy", "created_by", "published_by")
 
     def may_edit(self) -> bool:
-        return has_global_permission(self.caller, GlobalPermission.EDIT_POLICIES)
+        return can_edit_policy(self.caller, self.policy)
 
     def get_success_url(self) -> str:
         return reverse("releases:policy", args=[self.policy.name])
 
     def get_activatable_environments(self) -> QuerySet[Environment]:
-        """Return the environments in which the user can activate policies."""
+        """Return the environments in which the user can activate this policy."""
+        environments = Environment.objects.in_use()
+        if self.policy.project_id:
+            environments = environments.filter(project=self.policy.project_id)
         if is_administrator(self.caller):
-            return Environment.objects.in_use()
+            return environments
         permitted = get_permitted_environment_ids(self.caller, Permission.ACTIVATE_POLICY)
-        return Environment.objects.filter(pk__in=permitted)
+        return environments.filter(pk__in=permitted)
 
     def get_context(self) -> dict[str, Any]:
         """Show one version as a summary and as JSON, with the available actions."""
@@ -148,12 +157,31 @@ class PolicyPage(Page):
             .baselines()
             .filter(policy=self.policy)
             .first(),
-            "may_edit": self.may_edit(),
+            "may_edit": (may_edit := self.may_edit()),
+            "editors": "" if may_edit else describe_editors(self.policy),
+            **(self._preview_draft(version, activations) if version and not published else {}),
             "preset_diff": self._format_preset_update(),
             "replace_form": self.build_replace_form(version) if version and published else None,
             "activate_form": self.activate_form()
             if published and self.get_activatable_environments().exists()
             else None,
+        }
+
+    def _preview_draft(
+        self, draft: PolicyVersion, activations: QuerySet[PolicyActivation]
+    ) -> dict[str, Any]:
+        """Replay the draft where the policy is active. A project's own policy is activated as it is published."""
+        document = Document.from_document(draft.document)
+        environments = [row.environment for row in activations[: MAX_REPLAYS + 1]]
+        replaced = self.build_replace_form(draft).activations if self.policy.project_id else {}
+        return {
+            "replays": [
+                (row, replay_policy(document, row, limit=REPLAYED_REQUESTS))
+                for row in environments[:MAX_REPLAYS]
+            ],
+            "has_more_replays": len(environments) > MAX_REPLAYS,
+            "replay_days": REPLAY_WINDOW.days,
+            "rollout": [("environments", key) for key in replaced],
         }
 
     def _format_preset_update(self) -> str:
@@ -227,7 +255,11 @@ class ChoosePolicy(FormPage, BaseEnvironmentPage):
 
     def get_form(self, data: Any = None) -> forms.Form:
         """List the latest published version of each policy."""
-        offered = PolicyVersion.objects.latest_published().order_by("policy__title")
+        offered = (
+            PolicyVersion.objects.usable_in(self.project)
+            .latest_published()
+            .order_by("policy__title")
+        )
         return ChoosePolicyForm(data, offered=offered)
 
     def get_context(self) -> dict[str, Any]:

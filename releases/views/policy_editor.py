@@ -2,19 +2,20 @@
 
 import json
 from http import HTTPStatus
-from typing import Any, Final
+from typing import Any
 from urllib.parse import urlencode
 
 from django import forms
 from django.contrib import messages
 from django.http import HttpRequest, HttpResponse
+from django.shortcuts import redirect, render
 from django.urls import reverse
 from django.utils import timezone
 
 from catalog.errors import InvalidInput
 from catalog.models import Environment
-from catalog.permissions import GlobalPermission, require_global_permission
 from catalog.views.page import FormPage
+from models_registry.models import ModelVersion
 from releases.actions.create_policy import create_policy
 from releases.actions.save_policy_version import find_policy_errors, save_policy_version
 from releases.calendar.environment_calendar import load_environment_calendar
@@ -25,32 +26,32 @@ from releases.forms.policies import (
     NewPolicyForm,
     PolicyDocumentForm,
     PreviewEnvironmentForm,
-    add_approval_rule,
     add_preset_gate,
     format_policy_json,
-    get_approver_roles,
+    get_common_gates,
     get_preset_choices,
 )
 from releases.forms.policy_draft import (
-    APPROVAL_SCOPES,
     describe_draft_time_limits,
     list_requirements,
     remove_requirement,
     set_bot_paths,
     summarize_approval_rules,
-    toggle_require_ci,
 )
+from releases.forms.policy_rules.lookup import build_rule_form
 from releases.forms.policy_time_limits import TimeLimitsForm
-from releases.models import PolicyVersion
+from releases.model_review.imported_metrics import list_metric_names
+from releases.models import Policy, PolicyVersion
 from releases.policy.document import Policy as Document
-from releases.policy.document.descriptions import describe_separation_of_duties
+from releases.policy.document.descriptions import (
+    describe_separation_of_duties,
+    describe_standard_changes,
+)
+from releases.policy.editors import require_policy_editor
 from releases.policy.unmatched_gates import describe_unmatched_gates
 from releases.policy_presets import get_policy_presets
 from releases.policy_presets.updates import get_preset_update
 from releases.views.policies import PolicyPage, get_visible_activations
-
-COMMON_KINDS: Final = ("junit", "vulnerabilities", "coverage", "sarif", "sbom")
-"""The report types whose presets the editor lists first."""
 
 
 class NewPolicyPage(FormPage):
@@ -61,7 +62,7 @@ class NewPolicyPage(FormPage):
 
     def get_context(self) -> dict[str, Any]:
         """Check the permission before showing the form."""
-        require_global_permission(GlobalPermission.EDIT_POLICIES, self.caller)
+        require_policy_editor(self.caller, Policy())
         return {"crumbs": [("Policies", reverse("releases:policies"))]}
 
     def perform_action(self, fields: dict[str, Any]) -> str | HttpResponse:
@@ -96,9 +97,8 @@ class EditPolicyPage(FormPage, PolicyPage):
 
     def get_context(self) -> dict[str, Any]:
         """Check the permission before showing the form."""
-        require_global_permission(GlobalPermission.EDIT_POLICIES, self.caller)
+        require_policy_editor(self.caller, self.policy)
         newest = self.version
-        kinds = {row["kind"]: row for row in get_preset_choices()}
         is_draft = newest is not None and newest.state == PolicyVersion.State.DRAFT
         return {
             "crumbs": [
@@ -107,11 +107,8 @@ class EditPolicyPage(FormPage, PolicyPage):
             ],
             "policy": self.policy,
             "is_draft": is_draft,
-            "common_kinds": [kinds.pop(name) for name in COMMON_KINDS if name in kinds],
-            "other_kinds": kinds.values(),
-            "picked_other": self.request.POST.get("add", "").partition(":")[0] in kinds,
-            "signing_roles": get_approver_roles(),
-            "signed": APPROVAL_SCOPES.items(),
+            "common_gates": get_common_gates().values(),
+            "kinds": get_preset_choices(),
             "facts": [
                 {"kind": kind.kind, "title": kind.title, "facts": kind.facts.items()}
                 for kind in get_all_kinds()
@@ -122,8 +119,9 @@ class EditPolicyPage(FormPage, PolicyPage):
 
     def post(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
         """Save the document, or validate or modify it and show the result without saving."""
+        require_policy_editor(self.caller, self.policy)
         data = request.POST
-        if not {"add", "remove", "toggle_ci", "set_bot", "check"} & data.keys():
+        if not {"add", "remove", "edit", "set_bot", "check"} & data.keys():
             return super().post(request, **kwargs)
         form = self.get_form(request.POST)
         if "check" in data:
@@ -131,15 +129,47 @@ class EditPolicyPage(FormPage, PolicyPage):
         if not form.is_valid():
             return self.render_page(HTTPStatus.UNPROCESSABLE_ENTITY, form=form)
         try:
+            if "edit" in data:
+                return self._edit_rule(form.cleaned_data["document"], data["edit"])
             document, message = _edit_document(form.cleaned_data["document"], data.dict())
         except InvalidInput as error:
             form.add_error(None, error.message)
             return self.render_page(HTTPStatus.UNPROCESSABLE_ENTITY, form=form)
-        messages.success(request, f"{message} Not saved yet.")
-        updated_form = PolicyDocumentForm(initial={"document": format_policy_json(document)})
+        return self._render_unsaved(document, message)
+
+    def _render_unsaved(self, document: Any, message: str) -> HttpResponse:
+        if message:
+            messages.success(self.request, f"{message} Not saved yet.")
+        form = PolicyDocumentForm(initial={"document": format_policy_json(document)})
         return self.render_page(
-            form=updated_form, picked_from=data.get("add", "").partition(":")[0]
+            form=form, picked_from=self.request.POST.get("add", "").partition(":")[0]
         )
+
+    def _edit_rule(self, document: Any, key: str) -> HttpResponse:
+        """Show or apply the form of one rule. It carries the unsaved document in a hidden field."""
+        if find_policy_errors(document):
+            raise InvalidInput("Fix these errors before you edit a rule.")
+        button = self.request.POST.get("then")
+        if button == "cancel":
+            return self._render_unsaved(document, "")
+        versions = ModelVersion.objects.visible_to(self.caller)
+        if self.policy.project_id:
+            versions = versions.filter(model__registry__project=self.policy.project_id)
+        form = build_rule_form(
+            document, key, self.request.POST if button else None, list_metric_names(versions)
+        )
+        if not form.is_valid():
+            context = {"form": form, "key": key, "document": json.dumps(document)}
+            return render(
+                self.request,
+                "releases/policies/rule_edit.html",
+                self.get_context() | context,
+                status=HTTPStatus.UNPROCESSABLE_ENTITY if button else HTTPStatus.OK,
+            )
+        if button != "save":
+            return self._render_unsaved(form.document, "Change applied.")
+        messages.success(self.request, self.perform_action({"document": form.document}))
+        return redirect(self.get_success_url())
 
     def render_page(self, status: int = HTTPStatus.OK, **instead: Any) -> HttpResponse:
         """Show the document's requirements and possible approvers, or its validation errors."""
@@ -159,6 +189,7 @@ class EditPolicyPage(FormPage, PolicyPage):
             "asked": list_requirements(document, policy),
             "reads_code_reviews": policy is not None and policy.reads_code_reviews,
             "signers": approval_rules,
+            "standard": describe_standard_changes(policy) if policy else [],
             "separation_of_duties": describe_separation_of_duties(policy)[0] if policy else "",
             "short": warnings,
             "unmatched_gates": describe_unmatched_gates(
@@ -211,15 +242,10 @@ class EditPolicyPage(FormPage, PolicyPage):
 def _edit_document(document: Any, data: dict[str, Any]) -> tuple[Any, str]:
     """Apply the selected button, and return the new document and a confirmation message."""
     if "add" in data:
-        if data["add"] == "signers":
-            document, description = add_approval_rule(document, data)
-        else:
-            document, description = add_preset_gate(document, data["add"], data)
+        document, description = add_preset_gate(document, data["add"], data)
         return document, f"Rule added: {description}."
     if "set_bot" in data:
         return set_bot_paths(document, data.get("bot_login", "").strip(), data.get("bot_paths", ""))
-    if "toggle_ci" in data:
-        return toggle_require_ci(document, data["toggle_ci"])
     document, description = remove_requirement(document, data["remove"])
     return document, f"Rule removed: {description}."
 

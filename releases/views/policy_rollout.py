@@ -14,11 +14,12 @@ from catalog.protection.errors import ApprovalRequired
 from catalog.protection.proposal_context import review_together
 from catalog.views.page import PageAction
 from releases.actions.activate_policy import activate_policy
+from releases.actions.publish_policy import publish_policy
 from releases.views.policies import PolicyVersionPage
 
 
 class ReplaceOlderVersions(PageAction, PolicyVersionPage):
-    """``/policies/<name>/versions/<number>/replace/``."""
+    """``/policies/<name>/versions/<number>/replace/``. With ``?publish``, it takes a draft."""
 
     form_name = "replace_form"
 
@@ -29,6 +30,8 @@ class ReplaceOlderVersions(PageAction, PolicyVersionPage):
 
     def perform_action(self, fields: dict[str, Any]) -> HttpResponse:
         """Activate in each environment separately, with one review for those that need it."""
+        if "publish" in self.request.GET:
+            self.version = publish_policy(self.version, by=self.caller)
         activated, proposals = 0, []
         with review_together():
             for environment in fields["environments"]:

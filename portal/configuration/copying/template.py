@@ -41,7 +41,13 @@ class ProjectTemplate:
 def build_template(state: ProjectState, ci_account: str, user: User) -> ProjectTemplate:
     """Return the settings that the user can copy. ``ci_account`` is the source's, if it has one."""
     exported, template = export_project(state), ProjectTemplate()
+    own = {row.policy.name for row in state.policies.values() if row.policy.project_id}
     for environment in exported["environments"]:
+        if environment.get("policy", {}).get("name") in own:
+            del environment["policy"]
+            template.left_out.append(
+                f"The project's own policy in {environment['name']}. Choose one in each copy's setup."
+            )
         _add_environment(template, environment)
     for member in exported["members"]:
         if member.get("user") == ci_account:

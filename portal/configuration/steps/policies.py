@@ -21,7 +21,7 @@ from releases.policy.unmatched_gates import describe_unmatched_gates
 def apply_policy(run: Run, entry: Entry) -> None:
     """Create a policy and publish its new versions."""
     name = entry["name"]
-    policy = Policy.objects.filter(name=name).first()
+    policy = Policy.objects.visible_to(run.user).filter(name=name).first()
     if policy is None:
         change = Change("create", "policy", name, entry.path, after=entry.pick("title"))
         policy = run.perform(change, partial(create_policy, **entry.values, by=run.user))
@@ -48,7 +48,9 @@ def apply_activation(run: Run, state: ProjectState, environment: Environment, en
     if active and before == entry.values:
         _warn_unmatched_gates(run, state, active, entry)
         return
-    policy = run.find(Policy.objects.all(), "name", entry["name"], (*entry.path, "name"))
+    policy = run.find(
+        Policy.objects.visible_to(run.user), "name", entry["name"], (*entry.path, "name")
+    )
     if policy is None:
         return
     version = policy.versions.filter(number=entry["version"]).first()

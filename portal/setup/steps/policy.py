@@ -31,7 +31,8 @@ class PolicyForm(forms.Form):
     def __init__(self, state: SetupState, data: Any = None) -> None:
         super().__init__(data)
         offered = {
-            version.policy.name: version for version in PolicyVersion.objects.latest_published()
+            version.policy.name: version
+            for version in PolicyVersion.objects.usable_in(state.project).latest_published()
         }
         for index, environment in enumerate(state.environments):
             if not state.permissions.has(Permission.ACTIVATE_POLICY, environment.pk):
@@ -73,7 +74,9 @@ class PolicyStep(SetupStep):
         if (
             state.environments
             and not messages
-            and not _build_choices(PolicyVersion.objects.latest_published(), state)
+            and not _build_choices(
+                PolicyVersion.objects.usable_in(state.project).latest_published(), state
+            )
         ):
             messages = [
                 "No policy is published yet. Ask a user who can edit policies to create one."
@@ -98,7 +101,7 @@ class PolicyStep(SetupStep):
             if not kind:
                 continue
             version = (
-                PolicyVersion.objects.latest_published().get(pk=chosen)
+                PolicyVersion.objects.usable_in(state.project).latest_published().get(pk=chosen)
                 if kind == "version"
                 else get_or_create_preset_policy(chosen, by=state.caller)
             )
@@ -173,7 +176,9 @@ def _suggest_policy(
         for name, version in usable.items()
         if not is_production or Policy.from_document(version.document).approvals
     }
-    activations = PolicyActivation.objects.filter(ended_at=None, environment__tier=environment.tier)
+    activations = PolicyActivation.objects.filter(
+        ended_at=None, environment__tier=environment.tier, policy_version__policy__project=None
+    )
     used = activations.order_by("policy_version").values_list(
         "policy_version__policy__name", flat=True
     )

@@ -40,6 +40,8 @@ def build_baseline_proposal(
         InvalidInput: a tier or risk tier is unknown, or ``by`` cannot see a project.
         InvalidPolicy: the policy cannot be a baseline for these environments.
     """
+    if policy_version.policy.project_id:
+        raise InvalidPolicy.for_field("policy", "A project's own policy cannot be a baseline.")
     current = BaselinePolicy.objects.active().filter(policy=policy_version.policy_id).first()
     base = current or BaselinePolicy()
     proposed = BaselinePolicy(

@@ -189,7 +189,6 @@ def test_policy_built_from_presets_can_be_published(payments, browse):
         ("coverage:coverage", {"coverage:coverage:percent": "85"}),
         ("coverage:coverage-kept", {}),
         ("vulnerabilities:no-critical-flaw", {}),
-        ("signers", {"signer": "operator", "signers": "2", "signed": "emergency"}),
     ):
         response = client.post(url, {"document": document_json, "add": preset, **fields})
         assert "Not saved yet" in text_of(response)
@@ -199,8 +198,6 @@ def test_policy_built_from_presets_can_be_published(payments, browse):
     gates = {item["name"]: item for item in PolicyVersion.objects.get().document["gates"]}
     assert gates["coverage"]["expression"] == "evidence.line_percent >= 85"
     assert gates["no-critical-flaw"]["excused_by"] == "vex"
-    [on_call] = PolicyVersion.objects.get().document["emergency"]["approvals"]
-    assert (on_call["roles"], on_call["required"]) == (["operator"], 2)
     client.post(reverse("releases:publish-policy", args=["standard", 1]))
     assert PolicyVersion.objects.get().state == "published"
 
@@ -232,8 +229,6 @@ def test_invalid_preset_value_is_rejected(policy, browse):
     response = browse("admin").post(url, {**fields, "coverage:coverage:percent": "many"})
     assert response.status_code == 422
     assert "many is not a valid value" in text_of(response)
-    rules = {"signer": "viewer", "signers": "1", "signed": "approvals", "add": "signers"}
-    assert "Select a role" in text_of(browse("admin").post(url, fields | rules))
 
 
 def test_evidence_kind_can_be_tested_before_saving(payments, browse):

@@ -1,9 +1,6 @@
 """Manual evidence names its uploader, excludes them from approving, and can be disallowed by a gate."""
 
-import json
-
 import pytest
-from django.urls import reverse
 
 from releases.actions.save_policy_version import find_policy_errors
 from releases.errors import SelfApproval
@@ -107,19 +104,6 @@ def test_manual_report_cannot_displace_a_failing_one_from_ci(scene):
 def test_require_ci_needs_a_gate_that_reads_evidence(db):
     gate = {"name": "named", "expression": 'item.version != ""', "require_ci": True}
     assert "require_ci" in find_policy_errors(policy_document(gates=[gate]))[0]
-
-
-def test_editor_switches_require_ci(scene, client):
-    scene.policy()
-    client.force_login(scene.admin)
-    url = reverse("releases:edit-policy", args=["standard"])
-    document = json.dumps(policy_document())
-    for expected, button in ((True, "Accept manual evidence"), (None, "Require evidence from CI")):
-        response = client.post(url, {"document": document, "toggle_ci": "gates:0"})
-        document = response.context["form"]["document"].value()
-        assert json.loads(document)["gates"][0].get("require_ci") is expected
-        assert button in response.text
-    assert client.post(url, {"document": document, "toggle_ci": "gates:9"}).status_code == 422
 
 
 @pytest.fixture

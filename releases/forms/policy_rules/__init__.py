@@ -1,0 +1,1 @@
+"""Forms for one gate or approval rule of a policy document."""

@@ -1,0 +1,87 @@
+"""Forms for approval rules, and for the changes that need no approval."""
+
+from typing import Any, Final
+
+from django import forms
+from django.utils.text import slugify
+
+from catalog.models import ArtifactKind, RiskTier, Role
+from catalog.permissions import Permission
+from releases.forms.policies import make_unique_name
+from releases.forms.policy_draft import APPROVAL_SCOPES, get_rule_list, get_rule_title
+from releases.forms.policy_rules.base import NamesField, Path, RuleForm, build_checkboxes
+from releases.policy.document.conditions import CONFIGURATION_KIND
+
+MAX_REQUIRED_APPROVALS: Final = 20
+
+
+class ApprovalRuleForm(RuleForm):
+    def __init__(self, data: Any, document: dict[str, Any], path: Path) -> None:
+        super().__init__(data, document, path)
+        self.scope = str(path[0])
+        self.heading = "Approval rule"
+        if self.scope != "approvals":
+            self.heading += f" for {APPROVAL_SCOPES[self.scope]}"
+        roles = [
+            (role.slug, role.title)
+            for role in Role.objects.all()
+            if Permission.APPROVE_CHANGE.codename in role.permissions
+            or role.slug in self.rule.get("roles", ())
+        ]
+        self.add(forms.CharField(label="Title", required="name" not in self.rule), "title")
+        self.add(build_checkboxes("Roles that can approve", roles), "roles")
+        self.add(
+            forms.IntegerField(
+                label="Approvals required", min_value=1, max_value=MAX_REQUIRED_APPROVALS
+            ),
+            "required",
+        )
+        if self.scope != "rollback":
+            self._add_condition()
+        self.start_section("Teams, users and risk tiers")
+        self.add(NamesField(label="Teams"), "teams")
+        self.add(NamesField(label="Usernames"), "users")
+        self.add(
+            build_checkboxes("Only for models in these risk tiers", RiskTier.choices),
+            "model_risk_tiers",
+        )
+
+    def _add_condition(self) -> None:
+        kinds = [*ArtifactKind.choices, (CONFIGURATION_KIND, "Configuration")]
+        hint = "One matching condition is enough. A rule without conditions always applies."
+        self.add(build_checkboxes("When one of these changes", kinds, hint), "when", "kinds")
+        for name, example in (("artifacts", "api, credit-*"), ("paths", "migrations/**, *.sql")):
+            field = NamesField(
+                label=f"When these {name} change", help_text=f"For example: {example}"
+            )
+            self.add(field, "when", name)
+        if gates := _list_gates(self.document):
+            self.add(
+                build_checkboxes("When one of these gates warns or is waived", gates),
+                "when",
+                "gates",
+            )
+
+    def apply_changes(self) -> None:
+        super().apply_changes()
+        if "name" not in self.rule:
+            name = slugify(self.rule["title"].replace("_", " "))[:50].strip("-") or "approval"
+            self.rule["name"] = make_unique_name(name, get_rule_list(self.document, self.scope))
+
+
+class StandardChangesForm(RuleForm):
+    heading = "Standard changes"
+
+    def __init__(self, data: Any, document: dict[str, Any]) -> None:
+        super().__init__(data, {"standard": {}, **document}, ("standard",))
+        hint = "A change that passed all of them needs no approval, except from rules with a matching condition."
+        self.add(build_checkboxes("Required gates", _list_gates(document), hint), "checked_by")
+
+    def apply_changes(self) -> None:
+        super().apply_changes()
+        if not self.rule:
+            del self.document["standard"]
+
+
+def _list_gates(document: dict[str, Any]) -> list[tuple[str, str]]:
+    return [(gate["name"], get_rule_title(gate)) for gate in document["gates"]]
