@@ -170,7 +170,7 @@ class PolicyPage(Page):
     def _preview_draft(
         self, draft: PolicyVersion, activations: QuerySet[PolicyActivation]
     ) -> dict[str, Any]:
-        """Replay the draft where the policy is active. A project's own policy is activated as it is published."""
+        """Replay the draft where the policy is active. Offer to activate a project's own policy there."""
         document = Document.from_document(draft.document)
         environments = [row.environment for row in activations[: MAX_REPLAYS + 1]]
         replaced = self.build_replace_form(draft).activations if self.policy.project_id else {}

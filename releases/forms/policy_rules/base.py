@@ -96,7 +96,7 @@ class RuleForm(forms.Form):
         ]
 
     def apply_changes(self) -> None:
-        for name in self._paths.keys() & self.changed_data:
+        for name in sorted(self._paths.keys() & self.changed_data):
             *parents, key = self._paths[name]
             parent: Any = self.rule
             for step in parents:

@@ -195,7 +195,7 @@ class GateForm(RuleForm):
             changed = {name: self.cleaned_data[name] for name in self.changed_data}
             self.rule["expression"] = update_expression(original, changed)
             if "expression" in changed and self.rule["expression"] != original:
-                self.add_error("expression", "Change the expression or the fields above, not both.")
+                raise forms.ValidationError("Change the expression or the fields above, not both.")
         super().apply_changes()
         if compare := self.rule.get("compare"):
             added = compare["metrics"][-1]
