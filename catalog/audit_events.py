@@ -75,6 +75,10 @@ class CatalogEvent(EventName):
     SUPERUSER_ADDED = "catalog.superuser_added", "{actor} made {person} a superuser."
     SUPERUSER_REMOVED = "catalog.superuser_removed", "{actor} gave up their superuser status."
     INVITATION_CREATED = "catalog.invitation_created", "{actor} created {object}."
+    INVITATION_CHANGED = (
+        "catalog.invitation_changed",
+        "{actor} changed the assignments of {object}.",
+    )
     INVITATION_REVOKED = "catalog.invitation_revoked", "{actor} revoked {object}."
     INVITATION_ACCEPTED = "catalog.invitation_accepted", "{actor} accepted {object}."
     IDENTITY_ADDED = (

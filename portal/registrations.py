@@ -1,5 +1,6 @@
 """What this app provides to lower layers. See ``common.hooks``."""
 
+from catalog.accounts.invitations import INVITATION_ASSIGNMENTS, AssignmentHandler
 from catalog.protection.activity import CREDENTIAL_ACTIVITY, ActivityFinder
 from deployments.models.outcome_hook import OUTCOME_SELECTOR, OutcomeSelector
 from models_registry.inventory.hooks import MODEL_OVERVIEW, OverviewBuilder
@@ -32,3 +33,10 @@ def _load_outcome_selector() -> OutcomeSelector:
     from assurance.dora_metrics.outcomes import select_outcome_ids
 
     return select_outcome_ids
+
+
+@INVITATION_ASSIGNMENTS.register
+def _load_invitation_assignments() -> AssignmentHandler:
+    from portal.setup.assignments import apply_assignments
+
+    return apply_assignments

@@ -112,6 +112,15 @@ class ReleaseEvent(EventName):
         "{actor} rescheduled {object} to start {start}. {comment}",
         "scheduled",
     )
+    MODEL_SUBSCRIPTION_CHANGED = (
+        "releases.model_subscription_changed",
+        "{actor} turned automatic requests for {object} {setting}.",
+    )
+    MODEL_REQUEST_SKIPPED = (
+        "releases.model_request_skipped",
+        "{object} was not requested automatically. {why}",
+        "skipped",
+    )
     AUTO_PROMOTION_SKIPPED = (
         "releases.auto_promotion_skipped",
         "{release} was not promoted to {environment} automatically. {why}",

@@ -19,13 +19,14 @@ from models_registry.models import Registry
 from models_registry.sync.queue import MESSAGE_TTL_SECONDS
 from releases.actions.auto_promote import auto_promote
 from releases.actions.classify_reports import classify_reports
+from releases.actions.model_subscriptions import request_next_version
 from releases.actions.prepare_cards import prepare_model_cards
 from releases.actions.reevaluate import reevaluate as reevaluate_change_request
 from releases.changes.auto_promotion import AUTO_PROMOTE_TASK
 from releases.evaluation.result import MAX_EVALUATION_INTERVAL
 from releases.evidence.index_backfill import backfill_index
 from releases.model_review import status_tags
-from releases.models import AutoPromotion, ChangeRequest, Evidence
+from releases.models import AutoPromotion, ChangeRequest, Evidence, ModelSubscription
 from releases.models.change_request import AWAITS_DEPLOYER, ChangeRequestQuerySet
 from releases.models.evidence import UNCLASSIFIED
 from releases.states import APPROVED_STATES, OPEN_STATES
@@ -88,7 +89,8 @@ def sweep() -> None:
 
     Approved requests go first, because they may start immediately. They stay due until evaluated,
     which keeps later requests from starting before them. Overlapping sweeps share the remaining
-    requests. Automatic promotions whose message was lost are opened here too.
+    requests. Automatic promotions whose message was lost are opened here too, as are the requests for new
+    model versions.
     """
     now = timezone.now()
     # A due time beyond the maximum interval means that the system clock was set back.
@@ -106,6 +108,11 @@ def sweep() -> None:
     pending = AutoPromotion.objects.pending().order_by("pk").values_list("pk", flat=True)
     for pk in pending[:SWEEP_BATCH_SIZE]:
         _run_logging_errors(run_auto_promotion, pk, "not_promoted", auto_promotion=pk)
+    with use_request_origin(RequestOrigin("worker")):
+        for pk in ModelSubscription.objects.pending().values_list("pk", flat=True)[
+            :SWEEP_BATCH_SIZE
+        ]:
+            _run_logging_errors(request_next_version, pk, "not_requested", model_subscription=pk)
 
 
 @shared_task(name="releases.index_reports", soft_time_limit=300)

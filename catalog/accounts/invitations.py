@@ -1,6 +1,7 @@
 """Generate and check invitation links."""
 
 import secrets
+from collections.abc import Callable
 from typing import Final
 
 from django.conf import settings
@@ -10,10 +11,15 @@ from django.urls import reverse
 from catalog.accounts.lookup import find_user_by_email
 from catalog.accounts.tokens import hash_token
 from catalog.errors import AlreadyExists, NotFound
-from catalog.models import Invitation
+from catalog.models import Invitation, User
 from catalog.permissions import GlobalPermission, has_global_permission
+from common.hooks import Hook
 
 INVITATION_SESSION_KEY: Final = "invitation_digest"
+
+AssignmentHandler = Callable[[Invitation, User], list[str]]
+INVITATION_ASSIGNMENTS: Final = Hook[AssignmentHandler]("invitation assignments")
+"""Applies an invitation's assignments to the new account, and returns messages for its user."""
 
 
 def generate_link() -> tuple[str, str]:

@@ -9,7 +9,7 @@ from audit.recording.origin import RequestOrigin, get_request_origin, use_reques
 from audit.recording.record import record
 from catalog.access.affected_projects import reevaluate_authorship
 from catalog.access.delegates import is_named_in_policy
-from catalog.accounts.invitations import get_usable_invitation
+from catalog.accounts.invitations import INVITATION_ASSIGNMENTS, get_usable_invitation
 from catalog.accounts.lookup import find_user_by_email
 from catalog.actions.create_user import insert_user
 from catalog.actions.grant_membership import grant_membership
@@ -74,6 +74,8 @@ def accept_invitation(
             for row in accepted
             if row.project and row.role
         ]
+        for row in (row for row in accepted if row.assignments):
+            messages += INVITATION_ASSIGNMENTS.load()(row, person)
     for invitation in accepted:
         record(
             CatalogEvent.INVITATION_ACCEPTED,

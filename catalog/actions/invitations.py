@@ -11,7 +11,7 @@ from catalog.accounts.invitations import generate_link
 from catalog.accounts.lookup import find_user_by_email
 from catalog.audit_events import CatalogEvent
 from catalog.db.validation import check_fields
-from catalog.errors import AlreadyExists, InvalidInput, NotFound
+from catalog.errors import AlreadyExists, InvalidInput, NotFound, NotPermitted
 from catalog.models import Invitation, Project, Role, User
 from catalog.permissions import (
     GlobalPermission,
@@ -73,6 +73,8 @@ def create_invitation(
     for earlier in Invitation.objects.select_for_update().filter(
         email=invitation.email, project=project, role=role
     ):
+        if earlier.invited_by_id == by.pk:
+            invitation.assignments = earlier.assignments
         _revoke(earlier, by)
     invitation.save(force_insert=True)
     record(
@@ -96,6 +98,29 @@ def revoke_invitation(invitation: Invitation, *, by: User) -> None:
     if current is None:
         raise NotFound("This invitation was already accepted or revoked.")
     _revoke(current, by)
+
+
+@transaction.atomic(durable=True)
+def reserve_assignment(
+    project: Project, assignment: list[str], invitation: Invitation | None, *, by: User
+) -> None:
+    """Give the assignment to this invitation and no other. Permissions are checked again on acceptance.
+
+    Raises:
+        NotPermitted: without ``manage_project``, or for someone else's invitation.
+        NotFound: it was accepted or revoked in the meantime.
+    """
+    rows = list(project.invitations.select_for_update().order_by("pk"))
+    require_permission(Permission.MANAGE_PROJECT, by, project)
+    if invitation and invitation not in rows:
+        raise NotFound("This invitation was already accepted or revoked.")
+    if invitation and invitation.invited_by_id != by.pk:
+        raise NotPermitted("You can change only the invitations that you sent.")
+    for row in rows:
+        if (assignment in row.assignments) != (row == invitation):
+            (row.assignments.append if row == invitation else row.assignments.remove)(assignment)
+            row.save(update_fields=["assignments"])
+            record(CatalogEvent.INVITATION_CHANGED, subject=row, by=by, kind=assignment[0])
 
 
 def _revoke(invitation: Invitation, by: User) -> None:

@@ -38,6 +38,8 @@ class Invitation(models.Model):
     invited_by = models.ForeignKey(User, models.PROTECT, related_name="+")
     author_ids = ArrayField(models.BigIntegerField(), default=list)
     """The users who counted as the inviter. They cannot review the role."""
+    assignments = models.JSONField(default=list, db_default=[], blank=True)
+    """``[kind, name]`` pairs: what the inviter assigns to the account once it exists."""
     created_at = models.DateTimeField(auto_now_add=True)
     expires_at = models.DateTimeField()
 

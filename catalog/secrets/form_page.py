@@ -14,13 +14,13 @@ from catalog.protection.errors import ApprovalRequired
 from catalog.secrets.fields import CredentialField
 from catalog.secrets.models import ExposedSecret, SecretBinding, SecretSource, StoredSecret
 from catalog.secrets.pasted import PastedSecret, add_pasted_secrets
-from catalog.views.page import FormPage
+from catalog.views.page import FormPage, PageAction
 from common.db.nesting import call_nested
 
 FormT = TypeVar("FormT", bound=forms.Form)
 
 
-class CredentialFormPage(FormPage):
+class CredentialAction(PageAction):
     """Stores pasted values as secrets, so that ``perform_action`` gets only names."""
 
     def get_secret_project(self, fields: dict[str, Any]) -> Project:
@@ -39,6 +39,10 @@ class CredentialFormPage(FormPage):
             except ApprovalRequired as required:
                 proposal = required  # committed together with its secrets
         raise proposal
+
+
+class CredentialFormPage(CredentialAction, FormPage):
+    """A page with a single form that takes credentials."""
 
 
 def offer_secrets(form: FormT, projects: Iterable[Project], *sources: SecretSource) -> FormT:

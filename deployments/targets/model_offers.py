@@ -47,6 +47,17 @@ class ModelOffer:
         return (ReferenceForm.REGISTRY if is_registry else ReferenceForm.STORAGE).value
 
     @property
+    def binding(self) -> dict[str, Any]:
+        """The fields of the binding for a container's variable."""
+        return {
+            "workload_kind": self.location.kind,
+            "workload": self.location.name,
+            "container": self.location.container,
+            "env_var": self.location.variable,
+            "reference": self.reference,
+        }
+
+    @property
     def model_values(self) -> dict[str, Any]:
         entry = {"key": self.key, "reference": self.reference}
         return {self.artifact: self.key if self.reference == ReferenceForm.REGISTRY else entry}
@@ -105,14 +116,7 @@ def _link_unbound(target: Target, stored: list[dict[str, Any]]) -> Iterator[Mode
         if offer.key:
             url = reverse("deployments:set-target", args=names, query={"bind": offer.key})
         elif artifact and location.variable and not takes_values:
-            query = {
-                "artifact": artifact.pk,
-                "workload_kind": location.kind,
-                "workload": location.name,
-                "container": location.container,
-                "env_var": location.variable,
-                "reference": offer.reference,
-            }
+            query = {"artifact": artifact.pk, **offer.binding}
             url = reverse("deployments:add-binding", args=names, query=query)
         yield replace(
             offer,

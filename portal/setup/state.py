@@ -23,9 +23,12 @@ from catalog.permissions import Permission
 from catalog.protection.reviewers import find_without_second_reviewer
 from deployments.models import DeploymentState, Target
 from integrations.ci_identity.models import Trust
-from releases.models import ChangeRequest, PolicyActivation
+from models_registry.models import RegisteredModel, Registry
+from releases.models import ChangeRequest, PolicyActivation, PolicyVersion
+from releases.models.model_subscription import get_releasable_versions
 from releases.policy.baselines.effective import get_effective_policies
 from releases.policy.document import ApprovalRule, Policy
+from releases.policy.document.rule_groups import group_rules_by_condition
 
 
 @dataclass
@@ -35,6 +38,49 @@ class SetupState:
     project: Project
     caller: User
     permissions: ProjectPermissions
+    chose_model_path: bool = False
+    chosen_model: str = ""
+    """The ID of the model to set up, if the user selected one."""
+
+    @cached_property
+    def is_model_path(self) -> bool:
+        return self.chose_model_path or bool(
+            self.registries or (self.own_policies and not self.has_builds)
+        )
+
+    @cached_property
+    def registries(self) -> list[Registry]:
+        return list(
+            Registry.objects.filter(project=self.project, is_active=True).select_related("sync")
+        )
+
+    @cached_property
+    def models(self) -> list[RegisteredModel]:
+        """The registered models that have an imported version."""
+        rows = RegisteredModel.objects.filter(
+            Exists(get_releasable_versions().filter(model=OuterRef("pk"))),
+            registry__in=self.registries,
+            artifact__kind=ArtifactKind.MODEL,
+            artifact__inventory_model__isnull=False,
+            gone_at=None,
+        )
+        return list(rows.select_related("artifact__inventory_model__owner", "subscription"))
+
+    @property
+    def configured_models(self) -> list[RegisteredModel]:
+        return [model for model in self.models if hasattr(model, "subscription")]
+
+    @cached_property
+    def own_policies(self) -> dict[Environment, PolicyVersion]:
+        """The active policies that belong to the project."""
+        return {
+            row: active.policy_version
+            for row in self.environments
+            if (active := self.policies.get(row.pk)) and active.policy_version.policy.project_id
+        }
+
+    def find_assignee(self, kind: str, name: str) -> Invitation | None:
+        return next((row for row in self.invitations if [kind, name] in row.assignments), None)
 
     @cached_property
     def environments(self) -> list[Environment]:
@@ -67,7 +113,12 @@ class SetupState:
 
     @cached_property
     def rules(self) -> list[tuple[ApprovalRule, ...]]:
-        return [policy.approvals for policy in self.combined_policies.values()]
+        """Each group of approval rules that one change must satisfy."""
+        return [
+            group
+            for policy in self.combined_policies.values()
+            for group in group_rules_by_condition(policy.approvals)
+        ]
 
     @cached_property
     def production(self) -> list[Environment]:
@@ -127,8 +178,10 @@ class SetupState:
 
     @cached_property
     def has_builds(self) -> bool:
-        """Whether any artifact version is registered."""
-        return ArtifactVersion.objects.filter(artifact__project=self.project).exists()
+        """Whether any artifact version is registered, other than those from a model registry."""
+        return ArtifactVersion.objects.filter(
+            artifact__project=self.project, model_version=None
+        ).exists()
 
     @cached_property
     def first_image(self) -> Artifact | None:

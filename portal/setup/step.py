@@ -22,6 +22,7 @@ class StepProgress:
         next_step: The next step of the first change request, as shown on its page.
         links: ``(url, label)`` pairs for continuing the step.
         is_pending: Whether the status is expected to change, so the page should poll.
+        is_optional: Whether the setup continues without this step.
     """
 
     is_done: bool = False
@@ -29,6 +30,7 @@ class StepProgress:
     next_step: NextStep | None = None
     links: Sequence[tuple[str, str]] = ()
     is_pending: bool = False
+    is_optional: bool = False
 
 
 @dataclass(frozen=True)
@@ -56,6 +58,9 @@ class SetupStep(ABC):
     submit_label: ClassVar[str] = ""
     edit_label: ClassVar[str] = "Edit"
     required_permission: ClassVar[Permission] = Permission.MANAGE_PROJECT
+
+    def is_shown(self, state: SetupState) -> bool:
+        return True
 
     @abstractmethod
     def get_progress(self, state: SetupState) -> StepProgress:

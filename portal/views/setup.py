@@ -11,6 +11,7 @@ from django.shortcuts import render
 from django.urls import reverse
 from django.utils.functional import cached_property
 
+from catalog.secrets.form_page import CredentialAction
 from catalog.views.preview import Preview, PreviewMixin
 from catalog.views.projects import ProjectPage
 from integrations.ci_identity.pipelines.snippet import build_snippet
@@ -26,7 +27,13 @@ class SetupPage(ProjectPage):
 
     def get_state(self) -> SetupState:
         """Return the project's current configuration."""
-        return SetupState(self.project, self.caller, self.permissions)
+        return SetupState(
+            self.project,
+            self.caller,
+            self.permissions,
+            chose_model_path="model" in self.request.GET or self.kwargs.get("step") == "registry",
+            chosen_model=self.request.POST.get("model") or self.request.GET.get("model", ""),
+        )
 
     def can_complete(self, step: SetupStep) -> bool:
         """Return whether the user has the step's permission in at least one environment.
@@ -47,8 +54,13 @@ class SetupPage(ProjectPage):
     def get_context(self) -> dict[str, Any]:
         """Show all steps and highlight the first incomplete one."""
         state = self.get_state()
-        statuses = [(step, step.get_progress(state)) for step in get_setup_steps()]
-        current_step = next((step for step, progress in statuses if not progress.is_done), None)
+        statuses = [
+            (step, step.get_progress(state)) for step in get_setup_steps() if step.is_shown(state)
+        ]
+        current_step = next(
+            (step for step, progress in statuses if not (progress.is_done or progress.is_optional)),
+            None,
+        )
         return {
             **super().get_context(),
             "steps": [
@@ -63,6 +75,7 @@ class SetupPage(ProjectPage):
             ],
             "is_done": state.first_final_deployment is not None,
             "report_only": next((row for row in state.final_environments if row.report_only), None),
+            "is_model_path": state.is_model_path,
             "has_builds": state.has_builds,
             "has_policies": bool(state.policies),
             "snippet": build_snippet(self.project)
@@ -76,7 +89,7 @@ class SetupPage(ProjectPage):
         return reverse("portal:set-up", args=[self.project.slug])
 
 
-class SubmitSetupStep(PreviewMixin, SetupPage):
+class SubmitSetupStep(PreviewMixin, CredentialAction, SetupPage):
     """``/projects/<slug>/set-up/<step>/``."""
 
     @cached_property

@@ -10,7 +10,7 @@ from typing import Any
 
 from catalog.access.issuers import find_issuers
 from catalog.errors import InvalidState
-from catalog.models import Environment, User, get_system_user
+from catalog.models import Environment, User, UserKind, get_system_user
 from catalog.permissions import Permission, has_permission
 from common.governance import Safeguard, governed
 from releases.actions.submit import open_change_request
@@ -76,8 +76,11 @@ def _check_environment(environment: Environment, cause: RequestCause) -> None:
         return
     # Otherwise one administrator could insert an environment before it and deploy through that.
     user_ids = {*cause.accounts, *find_issuers(cause.confirmation_ids).values()}
-    users = User.objects.filter(pk__in=user_ids)
-    if not all(has_permission(user, Permission.SUBMIT_CHANGE, environment) for user in users):
+    users = User.objects.filter(pk__in=user_ids).exclude(kind=UserKind.SYSTEM)
+    # A request without any account behind it comes from a model registry, whose users are unknown.
+    if not users or not all(
+        has_permission(user, Permission.SUBMIT_CHANGE, environment) for user in users
+    ):
         raise InvalidState(
             f"{environment.name} is protected and can deploy without approval, and the original "
             "requester does not have permission to submit change requests there."

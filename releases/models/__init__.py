@@ -31,6 +31,7 @@ from releases.models.inventory import (
     Vulnerability,
 )
 from releases.models.lifted_block import BlockKind, LiftedBlock
+from releases.models.model_subscription import ModelSubscription
 from releases.models.pin import Pin
 from releases.models.policy import Policy, PolicyActivation, PolicyVersion
 from releases.models.record import ChangeRecord, CommitLookup, CorrectionCause, RecordCorrection
@@ -72,6 +73,7 @@ __all__ = [
     "LiftedBlock",
     "Lock",
     "ModelCard",
+    "ModelSubscription",
     "Override",
     "Package",
     "Period",

@@ -65,6 +65,7 @@ MODELS_WITHOUT_MARKER = {
     "releases.RenderedDiff": "encrypted, and read only through its change request",
     "releases.IndexedReport": LINKS_ONLY,
     "releases.ModelCard": "its text is in its revisions",
+    "releases.ModelSubscription": LINKS_ONLY,
     "releases.Pin": LINKS_ONLY,
     "releases.PolicyActivation": LINKS_ONLY,
     "releases.ReleaseItem": LINKS_ONLY,

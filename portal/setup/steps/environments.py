@@ -9,16 +9,23 @@ from catalog.actions.create_environment import create_environment
 from catalog.actions.update_environment import update_environment
 from catalog.forms.conditional_fields import show_field_when
 from catalog.models import Environment, Tier
+from catalog.permissions import is_administrator
+from deployments.actions.create_cluster import create_cluster
 from deployments.actions.request_connection_test import request_connection_test
 from deployments.actions.set_target import TargetSpec, set_target
 from deployments.executors.fields import PLAIN_TEXT_ATTRS
 from deployments.executors.registry import get_executor
 from deployments.models import Cluster, ConnectionTestResult
+from deployments.views.clusters import NewClusterForm
+from models_registry.models.alias import ALIAS_EXECUTOR, ALIAS_VALIDATOR
+from models_registry.models.registry_kind import DEFAULT_KIND
 from portal.setup.state import SetupState
 from portal.setup.step import SetupStep, StepProgress
 from releases.clearance.queue_order import PIPELINE_EXECUTOR
 
 MANUAL_EXECUTOR: Final = "manual"
+NEW_CLUSTER: Final = "new-cluster"
+_CLUSTER_FIELDS: Final = ("name", "credentials", "server")
 MAX_ENVIRONMENTS: Final = 50
 _TIER_PATTERNS: Final = {
     r"\b(pre|non)-?pro?d": Tier.STAGING,
@@ -73,16 +80,28 @@ class EnvironmentsForm(forms.Form):
             str(cluster.pk): f"Kubernetes cluster {cluster.name}"
             for cluster in Cluster.objects.all()
         }
+        connections = self._add_connection_fields(state)
         manual_choice = (MANUAL_EXECUTOR, "Manual deployment")
         pipeline_choice = (PIPELINE_EXECUTOR, "Your pipeline (easiest)")
         target_field = self.fields["reached"]
         if isinstance(target_field, forms.ChoiceField):
-            target_field.choices = [pipeline_choice, *clusters.items(), manual_choice]
+            target_field.choices = [
+                pipeline_choice,
+                *clusters.items(),
+                *connections.items(),
+                manual_choice,
+            ]
             has_pipeline = any(target.executor == PIPELINE_EXECUTOR for target in state.targets)
             target_field.initial = (
-                PIPELINE_EXECUTOR if has_pipeline else next(iter(clusters), PIPELINE_EXECUTOR)
+                PIPELINE_EXECUTOR
+                if has_pipeline
+                else next(
+                    iter(clusters or connections.keys() & {ALIAS_EXECUTOR}), PIPELINE_EXECUTOR
+                )
             )
-        show_field_when(self.fields["namespace"], "reached", clusters, is_needed=True)
+        show_field_when(
+            self.fields["namespace"], "reached", [*clusters, NEW_CLUSTER], is_needed=True
+        )
         show_field_when(self.fields["report_only"], "reached", [PIPELINE_EXECUTOR])
         if state.has_builds:
             self.fields[
@@ -95,6 +114,27 @@ class EnvironmentsForm(forms.Form):
         for name in new[:MAX_ENVIRONMENTS]:
             self._add_tier_field(name)
         self.order_fields(["names", *(f"tier_{name}" for name in new)])
+
+    def _add_connection_fields(self, state: SetupState) -> dict[str, str]:
+        """Return the choices that connect a new destination."""
+        choices = {}
+        if any(registry.kind == DEFAULT_KIND for registry in state.registries):
+            choices[ALIAS_EXECUTOR] = "MLflow alias"
+            self.fields["alias"] = forms.CharField(
+                required=False,
+                initial="champion",
+                validators=[ALIAS_VALIDATOR],
+                help_text="The alias that your service loads in the last environment. The others use their names.",
+            )
+            show_field_when(self.fields["alias"], "reached", [ALIAS_EXECUTOR], is_needed=True)
+        if is_administrator(state.caller):
+            choices[NEW_CLUSTER] = "A new Kubernetes cluster"
+            fields = NewClusterForm().fields
+            fields["name"].label, fields["name"].required = "Cluster name", False
+            for name in _CLUSTER_FIELDS:
+                self.fields[name] = fields[name]
+                show_field_when(fields[name], "reached", [NEW_CLUSTER], is_needed=name == "name")
+        return choices
 
     def _add_tier_field(self, name: str) -> None:
         """Add a tier field. Only unambiguous names get a default, as a wrong tier bypasses rules."""
@@ -165,6 +205,12 @@ class EnvironmentsStep(SetupStep):
     def submit(self, state: SetupState, fields: dict[str, Any]) -> str:
         """Create missing environments and targets. Working targets are left unchanged."""
         existing = {environment.name: environment for environment in state.environments}
+        if fields["reached"] == NEW_CLUSTER:
+            values = {name: fields[name] for name in _CLUSTER_FIELDS}
+            cluster = Cluster.objects.filter(**values).first() or create_cluster(
+                **values, by=state.caller
+            )
+            fields["reached"] = cluster.pk
         modes = []
         for name in fields["names"]:
             environment = existing.get(name) or create_environment(
@@ -185,7 +231,7 @@ class EnvironmentsStep(SetupStep):
         # Production first, so that a rule that forbids the mode there leaves the others unchanged.
         for environment in reversed(modes):
             update_environment(environment, report_only=fields["report_only"], by=state.caller)
-        if fields["reached"] in (PIPELINE_EXECUTOR, MANUAL_EXECUTOR):
+        if fields["reached"] in (PIPELINE_EXECUTOR, MANUAL_EXECUTOR, ALIAS_EXECUTOR):
             return "Environments saved."
         return "Environments saved. Connection tests are running."
 
@@ -210,6 +256,10 @@ def _has_working_target(environment: Environment) -> bool:
 def _configure_target(environment: Environment, fields: dict[str, Any], state: SetupState) -> None:
     if fields["reached"] in (PIPELINE_EXECUTOR, MANUAL_EXECUTOR):
         set_target(environment, TargetSpec(executor=fields["reached"]), by=state.caller)
+        return
+    if fields["reached"] == ALIAS_EXECUTOR:
+        alias = fields["alias"] if environment.name == fields["names"][-1] else environment.name
+        set_target(environment, TargetSpec(executor=ALIAS_EXECUTOR, alias=alias), by=state.caller)
         return
     namespace = fields["namespace"].replace("*", environment.name)
     cluster = Cluster.objects.get(pk=fields["reached"])

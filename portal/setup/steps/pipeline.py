@@ -183,6 +183,9 @@ class PipelineStep(SetupStep):
                 messages=["The first build has arrived."],
                 links=[(page, "View pipeline")],
             )
+        if state.is_model_path and not state.has_ci_credential:
+            message = "Optional. Models need no pipeline, but your service's code does."
+            return StepProgress(messages=[message] if state.policies else [], is_optional=True)
         if not state.has_ci_credential:
             return StepProgress()
         return StepProgress(

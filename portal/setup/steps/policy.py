@@ -10,6 +10,7 @@ from django.urls import reverse
 
 from catalog.models import ArtifactKind, Environment, Tier
 from catalog.permissions import GlobalPermission, Permission, has_global_permission
+from portal.setup.project_policies import copy_for_environment, keep_metric_gates, list_metric_gates
 from portal.setup.promotion_order import get_base_name, get_predecessors, require_predecessor
 from portal.setup.state import SetupState
 from portal.setup.step import SetupStep, StepProgress
@@ -46,7 +47,10 @@ class PolicyForm(forms.Form):
                     ("", "Keep current policy" if has_policy else "Choose a policy"),
                     *_build_choices(usable.values(), state),
                 ],
-                initial="" if has_policy else _suggest_policy(environment, usable, offered),
+                initial=""
+                if has_policy
+                else _suggest_model_policy(state, environment)
+                or _suggest_policy(environment, usable, offered),
                 help_text=f"A version must be deployed to {earlier[-1].name} first."
                 if earlier
                 else "",
@@ -83,7 +87,11 @@ class PolicyStep(SetupStep):
             ]
             return StepProgress(messages=messages)
         is_done = 0 < len(state.environments) == len(messages)
-        if not messages or state.project.repositories.active():
+        if (
+            not messages
+            or (state.is_model_path and not state.reads_code_reviews)
+            or state.project.repositories.active()
+        ):
             return StepProgress(is_done, messages)
         purpose = "Connect a repository to show who is behind bots' commits."
         label = "Connect repository" + (" for code review" if state.reads_code_reviews else "")
@@ -98,19 +106,29 @@ class PolicyStep(SetupStep):
         """Activate the selected policies."""
         for index, environment in enumerate(state.environments):
             kind, _, chosen = fields.get(f"in_{environment.pk}", "").partition(":")
-            if not kind:
-                continue
-            version = (
-                PolicyVersion.objects.usable_in(state.project).latest_published().get(pk=chosen)
-                if kind == "version"
-                else get_or_create_preset_policy(chosen, by=state.caller)
-            )
-            if index:
-                version = require_predecessor(
-                    version, state.environments[index - 1], by=state.caller
+            if kind:
+                activate_policy(
+                    environment, _resolve_choice(state, index, kind, chosen), by=state.caller
                 )
-            activate_policy(environment, version, by=state.caller)
         return "Policies saved."
+
+
+def _resolve_choice(state: SetupState, index: int, kind: str, chosen: str) -> PolicyVersion:
+    """A preset with a metric is copied for the project, because each model has its own."""
+    environment = state.environments[index]
+    if kind == "version":
+        version = PolicyVersion.objects.get(pk=chosen)
+    elif list_metric_gates(preset := get_policy_presets()[chosen]["document"]):
+        return copy_for_environment(
+            state, environment, keep_metric_gates(preset, state.own_policies.get(environment))
+        )
+    else:
+        version = get_or_create_preset_policy(chosen, by=state.caller)
+    if not index:
+        return version
+    if version.policy.project_id:
+        return copy_for_environment(state, environment, version.document)
+    return require_predecessor(version, state.environments[index - 1], by=state.caller)
 
 
 def _describe(
@@ -150,6 +168,7 @@ def _build_choices(offered: Iterable[PolicyVersion], state: SetupState) -> list[
             )
             for name, preset in get_policy_presets().items()
             if get_preset_policy_name(name, existing) not in existing
+            or list_metric_gates(preset["document"])
         ]
     return choices
 
@@ -160,8 +179,14 @@ def _format_policy(version: PolicyVersion) -> str:
 
 
 def _summarize_requirements(document: Mapping[str, Any]) -> str:
-    """Summarize the requirements for an image, the most common artifact kind."""
+    """Summarize the requirements for an image, the most common artifact kind, and for a model."""
     return f"requires {summarize_requirements(Policy.from_document(document), ArtifactKind.IMAGE)}"
+
+
+def _suggest_model_policy(state: SetupState, environment: Environment) -> str:
+    may_create = has_global_permission(state.caller, GlobalPermission.EDIT_POLICIES)
+    is_suitable = state.is_model_path and environment in state.final_environments
+    return "preset:model-and-service" if may_create and is_suitable else ""
 
 
 def _suggest_policy(

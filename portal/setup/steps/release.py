@@ -35,7 +35,7 @@ class FirstReleaseStep(SetupStep):
     name = "release"
     position = 50
     title = "First deployment"
-    lead = "The pipeline takes your build through each environment, up to production."
+    lead = "Your first version goes through each environment, up to production."
     submit_label = "Save bindings"
 
     def get_progress(self, state: SetupState) -> StepProgress:
@@ -50,7 +50,7 @@ class FirstReleaseStep(SetupStep):
                 )
             ]
             return StepProgress(is_done=True, messages=messages)
-        if not state.has_builds:
+        if not (state.has_builds or state.configured_models or project.releases.exists()):
             return StepProgress()
         if next(find_unbound_images(state), None):
             return StepProgress(messages=["Choose a workload for each image."])
@@ -66,6 +66,9 @@ class FirstReleaseStep(SetupStep):
                 links=[(get_change_request_url(newest.number), f"View {newest.label}")],
                 is_pending=True,
             )
+        subscriptions = (model.subscription for model in state.configured_models)
+        if any(row.is_active and not row.skip_reason for row in subscriptions):
+            return StepProgress(messages=["Requesting the newest model version…"], is_pending=True)
         has_release = project.releases.exists()
         route = "releases:new-change-request" if has_release else "releases:new-release"
         label = "New change request" if has_release else "Create release"

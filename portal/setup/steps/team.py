@@ -9,7 +9,7 @@ from django.urls import reverse
 from catalog.actions.add_people import add_people
 from catalog.errors import InvalidInput
 from catalog.forms.people_list import PeopleField
-from catalog.models import Project, Role, User
+from catalog.models import ArtifactKind, Project, Role, User
 from catalog.permissions import GlobalPermission, Permission, has_global_permission
 from catalog.views.invitations import build_links_context, build_people_preview
 from catalog.views.preview import Preview
@@ -22,6 +22,8 @@ from releases.policy.document.descriptions import describe_approvers
 from releases.policy.quorum import QuorumRule, check_quorum_feasibility
 
 _MEMBER_ROLE: Final = "developer"
+_TRAINER_ROLE: Final = "data-scientist"
+_RISK_ROLE: Final = "risk"
 _REVIEWER_ROLE: Final = "release-manager"
 
 
@@ -54,6 +56,13 @@ class TeamForm(forms.Form):
             help_text="The colleague who also reviews your changes to production's settings, "
             "as a release manager.",
         )
+        if state.is_model_path:
+            self.roles[f"for_{_TRAINER_ROLE}"] = _TRAINER_ROLE
+            self.fields[f"for_{_TRAINER_ROLE}"] = PeopleField(
+                label="Data scientists",
+                required=False,
+                help_text="They train models and edit model cards. List them above as well if they review code.",
+            )
         for rule in find_understaffed_rules(state):
             if _MEMBER_ROLE not in rule.roles:
                 self.roles[_get_field_name(rule)] = rule.roles[0]
@@ -62,6 +71,14 @@ class TeamForm(forms.Form):
                     required=False,
                     help_text=f"The policy also requires: {describe_approvers(rule)}",
                 )
+        self.is_model_path = state.is_model_path
+        risk = next((name for name, role in self.roles.items() if role == _RISK_ROLE), None)
+        if risk and state.is_model_path:
+            self.fields[risk].required = self.fields.pop("reviewer").required
+            self.fields[risk].help_text = (
+                "Your risk officer. They approve models, edit this project's policy, and review "
+                "your changes to production's settings."
+            )
         # Only a superuser can give a role to themselves.
         if state.caller.is_superuser and state.caller.pk not in state.users_by_role[_MEMBER_ROLE]:
             self.fields["include_me"] = forms.BooleanField(
@@ -69,7 +86,7 @@ class TeamForm(forms.Form):
             )
 
     def clean(self) -> dict[str, Any]:
-        """Return each person with their most specific role."""
+        """Return each person with their most specific role. Models and code have separate rules and roles."""
         fields = self.cleaned_data
         people: dict[User | str, str] = (
             {self.caller: _MEMBER_ROLE} if fields.get("include_me") else {}
@@ -80,9 +97,14 @@ class TeamForm(forms.Form):
                 if problem := self._find_problem(name, person, people.get(person)):
                     self.add_error(name, problem)
                 people[person] = self.roles[name]
-        roles = Role.objects.in_bulk(people.values(), field_name="slug")
+        grants = list(people.items())
+        if self.is_model_path:
+            members = [*lists["members"].labels] if "members" in lists else []
+            members += [self.caller] if fields.get("include_me") else []
+            grants = list(dict.fromkeys([*((person, _MEMBER_ROLE) for person in members), *grants]))
+        roles = Role.objects.in_bulk({slug for _, slug in grants}, field_name="slug")
         return {
-            "people": [(person, roles[slug]) for person, slug in people.items()],
+            "people": [(person, roles[slug]) for person, slug in grants],
             "lists": list(lists.values()),
         }
 
@@ -144,7 +166,9 @@ class TeamStep(SetupStep):
         added = add_people(state.project, fields["people"], by=state.caller)
         apply_deferred_protection(Project.objects.filter(pk=state.project.pk))
         message = " ".join(added.messages)
-        return OneTimeResult(build_links_context(added.links), message) if added.links else message
+        # One link accepts all of a person's roles.
+        links = list({link.invitation.email: link for link in added.links}.values())
+        return OneTimeResult(build_links_context(links), message) if links else message
 
 
 def _awaits_invited_approver(state: SetupState) -> bool:
@@ -182,7 +206,8 @@ def _needs_second_person(rule: ApprovalRule, state: SetupState) -> bool:
 def _warn_about_authors(state: SetupState) -> Iterator[str]:
     for rule in (rule for rules in state.rules for rule in rules):
         if (
-            _needs_second_person(rule, state)
+            not (rule.when and rule.when.terms == {("kinds", ArtifactKind.MODEL)})
+            and _needs_second_person(rule, state)
             and len(_get_approver_ids(rule, state)) == rule.required
         ):
             yield (

@@ -28,6 +28,7 @@ from releases.gates.references import reads_variable
 from releases.gates.reproducibility import CHECK_TITLES
 from releases.policy.document.conditions import CONFIGURATION_KIND, RuleCondition
 from releases.policy.document.document import ApprovalRule, Policy, UnknownAuthorsAction
+from releases.policy.document.rule_groups import group_rules_by_condition
 
 _ARTIFACT_KIND_LABELS: Final = {
     "image": "container image",
@@ -114,15 +115,25 @@ def get_required_reports(policy: Policy, kind: str) -> list[str]:
 
 
 def summarize_requirements(policy: Policy, kind: str) -> str:
-    """Summarize the number of reports and approvals required for an artifact of that kind."""
+    """Summarize the reports for an artifact of that kind, the other gates, and the approvals."""
     requirements = []
     if reports := get_required_reports(policy, kind):
         requirements.append(f"{len(reports)} reports" if reports[1:] else f"1 {reports[0]}")
-    if approvers := sum(rule.required for rule in policy.approvals):
-        requirements.append("1 approval" if approvers == 1 else f"{approvers} approvals")
+    others = [
+        gate.name
+        for gate in policy.gates
+        if not (gate.evidence and kind in (gate.applies_to.kinds or [kind]))
+        and not (gate.code_review and policy.standard)
+    ]
+    if others:
+        requirements.append(f"the {_join_words(others, 'and')} gate{'s' if others[1:] else ''}")
+    groups = group_rules_by_condition(policy.approvals)
+    if counts := {sum(rule.required for rule in group) for group in groups}:
+        number = " to ".join(map(str, sorted({min(counts), max(counts)})))
+        requirements.append("1 approval" if counts == {1} else f"{number} approvals")
         if policy.standard and policy.reads_code_reviews:
             requirements[-1] += " or a code review"
-    return " and ".join(requirements) or "nothing"
+    return _join_words(requirements, "and") or "nothing"
 
 
 def describe_separation_of_duties(policy: Policy) -> list[str]:
