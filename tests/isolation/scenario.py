@@ -89,13 +89,16 @@ from releases.actions.add_trusted_signer import add_trusted_signer
 from releases.actions.approve import approve
 from releases.actions.comment import add_comment
 from releases.actions.create_period import create_calendar_period
+from releases.actions.create_policy import create_policy
 from releases.actions.create_release import create_release
 from releases.actions.decline_waiver_request import decline_waiver_request
 from releases.actions.lock_environment import lock_environment
 from releases.actions.override import override_restrictions
+from releases.actions.publish_policy import publish_policy
 from releases.actions.request_waiver import request_waiver
 from releases.actions.review_card import review_model_card
 from releases.actions.save_card import get_model_card, save_model_card
+from releases.actions.save_policy_version import save_policy_version
 from releases.actions.set_oci_registry import set_oci_registry
 from releases.actions.validator_findings import raise_finding
 from releases.actions.waive import waive_gate
@@ -147,7 +150,9 @@ class Scenario:
         hidden = World(project, staging, production)
         other = factories.project(NEIGHBOR)
         neighbor = World(other, *other.environments.order_by("position"))
-        hidden.policy("standard")
+        document = hidden.policy("standard").document | {"description": TEXT}
+        own = create_policy(name=HIDDEN, title=TEXT, project=project, by=admin)
+        publish_policy(save_policy_version(own, document=document, by=admin), by=admin)
         for world in (hidden, neighbor):
             for username in ("priya", "tom", "sofia", "rashid", "oskar"):
                 factories.member(username, world.project)

@@ -3,13 +3,12 @@
 import os
 import socket
 import subprocess
-import time
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
 import httpx
 
-from tests.journeys.team import sign_in_first
+from tests.journeys.team import copy_links, create_first_account, sign_in_first
 from tests.support.manual_reader import DOCS
 from tests.support.wait import wait_for
 
@@ -45,14 +44,36 @@ def run_mlflow(directory: Path):
 def read_tutorial(mlflow: str, start: str, end: str) -> str:
     """Return the text between two headings, for the MLflow server at this URL."""
     text = (DOCS / "guides/model-tutorial.md").read_text().replace("http://127.0.0.1:5000", mlflow)
-    text = text.replace("2030-12-31", f"{time.gmtime().tm_year + 1}-12-31")
     return text[text.index(f"## {start}\n") : text.index(f"## {end}\n")]
 
 
-def create_users(reader, mlflow: str) -> None:
-    """Open the terminal in MLflow's Python environment, and create Alice, Dana and Viktor."""
+def use_mlflow_python(reader) -> None:
+    """Open the next terminal in MLflow's Python environment, under Dana's system username."""
     reader.environment["PATH"] = f"{Path(PYTHON).parent}:{reader.environment['PATH']}"
-    reader.environment["MLFLOW_DISABLE_TELEMETRY"] = "true"
-    reader.follow(read_tutorial(mlflow, "Create the users", "Set up the project"))
+    reader.environment |= {"MLFLOW_DISABLE_TELEMETRY": "true", "LOGNAME": "dkim"}
+
+
+def finish_wizard(reader, mlflow: str) -> dict[str, str]:
+    """Follow the steps after the destination, and return the invitation links."""
+    reader.follow(read_tutorial(mlflow, "Add the policy and the team", "Describe the model"))
+    links = copy_links(reader, "dana", "rita")
+    reader.follow(read_tutorial(mlflow, "Describe the model", "Approve"))
+    return links
+
+
+def create_users(reader) -> None:
+    """Create Alice, Viktor, and Dana with her MLflow username."""
+    use_mlflow_python(reader)
+    create_first_account(reader)
+    for name in ("viktor", "dana"):
+        reader.follow(f"""
+            Open <http://localhost:8123/people/>, and select **New user**. Enter `{name}` in **Username**,
+            enter `{name.title()}` in **Full name**, enter `{name}@example.com` in **Email**,
+            enter `only for the first sign-in` in **Initial password**, and select **Create user**.
+        """)
+    reader.follow("""
+        Choose `Model registry username` in **Identity type**,
+        enter `dana` in **Email address or username**, and select **Add identity**.
+    """)
     for name in ("dana", "viktor"):
         sign_in_first(reader, name)

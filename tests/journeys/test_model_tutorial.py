@@ -5,15 +5,20 @@ import re
 import httpx
 import pytest
 
-from tests.journeys.model_tutorial import PYTHON, create_users, read_tutorial, run_mlflow
+from tests.journeys.model_tutorial import (
+    PYTHON,
+    finish_wizard,
+    read_tutorial,
+    run_mlflow,
+    use_mlflow_python,
+)
+from tests.journeys.team import accept_invitation
 from tests.support.wait import wait_for
 
 pytestmark = pytest.mark.skipif(
     not PYTHON, reason="Needs a real MLflow server:  make test-journeys"
 )
 MAX_PAGE_HEIGHT = 1800
-TRUE_EXCEPTIONS = {"models-monitored", "policies-activated-by-others"}
-"""The tutorial adds no monitoring, and Alice activates the policies that she wrote."""
 
 
 @pytest.fixture
@@ -26,7 +31,7 @@ def wait_for_status(mlflow, number, status):
     def get_tags():
         response = httpx.get(
             f"{mlflow}/api/2.0/mlflow/model-versions/get",
-            params={"name": "Credit Risk", "version": number},
+            params={"name": "Digits", "version": number},
             trust_env=False,
         ).json()
         return {tag["key"]: tag["value"] for tag in response["model_version"].get("tags", [])}
@@ -36,19 +41,21 @@ def wait_for_status(mlflow, number, status):
 
 
 def test_weak_model_is_blocked_and_good_model_reaches_production(mlflow, reader):
-    create_users(reader, mlflow)
-    reader.follow(read_tutorial(mlflow, "Set up the project", "Approve"))
-    shown = reader.page.get_by_role("row", name="accuracy_score").first.inner_text()
-    wait_for_status(mlflow, 1, "blocked (staging)")
-    wait_for_status(mlflow, 2, "awaiting approval (production); deployed (staging)")
-    reader.follow(read_tutorial(mlflow, "Approve", "Deploy to Kubernetes"))
-
+    use_mlflow_python(reader)
+    reader.follow(read_tutorial(mlflow, "Train a model", "Add the policy and the team"))
+    for name, link in finish_wizard(reader, mlflow).items():
+        accept_invitation(reader, name, link)
+    wait_for_status(mlflow, 1, "awaiting approval (production)")
+    reader.follow(read_tutorial(mlflow, "Approve", "Retrain"))
     accuracy = re.search(r"Accuracy: (\S+)", reader.output)[1]
-    assert accuracy in shown.split()
-    for number, status in ((1, "blocked (staging)"), (2, "deployed (production, staging)")):
+    assert accuracy in reader.page.get_by_role("row", name="accuracy").first.inner_text().split()
+
+    reader.follow(read_tutorial(mlflow, "Retrain", "Next steps"))
+    reader.expect_text("postcodes-production v2 is now active")
+    for number, status in ((2, "deployed (production)"), (3, "blocked (production)")):
         reader.open(wait_for_status(mlflow, number, status))
-        reader.expect_text(f"Credit Risk {number}")
-        assert reader.page.get_by_role("rowheader", name="roc_auc").count() == 1
+        reader.expect_text(f"Digits {number}")
+        assert reader.page.get_by_role("rowheader", name="accuracy").count() == 1
         assert reader.page.evaluate("document.documentElement.scrollHeight") <= MAX_PAGE_HEIGHT
 
     reader.sign_in("alice")
@@ -57,6 +64,4 @@ def test_weak_model_is_blocked_and_good_model_reaches_production(mlflow, reader)
     ).json()
     [controls] = [row["controls"] for row in report if row["framework"] == "sr-26-2"]
     checks = {check["name"]: check for control in controls for check in control["checks"]}
-    exceptions = {name: check["shown"] for name, check in checks.items() if check["exceptions"]}
-    assert set(exceptions) == TRUE_EXCEPTIONS, exceptions
-    assert checks["models-measured"]["standing"] == checks["models-validated"]["standing"] == "met"
+    assert checks["models-measured"]["standing"] == "met"

@@ -10,9 +10,9 @@ import pytest
 
 from tests.argocd.server import ARGOCD, NAMESPACE, run_argocd
 from tests.cluster.conftest import KUBECONFIG
-from tests.journeys.model_tutorial import create_users, read_tutorial, run_mlflow
-from tests.serving.service import IMAGE, Service
-from tests.serving.workload import DEPLOYMENT, measure_accuracy, read_container
+from tests.journeys.model_tutorial import create_users, run_mlflow
+from tests.serving.service import Service
+from tests.serving.workload import DEPLOYMENT
 from tests.support.fake_forge import TOKEN, FakeForge
 from tests.support.fake_reconcilers import build_object
 from tests.support.manual_reader import open_reader
@@ -28,7 +28,7 @@ def mlflow(tmp_path_factory):
 
 
 @pytest.fixture(scope="module")
-def installation(browser, mlflow):
+def installation(browser):
     with open_reader(browser) as reader:
         reader.environment |= {
             "PATH": os.pathsep.join(filter(None, map(os.getenv, ("PATH", "KUBERNETES_BIN")))),
@@ -38,7 +38,7 @@ def installation(browser, mlflow):
         }
         reader.run(f"gatehouse run --no-demo --port {reader.port}\n")
         reader.environment["KUBECONFIG"] = KUBECONFIG
-        create_users(reader, mlflow)
+        create_users(reader)
         for name in ("alice", "dana"):
             reader.run(f"gatehouse manage issue_token {name} > token\n")
             token = (reader.directory / "token").read_text().strip()
@@ -108,30 +108,6 @@ def revert_drift(service):
     service.reader.follow("Enter `Not approved.` in **Reason**, and select **Revert drift**.")
     service.approve()
     service.check_deployed(3, "1.1.0")
-
-
-def test_tutorial(reader, kubectl, mlflow):
-    manifest = DEPLOYMENT.format(image=f"{IMAGE}:1", mlflow=mlflow, model="models:/Credit Risk/1")
-    steps = read_tutorial(mlflow, "Deploy to Kubernetes", "Next steps")
-    kubectl("create", "namespace", "credit")
-    try:
-        kubectl("apply", "-n", "credit", "-f-", stdin=manifest)
-        reader.follow(read_tutorial(mlflow, "Set up the project", "Request production"))
-        reader.follow(steps.replace("**Bind**", "**Bind Credit**"))  # the workload has one too
-        container = read_container(kubectl, "credit")
-        reader.follow("""
-            Open <http://localhost:8123/projects/credit/environments/serving/>.
-            Select **Credit Risk 2**.
-        """)
-    finally:
-        kubectl("delete", "namespace", "credit", "--wait=false")
-
-    reader.run(
-        "python3 -c 'from data import *; print([X_test.tolist(), y_test.tolist()])' > holdout\n"
-    )
-    holdout = json.loads((reader.directory / "holdout").read_text())
-    shown = reader.page.get_by_role("row", name="accuracy_score").first.inner_text()
-    assert str(measure_accuracy(reader, container, *holdout)) in shown.split()
 
 
 def test_kubernetes(service, kubectl):

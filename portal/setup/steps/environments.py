@@ -124,7 +124,7 @@ class EnvironmentsForm(forms.Form):
                 required=False,
                 initial="champion",
                 validators=[ALIAS_VALIDATOR],
-                help_text="The alias that your service loads in the last environment. The others use their names.",
+                help_text="The alias of the last environment. The others use their names.",
             )
             show_field_when(self.fields["alias"], "reached", [ALIAS_EXECUTOR], is_needed=True)
         if is_administrator(state.caller):

@@ -61,7 +61,7 @@ class TeamForm(forms.Form):
             self.fields[f"for_{_TRAINER_ROLE}"] = PeopleField(
                 label="Data scientists",
                 required=False,
-                help_text="They train models and edit model cards. List them above as well if they review code.",
+                help_text="They train models. List them above as well if they review code.",
             )
         for rule in find_understaffed_rules(state):
             if _MEMBER_ROLE not in rule.roles:

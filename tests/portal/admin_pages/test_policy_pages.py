@@ -132,8 +132,8 @@ def test_policy_cannot_be_activated_in_hidden_environment(policy, payments, brow
 def test_activation_form_lists_only_permitted_environments(policy, payments, browse):
     factories.member("rashid", factories.project("credit"), "viewer")
     page = browse("rashid").get(reverse("releases:policy-version", args=["standard", 1]))
-    assert 'label="Payments"' in page.content.decode()
-    assert 'label="Credit"' not in page.content.decode()
+    assert ">Payments, production<" in page.content.decode()
+    assert "Credit" not in page.content.decode()
     assert "Activate v1" not in text_of(
         browse("vera").get(reverse("releases:policy-version", args=["standard", 1]))
     )

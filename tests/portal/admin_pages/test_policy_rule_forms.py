@@ -211,10 +211,3 @@ def test_user_without_permission_is_told_who_has_it(policy, browse):
     denied = Editor(client).post(MODELS, edit="gates:0", then="save")
     assert denied.status_code == 403
     assert f"Ask {name}." in text_of(denied)
-
-
-def test_activate_list_names_project(editor, payments):
-    assert (
-        f">{payments.name}, production</option>"
-        in editor.client.get("/policies/standard/versions/1/").text
-    )
