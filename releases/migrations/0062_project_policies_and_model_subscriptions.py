@@ -5,27 +5,44 @@ from django.db import migrations, models
 
 
 class Migration(migrations.Migration):
-
     dependencies = [
-        ('catalog', '0046_project_policies_and_model_subscriptions'),
-        ('models_registry', '0022_workspaces_and_status_tags'),
-        ('releases', '0061_guard_conditions'),
+        ("catalog", "0046_invitation_assignments"),
+        ("models_registry", "0022_workspaces_and_status_tags"),
+        ("releases", "0061_guard_conditions"),
     ]
 
     operations = [
         migrations.AddField(
-            model_name='policy',
-            name='project',
-            field=models.ForeignKey(blank=True, null=True, on_delete=django.db.models.deletion.PROTECT, related_name='policies', to='catalog.project'),
+            model_name="policy",
+            name="project",
+            field=models.ForeignKey(
+                blank=True,
+                null=True,
+                on_delete=django.db.models.deletion.PROTECT,
+                related_name="policies",
+                to="catalog.project",
+            ),
         ),
         migrations.CreateModel(
-            name='ModelSubscription',
+            name="ModelSubscription",
             fields=[
-                ('id', models.BigAutoField(auto_created=True, primary_key=True, serialize=False, verbose_name='ID')),
-                ('is_active', models.BooleanField(default=False)),
-                ('last_number', models.PositiveIntegerField(default=0)),
-                ('skip_reason', models.TextField(blank=True)),
-                ('model', models.OneToOneField(on_delete=django.db.models.deletion.PROTECT, related_name='subscription', to='models_registry.registeredmodel')),
+                (
+                    "id",
+                    models.BigAutoField(
+                        auto_created=True, primary_key=True, serialize=False, verbose_name="ID"
+                    ),
+                ),
+                ("is_active", models.BooleanField(default=False)),
+                ("last_number", models.PositiveIntegerField(default=0)),
+                ("skip_reason", models.TextField(blank=True)),
+                (
+                    "model",
+                    models.OneToOneField(
+                        on_delete=django.db.models.deletion.PROTECT,
+                        related_name="subscription",
+                        to="models_registry.registeredmodel",
+                    ),
+                ),
             ],
         ),
     ]

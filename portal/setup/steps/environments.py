@@ -231,7 +231,7 @@ class EnvironmentsStep(SetupStep):
         # Production first, so that a rule that forbids the mode there leaves the others unchanged.
         for environment in reversed(modes):
             update_environment(environment, report_only=fields["report_only"], by=state.caller)
-        if fields["reached"] in (PIPELINE_EXECUTOR, MANUAL_EXECUTOR, ALIAS_EXECUTOR):
+        if fields["reached"] in (PIPELINE_EXECUTOR, MANUAL_EXECUTOR):
             return "Environments saved."
         return "Environments saved. Connection tests are running."
 

@@ -40,6 +40,7 @@ class RegistryStep(SetupStep):
         current = _find_mlflow(state)
         form = RegistryForm(
             data,
+            auto_id="registry_%s",
             product=get_registry_kinds()[DEFAULT_KIND],
             initial=vars(current) if current else None,
         )

@@ -13,6 +13,7 @@ from catalog.actions.update_environment import update_environment
 from catalog.errors import NotPermitted
 from catalog.models import ConfigChange, Project, User
 from catalog.protection.errors import ApprovalRequired
+from deployments.targets.connection_test import run_pending_test
 from models_registry.models import RegisteredModel, Registry
 from releases.actions.activate_baseline import activate_baseline
 from releases.actions.activate_policy import activate_policy
@@ -105,6 +106,8 @@ def start(kept_payments, as_, anna):
         anna.model(slug)
         wizard.train(**metrics or {"accuracy": 0.9})
         wizard.submit("environments", names=names, reached="alias")
+        for environment in wizard.project.environments.all():
+            run_pending_test(environment.target.pk)
         wizard.submit(
             "policy", **{f"in_{wizard.production.pk}": f"preset:{preset}"} if preset else {}
         )

@@ -4,15 +4,14 @@ from django.db import migrations, models
 
 
 class Migration(migrations.Migration):
-
     dependencies = [
-        ('catalog', '0045_changed_paths'),
+        ("catalog", "0045_changed_paths"),
     ]
 
     operations = [
         migrations.AddField(
-            model_name='invitation',
-            name='assignments',
+            model_name="invitation",
+            name="assignments",
             field=models.JSONField(blank=True, db_default=[], default=list),
         ),
     ]
