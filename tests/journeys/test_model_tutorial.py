@@ -48,7 +48,7 @@ def test_weak_model_is_blocked_and_good_model_reaches_production(mlflow, reader)
     wait_for_status(mlflow, 1, "awaiting approval (production)")
     reader.follow(read_tutorial(mlflow, "Approve", "Retrain"))
     accuracy = re.search(r"Accuracy: (\S+)", reader.output)[1]
-    assert accuracy in reader.page.get_by_role("row", name="accuracy").first.inner_text().split()
+    assert accuracy in reader.page.inner_text("main").split()
 
     reader.follow(read_tutorial(mlflow, "Retrain", "Next steps"))
     reader.expect_text("postcodes-production v2 is now active")

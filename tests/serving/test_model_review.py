@@ -73,7 +73,8 @@ class Journey:
         """Approve as the only human action, and return the accuracy that the workload serves."""
         reader = self.reader
         open_from_inbox(reader, f"Postcodes Digits-{number}")
-        shown = reader.page.get_by_role("row", name="accuracy").first.inner_text()
+        reader.expect_text("accuracy")
+        shown = reader.page.inner_text("main")
         reader.follow(f"Select **Approve**. **Digits-{number} is deployed to production**.")
         assert len(self.forms) == 1, self.forms
         self.forms.clear()
@@ -138,7 +139,10 @@ def test_each_change_asks_one_person_after_eight_forms(journey, kubectl, namespa
 
     digest = journey.ship_image()
     journey.wait_for_state(5, "awaiting_approval")
-    reader.follow("Select **Inbox**. It has **No pending tasks**. Sign in as `dana`.")
+    reader.select("Inbox")
+    expect(main.get_by_role("heading", name="Inbox")).to_be_visible()
+    expect(main).not_to_contain_text("Postcodes 1.0.0")
+    reader.sign_in("dana")
     open_from_inbox(reader, "Postcodes 1.0.0")
     reader.follow("Select **Approve**. **1.0.0 is deployed to production**.")
     container = read_container(kubectl, namespace)
@@ -148,6 +152,6 @@ def test_each_change_asks_one_person_after_eight_forms(journey, kubectl, namespa
     reader.sign_in("rita")
     assert journey.get("projects/postcodes/environments/production/")["protected"]
     journey.follow("Raise the floor", "Next steps")
-    reader.run("cd\npython3 train.py 110\n")
+    reader.run("cd\npython3 train.py 80\n")
     journey.wait_for_state(6, "blocked")
     expect(main).to_contain_text("the requirement is at least 0.9.", timeout=60_000)

@@ -13,6 +13,7 @@ from catalog.actions.update_environment import update_environment
 from catalog.errors import NotPermitted
 from catalog.models import ConfigChange, Project, User
 from catalog.protection.errors import ApprovalRequired
+from deployments.runner.model_metrics import refresh_due_metrics
 from deployments.targets.connection_test import run_pending_test
 from models_registry.models import RegisteredModel, Registry
 from releases.actions.activate_baseline import activate_baseline
@@ -72,6 +73,7 @@ class Wizard:
         for _ in range(2):
             registry.sync()
             sweep()
+        refresh_due_metrics(registry.registry.pk)
         reevaluate_project(self.project.pk)
 
     def protect(self):
