@@ -65,9 +65,12 @@ def _find_for_promotion(change_request: ChangeRequest) -> str | None:
 
 
 def _find_for_abandoned(change_request: ChangeRequest) -> str | None:
-    """A promotion that awaits no decision ends once newer versions of all that it changes were deployed."""
+    """An idle or automatic promotion ends once newer versions of all that it changes were deployed."""
     is_idle = change_request.state == ChangeRequestState.BLOCKED or change_request.report_only
-    if not is_idle or change_request.imported or change_request.helm_values_id:
+    is_unowned = change_request.requested_by.kind == UserKind.SYSTEM and not get_auto_promotion(
+        change_request
+    )
+    if not (is_idle or is_unowned) or change_request.imported or change_request.helm_values_id:
         return None
     newer = [
         [

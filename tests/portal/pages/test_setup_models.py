@@ -13,18 +13,22 @@ from catalog.actions.update_environment import update_environment
 from catalog.errors import NotPermitted
 from catalog.models import ConfigChange, Project, User
 from catalog.protection.errors import ApprovalRequired
+from deployments.runner.deploy import run_deployment
 from deployments.runner.model_metrics import refresh_due_metrics
 from deployments.targets.connection_test import run_pending_test
 from models_registry.models import RegisteredModel, Registry
 from releases.actions.activate_baseline import activate_baseline
 from releases.actions.activate_policy import activate_policy
+from releases.actions.approve import approve
 from releases.actions.create_policy import create_policy
 from releases.actions.model_subscriptions import set_model_subscription
 from releases.actions.publish_policy import publish_policy
 from releases.actions.save_policy_version import save_policy_version
 from releases.errors import InvalidPolicy
 from releases.models import ModelSubscription
+from releases.policy.document import Policy
 from releases.policy_presets import get_or_create_preset_policy
+from releases.simulation.policy_replay import replay_policy
 from releases.tasks import reevaluate_project, sweep
 from tests import factories
 from tests.models_registry.conftest import anna, standin
@@ -313,3 +317,35 @@ def test_editor_offers_only_metrics_of_visible_projects(wizard, start, as_):
     assert "secret_score" not in page.text
     for prefix in ("", "/api/v1"):
         assert rita.get(f"{prefix}/policies/prices-production/versions/1/").status_code == 404
+
+
+def deploy_newest(wizard):
+    request = wizard.project.change_requests.latest("number")
+    approve(request.number, statement_digest=request.statement.digest, by=factories.person("rita"))
+    run_deployment(request.number, worker="test")
+
+
+def test_newer_version_supersedes_request_and_is_champion_in_replay(wizard):
+    join(wizard)
+    wizard.train(accuracy=0.92)
+    deploy_newest(wizard)
+    wizard.train(accuracy=0.915)
+    states = wizard.project.change_requests.order_by("number").values_list("state", flat=True)
+    assert list(states) == ["superseded", "deployed", "awaiting_approval"]
+    document = wizard.version.document
+    document["gates"][0]["compare"]["metrics"][0]["min_absolute_change"] = "0"
+    [case] = replay_policy(Policy.from_document(document), wizard.production).blocked
+    assert "accuracy is 0.915, loans 2 has 0.92" in case.why
+
+
+def test_version_passes_through_staging_without_a_person(start):
+    wizard = start(names="staging, production")
+    wizard.submit("people", **TEAM)
+    wizard.submit("model", **ANSWERS, **{"trainer:dk": "dana@example.com"})
+    join(wizard)
+    wizard.protect()
+    wizard.run_workers()
+    run_deployment(wizard.project.change_requests.get().number, worker="test")
+    wizard.run_workers()
+    deploy_newest(wizard)
+    assert wizard.project.change_requests.get(environment=wizard.production).state == "deployed"
