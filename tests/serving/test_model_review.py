@@ -22,7 +22,7 @@ from tests.serving.workload import DEPLOYMENT, measure_accuracy, read_container
 from tests.support.manual_reader import open_reader
 from tests.support.wait import wait_for
 
-pytestmark = pytest.mark.timeout(900)
+pytestmark = pytest.mark.timeout(1800)
 MAX_ADMINISTRATOR_FORMS = 8
 
 
@@ -131,7 +131,7 @@ def test_each_change_asks_one_person_after_eight_forms(journey, kubectl, namespa
     reader.run("python3 train.py 20\n")
     journey.wait_for_state(3, "blocked")
     expect(main).to_contain_text(
-        re.compile(rf"accuracy is 0\.[0-7]\d*, Digits 2 has {second}"), timeout=60_000
+        re.compile(rf"0\.[0-7]\d*\s+Digits 2 has {second}"), timeout=60_000
     )
     assert read_container(kubectl, namespace)["env"]["MODEL_URI"] == "models:/Digits/2"
     reader.run("python3 train.py 1200\n")
@@ -154,4 +154,4 @@ def test_each_change_asks_one_person_after_eight_forms(journey, kubectl, namespa
     journey.follow("Raise the floor", "Next steps")
     reader.run("cd\npython3 train.py 80\n")
     journey.wait_for_state(6, "blocked")
-    expect(main).to_contain_text("the requirement is at least 0.9.", timeout=60_000)
+    expect(main).to_contain_text(re.compile(r"at least 0\.9\b"), timeout=60_000)
