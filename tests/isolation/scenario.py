@@ -150,7 +150,10 @@ class Scenario:
         hidden = World(project, staging, production)
         other = factories.project(NEIGHBOR)
         neighbor = World(other, *other.environments.order_by("position"))
-        document = hidden.policy("standard").document | {"description": TEXT}
+        hidden.policy("standard")
+        document = PolicyVersion.objects.get(policy__name="standard").document | {
+            "description": TEXT
+        }
         own = create_policy(name=HIDDEN, title=TEXT, project=project, by=admin)
         publish_policy(save_policy_version(own, document=document, by=admin), by=admin)
         for world in (hidden, neighbor):

@@ -205,7 +205,7 @@ def test_removing_gate_names_what_depends_on_it(editor):
     assert "a condition of the approval rule “Security” and “Standard changes”" in text_of(page)
 
 
-def test_user_without_permission_is_told_who_has_it(policy, browse):
+def test_page_and_denial_name_policy_editors(policy, browse):
     client, name = browse("tom"), factories.admin().display_name
     assert f"To change this policy, ask {name}." in text_of(client.get("/policies/standard/"))
     denied = Editor(client).post(MODELS, edit="gates:0", then="save")
