@@ -183,9 +183,26 @@ def test_policy_can_be_created_published_and_activated(furnished, signed_in):
     page.get_by_role("button", name="Save draft").click()
     page.get_by_role("button", name="Publish").click()
     page.get_by_role("dialog").get_by_role("button", name="Publish").click()
-    page.get_by_label("Environment", exact=True).select_option(label="production")
+    page.get_by_label("Environment", exact=True).select_option(label="Payments, production")
     page.get_by_role("button", name="Activate").click()
     expect(page.locator("#gh-messages")).to_contain_text(
         "services v1 is now active in Payments production"
     )
     assert Policy.objects.get(name="services").versions.get().activations.count() == 1
+
+
+def test_rule_with_condition_and_gate_are_added_in_forms(policy, signed_in):
+    page = signed_in("admin")
+    page.goto(reverse("releases:edit-policy", args=["standard"]))
+    page.get_by_role("button", name="For changes").click()
+    page.get_by_label("Title").fill("Database owner")
+    page.get_by_label("Operator").check()
+    page.get_by_label("When these paths change").fill("migrations/**")
+    assert axe_violations(page) == []
+    page.get_by_role("button", name="Apply and keep editing").click()
+    page.get_by_role("button", name="Add: Model quality").click()
+    page.get_by_role("spinbutton", name="Floor").fill("0.85")
+    assert axe_violations(page) == []
+    page.get_by_role("button", name="Save draft").click()
+    expect(page.locator("main")).to_contain_text("when migrations/** changes")
+    expect(page.locator("main")).to_contain_text("at least 0.85")
