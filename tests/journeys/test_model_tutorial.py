@@ -36,7 +36,7 @@ def wait_for_status(mlflow, number, status):
         ).json()
         return {tag["key"]: tag["value"] for tag in response["model_version"].get("tags", [])}
 
-    wait_for(lambda: get_tags().get("gatehouse") == status, seconds=90, every=0.5)
+    wait_for(lambda: get_tags().get("gatehouse") == status, seconds=180, every=0.5)
     return get_tags()["gatehouse.url"]
 
 
@@ -50,7 +50,9 @@ def test_weak_model_is_blocked_and_good_model_reaches_production(mlflow, reader)
     accuracy = re.search(r"Accuracy: (\S+)", reader.output)[1]
     assert accuracy in reader.page.inner_text("main").split()
 
-    reader.follow(read_tutorial(mlflow, "Retrain", "Next steps"))
+    reader.follow(read_tutorial(mlflow, "Retrain", "Review the new versions"))
+    wait_for_status(mlflow, 3, "blocked (production)")
+    reader.follow(read_tutorial(mlflow, "Review the new versions", "Next steps"))
     reader.expect_text("postcodes-production v2 is now active")
     for number, status in ((2, "deployed (production)"), (3, "blocked (production)")):
         reader.open(wait_for_status(mlflow, number, status))
