@@ -74,7 +74,9 @@ class StandardChangesForm(RuleForm):
 
     def __init__(self, data: Any, document: dict[str, Any]) -> None:
         super().__init__(data, {"standard": {}, **document}, ("standard",))
-        hint = "A change that passed all of them needs no approval, unless a rule's condition matches."
+        hint = (
+            "A change that passed all of them needs no approval, unless a rule's condition matches."
+        )
         self.add(build_checkboxes("Required gates", _list_gates(document), hint), "checked_by")
 
     def apply_changes(self) -> None:
