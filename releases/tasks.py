@@ -26,7 +26,7 @@ from releases.changes.auto_promotion import AUTO_PROMOTE_TASK
 from releases.evaluation.result import MAX_EVALUATION_INTERVAL
 from releases.evidence.index_backfill import backfill_index
 from releases.model_review import status_tags
-from releases.models import AutoPromotion, ChangeRequest, Evidence, ModelSubscription
+from releases.models import AutoPromotion, ChangeRequest, Evidence, ModelCard, ModelSubscription
 from releases.models.change_request import AWAITS_DEPLOYER, ChangeRequestQuerySet
 from releases.models.evidence import UNCLASSIFIED
 from releases.states import APPROVED_STATES, OPEN_STATES
@@ -62,7 +62,11 @@ def reevaluate_environment(environment_id: int) -> None:
 
 @shared_task(name="releases.reevaluate_project", soft_time_limit=300)
 def reevaluate_project(project_id: int) -> None:
-    """Evaluate a project's open change requests after its role memberships changed."""
+    """Evaluate a project's open change requests after its members or its models' records changed."""
+    requests = ChangeRequest.objects.filter(project=project_id, state__in=OPEN_STATES)
+    cards = ModelCard.objects.filter(artifact_version__releases__change_requests__in=requests)
+    for version_id in set(cards.values_list("artifact_version", flat=True)):
+        prepare_card(version_id)
     for environment_id in Environment.objects.filter(project_id=project_id).values_list(
         "pk", flat=True
     ):

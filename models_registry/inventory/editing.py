@@ -220,7 +220,8 @@ class InventoryEditor:
                 VALIDATOR_RULES.load().record_validator_change(change.row, by=self._by)
             _record_event(change, self._by)
         if any(
-            (c.row.artifact_id and c.changed.keys() & _POLICY_INPUTS) or c.replaces_validator
+            (c.row.artifact_id and c.changed.keys() & {*_POLICY_INPUTS, "owner"})
+            or c.replaces_validator
             for c in changes
         ):
             enqueue_task(REEVALUATE_PROJECT_TASK, self._project.pk)

@@ -57,7 +57,8 @@ class ModelSetupForm(forms.Form):
             required=False,
             initial=self.subscription.is_active if self.subscription else not state.has_deployments,
             help_text="Starts with the newest version, and turns on automatic promotion between the "
-            "environments. Gates and approvals still apply.",
+            "environments. Gates and approvals still apply. Use this only if model reviewers cannot "
+            "write to MLflow, which lets a client choose the trainer's name.",
         )
 
     def _add_policy_fields(self, document: Document) -> None:

@@ -3,7 +3,7 @@
 from collections.abc import Collection
 
 from django.db import transaction
-from django.db.models import Exists, OuterRef, Q
+from django.db.models import Exists, Max, OuterRef, Q
 
 from catalog.models import ArtifactKind, ArtifactVersion, get_system_user
 from common.governance import Safeguard, governed
@@ -58,12 +58,15 @@ def _write_automatic_revision(
 ) -> CardRevision:
     content, source, previous = get_initial_card_content(version)
     owner, tier = get_initial_ownership(version, previous)
+    others = ModelCard.objects.filter(artifact_version__artifact=version.artifact_id).exclude(
+        artifact_version=version
+    )
     draft = ModelCardDraft(
         content=content,
         owner=owner,
         risk_tier=tier,
         source=source,
-        review_by=previous.card.next_review_at if previous else None,
+        review_by=others.aggregate(due=Max("next_review_at"))["due"] if previous else None,
     )
     if current and is_unchanged(current, draft):
         return current

@@ -24,4 +24,32 @@ def summarize_for_review(document: Mapping[str, Any]) -> dict[str, Any]:
         or "no approval required"
         for kind in ChangeKind.values
     }
-    return {"required approvals": required, **document}
+    if policy.approvals and all(rule.when for rule in policy.approvals):
+        covered = sorted(
+            {
+                value
+                for rule in policy.approvals
+                if rule.when
+                for name, value in rule.when.terms
+                if name != "gates"
+            }
+        )
+        required["all rules apply to"] = (
+            f"changes to anything but {', '.join(covered)}" if covered else "every change"
+        )
+    return {
+        "required approvals": required,
+        **document,
+        "gates": [*map(_list_metrics, document["gates"])],
+    }
+
+
+def _list_metrics(gate: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Name each metric, so that its limits are compared one by one."""
+    if "compare" not in gate:
+        return gate
+    metrics = {
+        f"{number}. {row['metric']}": row
+        for number, row in enumerate(gate["compare"]["metrics"], 1)
+    }
+    return {**gate, "compare": {**gate["compare"], "metrics": metrics}}

@@ -29,8 +29,8 @@ def find_card_authors(card: ModelCard) -> set[int]:
     since = min(card.reviewed_revision or 0, card.revision - 1)
     revisions = list(card.revisions.filter(number__gt=since).select_related("saved_by"))
     authors = {revision.saved_by_id for revision in revisions}
-    if copied := next((revision for revision in revisions if revision.is_automatic), None):
-        authors |= _find_copied_authors(card, copied)
+    if revisions[0].is_automatic:
+        authors |= _find_copied_authors(card, revisions[0])
     return authors
 
 
@@ -44,9 +44,7 @@ def _find_copied_authors(card: ModelCard, copy: CardRevision) -> set[int]:
     )
     authors: set[int] = set()
     is_reviewed = False
-    newest_first = written.annotate(is_confirmed=is_confirmed).order_by(
-        "-card__artifact_version_id", "-number"
-    )
+    newest_first = written.annotate(is_confirmed=is_confirmed).order_by("-pk")
     for author, kind, has_review in newest_first.values_list(
         "saved_by", "saved_by__kind", "is_confirmed"
     ):

@@ -19,7 +19,7 @@ from releases.models import Condition, Validation
 from releases.models.validation import ValidationOutcome, get_end_of_day
 from releases.validation.findings import VALIDATOR_FINDING
 
-_REMEDY: Final = "Ask an independent validator to record a validation in the model inventory."
+_REMEDY: Final = "Record an independent validation in the model inventory."
 
 
 @dataclass(frozen=True)

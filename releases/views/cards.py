@@ -120,6 +120,7 @@ class ModelCardPage(Page):
         }
         if card is None or revision is None:
             return common
+        reviews = self._get_reviews(card)
         return {
             **common,
             "revision": revision,
@@ -130,7 +131,8 @@ class ModelCardPage(Page):
             "differing_record": _find_differing_record(card),
             "months": get_review_interval_months(card.risk_tier),
             "revisions": self.revisions,
-            "reviews": self._get_reviews(card),
+            "reviews": [row for row in reviews if row.revision.card_id == card.pk],
+            "objections": [row for row in reviews if row.revision.card_id != card.pk],
             "changes": _describe_unreviewed_changes(card, revision),
             "imported": describe_card_import(revision),
             **self._get_review_context(card, revision),
@@ -159,8 +161,15 @@ class ModelCardPage(Page):
         return match
 
     def _get_reviews(self, card: ModelCard) -> list[CardReview]:
-        rows = CardReview.objects.filter(revision__card=card)
-        return list(rows.select_related("revision", "reviewed_by")[:MAX_REVIEWS])
+        """Return the card's reviews, and the objections to other versions that no review has followed."""
+        of_model = CardReview.objects.filter(
+            revision__card__artifact_version__artifact=self.version.artifact_id
+        )
+        later = of_model.filter(pk__gt=OuterRef("pk"), sent_back=False, carried_from=None)
+        rows = of_model.filter(Q(revision__card=card) | Q(~Exists(later), sent_back=True))
+        return list(
+            rows.select_related("revision__card__artifact_version", "reviewed_by")[:MAX_REVIEWS]
+        )
 
     def _get_review_context(self, card: ModelCard, revision: CardRevision) -> dict[str, Any]:
         """Return the review form, or the reason why the user cannot review."""

@@ -17,7 +17,7 @@ from catalog.permissions import Permission
 from models_registry.inventory.models import InventoryModel
 from releases.approvals.duties.involvement import get_model_involvement
 from releases.evaluation.result import ChangeRequestEvaluation
-from releases.models import ModelCard
+from releases.models import ChangeKind, ModelCard
 from releases.reasons import Actor, ApprovalNeed, Blocker, Effect, Notice, Reason, Risk, Wait
 from releases.reasons.explanation import select_causes, select_stops
 from releases.reasons.stored import get_reasons
@@ -30,7 +30,8 @@ PERMISSIONS: Final[Mapping[str, Permission]] = {
     Blocker.NO_POLICY: Permission.ACTIVATE_POLICY,
     Blocker.IMPORT_WITHOUT_APPROVER: Permission.ACTIVATE_POLICY,
     Actor.PROJECT_MANAGER: Permission.MANAGE_PROJECT,
-    Actor.REQUESTER: Permission.SUBMIT_CHANGE,
+    Actor.REQUESTER: Permission.CREATE_RELEASE,
+    Actor.CALENDAR_MANAGER: Permission.MANAGE_CALENDAR,
     Actor.APPROVER: Permission.APPROVE_CHANGE,
     Actor.DEPLOYER: Permission.DEPLOY,
 }
@@ -79,7 +80,9 @@ class AssigneeFinder:
 
     def find(self, reason: Reason) -> Collection[int]:
         """If nobody in the project can act, the task goes to those who can add someone."""
-        if not reason.who or reason.code in WAITS_FOR_TIME | HAS_OWN_SECTION:
+        is_urgent = self._context.change_request.kind != ChangeKind.PROMOTION
+        can_wait = {Wait.SCHEDULED_TIME} if is_urgent else WAITS_FOR_TIME
+        if not reason.who or reason.code in {*can_wait, *HAS_OWN_SECTION}:
             return ()
         if reason.who == Actor.ADMINISTRATOR:
             return self._get_holders(None)

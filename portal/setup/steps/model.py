@@ -59,9 +59,11 @@ class ModelStep(SetupStep):
             if row != selected
         ]
         messages = list(_describe_model(state, selected))
-        if state.models[MAX_LISTED_MODELS:]:
+        if len(state.models) > max(len(state.configured_models), 1):
             messages.append(
-                f"Found {len(state.models)} models. Narrow the name patterns to this project's."
+                f"Gatehouse found {len(state.models)} models, and watches the aliases of all. "
+                "If some belong to "
+                "other projects, narrow the registry's name patterns."
             )
         if not state.own_policies:
             messages.append(

@@ -38,7 +38,8 @@ class ApprovalRuleForm(RuleForm):
         )
         if self.scope != "rollback":
             self._add_condition()
-        self.start_section("Teams, users and risk tiers")
+        is_used = self.rule.keys() & {"teams", "users", "model_risk_tiers"}
+        self.start_section("" if is_used else "Teams, users and risk tiers")
         self.add(NamesField(label="Teams"), "teams")
         self.add(NamesField(label="Usernames"), "users")
         self.add(

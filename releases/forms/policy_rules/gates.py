@@ -35,7 +35,14 @@ class GateForm(RuleForm):
         super().__init__(data, document, path)
         self.heading = get_rule_title(self.rule)
         gate = Policy.from_document(document).gates[int(path[1])]
-        self.add(forms.CharField(label="Title", required=False), "title")
+        self.add(
+            forms.CharField(
+                label="Title",
+                required=False,
+                help_text="Approvers see it, so keep it true to the limits.",
+            ),
+            "title",
+        )
         simple = build_expression_fields(gate.expression)
         for name, field in simple.items():
             self.add(field, name=name)
@@ -127,6 +134,7 @@ class GateForm(RuleForm):
             "min_ratio": DecimalTextField(
                 label="Minimum ratio between groups",
                 min_value=0,
+                max_value=1,
                 help_text="0.8 if both limits are empty.",
             ),
             "max_difference": DecimalTextField(

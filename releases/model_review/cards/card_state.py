@@ -100,7 +100,7 @@ def _build_state(
     if overdue:
         problems.append(f"the review was due on {card.next_review_at:%Y-%m-%d}")
     if overdue or not is_reviewed:
-        remedies.append("Ask a user who did not write the card to review it.")
+        remedies.append("Review the card, unless you wrote it.")
     message = f"Model card: {'; '.join(problems)}." if problems else ""
     actor = Actor.CARD_AUTHOR if missing or card.is_sent_back else Actor.CARD_REVIEWER
     return ModelCardState(

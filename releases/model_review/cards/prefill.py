@@ -4,7 +4,6 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 import orjson
-from django.db.models import Q
 
 from catalog.models import ArtifactVersion, User, UserKind
 from models_registry.inventory.models import InventoryModel
@@ -157,12 +156,7 @@ def _format_column(column: dict[str, Any]) -> str:
 
 
 def _get_latest_other_revision(version: ArtifactVersion) -> CardRevision | None:
-    """Automatic cards are only copies, until someone reviews one."""
+    """Return the text that was written last. Automatic cards are only copies."""
     rows = CardRevision.objects.filter(card__artifact_version__artifact=version.artifact_id)
-    rows = rows.filter(
-        ~Q(saved_by__kind=UserKind.SYSTEM) | Q(reviews__sent_back=False, reviews__carried_from=None)
-    )
-    others = rows.exclude(card__artifact_version=version).select_related(
-        "card__artifact_version__artifact", "owner"
-    )
-    return others.order_by("-card__artifact_version_id", "-number").first()
+    others = rows.exclude(card__artifact_version=version).exclude(saved_by__kind=UserKind.SYSTEM)
+    return others.select_related("card__artifact_version__artifact", "owner").order_by("pk").last()

@@ -46,7 +46,7 @@ class ModelCardDraft:
     taken: dict[str, list[str]] = field(default_factory=dict)
     left_out: list[dict[str, str]] = field(default_factory=list)
     review_by: datetime | None = None
-    """The due date of the copied card, so that retraining does not postpone a review."""
+    """The due date of the model's other cards, so that retraining does not postpone a review."""
 
     @property
     def missing(self) -> list[str]:

@@ -8,6 +8,7 @@ from releases.context.change import ChangeContext
 from releases.context.differences import ChangedPart
 from releases.gates.gate import Gate
 from releases.policy.document import ApprovalRule
+from releases.policy.document.combine import BASELINE_NAME_SEPARATOR
 from releases.policy.document.conditions import CONFIGURATION_KIND, RuleCondition
 from releases.policy.guarded_paths import find_guarded_paths, summarize_paths
 from releases.reasons import ApprovalNeed, Reason
@@ -27,7 +28,9 @@ def apply_conditions(
     conditions = [rule.when for rule in rules if rule.when]
     is_all_conditional = rules and len(conditions) == len(rules)
     uncovered = (
-        _find_uncovered(context, conditions) if is_all_conditional and not is_standard else None
+        _find_uncovered(context, conditions, rules[0])
+        if is_all_conditional and not is_standard
+        else None
     )
     selected = []
     for rule in rules:
@@ -74,20 +77,35 @@ def _find_causes(
 
 
 def _is_changed(context: ChangeContext, gate: Gate, finding: GateFinding) -> bool:
-    """A manifest diff describes the whole change, whichever item it is attached to."""
+    """A manifest diff or a new report, such as a plan, describes the change even if the digest stays."""
     if finding.item is None or gate.per_release or reads_manifest_diff(gate):
         return True
-    moved = (
-        step.to for step in context.steps if step.changes_content_or_commit and gate.code_review
+    [step] = (row for row in context.steps if row.to.pk == finding.item.artifact_version_id)
+    if step.to in context.differences.items or (
+        gate.code_review and step.changes_content_or_commit
+    ):
+        return True
+    return any(
+        report.release_id == context.release.pk
+        or report.artifact_version_id == step.to.pk != deployed.version.pk
+        or report.added_at > deployed.since
+        for report in finding.sources
+        for deployed in step.present
+        if deployed.since  # a replay does not know the deployed version
     )
-    return finding.item.artifact_version in {*context.differences.items, *moved}
 
 
-def _find_uncovered(context: ChangeContext, conditions: Sequence[RuleCondition]) -> Reason | None:
+def _find_uncovered(
+    context: ChangeContext, conditions: Sequence[RuleCondition], rule: ApprovalRule
+) -> Reason | None:
     parts = context.differences.parts or [ChangedPart("a redeployment")]
     labels = [part.label for part in parts if not _is_covered(context, conditions, part)]
     template = "No rule covers {parts}, so all rules apply."
-    return ApprovalNeed.UNCOVERED_CHANGE(template, parts=labels) if labels else None
+    if baseline := rule.name.rpartition(BASELINE_NAME_SEPARATOR)[0]:
+        template = "No rule of the baseline {baseline} covers {parts}, so all of its rules apply."
+    return (
+        ApprovalNeed.UNCOVERED_CHANGE(template, parts=labels, baseline=baseline) if labels else None
+    )
 
 
 def _is_covered(

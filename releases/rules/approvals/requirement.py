@@ -64,9 +64,7 @@ def determine_requirement(context: ChangeContext, gates: GateCheck) -> ApprovalR
         policy = replace(policy, approvals=(_INDEPENDENT_REVIEW,))
     involvement = gates.involvement.including(lifters, _LIFTED_BLOCK)
     if gates.needs_two_people and _has_one_candidate(context, policy, involvement):
-        second = replace(
-            _INDEPENDENT_REVIEW, name="second person", reason=ApprovalNeed.SECOND_PERSON()
-        )
+        second = replace(_INDEPENDENT_REVIEW, name="second person")
         policy = replace(policy, approvals=(*policy.approvals, second))
     return ApprovalRequirement(policy, involvement, standard, objections, self_service)
 

@@ -16,6 +16,7 @@ _SAME_PERSON_HINT: Final = (
     "Or withdraw it, and let one person or CI register, release and request it."
 )
 
+_NAMED_USERS_HINT: Final = "For a rule without roles, add a user to the rule or to its team."
 _FIRST_RELEASE_HINT: Final = (
     "A first release includes the whole history. If the service already runs, register a new version with "
     "--since and the tag or commit that runs today."
@@ -34,8 +35,12 @@ def check_policy(
         has_whole_history = any(
             not step.present and step.to.starting_commit for step in context.steps
         )
+        rules = context.policy.approvals if context.policy else ()
         hints = [
             Blocker.TOO_FEW_APPROVERS.next_step,
+            _NAMED_USERS_HINT
+            if any(not rule.roles and rule.name in feasibility.rules for rule in rules)
+            else "",
             _SAME_PERSON_HINT if len(review.confirmers) > 1 else "",
             _FIRST_RELEASE_HINT if has_whole_history else "",
         ]

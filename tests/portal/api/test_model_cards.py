@@ -168,7 +168,8 @@ def test_next_card_starts_from_the_previous_one_and_is_reviewed_as_a_diff(world,
         "high",
         "copied",
     )
-    assert set(CONTENT) - set(body["standing"]["content"]) == {"tradeoffs", "datasets", "metrics"}
+    assert set(CONTENT) - set(body["standing"]["content"]) == {"tradeoffs", "metrics"}
+    assert [row.get("digest") for row in body["standing"]["content"]["datasets"]] == [None, None]
     client.force_login(factories.person("viktor"))
     changes = client.get(path).text.partition('id="changes"')[2].partition("<details")[0]
     assert "Never reviewed" in changes

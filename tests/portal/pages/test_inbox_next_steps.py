@@ -106,3 +106,13 @@ def test_blocked_request_without_a_known_author_goes_to_the_developers():
     assert get_tasks(team.cai) == []
     request = team.request(team.build("stranger", artifact="worker", report=FAILED))
     assert [row.label for row in get_tasks(team.cai)] == [request.label]
+
+
+@pytest.mark.parametrize(("kind", "is_task"), [("promotion", False), ("emergency", True)])
+def test_freeze_is_a_task_only_for_an_urgent_change(kind, is_task):
+    team = MixedTeam()
+    request = team.request(team.change(), kind=kind, reason="Errors.")
+    evaluation = evaluate(ChangeContext(request))
+    request.state = "scheduled"
+    set_reasons(request, [Wait.FREEZE()])
+    assert (str(team.ann.pk) in find_assignees(evaluation)) == is_task

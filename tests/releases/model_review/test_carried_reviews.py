@@ -14,6 +14,7 @@ from releases.actions.review_card import review_model_card
 from releases.actions.save_card import save_model_card, update_model_card
 from releases.errors import SelfReview
 from releases.models import ModelCard
+from releases.tasks import reevaluate_project
 from tests import factories
 from tests.releases.approvals.conditions.scenario import MixedTeam, rule
 from tests.releases.model_card_scenario import CONTENT
@@ -98,6 +99,8 @@ def test_objection_ends_it_for_later_versions_until_a_new_review(team):
         False,
         False,
     ]
+    page = team.browser(team.val).get(f"/artifact-versions/{fifth.pk}/card/").text
+    assert f"requested changes to the card of version {third.version}" in page
     review(fifth, team.rita)
     assert get_card(team.train()).is_review_carried_over
     assert not get_card(third).is_reviewed
@@ -134,3 +137,18 @@ def test_client_that_expects_no_card_replaces_the_automatic_one(team):
     }
     document = io.BytesIO(b'{"model_details": {"overview": "New."}}')
     assert import_model_card(imported, document, by=team.mei).content["overview"] == "New."
+
+
+def test_correction_of_an_earlier_card_reaches_the_next_version(team):
+    review(team.train(), team.rita)
+    update_model_card(team.first, {"limitations": ["Corrected"]}, by=team.mei)
+    review(team.first, team.val)
+    card = get_card(team.train())
+    assert (card.revisions.get().content["limitations"], card.is_reviewed) == (["Corrected"], True)
+
+
+def test_new_tier_ends_the_carried_review_of_an_open_request(team):
+    request = team.request(team.train())
+    save_inventory_record(team.project, "churn", {"risk_tier": "critical"}, by=team.rita)
+    reevaluate_project(team.project.pk)
+    assert "revision 2 has not been reviewed" in team.refresh(request).blocking[0]

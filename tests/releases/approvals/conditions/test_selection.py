@@ -212,3 +212,15 @@ def test_replay_counts_the_changes_that_a_condition_would_have_matched(
         "security": 2,
         "risk": 1,
     }
+
+
+@pytest.mark.parametrize("subject", ["new label", "deployed version", "release"])
+def test_new_report_about_a_deployed_digest_matches_a_named_gate(subject):
+    gate = SMALL_TEAM["gates"][0] | {"on_fail": "warn"}
+    team = MixedTeam(gates=[gate], approvals=[ENGINEERING, rule("security", gates=["tests"])])
+    team.deploy(version := team.change())
+    if subject == "new label":
+        version = team.change("main.tf", digest=version.digest, report=None)
+    request = team.request(version)
+    team.upload(request.release if subject == "release" else version, FAILED)
+    assert get_rules(team.refresh(request)) == ["engineering", "security"]
