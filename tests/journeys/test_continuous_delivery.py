@@ -92,7 +92,7 @@ def require_review_of_migrations(reader, remote, repository, release):
         and select **For changes**.
         Enter `Database` in **Title**, check **Release manager**,
         enter `migrations/**` in **When these paths change**, and select **Save draft**.
-        Select **Publish and activate**, and select **Publish and activate** again to confirm.
+        Select **Publish**, select **Publish** again, and select **Activate in selected environments**.
     """)
     remote.merge_reviewed("carol", "bob", "Add tax")
     release()

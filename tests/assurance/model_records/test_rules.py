@@ -51,7 +51,7 @@ def test_controls_count_what_existed_at_the_deployment(bank):
     bank.deploy(1)
     validate(bank.record, by=person("viktor"), outcome="rejected")
     bank.review_card(send_back=True, comment="Outdated.")
-    save(bank.project, NAME, owner=person("viktor"), by=person("rashid"))
+    save(bank.project, NAME, owner=person("viktor"), by="rashid")
     checks = {"models-validated", "models-described", "models-measured", "evidence-attached"}
     assert not find_failed_checks() & checks
     EarlierMetrics.objects.create(version=bank.lab.version(NAME), metrics=[], parameters={})

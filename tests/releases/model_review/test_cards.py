@@ -423,7 +423,7 @@ def test_gate_lists_missing_fields_and_remedy(cards, card_gate):
     assert outcome.outcome == "fail"
     assert "Users, Owner are missing; revision 1 has not been reviewed" in outcome.message
     assert outcome.satisfied_by.startswith(
-        "Complete the model card. Ask a user who did not write the card"
+        "Complete the model card. Review the card, unless you wrote it"
     )
 
 
