@@ -19,7 +19,6 @@ from releases.audit_events import ReleaseEvent
 from releases.models.model_subscription import ModelSubscription, get_releasable_versions
 
 
-@governed(Safeguard.SECOND_PERSON)
 @reviewed_action("set_model_subscription")
 def set_model_subscription(model: RegisteredModel, *, is_active: bool, by: User) -> None:
     """Turn automatic requests on, starting with the newest version, or off.

@@ -88,7 +88,7 @@ def require_review_of_migrations(reader, remote, repository, release):
     """The build with the migration is skipped, and the next one still asks the database owner."""
     reader.sign_in("alice")
     reader.follow("""
-        Open <http://localhost:8123/policies/continuous-delivery/>, select **Edit**,
+        Open <http://localhost:8123/policies/continuous-delivery-after-staging/>, select **Edit**,
         and select **For changes**.
         Enter `Database` in **Title**, check **Release manager**,
         enter `migrations/**` in **When these paths change**, and select **Save draft**.
