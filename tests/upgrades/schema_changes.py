@@ -50,7 +50,10 @@ TABLES_WITH_DELETES = {
 }  # fmt: skip
 """The previous release deletes rows from these, without knowing of newer tables that refer to them."""
 
-REVIEWED: dict[str, str] = {}
+REVIEWED = {
+    "guard_activation": "It applies only to policies with `when`, which the previous release cannot save.",
+    "guard_exemption": "The same. test_conditions.py checks both against the previous release.",
+}
 """New rules on old tables, each with the reason why the previous release's writes satisfy it."""
 
 

@@ -74,7 +74,12 @@ def check_history_and_pending_work(demo):
         ("production", True),
     }
     assert [card.artifact_version.version for card in ModelCard.objects.overdue()] == ["8"]
-    assert ModelCard.objects.filter(is_complete=True, reviewed_at__isnull=False).count() == 2
+    assert (
+        ModelCard.objects.filter(
+            is_complete=True, reviewed_at__isnull=False, carried_revision=None
+        ).count()
+        == 2
+    )
 
     events = attach_descriptions(Event.objects.order_by(*LOG_ORDER))
     assert events[0].recorded_at < timezone.now() - timedelta(days=30)
