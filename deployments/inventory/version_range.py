@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Final
 
-from deployments.inventory.version_order import compare_versions
+from common.version_order import compare_versions
 
 PREFIX: Final = ""
 """The operator of a version that stands alone. It also matches longer versions: 2.14 matches 2.14.1."""

@@ -45,6 +45,7 @@ INSTALLED_APPS = [
     "releases",
     "deployments",
     "deployments.admission",
+    "deployments.advisories",
     "deployments.trains",
     "integrations",
     "integrations.notifications",

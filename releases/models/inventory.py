@@ -144,6 +144,8 @@ class ReportComponent(ReportEntry):
     )
     """Null if this row is the installed package."""
     installed_version = models.TextField(blank=True, db_default="")
+    is_canonical = models.BooleanField(db_default=False)
+    """Whether advisories list the installed package under this row's name and version."""
 
     class Meta:
         indexes = [

@@ -4,7 +4,7 @@ from itertools import combinations
 
 import pytest
 
-from deployments.inventory.version_order import compare_versions
+from common.version_order import compare_versions
 from deployments.inventory.version_range import VersionRange
 
 ASCENDING = {

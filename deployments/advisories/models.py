@@ -1,0 +1,274 @@
+"""Advisory feeds, their records, and the package versions that they affect.
+
+Advisories are public. A match reveals that some project uses a package, so read it through
+``visible_to`` or through a report that the user can see.
+"""
+
+from datetime import datetime, timedelta
+from typing import TYPE_CHECKING, Final
+from urllib.parse import quote
+
+from django.contrib.postgres.fields import ArrayField
+from django.contrib.postgres.indexes import GinIndex
+from django.db import models
+from django.db.models.functions import Now
+from django.db.models.lookups import IsNull
+from django.utils import timezone
+
+from catalog.models.project import in_visible_project
+from catalog.models.visibility import can_view_all_projects
+from deployments.advisories.states import FeedStatus, MatchReason, MatchStatus
+from releases.models.inventory import Package, ReportComponent
+
+if TYPE_CHECKING:
+    from catalog.models import User
+
+DEFAULT_OSV_URL: Final = "https://storage.googleapis.com/osv-vulnerabilities/"
+DEFAULT_KEV_URL: Final = (
+    "https://www.cisa.gov/sites/default/files/feeds/known_exploited_vulnerabilities.json"
+)
+MAX_URL_LENGTH: Final = 500
+KEV: Final = "KEV"
+"""The name of the feed of known exploited vulnerabilities."""
+STALE_AFTER: Final = timedelta(hours=48)
+
+MATCHES_COMPONENT_SQL: Final = (
+    "c.is_canonical AND m.package_id = c.package_id AND m.version = c.version "
+    "AND m.distribution = c.distribution"
+)
+"""Joins ``advisories_match m`` and ``releases_reportcomponent c``. Both directions have an index."""
+
+
+class FeedSettings(models.Model):
+    """The installation's only row. Its lease allows one process to write advisories and matches."""
+
+    id = models.PositiveSmallIntegerField(primary_key=True, default=1)
+    enabled = models.BooleanField(default=False)
+    osv_url = models.CharField(max_length=MAX_URL_LENGTH, default=DEFAULT_OSV_URL)
+    kev_url = models.CharField(max_length=MAX_URL_LENGTH, default=DEFAULT_KEV_URL)
+    requested_at = models.DateTimeField(null=True)
+    """When an administrator asked for a synchronization that has not ended yet."""
+    accepts_removals = models.BooleanField(default=False)
+    """Whether the requested synchronization may remove any number of records."""
+    synced_at = models.DateTimeField(null=True)
+    """When a synchronization last ended with every feed current."""
+    lease_holder = models.TextField(blank=True)
+    lease_until = models.DateTimeField(null=True)
+
+    class Meta:
+        verbose_name_plural = "feed settings"
+
+    def __str__(self) -> str:
+        return "advisory feeds"
+
+    @classmethod
+    def load(cls) -> "FeedSettings":
+        """Return the stored settings, or the defaults."""
+        return cls.objects.first() or cls()
+
+
+class Feed(models.Model):
+    """The archive of one OSV ecosystem, or the KEV catalog."""
+
+    name = models.TextField(primary_key=True)
+    is_used = models.BooleanField(default=True)
+    due_at = models.DateTimeField(default=timezone.now)
+    synced_at = models.DateTimeField(null=True)
+    """When it was last downloaded and matched completely."""
+    first_synced_at = models.DateTimeField(null=True)
+    error = models.TextField(blank=True)
+    failures = models.PositiveIntegerField(default=0)
+    """The number of failed attempts in a row."""
+    records = models.PositiveIntegerField(default=0)
+    skipped = models.PositiveIntegerField(default=0)
+    """The number of unreadable records."""
+    missing = models.PositiveIntegerField(default=0)
+    """The number of records that are kept although the last download lacked them."""
+    releases = ArrayField(models.TextField(), default=list)
+    """The releases that a distribution's feed covers."""
+
+    def __str__(self) -> str:
+        return self.name
+
+    @property
+    def fresh_until(self) -> datetime | None:
+        """When it becomes stale without another synchronization."""
+        return self.synced_at + STALE_AFTER if self.synced_at else None
+
+    @property
+    def status(self) -> FeedStatus:
+        """Its status at this moment."""
+        if self.error:
+            return FeedStatus.FAILED
+        if self.fresh_until is None:
+            return FeedStatus.PENDING
+        return FeedStatus.CURRENT if self.fresh_until > timezone.now() else FeedStatus.STALE
+
+
+class Advisory(models.Model):
+    """An OSV record in one feed."""
+
+    id = models.BigIntegerField(primary_key=True)
+    """A hash of the feed and the file name."""
+    feed = models.TextField(db_index=True)
+    checksum = models.BigIntegerField()
+    name = models.TextField()
+    """The record's ID, as written."""
+    identifiers = ArrayField(models.TextField())
+    """Its ID, its aliases and the CVEs that it fixes. Uppercase."""
+    summary = models.TextField(blank=True)
+    severity = models.CharField(max_length=10, blank=True)
+    releases = ArrayField(models.TextField())
+    """The distribution releases that it shows to be covered."""
+    is_withdrawn = models.BooleanField()
+
+    class Meta:
+        verbose_name_plural = "advisories"
+        indexes = [GinIndex(fields=["identifiers"], name="advisories_by_identifier")]
+
+    def __str__(self) -> str:
+        return self.name
+
+
+class AffectedPackage(models.Model):
+    """What an advisory says about one package in one release."""
+
+    advisory = models.ForeignKey(Advisory, models.DO_NOTHING, related_name="+", db_constraint=False)
+    key = models.BigIntegerField(db_index=True)
+    """A hash of the feed, the release and the normalized name."""
+    entries = models.JSONField()
+
+    def __str__(self) -> str:
+        return f"package {self.key} of advisory {self.advisory_id}"
+
+
+class ExploitedVulnerability(models.Model):
+    """An entry of the KEV catalog."""
+
+    cve = models.TextField(primary_key=True)
+
+    class Meta:
+        verbose_name_plural = "exploited vulnerabilities"
+
+    def __str__(self) -> str:
+        return self.cve
+
+
+class PackageVersionRow(models.Model):
+    """The columns that identify the same component in any number of reports."""
+
+    package = models.ForeignKey(
+        Package, models.DO_NOTHING, related_name="+", db_constraint=False, db_index=False
+    )
+    version = models.TextField(blank=True)
+    distribution = models.TextField(blank=True)
+
+    class Meta:
+        abstract = True
+
+
+class TrackedVersion(PackageVersionRow):
+    """A distinct package version, which is matched again when its advisories change."""
+
+    id = models.BigIntegerField(primary_key=True)
+    """A hash of the package, version and distribution."""
+    key = models.BigIntegerField(db_index=True)
+    """See ``AffectedPackage.key``."""
+    is_pending = models.BooleanField()
+
+    class Meta:
+        indexes = [
+            models.Index(
+                fields=["key"], condition=models.Q(is_pending=True), name="pending_versions"
+            )
+        ]
+
+    def __str__(self) -> str:
+        return f"version {self.version} of package {self.package_id}"
+
+
+class MatchQuerySet(models.QuerySet["Match"]):
+    def current(self) -> "MatchQuerySet":
+        """Return the affected and the unknown matches."""
+        return self.exclude(status=MatchStatus.CLOSED)
+
+    def visible_to(self, user: "User") -> "MatchQuerySet":
+        """Return the matches of the components that a current report in the user's projects lists."""
+        rows = ReportComponent.objects.filter(
+            **{name: models.OuterRef(name) for name in ("package", "version", "distribution")},
+            is_canonical=True,
+            evidence__replaced_by=None,
+        )
+        if not can_view_all_projects(user):
+            rows = rows.filter(in_visible_project(user, "evidence__project"))
+        return self.filter(IsNull(models.Subquery(rows.values("evidence")[:1]), False))  # noqa: FBT003 -- the lookup's value
+
+
+class Match(PackageVersionRow):
+    """A vulnerability in a package version, merged from all advisories about it."""
+
+    tracked = models.ForeignKey(
+        TrackedVersion,
+        models.DO_NOTHING,
+        related_name="matches",
+        db_constraint=False,
+        db_index=False,
+    )
+    name = models.TextField()
+    """The CVE ID if there is one, otherwise an advisory's ID. Uppercase."""
+    identifiers = ArrayField(models.TextField())
+    """The name, and the IDs and aliases of the advisories, without other CVEs. Uppercase."""
+    status = models.CharField(max_length=10, choices=MatchStatus)
+    reason = models.CharField(max_length=20, choices=MatchReason, blank=True)
+    severity = models.CharField(max_length=10)
+    """``critical``, ``high``, ``medium``, ``low`` or ``unknown``."""
+    fixed_in = models.TextField(blank=True)
+    needs_subscription = models.BooleanField(default=False)
+    """Whether the fix is only in Ubuntu Pro."""
+    advisory = models.TextField()
+    """The ID of the source advisory, as written."""
+    summary = models.TextField(blank=True)
+    is_exploited = models.BooleanField(default=False)
+    is_malware = models.BooleanField(default=False)
+    may_alert = models.BooleanField(default=True)
+    """False for kernel headers, and for unimportant or informational advisories."""
+    matched_at = models.DateTimeField(db_default=Now())
+
+    objects = MatchQuerySet.as_manager()
+
+    class Meta:
+        verbose_name_plural = "matches"
+        constraints = [
+            models.UniqueConstraint(fields=["tracked", "name"], name="one_match_per_vulnerability")
+        ]
+        indexes = [
+            models.Index(fields=["package", "version"], name="matches_by_version"),
+            GinIndex(fields=["identifiers"], fastupdate=False, name="matches_by_identifier"),
+        ]
+
+    def __str__(self) -> str:
+        return self.name
+
+    @property
+    def url(self) -> str:
+        """The page of the source advisory."""
+        return get_advisory_url(self.advisory)
+
+
+def get_advisory_url(advisory: str) -> str:
+    """Return the public page of an OSV record."""
+    return f"https://osv.dev/vulnerability/{quote(advisory, safe=':')}"
+
+
+class MatchedReport(models.Model):
+    """Marks a report whose components are all tracked."""
+
+    evidence_id = models.BigIntegerField(primary_key=True)
+    index_format = models.PositiveSmallIntegerField()
+    scopes = models.JSONField()
+    """The ``[feed, release]`` pairs that its packages need."""
+    gaps = models.JSONField()
+    """The ``[code, subject]`` pairs of the gaps that no download can close."""
+
+    def __str__(self) -> str:
+        return f"matches of report {self.evidence_id}"
