@@ -45,7 +45,10 @@ def compare_versions(ecosystem: str, version: str, bound: str) -> int:
     # Most package managers order any text, but a placeholder such as "unspecified" is no version.
     if bool(_NUMBERED.match(version)) != bool(_NUMBERED.match(bound)):
         raise ValueError(version)
-    return _COMPARISONS.get(ecosystem, _compare_leading_numbers)(version, bound)
+    try:
+        return _COMPARISONS.get(ecosystem, _compare_leading_numbers)(version, bound)
+    except RecursionError:  # Each part of a Maven version can be a level of nesting.
+        raise ValueError(version) from None
 
 
 def _compare(left: Any, right: Any) -> int:

@@ -23,6 +23,7 @@ ENVIRONMENT_PATH = "projects/<slug:slug>/environments/<slug:name>/"
 
 urlpatterns: list[URLPattern | URLResolver] = [
     path("", include("deployments.admission.urls")),
+    path("", include("deployments.advisories.urls")),
     path("", include("deployments.trains.urls")),
     path(ENVIRONMENT_PATH, environments.EnvironmentPage.as_view(), name="environment"),
     path(

@@ -105,6 +105,7 @@ app.conf.update(
             "schedule": 30.0,
         },
         "add older reports to the inventory": {"task": "releases.index_reports", "schedule": 15.0},
+        "sync advisory feeds and match new reports": {"task": "advisories.sweep", "schedule": 5.0},
         "update the audit log search index": {"task": "audit.index_words", "schedule": 5.0},
         "record the audit log heartbeat": {
             "task": "audit.heartbeat",

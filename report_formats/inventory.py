@@ -18,6 +18,8 @@ class ListedPackage(NamedTuple):
         ecosystem: the package URL type, for formats that have no package URL.
         source: the source package that it was built from, as ``name``, ``name@version`` or the
             file name of a source RPM. The package URL can state it too.
+        system: the operating system that the report names, such as ``debian-12.5``.
+        is_group: whether it only groups packages, as a lock file does.
     """
 
     name: str
@@ -25,6 +27,8 @@ class ListedPackage(NamedTuple):
     purl: str = ""
     ecosystem: str = ""
     source: str = ""
+    system: str = ""
+    is_group: bool = False
 
 
 class ListedFinding(NamedTuple):

@@ -217,3 +217,12 @@ def page(browser, live_server):
     yield page
     context.close()
     assert errors == []
+
+
+@pytest.fixture
+def mirror():
+    """A mirror of the advisory feeds: `publish()`, `set_exploited()`, `sync()`."""
+    from tests.deployments.advisories.mirror import Mirror  # noqa: PLC0415 -- needs Django
+
+    with Mirror() as server:
+        yield server

@@ -14,8 +14,8 @@ import socket
 import ssl
 import threading
 import time
-from collections.abc import Mapping
-from contextlib import suppress
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from http import HTTPStatus
 from typing import Any, Final, Self
@@ -198,9 +198,19 @@ def send(
         OutboundConnectError: The connection failed, so nothing was sent.
         OutboundHostUnavailable: The request failed or timed out, or ``ca_file`` is unreadable.
     """
+    deadline = time.monotonic() + TOTAL_TIMEOUT_SECONDS
+    with open_response(method, url, body, headers, ca_file=ca_file) as response:
+        content, is_complete = _read_body(response, max_bytes, deadline)
+        return OutboundResponse(response.status_code, content, dict(response.headers), is_complete)
+
+
+@contextmanager
+def open_response(
+    method: str, url: str, body: bytes, headers: Mapping[str, str], *, ca_file: str = ""
+) -> Iterator[httpx.Response]:
+    """Like ``send``, but the caller reads the body, and limits its size and time."""
     _check_headers(headers)
     endpoint = _resolve_endpoint(url)
-    deadline = time.monotonic() + TOTAL_TIMEOUT_SECONDS
     proxy, extensions = None, {}
     if isinstance(endpoint.route, Proxy):
         proxy = httpx.Proxy(endpoint.route.url, headers=endpoint.route.headers)
@@ -230,9 +240,7 @@ def send(
         ):
             header_deadline.cancel()
             _check_proxy_authentication(endpoint, response)
-            response_headers = dict(response.headers)
-            content, is_complete = _read_body(response, max_bytes, deadline)
-            return OutboundResponse(response.status_code, content, response_headers, is_complete)
+            yield response
     except (httpx.ConnectError, httpx.ConnectTimeout, httpx.ProxyError) as error:
         raise OutboundConnectError(_format_connection_error(endpoint, error)) from error
     except httpx.HTTPError as error:

@@ -74,6 +74,8 @@ def _find_gap(feed: Feed, release: str) -> Gap | None:
         return Gap(GapCode.PENDING, feed.name)
     if feed.status != FeedStatus.CURRENT:
         return Gap(GapCode.STALE, feed.name)
+    if feed.is_partial:
+        return Gap(GapCode.PENDING, feed.name)
     if release and release not in feed.releases:
         return Gap(GapCode.UNSUPPORTED_RELEASE, f"{feed.name} {release}")
     return None

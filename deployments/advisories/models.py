@@ -5,13 +5,14 @@ Advisories are public. A match reveals that some project uses a package, so read
 """
 
 from datetime import datetime, timedelta
+from functools import cached_property
 from typing import TYPE_CHECKING, Final
 from urllib.parse import quote
 
 from django.contrib.postgres.fields import ArrayField
 from django.contrib.postgres.indexes import GinIndex
 from django.db import models
-from django.db.models.functions import Now
+from django.db.models.functions import Lower, Now
 from django.db.models.lookups import IsNull
 from django.utils import timezone
 
@@ -47,7 +48,7 @@ class FeedSettings(models.Model):
     osv_url = models.CharField(max_length=MAX_URL_LENGTH, default=DEFAULT_OSV_URL)
     kev_url = models.CharField(max_length=MAX_URL_LENGTH, default=DEFAULT_KEV_URL)
     requested_at = models.DateTimeField(null=True)
-    """When an administrator asked for a synchronization that has not ended yet."""
+    """When an administrator asked for a synchronization that has not started yet."""
     accepts_removals = models.BooleanField(default=False)
     """Whether the requested synchronization may remove any number of records."""
     synced_at = models.DateTimeField(null=True)
@@ -60,6 +61,34 @@ class FeedSettings(models.Model):
 
     def __str__(self) -> str:
         return "advisory feeds"
+
+    @property
+    def audit_stream(self) -> str:
+        return "advisory-feeds/1"
+
+    @property
+    def audit_object(self) -> dict[str, str | int]:
+        return {"type": "advisory-feeds", "id": 1, "label": str(self)}
+
+    @property
+    def audit_project(self) -> None:
+        return None
+
+    @cached_property
+    def feeds(self) -> list["Feed"]:
+        """The feeds in use."""
+        return (
+            list(Feed.objects.filter(is_used=True).order_by(Lower("name"))) if self.enabled else []
+        )
+
+    @property
+    def is_syncing(self) -> bool:
+        """Whether a synchronization is running or about to start."""
+        now = timezone.now()
+        is_running = (self.lease_until or now) > now
+        return (
+            is_running or bool(self.requested_at) or any(feed.due_at <= now for feed in self.feeds)
+        )
 
     @classmethod
     def load(cls) -> "FeedSettings":
@@ -76,9 +105,11 @@ class Feed(models.Model):
     synced_at = models.DateTimeField(null=True)
     """When it was last downloaded and matched completely."""
     first_synced_at = models.DateTimeField(null=True)
+    is_partial = models.BooleanField(default=False)
+    """Whether an import has stored only some of its batches."""
     error = models.TextField(blank=True)
     failures = models.PositiveIntegerField(default=0)
-    """The number of failed attempts in a row."""
+    """The number of attempts since the last successful one."""
     records = models.PositiveIntegerField(default=0)
     skipped = models.PositiveIntegerField(default=0)
     """The number of unreadable records."""
@@ -124,7 +155,9 @@ class Advisory(models.Model):
 
     class Meta:
         verbose_name_plural = "advisories"
-        indexes = [GinIndex(fields=["identifiers"], name="advisories_by_identifier")]
+        indexes = [
+            GinIndex(fields=["identifiers"], fastupdate=False, name="advisories_by_identifier")
+        ]
 
     def __str__(self) -> str:
         return self.name

@@ -8,4 +8,4 @@ matches_changed: Final = Signal()
 """``report_ids``: the reports that were just matched, or whose matches changed."""
 
 feeds_changed: Final = Signal()
-"""A synchronization ended or the settings changed, which can change the coverage of every report."""
+"""A feed's status or the settings changed, which can change the coverage of every report."""

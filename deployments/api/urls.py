@@ -3,6 +3,7 @@
 from django.urls import URLPattern, URLResolver, include, path
 
 from deployments.admission.urls import api_urlpatterns as admission_urlpatterns
+from deployments.advisories.urls import api_urlpatterns as advisory_urlpatterns
 from deployments.api.clusters import ClustersView, ClusterView
 from deployments.api.datasets import DatasetUsageView, DatasetVersionsView
 from deployments.api.deployments import (
@@ -53,6 +54,7 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path(f"{CHANGE_REQUEST_PATH}pipeline-run/retry/", RetryPipelineRunView.as_view()),
     path(f"{CHANGE_REQUEST_PATH}pipeline-run/waiting/", WaitingPipelineRunView.as_view()),
     path("", include(admission_urlpatterns)),
+    path("", include(advisory_urlpatterns)),
     path("", include("deployments.trains.api.urls")),
     path(ENVIRONMENT_PATH, EnvironmentView.as_view()),
     path(f"{ENVIRONMENT_PATH}readiness/", ReadinessView.as_view()),

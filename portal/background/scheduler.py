@@ -30,6 +30,7 @@ QUIET_INTERVALS: Final = {
     "models_registry.sweep_retraining": 30.0,
     "releases.sweep_status_tags": 60.0,
     "admission.sweep": 15.0,
+    "advisories.sweep": 30.0,
     "trains.sweep": 15.0,
     "audit.index_words": 60.0,
     "audit.sweep_packs": 60.0,

@@ -65,6 +65,7 @@ HELP_TOPICS: Final = {
     "releases:new-kind": "guides/custom-evidence",
     "releases:edit-kind": "guides/custom-evidence",
     "deployments:readiness": "guides/report-only",
+    "deployments:advisory-feeds": "administration/advisory-feeds",
     "deployments:enforcement": "guides/admission-enforcement",
     "deployments:trains": "guides/release-trains",
     "deployments:train": "guides/release-trains#operate-a-train",

@@ -69,6 +69,13 @@ _ORGANIZATION: Final[Groups] = {
             "alerts monitoring Prometheus Alertmanager Grafana Datadog",
             ("/signals/new/", "/signals/*/end/"),
         ),
+        Entry(
+            "deployments:advisory-feeds",
+            "Advisory feeds",
+            "shield-lock",
+            "OSV KEV CVE vulnerabilities mirror",
+            is_admin_only=True,
+        ),
         Entry("deployments:clusters", "Clusters", "server", "Kubernetes", is_admin_only=True),
         Entry("github_app:app", "GitHub App", "git-branch", is_admin_only=True),
         Entry(

@@ -8,11 +8,11 @@ from typing import Final
 
 import structlog
 from django.db import transaction
-from django.db.models import Exists, OuterRef
+from django.db.models import Exists, OuterRef, Q
 
 from releases.errors import EvidenceLost
 from releases.evidence.indexing import index_report, remove_from_index
-from releases.evidence.package_identity import DISTRIBUTION_TYPES
+from releases.evidence.package_identity import DISTRIBUTION_TYPES, SOURCE_TYPES
 from releases.evidence.stored_reports import parse_stored_report
 from releases.models import Evidence, IndexedReport, ReportComponent
 from releases.models.inventory import INDEX_FORMAT, INDEXED_KINDS
@@ -64,8 +64,10 @@ def _index_stored_report(evidence: Evidence) -> bool:
             remove_from_index([evidence.pk])
             index_report(evidence, inventory)
         elif earlier and earlier.format >= _FORMAT_WITH_SOURCES:
+            _mark_canonical(evidence)
             IndexedReport.objects.filter(pk=earlier.pk).update(format=INDEX_FORMAT)
         elif earlier:
+            _mark_canonical(evidence)
             _keep_entries(evidence, earlier)
         else:
             inventory, is_complete = get_evidence_kind(evidence.kind).recover_inventory(
@@ -84,6 +86,16 @@ def _read_inventory(evidence: Evidence) -> Inventory | None:
         except (EvidenceLost, EvidenceRefused, EvidenceRejected):
             log.warning("evidence_indexed_from_facts", evidence=evidence.pk)
     return None
+
+
+def _mark_canonical(evidence: Evidence) -> None:
+    """Without the file, take every other name of a Debian or Alpine package for its source."""
+    rows = ReportComponent.objects.filter(evidence=evidence)
+    is_source = Q(package__ecosystem__in=SOURCE_TYPES, installed_package__isnull=False)
+    sources = rows.filter(
+        is_source, installed_package=OuterRef("package"), installed_version=OuterRef("version")
+    )
+    rows.filter(is_source | Q(~Exists(sources), installed_package=None)).update(is_canonical=True)
 
 
 def _keep_entries(evidence: Evidence, indexed: IndexedReport) -> None:

@@ -1,15 +1,16 @@
 """Write a report's packages and vulnerabilities to the inventory index."""
 
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from hashlib import blake2b
-from itertools import islice
-from typing import Any, Final
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from typing import Any
 
-import orjson
-from django.db import connection
-from django.db.models import Model
-
-from releases.evidence.package_identity import PackageIdentity, clean_text, identify_package
+from common.db.bulk import hash_to_id, insert_rows
+from releases.evidence.package_identity import (
+    PackageIdentity,
+    PackageVersion,
+    clean_text,
+    identify_package,
+)
 from releases.models import Evidence
 from releases.models.inventory import (
     INDEX_FORMAT,
@@ -21,8 +22,6 @@ from releases.models.inventory import (
 )
 from report_formats.inventory import Inventory, ListedFinding
 
-_BATCH_SIZE: Final = 5000
-
 
 def index_report(evidence: Evidence, inventory: Inventory, *, is_complete: bool = True) -> None:
     """Index a report that has no index rows. Call it in a transaction that created or locked the report."""
@@ -33,7 +32,7 @@ def index_report(evidence: Evidence, inventory: Inventory, *, is_complete: bool 
         for identity in identities.values()
         for version in (identity.installed, *identity.aliases)
     }
-    ids = {name: _hash(*name) for name in names}
+    ids = {name: hash_to_id(*name) for name in names}
     packages = {
         pk: {"ecosystem": ecosystem, "name": name, "key": Package.build_key(name)}
         for (ecosystem, name), pk in ids.items()
@@ -44,7 +43,7 @@ def index_report(evidence: Evidence, inventory: Inventory, *, is_complete: bool 
             _build_vulnerability(finding),
             identities[finding.package].installed,
         )
-        pk = _hash(vulnerability["reported_id"], *vulnerability["identifiers"])
+        pk = hash_to_id(vulnerability["reported_id"], *vulnerability["identifiers"])
         vulnerabilities[pk] = vulnerability
         findings.append(
             {
@@ -61,10 +60,12 @@ def index_report(evidence: Evidence, inventory: Inventory, *, is_complete: bool 
             }
         )
     # Shared rows are inserted in ID order, so that concurrent uploads cannot deadlock.
-    _insert(Package, ({"id": pk, **packages[pk]} for pk in sorted(packages)))
-    _insert(Vulnerability, ({"id": pk, **vulnerabilities[pk]} for pk in sorted(vulnerabilities)))
-    _insert(ReportComponent, _iter_components(evidence, identities.values(), ids))
-    _insert(ReportFinding, findings)
+    insert_rows(Package, ({"id": pk, **packages[pk]} for pk in sorted(packages)))
+    insert_rows(
+        Vulnerability, ({"id": pk, **vulnerabilities[pk]} for pk in sorted(vulnerabilities))
+    )
+    insert_rows(ReportComponent, _iter_components(evidence, identities.values(), ids))
+    insert_rows(ReportFinding, findings)
     IndexedReport.objects.create(evidence=evidence, is_complete=is_complete, format=INDEX_FORMAT)
 
 
@@ -77,13 +78,14 @@ def remove_from_index(evidence_ids: Collection[int]) -> None:
 def _iter_components(
     evidence: Evidence, identities: Iterable[PackageIdentity], ids: Mapping[tuple[str, str], int]
 ) -> Iterator[dict[str, Any]]:
-    entries = {
-        (version, identity.installed): identity.distribution
-        for identity in identities
-        for version in (identity.installed, *identity.aliases)
-        if version.name
-    }
-    for (version, installed), distribution in entries.items():
+    entries: dict[tuple[PackageVersion, PackageVersion, str], bool] = defaultdict(bool)
+    for identity in identities:
+        for version in (identity.installed, *identity.aliases):
+            if version.name:
+                entries[version, identity.installed, identity.distribution] |= (
+                    version in identity.canonical
+                )
+    for (version, installed, distribution), is_canonical in entries.items():
         is_alias = version != installed
         yield {
             "evidence_id": evidence.pk,
@@ -92,6 +94,7 @@ def _iter_components(
             "distribution": distribution,
             "installed_package_id": ids[installed[:2]] if is_alias else None,
             "installed_version": installed.version if is_alias else "",
+            "is_canonical": is_canonical,
         }
 
 
@@ -103,23 +106,3 @@ def _build_vulnerability(finding: ListedFinding) -> dict[str, Any]:
     cves = [identifier for identifier in identifiers if identifier.startswith("CVE-")]
     name = cves[0] if len(cves) == 1 else reported_id.upper()
     return {"name": name, "reported_id": reported_id, "identifiers": identifiers}
-
-
-def _hash(*values: str) -> int:
-    return int.from_bytes(
-        blake2b("\x00".join(values).encode(), digest_size=8).digest(), signed=True
-    )
-
-
-def _insert(model: type[Model], rows: Iterable[Mapping[str, Any]]) -> None:
-    """Insert the rows that do not exist yet. Several times faster than ``bulk_create``."""
-    table, remaining = model._meta.db_table, iter(rows)
-    batch: Sequence[Mapping[str, Any]]
-    with connection.cursor() as cursor:
-        while batch := list(islice(remaining, _BATCH_SIZE)):
-            columns = ", ".join(batch[0])
-            cursor.execute(
-                f"INSERT INTO {table} ({columns}) SELECT {columns} "  # noqa: S608 -- constants
-                f"FROM json_populate_recordset(NULL::{table}, %s::json) ON CONFLICT DO NOTHING",
-                [orjson.dumps(batch).decode()],
-            )

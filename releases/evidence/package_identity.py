@@ -11,6 +11,8 @@ from report_formats.inventory import ListedPackage
 MAX_VALUE_LENGTH: Final = 400
 DISTRIBUTION_TYPES: Final = frozenset({"deb", "rpm", "apk", "alpm"})
 """Package URL types whose namespace is the vendor and not part of the name."""
+SOURCE_TYPES: Final = frozenset({"deb", "apk"})
+"""Package URL types whose advisories name source packages."""
 TYPE_ALIASES: Final = {"alpine": "apk", "go": "golang", "rubygems": "gem"}
 """Types that older tools write."""
 
@@ -19,7 +21,7 @@ TYPE_ALIASES: Final = {"alpine": "apk", "go": "golang", "rubygems": "gem"}
 _PURL: Final = re.compile(
     r"pkg:/*([A-Za-z][\w.-]*)/+(@?[^@?#]+(?:(?<=/)@[^@?#]+)?)(?:@([^?#]*))?(?:\?([^#]*))?(?:#(.*))?"
 )
-_QUALIFIER: Final = re.compile(r"(?:^|&)(distro|epoch|upstream)=([^&]*)")
+_QUALIFIER: Final = re.compile(r"(?:^|&)(distro|epoch|upstream|os_name|os_version)=([^&]*)")
 _SOURCE_RPM: Final = re.compile(r"(.+)-([^-]+-[^-]+)\.(?:no)?src\.rpm")
 
 
@@ -36,11 +38,13 @@ class PackageIdentity(NamedTuple):
 
     Attributes:
         aliases: its source package, and the report's name and version if the package URL differs.
+        canonical: those of its names and versions that advisories use.
     """
 
     installed: PackageVersion
     distribution: str = ""
     aliases: tuple[PackageVersion, ...] = ()
+    canonical: tuple[PackageVersion, ...] = ()
 
 
 class PackageUrl(NamedTuple):
@@ -49,10 +53,15 @@ class PackageUrl(NamedTuple):
     package: PackageVersion
     distribution: str
     source: str
+    subpath: str = ""
 
 
-def parse_package_url(text: str) -> PackageUrl | None:
-    """Return the parts of a package URL, or None if it is not one."""
+def parse_package_url(text: str, system: str = "") -> PackageUrl | None:
+    """Return the parts of a package URL, or None if it is not one.
+
+    Args:
+        system: the distribution of a system package whose URL names no release.
+    """
     match = _PURL.fullmatch(text.strip()[: MAX_VALUE_LENGTH * 5])
     if match is None:
         return None
@@ -64,26 +73,33 @@ def parse_package_url(text: str) -> PackageUrl | None:
     ecosystem, distribution = TYPE_ALIASES.get(kind, kind), ""
     qualifiers = dict(_QUALIFIER.findall(query)) if query else {}
     if ecosystem in DISTRIBUTION_TYPES:
-        distribution = unquote(qualifiers.get("distro", ""))
+        distribution = (
+            unquote(qualifiers.get("distro") or qualifiers.get("os_version", "")) or system
+        )
         if not distribution[:1].isalpha():  # Trivy writes only the release for Alpine.
-            distribution = f"{namespace}-{distribution}".strip("-")
+            distribution = f"{qualifiers.get('os_name', namespace)}-{distribution}".strip("-")
     elif namespace:
         name = f"{namespace}{':' if ecosystem == 'maven' else '/'}{name}"
-    if ecosystem == "golang" and subpath:  # Syft writes the end of a module's path here.
-        name = f"{name}/{unquote(subpath).strip('/')}"
+    subpath = unquote(subpath).strip("/") if ecosystem == "golang" else ""
+    if subpath:  # Syft writes the end of a module's path here.
+        name = f"{name}/{subpath}"
     if version and ":" not in version and (epoch := qualifiers.get("epoch")):
         version = f"{epoch}:{version}"
     package = PackageVersion(clean_text(ecosystem), clean_text(name), clean_text(version))
-    return PackageUrl(package, clean_text(distribution), unquote(qualifiers.get("upstream", "")))
+    return PackageUrl(
+        package, clean_text(distribution), unquote(qualifiers.get("upstream", "")), subpath
+    )
 
 
 def identify_package(package: ListedPackage) -> PackageIdentity:
     """Return the package's identity, from its package URL if it has a valid one."""
     name, version = clean_text(package.name), clean_text(package.version)
-    url = parse_package_url(package.purl)
+    url = parse_package_url(package.purl, package.system)
     if url is None:
         url = PackageUrl(PackageVersion(package.ecosystem, name, version), "", "")
     installed, aliases = url.package, []
+    if installed.ecosystem == "npm" and name.lower() == installed.name:
+        installed = installed._replace(name=name)  # npm is case-sensitive, but its URLs are not.
     if version and version != installed.version:
         if _is_short_for(installed.version, version):
             installed = installed._replace(version=version)
@@ -91,9 +107,23 @@ def identify_package(package: ListedPackage) -> PackageIdentity:
             aliases.append(installed._replace(version=version))
     if not _is_name_of(name, installed.name):
         aliases.append(installed._replace(name=name))
-    if package.source or url.source:
-        aliases += _iter_sources(installed, package.source, url.source)
-    return PackageIdentity(installed, url.distribution, tuple(aliases))
+    has_source = package.source or url.source
+    sources = tuple(_iter_sources(installed, package.source, url.source)) if has_source else ()
+    modules = _find_module(installed, name, url.subpath) if url.subpath else ()
+    canonical = (sources if installed.ecosystem in SOURCE_TYPES else modules) or (installed,)
+    return PackageIdentity(
+        installed,
+        url.distribution,
+        (*aliases, *sources, *modules),
+        () if package.is_group else canonical,
+    )
+
+
+def _find_module(installed: PackageVersion, name: str, subpath: str) -> tuple[PackageVersion, ...]:
+    """Return the Go module if the subpath is a package inside it, and not the end of its own path."""
+    if name.lower() == installed.name.lower() or re.fullmatch(r"(?:.*/)?v[0-9]+", subpath):
+        return ()
+    return (installed._replace(name=installed.name.removesuffix(f"/{subpath}")),)
 
 
 def clean_text(text: str) -> str:

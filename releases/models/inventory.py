@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from catalog.models import User
 
 INDEXED_KINDS: Final = ("sbom", "vulnerabilities", "sarif")
-INDEX_FORMAT: Final = 3
+INDEX_FORMAT: Final = 4
 """Increase it when indexing reads more from a report. The backfill then indexes all reports again."""
 
 

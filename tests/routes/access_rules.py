@@ -460,6 +460,11 @@ api/v1/identity-providers/<slug:slug>/
 api/v1/identity-providers/<slug:slug>/links/
 api/v1/identity-providers/<slug:slug>/links/<int:pk>/
 api/v1/password-sign-in/
+advisory-feeds/
+advisory-feeds/save/
+advisory-feeds/sync/
+api/v1/advisory-feeds/
+api/v1/advisory-feeds/sync/
 api/v1/github-app/
 api/v1/github-app/repositories/
 api/v1/github-app/repositories/<int:pk>/

@@ -80,7 +80,12 @@ class Bom:
         """Return the components for the inventory, and the root if it is a package."""
         root = self.root
         roots = [root] if root and root.purl and not root.purl.startswith(_IMAGE_PURLS) else []
+        # Of the groups, only an operating system has a version.
+        systems = {f"{c.name}-{c.version}" for c in self.components if c.is_group and c.version}
+        system = systems.pop() if len(systems) == 1 else ""
         return [
-            ListedPackage(entry.name, entry.version, entry.purl, source=entry.source)
+            ListedPackage(
+                entry.name, entry.version, entry.purl, "", entry.source, system, entry.is_group
+            )
             for entry in (*self.components, *roots)
         ]

@@ -463,6 +463,8 @@ GLOBAL_WRITES = {
         "roles/",
         {"slug": "r", "title": "R", "permissions": ["view_project"]},
     ),
+    "advisory_feeds_set": ("PUT", "advisory-feeds/", {"enabled": False}),
+    "advisory_feeds_sync": ("POST", "advisory-feeds/sync/", {}),
     "github_app_set": ("PUT", "github-app/", {"app_id": 1}),
     "github_app_remove": ("DELETE", "github-app/", None),
     "github_app_test": ("POST", "github-app/test/", None),

@@ -1,0 +1,22 @@
+"""Audit event types for advisory feeds."""
+
+from audit.recording.event_types import EventName
+
+
+class AdvisoryEvent(EventName):
+    """Changes to the settings, and one event per synchronization."""
+
+    CONFIGURED = (
+        "advisory_feeds.configured",
+        "{actor} changed the advisory feeds, which are {state}.",
+    )
+    SYNC_REQUESTED = (
+        "advisory_feeds.sync_requested",
+        "{actor} requested a sync of the advisory feeds.",
+    )
+    SYNCED = "advisory_feeds.synced", "The advisory feeds were synced. Changed records: {changed}."
+    SYNC_FAILED = (
+        "advisory_feeds.sync_failed",
+        "Some advisory feeds could not be synced: {failed}.",
+        "failed",
+    )

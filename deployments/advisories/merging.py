@@ -1,0 +1,119 @@
+"""Merge the advisories about a package into one match per vulnerability. No queries."""
+
+import re
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Any, Final, NamedTuple
+
+from deployments.advisories.ecosystems import strip_build
+from deployments.advisories.ranges import Entry, Hit, find_hits, pick_highest
+from deployments.advisories.records import CVE
+from deployments.advisories.states import MatchStatus
+from releases.evidence.package_identity import DISTRIBUTION_TYPES, PackageVersion
+
+UNKNOWN_SEVERITY: Final = "unknown"
+# Debian and Ubuntu build the headers from the source packages linux and linux-<flavor>.
+_KERNEL_HEADERS: Final = re.compile(r"kernel-headers|linux(?:-(?!pam|firmware|base|atm).+)?")
+
+
+class Candidate(NamedTuple):
+    """An advisory with its entries for one package."""
+
+    name: str
+    identifiers: list[str]
+    summary: str
+    entries: list[Entry]
+
+    @property
+    def cves(self) -> set[str]:
+        return set(filter(CVE.fullmatch, self.identifiers))
+
+
+class Group(NamedTuple):
+    """The advisories about one vulnerability, the most specific first."""
+
+    name: str
+    identifiers: list[str]
+    candidates: list[Candidate]
+
+
+class _Result(NamedTuple):
+    candidate: Candidate
+    entry: Entry
+    hit: Hit
+
+
+def group_candidates(candidates: Sequence[Candidate]) -> list[Group]:
+    """Group by CVE, or else by alias. An advisory with several CVEs is in the group of each."""
+    members: dict[str, list[Candidate]] = defaultdict(list)
+    names_by_id: dict[str, set[str]] = defaultdict(set)
+    own_cves = {candidate.name.upper(): candidate.cves for candidate in candidates}
+    for candidate in sorted(candidates, key=lambda c: (not c.cves, -len(c.identifiers), c.name)):
+        names = (
+            candidate.cves
+            or {name for each in candidate.identifiers for name in names_by_id[each]}
+            or {
+                min(
+                    candidate.identifiers,
+                    key=lambda each: (each[:4] != "MAL-", each[:5] != "GHSA-", each),
+                )
+            }
+        )
+        for name in names:
+            members[name].append(candidate)
+        for each in set(candidate.identifiers) - candidate.cves:
+            names_by_id[each] |= names
+    groups = []
+    for name, group in members.items():
+        aliases = {
+            each
+            for candidate in group
+            for each in candidate.identifiers
+            if not each.startswith("CVE-") and name in (own_cves.get(each) or {name})
+        }
+        group.sort(key=lambda c: (len(own_cves[c.name.upper()]) > 1, c.name))
+        groups.append(Group(name, sorted({name, *aliases}), group))
+    return groups
+
+
+def iter_matches(package: PackageVersion, groups: Iterable[Group]) -> Iterator[dict[str, Any]]:
+    """Yield the fields of each ``Match`` that follow from the package's own advisories."""
+    version = strip_build(package.ecosystem, package.version)
+    for group in groups:
+        results = [
+            _Result(candidate, entry, hit)
+            for candidate in group.candidates
+            for entry in candidate.entries
+            for hit in find_hits(entry, package.ecosystem, version)
+        ]
+        if results:
+            yield _merge(package, group, [r for r in results if not r.hit.doubt] or results)
+
+
+def _merge(package: PackageVersion, group: Group, results: Sequence[_Result]) -> dict[str, Any]:
+    fixed_in = pick_highest(package.ecosystem, (result.hit.fixed_in for result in results))
+    source = next(result for result in results if result.hit.fixed_in == fixed_in)
+    entries = [result.entry for result in results]
+    is_malware = any(name.startswith("MAL-") for name in group.identifiers) or any(
+        "is_malware" in entry for entry in entries
+    )
+    is_quiet = any("is_quiet" in entry for entry in entries) or (
+        package.ecosystem in DISTRIBUTION_TYPES and _KERNEL_HEADERS.fullmatch(package.name)
+    )
+    # The first rating from the most preferred kind of source.
+    entries += [entry for candidate in group.candidates for entry in candidate.entries]
+    ratings = [entry["rating"] for entry in entries if "rating" in entry]
+    _, severity = min(ratings, key=lambda rating: rating[0], default=(0, UNKNOWN_SEVERITY))
+    return {
+        "name": group.name,
+        "identifiers": group.identifiers,
+        "status": MatchStatus.UNKNOWN if source.hit.doubt else MatchStatus.AFFECTED,
+        "reason": source.hit.doubt,
+        "severity": "critical" if is_malware else severity,
+        "fixed_in": fixed_in,
+        "needs_subscription": bool(fixed_in) and "needs_subscription" in source.entry,
+        "advisory": source.candidate.name,
+        "summary": source.candidate.summary,
+        "is_malware": is_malware,
+        "may_alert": is_malware or not is_quiet,
+    }

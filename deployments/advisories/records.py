@@ -1,0 +1,149 @@
+"""Reduce an OSV record to what matching needs (https://ossf.github.io/osv-schema/)."""
+
+import re
+from collections import defaultdict
+from collections.abc import Iterable, Iterator
+from typing import Any, Final, NamedTuple, cast
+
+import orjson
+
+from deployments.advisories.ecosystems import parse_osv_ecosystem
+from deployments.advisories.ranges import Entry, Event
+from releases.evidence.package_identity import clean_text
+from report_formats.facts.cvss import score_vector
+from report_formats.facts.severity import parse_severity
+from report_formats.kind import as_mapping
+from report_formats.parsing.json_values import get_text, get_text_list, iter_objects
+from report_formats.port import Facts
+
+CVE: Final = re.compile(r"CVE-[0-9]{4}-[0-9]{1,19}")
+_EVENT_KINDS: Final = ("introduced", "fixed", "last_affected", "limit")
+_DEBIAN_NOTICES: Final = ("DSA-", "DLA-", "DTSA-")
+"""These remain for releases that Debian no longer tracks."""
+
+
+class Record(NamedTuple):
+    """The fields of an ``Advisory``, and its entries by package key."""
+
+    fields: dict[str, Any]
+    packages: dict[int, list[Entry]]
+
+
+def parse_record(content: bytes, feed: str) -> Record | None:
+    """Return what the record says about the feed's ecosystem, or None if it is about others.
+
+    Raises:
+        ValueError: it is not an OSV record.
+    """
+    record = as_mapping(orjson.loads(content))
+    name, is_withdrawn = clean_text(get_text(record, "id")), bool(record.get("withdrawn"))
+    entries = list(iter_objects(record.get("affected")))
+    feeds = {get_text(each, "package", "ecosystem").partition(":")[0] for each in entries}
+    if not name or (record.get("affected") and not entries):
+        raise ValueError(name)
+    if feeds and feed not in feeds:
+        return None
+    packages, releases = defaultdict(list), set()
+    for affected in () if is_withdrawn else entries:
+        scope = parse_osv_ecosystem(get_text(affected, "package", "ecosystem"))
+        if scope and scope.feed == feed:
+            releases.add(scope.release)
+            entry = _build_entry(record, affected, feed)
+            for key in set(map(scope.build_key, _iter_names(affected))):
+                packages[key].append(entry)
+    fields = {
+        "name": name,
+        "identifiers": _list_identifiers(record, name, feed),
+        "summary": clean_text(get_text(record, "summary")),
+        "severity": next(filter(None, _iter_general_severities(record)), ""),
+        "releases": [] if name.startswith(_DEBIAN_NOTICES) else sorted(releases - {""}),
+        "is_withdrawn": is_withdrawn,
+    }
+    # An Ubuntu Pro entry applies to the ordinary package only if that has no entry of its own.
+    return Record(
+        fields,
+        {
+            key: [entry for entry in entries if "needs_subscription" not in entry] or entries
+            for key, entries in packages.items()
+        },
+    )
+
+
+def _iter_names(affected: Facts) -> Iterator[str]:
+    """Yield the name, and a Go module's affected packages, which some reports list in its place."""
+    yield (name := get_text(affected, "package", "name"))
+    for package in iter_objects(as_mapping(affected.get("ecosystem_specific")).get("imports")):
+        if (path := get_text(package, "path")).startswith(f"{name}/"):
+            yield path
+
+
+def _list_identifiers(record: Facts, name: str, feed: str) -> list[str]:
+    def read(field: str) -> Iterable[str]:
+        return (clean_text(text).upper() for text in get_text_list(record.get(field)))
+
+    names = {name.upper(), *CVE.findall(name), *read("aliases")}
+    names.update(filter(CVE.fullmatch, read("upstream")))
+    # Elsewhere, a related CVE is another vulnerability.
+    if feed in {"AlmaLinux", "Ubuntu"} and not any(map(CVE.fullmatch, names)):
+        names.update(filter(CVE.fullmatch, read("related")))
+    return sorted(names - {""})
+
+
+def _build_entry(record: Facts, affected: Facts, feed: str) -> Entry:
+    specific = {
+        **as_mapping(record.get("database_specific")),
+        **as_mapping(affected.get("database_specific")),
+        **as_mapping(affected.get("ecosystem_specific")),
+    }
+    # AlmaLinux writes "Important: nodejs:18 security update".
+    title = get_text(record, "summary") if feed == "AlmaLinux" else ""
+    stream = re.search(r"\w:([0-9]+(?:\.[0-9]+)?)", title)
+    priority = (
+        get_text(specific, "ubuntu_priority")
+        or get_text(specific, "urgency").rstrip("*")
+        or next(filter(str.isalpha, _iter_scores(affected, record)), "")
+        or title.partition(":")[0]
+    )
+    severities = (parse_severity(priority), *_iter_general_severities(record, affected))
+    last = re.fullmatch(
+        r"<(=?) *(\S+)", clean_text(get_text(specific, "last_known_affected_version_range"))
+    )
+    entry = {
+        "versions": " ".join(get_text_list(affected.get("versions"))).replace("\x00", ""),
+        "ranges": [
+            _list_events(each)
+            for each in iter_objects(affected.get("ranges"))
+            if each.get("type") != "GIT"
+        ],
+        "last_known": last and ("last_affected" if last[1] else "limit", last[2]),
+        "has_other_numbering": bool(specific.get("custom_ranges")),
+        "stream": stream and stream[1],
+        "needs_subscription": ":Pro:" in get_text(affected, "package", "ecosystem"),
+        "is_quiet": priority in {"unimportant", "negligible"}
+        or bool(specific.get("informational")),
+        "is_malware": "CWE-506" in get_text_list(specific.get("cwe_ids"))
+        or "malicious" in get_text_list(specific.get("categories")),
+        "rating": next((pair for pair in enumerate(severities) if pair[1]), None),
+    }
+    return cast("Entry", {key: value for key, value in entry.items() if value})
+
+
+def _list_events(versions: Facts) -> list[Event]:
+    return [
+        (kind, clean_text(str(event[kind])))
+        for event in iter_objects(versions.get("events"))
+        for kind in _EVENT_KINDS
+        if event.get(kind) not in (None, "")
+    ]
+
+
+def _iter_general_severities(record: Facts, *affected: Facts) -> Iterator[str | None]:
+    """Yield GitHub's rating, then that of the highest vector."""
+    yield parse_severity(get_text(record, "database_specific", "severity"))
+    scores = map(score_vector, _iter_scores(*affected, record))
+    yield parse_severity(max(filter(None, scores), default=0))
+
+
+def _iter_scores(*owners: Facts) -> Iterator[str]:
+    for owner in owners:
+        yield from (get_text(each, "score") for each in iter_objects(owner.get("severity")))

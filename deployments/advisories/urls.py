@@ -1,0 +1,15 @@
+"""Routes for the advisory feeds: pages in the ``deployments`` namespace, and the API."""
+
+from django.urls import path
+
+from deployments.advisories import api, views
+
+urlpatterns = [
+    path("advisory-feeds/", views.FeedsPage.as_view(), name="advisory-feeds"),
+    path("advisory-feeds/save/", views.SaveFeeds.as_view(), name="advisory-feeds-save"),
+    path("advisory-feeds/sync/", views.SyncFeeds.as_view(), name="advisory-feeds-sync"),
+]
+api_urlpatterns = [
+    path("advisory-feeds/", api.AdvisoryFeedsView.as_view()),
+    path("advisory-feeds/sync/", api.AdvisorySyncView.as_view()),
+]

@@ -1,0 +1,14 @@
+"""Read what matching stored."""
+
+from deployments.advisories.coverage import load_coverage
+from deployments.advisories.models import Match
+
+
+def matches(*fields):
+    return sorted(Match.objects.current().values_list(*fields or ["name"], flat=len(fields) < 2))
+
+
+def gaps(report):
+    return [
+        f"{code} {subject}".strip() for code, subject in load_coverage([report.pk])[report.pk].gaps
+    ]
