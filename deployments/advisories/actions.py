@@ -12,8 +12,8 @@ from catalog.models import User
 from catalog.workers.enqueue import enqueue_task
 from common.http.guard import OutboundRequestBlocked, check_url
 from deployments.advisories.audit_events import AdvisoryEvent
-from deployments.advisories.models import DEFAULT_KEV_URL, DEFAULT_OSV_URL, Feed, FeedSettings
-from deployments.advisories.signals import feeds_changed
+from deployments.advisories.models import DEFAULT_KEV_URL, DEFAULT_OSV_URL, FeedSettings
+from deployments.advisories.stale_marks import mark_all_stale
 
 SWEEP_TASK: Final = "advisories.sweep"
 
@@ -52,7 +52,7 @@ def configure_feeds(
         osv_url=row.osv_url,
         kev_url=row.kev_url,
     )
-    feeds_changed.send(Feed)
+    mark_all_stale()
     enqueue_task(SWEEP_TASK, row.pk)
 
 

@@ -27,7 +27,7 @@ from deployments.advisories.models import (
     Feed,
 )
 from deployments.advisories.records import CVE, Record, parse_record
-from deployments.advisories.signals import feeds_changed
+from deployments.advisories.stale_marks import mark_all_stale
 from report_formats.kind import as_mapping
 from report_formats.parsing.json_values import get_text, iter_objects
 
@@ -133,7 +133,7 @@ class FeedImport:
     def _mark_partial(self) -> None:
         with self.lease.transaction():
             if Feed.objects.filter(pk=self.feed.pk, is_partial=False).update(is_partial=True):
-                feeds_changed.send(Feed)
+                mark_all_stale()
 
     def _require_complete(self, count: int, missing: int, stored: int) -> None:
         if self.feed.skipped > max(1, count * _TOLERATED_SHARE):

@@ -26,7 +26,7 @@ from deployments.advisories.models import (
     TrackedVersion,
 )
 from deployments.advisories.records import CVE
-from deployments.advisories.signals import matches_changed
+from deployments.advisories.stale_marks import mark_reports_stale
 from deployments.advisories.states import MatchReason, MatchStatus
 from releases.evidence.package_identity import PackageVersion
 from report_formats.facts.severity import SEVERITIES
@@ -97,7 +97,7 @@ def match_pending(lease: FeedLease) -> None:
         with lease.transaction():
             if changed := _save(done, matches):
                 reports = fetch_with_custom_plan(_REPORTS_SQL, [format_ids(changed)])
-                matches_changed.send(Match, report_ids={pk for (pk,) in reports})
+                mark_reports_stale({pk for (pk,) in reports})
             TrackedVersion.objects.filter(is_in("id", done)).update(is_pending=False)
 
 

@@ -19,7 +19,7 @@ from deployments.advisories.importing import FeedImport
 from deployments.advisories.lease import FeedLease
 from deployments.advisories.matching import match_pending
 from deployments.advisories.models import Feed
-from deployments.advisories.signals import feeds_changed
+from deployments.advisories.stale_marks import mark_all_stale
 from deployments.advisories.states import FeedStatus
 from deployments.advisories.tracking import match_reports, update_used_feeds
 
@@ -98,4 +98,4 @@ def _finish(lease: FeedLease, imports: Sequence[FeedImport]) -> None:
         failed=failed,
         changed=sum(each.changed for each in imports),
     )
-    feeds_changed.send(Feed)
+    mark_all_stale()

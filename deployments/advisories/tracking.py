@@ -12,7 +12,7 @@ from deployments.advisories.ecosystems import Scope, find_scope
 from deployments.advisories.lease import FeedLease
 from deployments.advisories.matching import match_pending
 from deployments.advisories.models import KEV, Feed, MatchedReport, TrackedVersion
-from deployments.advisories.signals import matches_changed
+from deployments.advisories.stale_marks import mark_reports_stale
 from deployments.advisories.states import GapCode
 from releases.evidence.package_identity import DISTRIBUTION_TYPES, SOURCE_TYPES
 from releases.models.inventory import INDEX_FORMAT, IndexedReport
@@ -55,7 +55,7 @@ def match_reports(lease: FeedLease) -> None:
             MatchedReport.objects.filter(is_in("evidence_id", ids)).delete()
             insert_rows(MatchedReport, reports)
             _use_feeds({feed for report in reports for feed, _ in report["scopes"]})
-            matches_changed.send(MatchedReport, report_ids=ids)
+            mark_reports_stale(ids)
 
 
 def update_used_feeds() -> None:
