@@ -132,6 +132,22 @@ class DeploymentEvent(EventName):
         "The live state of {object} became unknown: {why}",
         "error",
     )
+    SOURCE_ADDED = (
+        "deployments.source_added",
+        "{actor} began reporting what runs in {object} as the source {source}, every {seconds} seconds.",
+    )
+    SOURCE_CHANGED = (
+        "deployments.source_changed",
+        "{actor} set the interval of the source {source} in {object} to {seconds} seconds.",
+    )
+    SOURCE_RETIRED = (
+        "deployments.source_retired",
+        "{actor} retired the source {source} in {object}. {reason}",
+    )
+    ARTIFACT_RETIRED = (
+        "deployments.artifact_retired",
+        "{actor} retired {artifact} from {object}. {reason}",
+    )
     CONFIGURATION_RECORDED = (
         "deployments.configuration_recorded",
         "The configuration baseline of {object} was recorded {what}.",

@@ -27,6 +27,7 @@ from deployments.executors.watching import WATCH_FIELDS
 from deployments.findings.registry import get_finding_titles
 from deployments.lifecycle.results import MAX_COMMENT_LENGTH
 from deployments.lineage.dataset_versions import MAX_QUERY_LENGTH
+from deployments.live_state.deployed_versions import DeployedState
 from deployments.models import ReferenceForm
 from deployments.states import ReportedDeploymentResult
 from deployments.targets.model_bindings import MAX_VARIABLE_LENGTH
@@ -98,6 +99,17 @@ class ReasonForm(forms.Form):
     reason = forms.CharField(
         max_length=MAX_REASON_LENGTH, label="Reason", widget=forms.Textarea(attrs={"rows": 2})
     )
+
+
+class RetireArtifactForm(ReasonForm):
+    """Choose one of the deployed artifacts."""
+
+    def __init__(self, data: Any, state: DeployedState) -> None:
+        super().__init__(data)
+        choices = {name: name for doubt in state.doubts for name in doubt.artifacts}
+        choices |= {run.artifact: f"{run.display_name} {run.version}" for run in state.applied}
+        self.fields["artifact"] = forms.ChoiceField(choices={"": "Select an artifact", **choices})
+        self.order_fields(["artifact"])
 
 
 class AcceptRiskForm(ReasonForm):

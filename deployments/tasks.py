@@ -14,6 +14,7 @@ from deployments.actions.apply_deferred_protection import apply_deferred_protect
 from deployments.actions.check_overdue import check_overdue
 from deployments.actions.check_shared_destinations import check_shared_destinations
 from deployments.actions.recheck_gates import recheck_gates
+from deployments.actions.report_snapshot import refresh_reported_state
 from deployments.actions.time_out_deployment import time_out_deployment
 from deployments.executors.work import get_lease_expiry
 from deployments.findings.kinds.shared_destination import KIND as SHARED_DESTINATION
@@ -27,7 +28,7 @@ from deployments.lifecycle.queue import (
     find_unclaimed_requests,
 )
 from deployments.models import Deployment, TargetTest
-from deployments.observation.polling import find_due_polls
+from deployments.observation.polling import find_due_polls, find_outdated_reports
 from deployments.protection.files import scan_project
 from deployments.protection.repositories import identify_older_targets
 from deployments.runner.auto_rollback import submit_auto_rollback
@@ -209,8 +210,14 @@ def sweep() -> None:
             enqueue_auto_rollback(deployment_id)
         for target_id in TargetTest.objects.stale().values_list("pk", flat=True):
             enqueue_task(CONNECTION_TEST_TASK, target_id)
-        for target_id in find_due_polls():
-            enqueue_task(POLL_TARGET_TASK, target_id, expires=60)
         for deployment_id in Deployment.objects.overdue().values_list("pk", flat=True):
             time_out_deployment(deployment_id)
         apply_deferred_protection(Project.objects.all())
+        _refresh_observations()
+
+
+def _refresh_observations() -> None:
+    for target_id in find_due_polls():
+        enqueue_task(POLL_TARGET_TASK, target_id, expires=60)
+    for environment_id in find_outdated_reports():
+        refresh_reported_state(environment_id)

@@ -13,6 +13,7 @@ from deployments.views import (
     metrics,
     readiness,
     retirement,
+    snapshot_sources,
     target_settings,
     targets,
 )
@@ -75,6 +76,26 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path("projects/<slug:slug>/archive/", retirement.ArchiveProject.as_view(), name="archive"),
     path(
         "projects/<slug:slug>/unarchive/", retirement.UnarchiveProject.as_view(), name="unarchive"
+    ),
+    path(
+        f"{ENVIRONMENT_PATH}retire-artifact/",
+        retirement.RetireArtifactPage.as_view(),
+        name="retire-artifact",
+    ),
+    path(
+        f"{ENVIRONMENT_PATH}settings/snapshots/",
+        snapshot_sources.SnapshotSourcesPage.as_view(),
+        name="snapshot-sources",
+    ),
+    path(
+        f"{ENVIRONMENT_PATH}settings/snapshots/token/",
+        snapshot_sources.CreateSnapshotToken.as_view(),
+        name="snapshot-token",
+    ),
+    path(
+        f"{ENVIRONMENT_PATH}settings/snapshots/<int:pk>/retire/",
+        snapshot_sources.RetireSource.as_view(),
+        name="retire-source",
     ),
     path("findings/", finding_list.FindingsPage.as_view(), name="findings"),
     path("findings/<int:pk>/", findings.FindingPage.as_view(), name="finding"),

@@ -25,6 +25,7 @@ from assurance.controls.evaluation import (
 from assurance.controls.forms import ControlScopeForm
 from assurance.controls.scope import get_default_start
 from assurance.log.subject_urls import get_object_url
+from assurance.rules.outside_changes import WATCHED_CHECK
 from catalog.access.audit_log_readers import AuditScope, get_request_audit_scope
 
 CONTROL_BADGES: Final = {
@@ -170,7 +171,13 @@ def _build_check_row(result: CheckResult, population: Sequence[str]) -> dict[str
         "tone": tone,
         "icon": icon,
         "exceptions": [
-            {**_build_exception_row(record), "is_not_shown": record in result.not_shown}
+            {
+                **_build_exception_row(record),
+                "is_not_shown": record in result.not_shown,
+                "snapshots_url": reverse("deployments:snapshot-sources", args=record.id.split("/"))
+                if result.check is WATCHED_CHECK
+                else "",
+            }
             for record in records
         ],
         "more": result.exceptions + result.not_shown_count + result.listed_count - len(records),

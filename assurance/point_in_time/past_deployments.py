@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
+from datetime import datetime
 from typing import Any, Final
 
 from assurance.point_in_time.history import EventHistory, get_event_data, get_event_object_id
@@ -79,7 +80,7 @@ def get_past_deployment(environment: Environment, history: EventHistory) -> Past
     if not deploy_events:
         return PastDeployment(until=history.cite_optional(later))
     number, since = max(deploy_events.items(), key=lambda entry: entry[1].pk)
-    state = _get_state_after(environment, number)
+    state = _get_state_after(environment, number, history.at)
     request_by_artifact = {entry.artifact: entry.number for entry in state.applied}
     streams = [
         ChangeRequest(number=entry).audit_stream
@@ -102,14 +103,17 @@ def get_past_deployment(environment: Environment, history: EventHistory) -> Past
             [requests[entry] for entry in order if entry in requests], request_by_artifact
         )
     )
+    deployed_items = [
+        row for row in deployed_items if row[1].artifact_version_id not in state.retired
+    ]
     _add_proofs(result, deployed_items, deploy_events, history)
     return result
 
 
-def _get_state_after(environment: Environment, number: int) -> DeployedState:
+def _get_state_after(environment: Environment, number: int, at: datetime) -> DeployedState:
     """Return the state after a change request, including the request behind each artifact."""
     last = Deployment.objects.filter(change_request=number).values_list("pk", flat=True).first()
-    return get_deployed_state(environment.pk, before=last + 1) if last else DeployedState()
+    return get_deployed_state(environment.pk, before=last + 1, at=at) if last else DeployedState()
 
 
 def _load_requests(deploy_events: Mapping[int, Event]) -> dict[int, ChangeRequest]:

@@ -12,7 +12,12 @@ from assurance.rules.environment_filter import (
 from deployments.actions.record_observation_gap import OBSERVATION_GAP_MESSAGE
 from deployments.findings.registry import get_finding_kinds
 from deployments.findings.sync import SUPERSEDED_MESSAGE
-from deployments.observation.polling import MAX_READING_AGE, POLLING_GAP_MESSAGE, get_polled_kinds
+from deployments.observation.polling import (
+    MAX_READING_AGE,
+    OVERDUE_SOURCE_MESSAGE,
+    POLLING_GAP_MESSAGE,
+    get_polled_kinds,
+)
 from models_registry.models import FindingKind
 from models_registry.models.finding import PRODUCTION_STAGE
 
@@ -85,23 +90,30 @@ SELECT p.slug AS project, en.name AS environment, en.id AS environment_id, {_GAP
     coalesce(gap.until - gap.since < {_BRIEF}, false) AS is_brief
 FROM catalog_environment en JOIN catalog_project p ON p.id = en.project_id, LATERAL (
     SELECT en.created_at AS since, first.at AS until,
-        'The environment had no deployment target that Gatehouse watches.' AS reason
+        'The environment had no deployment target that Gatehouse watches, and no snapshot job.' AS reason
     FROM (SELECT min(seen_at) AS at FROM deployments_snapshot WHERE environment_id = en.id) first
     WHERE first.at IS NULL OR first.at >= en.created_at + {_BRIEF}
     UNION ALL
     SELECT s.seen_at, (SELECT min(later.seen_at) FROM deployments_snapshot later
-        WHERE later.environment_id = en.id AND later.seen_at >= s.seen_at AND later.id > s.id), s.why_not
+        WHERE later.environment_id = en.id AND later.seen_at >= s.seen_at AND later.id > s.id
+            AND later.is_known), s.why_not
     FROM deployments_snapshot s WHERE s.environment_id = en.id AND NOT s.is_known
+        AND (SELECT is_known FROM deployments_snapshot
+            WHERE environment_id = en.id AND seen_at <= s.seen_at AND id < s.id
+            ORDER BY seen_at DESC, id DESC LIMIT 1) IS NOT FALSE
     UNION ALL
-    SELECT greatest(last.seen_at, CASE WHEN is_polled THEN t.polled_at ELSE lease_until END), NULL,
-        CASE WHEN is_polled THEN '{POLLING_GAP_MESSAGE}' ELSE '{OBSERVATION_GAP_MESSAGE}' END
+    SELECT greatest(last.seen_at,
+            CASE WHEN is_polled THEN t.polled_at ELSE coalesce(reported_until, lease_until) END), NULL,
+        CASE WHEN reported_until IS NOT NULL THEN '{OVERDUE_SOURCE_MESSAGE}'
+            WHEN is_polled THEN '{POLLING_GAP_MESSAGE}' ELSE '{OBSERVATION_GAP_MESSAGE}' END
     FROM (SELECT seen_at, is_known FROM deployments_snapshot WHERE environment_id = en.id
             ORDER BY seen_at DESC, id DESC LIMIT 1) last,
-        (SELECT polled_at, executor = ANY(ARRAY{get_polled_kinds()}) AS is_polled FROM deployments_target
-            WHERE environment_id = en.id) t,
+        (SELECT polled_at, reported_until, executor = ANY(ARRAY{get_polled_kinds()}) AS is_polled
+            FROM deployments_target WHERE environment_id = en.id) t,
         (SELECT max(lease_until) AS lease_until FROM deployments_watcher) watcher
     WHERE last.is_known AND statement_timestamp() >
-        CASE WHEN is_polled THEN t.polled_at + interval '{MAX_READING_AGE}' ELSE lease_until END
+        CASE WHEN is_polled THEN t.polled_at + interval '{MAX_READING_AGE}'
+            ELSE coalesce(reported_until, lease_until) END
 ) gap
 WHERE {_GAP_START} < least(gap.until, {_END})
     AND {IN_PROJECTS_SQL.format("p.slug")} AND {_build_in_environment_sql(_GAP_START, tier_until)}

@@ -125,14 +125,21 @@ def clean_scopes(scopes: Iterable[str]) -> list[str]:
     return [scope for scope in TokenScope.values if scope in values]
 
 
+def find_excess_scopes(requested: list[str], caller_scopes: Collection[str] | None) -> list[str]:
+    """Return the scopes that the caller's token cannot grant. ``changes`` covers those of other jobs."""
+    if caller_scopes is None:
+        return []
+    if TokenScope.CHANGES in caller_scopes:
+        caller_scopes = {*caller_scopes, TokenScope.DEPLOYMENTS, TokenScope.SNAPSHOTS}
+    return [scope for scope in requested if scope not in caller_scopes]
+
+
 def _authorize_scopes(
     account: User, requested: list[str], caller_scopes: Collection[str] | None, by: User
 ) -> None:
     if TokenScope.APPROVE in requested:
         _authorize_approve_scope(account, by)
-    if caller_scopes is not None and (
-        excess := [scope for scope in requested if scope not in caller_scopes]
-    ):
+    if excess := find_excess_scopes(requested, caller_scopes):
         raise NotPermitted(
             f"Cannot issue a token with scopes that the current token lacks: {', '.join(excess)}."
         )

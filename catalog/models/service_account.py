@@ -52,6 +52,7 @@ class TokenScope(models.TextChoices):
     RELEASES = "releases", "Create releases"
     CHANGES = "changes", "Submit and withdraw change requests"
     DEPLOYMENTS = "deployments", "Only claim and report deployments"
+    SNAPSHOTS = "snapshots", "Only report what runs"
     APPROVE = "approve", "Approve and reject"
     ADMIN = "admin", "Manage projects, users, policies and service accounts"
 
@@ -64,7 +65,7 @@ CI_JOB_SCOPES = (
 )
 """The scopes a CI job can receive. Pipeline authors must not be able to approve or administer."""
 DEPLOYMENT_JOB_SCOPES = (TokenScope.READ, TokenScope.DEPLOYMENTS)
-TRUST_SCOPES = (*CI_JOB_SCOPES, TokenScope.DEPLOYMENTS)
+TRUST_SCOPES = (*CI_JOB_SCOPES, TokenScope.DEPLOYMENTS, TokenScope.SNAPSHOTS)
 
 
 class ApiTokenQuerySet(models.QuerySet["ApiToken"]):

@@ -73,6 +73,8 @@ STATUS_STYLES: Final[dict[str, StatusStyle]] = {
     "as_approved": StatusStyle("good", "shield-check", "In sync"),
     "not_approved": StatusStyle("bad", "shield-x", "Not approved"),
     "astray": StatusStyle("bad", "shield-x", "Drift detected"),
+    "sidecar": StatusStyle("neutral", "eye", "Allowed sidecar"),
+    "awaiting_snapshot": StatusStyle("neutral", "clock", "Awaiting next snapshot"),
     "not_seen": StatusStyle("unknown", "eye-off", "Not observed"),
     "partly_verified": StatusStyle("unknown", "help-octagon", "Not fully verified"),
     "compared": StatusStyle("good", "shield-check", "Digest verified"),

@@ -21,7 +21,7 @@ from deployments.lifecycle import transitions
 from deployments.lifecycle.job_claims import store_claim
 from deployments.lifecycle.job_inputs import JobInputs
 from deployments.lifecycle.pipeline_runs import assign_to_pipeline_run
-from deployments.models import Deployment
+from deployments.models import Deployment, Target
 from releases.actions.submit import open_change_request
 from releases.calendar.advisory_lock import lock_calendar_shared
 from releases.changes.locking import lock_change_request
@@ -70,6 +70,7 @@ def start_report_only(
     if no_downgrade:
         _check_none_in_progress(environment)
     if deployed is None:
+        Target.objects.filter(environment=environment).update(unregistered_at=timezone.now())
         record(
             DeploymentEvent.REPORT_ONLY_UNREGISTERED,
             subject=environment,

@@ -28,6 +28,7 @@ from deployments.live_state.rollback import get_active_pin
 from deployments.live_state.verification import DigestVerificationStatus
 from deployments.observation.display import LiveState, compare_with_approved, get_live_states
 from deployments.status.observed_versions import apply_findings
+from deployments.status.unregistered import UNREGISTERED_MESSAGE, may_run_unregistered
 from models_registry.models import DigestProof, ModelVersion
 from models_registry.models.proof import MODEL_KINDS, get_digest_proofs
 from releases.api.change_request_serializers import MayBeginSerializer
@@ -81,7 +82,7 @@ class SeenImageSerializer(serializers.Serializer[Any]):
     """An observed container image or served model."""
 
     workload_kind = serializers.CharField()
-    workload = serializers.CharField()
+    workload = serializers.CharField(help_text="The workload, or the snapshot source.")
     container = serializers.CharField(help_text="Empty for a model.")
     image = serializers.CharField(
         help_text="The image reference in the pod spec, or the model URI."
@@ -148,10 +149,10 @@ class EnvironmentNowSerializer(EnvironmentSerializer):
     )
     doubts = serializers.ListField(
         child=serializers.CharField(),
-        help_text="A message for each change request that left the environment in an unknown state.",
+        help_text="A message for each deployment that left the environment in an unknown state.",
     )
     pinned = PinnedSerializer(allow_null=True)
-    observed = ObservedSerializer(help_text="The watcher's latest observation of the cluster.")
+    observed = ObservedSerializer(help_text="The latest observation of the target.")
     findings = FoundSerializer(many=True, help_text="Open and accepted findings.")
 
 
@@ -231,6 +232,9 @@ def _serialize_environment(environment: Environment) -> dict[str, Any]:
     pinned = get_active_pin(environment)
     findings = get_unresolved_findings(environment)
     runs = apply_findings(state.runs, ((row.kind, row.facts.get("artifact")) for row in findings))
+    doubts = [unknown.sentence for unknown in state.doubts]
+    if may_run_unregistered(environment, [run.since for run in state.applied]):
+        doubts.append(UNREGISTERED_MESSAGE)
     return {
         **EnvironmentSerializer(environment).data,
         "release": state.release or None,
@@ -250,7 +254,7 @@ def _serialize_environment(environment: Environment) -> dict[str, Any]:
         ).data,
         "may_begin": _serialize_calendar_status(environment, at),
         "lock": LockSerializer(active_lock).data if (active_lock := lock.first()) else None,
-        "doubts": [unknown.sentence for unknown in state.doubts],
+        "doubts": doubts,
         "pinned": PinnedSerializer(pinned).data if pinned else None,
         "findings": FoundSerializer(findings, many=True).data,
         "observed": serialize_live_state(get_live_states([environment.pk])[environment.pk], state),

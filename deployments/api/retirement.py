@@ -1,5 +1,8 @@
-"""API views to retire, reinstate and rename environments, and to archive projects."""
+"""API views to retire, reinstate and rename environments, to retire artifacts, and to archive projects."""
 
+from typing import Any
+
+from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
@@ -12,12 +15,13 @@ from catalog.models import TokenScope as Scope
 from deployments.actions.archive_project import archive_project
 from deployments.actions.reinstate_environment import reinstate_environment
 from deployments.actions.rename_environment import rename_environment
+from deployments.actions.retire_artifact import retire_artifact
 from deployments.actions.retire_environment import retire_environment
 from deployments.actions.unarchive_project import unarchive_project
 
 
 class ClosingSerializer(StrictSerializer):
-    """The reason for retiring an environment or archiving a project."""
+    """The reason for retiring or archiving something."""
 
     reason = StrictCharField(max_length=2000)
 
@@ -46,6 +50,39 @@ class RetireEnvironmentView(BaseApiView):
             environment, **self.validate_body(ClosingSerializer), by=self.caller
         )
         return Response(EnvironmentSerializer(updated).data)
+
+
+class RetireArtifactSerializer(ClosingSerializer):
+    """The artifact to retire, and the reason."""
+
+    artifact = StrictCharField(max_length=256)
+
+
+class ArtifactRetirementSerializer(serializers.Serializer[Any]):
+    """The retirement of an artifact from an environment."""
+
+    artifact = serializers.CharField(source="artifact.name")
+    retired_at = serializers.DateTimeField()
+
+
+class RetireArtifactView(BaseApiView):
+    """``projects/{slug}/environments/{name}/retire-artifact/``."""
+
+    @api_operation(
+        "environments",
+        "Retire an artifact from an environment",
+        name="environments_retire_artifact",
+        body=RetireArtifactSerializer,
+        response=ArtifactRetirementSerializer,
+        scope=Scope.ADMIN,
+    )
+    def post(self, request: Request, slug: str, name: str) -> Response:
+        """Nothing is stopped. If the artifact is still observed, that is drift. Requires `manage_project`."""
+        environment = self.get_environment(slug, name)
+        retirement = retire_artifact(
+            environment, **self.validate_body(RetireArtifactSerializer), by=self.caller
+        )
+        return Response(ArtifactRetirementSerializer(retirement).data)
 
 
 class ReinstateEnvironmentView(BaseApiView):

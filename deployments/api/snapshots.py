@@ -1,6 +1,7 @@
-"""API view for the history of an environment's live state."""
+"""API views to report an environment's live state, and to read its history."""
 
-from typing import Any
+import re
+from typing import Any, Final
 
 from rest_framework import serializers
 from rest_framework.request import Request
@@ -8,9 +9,22 @@ from rest_framework.response import Response
 
 from catalog.api.endpoint import BaseApiView
 from catalog.api.openapi import api_operation
-from catalog.api.strict import StrictDateTimeField, StrictSerializer
+from catalog.api.strict import (
+    StrictCharField,
+    StrictDateTimeField,
+    StrictIntegerField,
+    StrictSerializer,
+)
+from catalog.models import TokenScope as Scope
+from catalog.models.artifact import DIGEST
+from deployments.actions.change_source import set_source_interval
+from deployments.actions.report_snapshot import report_snapshot
 from deployments.api.environments import SeenImageSerializer
 from deployments.models import Snapshot
+from deployments.models.snapshot_source import MAX_INTERVAL_SECONDS, SOURCE_NAME_VALIDATOR
+from deployments.sources.attribution import ReportedItem
+
+MAX_REPORTED_ITEMS: Final = 1000
 
 
 class ImageThenSerializer(SeenImageSerializer):
@@ -22,7 +36,7 @@ class ImageThenSerializer(SeenImageSerializer):
 class SnapshotSerializer(serializers.Serializer[Any]):
     """The live state from a point in time until the next snapshot.
 
-    If `is_known` is false, the cluster was unavailable from that time, and `images` is the last
+    If `is_known` is false, the environment was not fully observed from that time, and `images` is the last
     observation.
     """
 
@@ -39,10 +53,89 @@ class _QuerySerializer(StrictSerializer):
     )
 
 
+class ReportedFileSerializer(StrictSerializer):
+    """An image or file that runs."""
+
+    digest = StrictCharField(validators=[DIGEST])
+    artifact = StrictCharField(
+        max_length=255,
+        required=False,
+        allow_blank=True,
+        help_text="The artifact's name. Without it, the digest and the URI identify the artifact.",
+    )
+    uri = StrictCharField(
+        max_length=1000,
+        required=False,
+        allow_blank=True,
+        help_text="The image reference or the file's address. Credentials and the query are not stored.",
+    )
+
+
+class ReportedArtifactSerializer(ReportedFileSerializer):
+    """An image, file or folder that runs."""
+
+    files = serializers.ListField(
+        child=ReportedFileSerializer(),
+        required=False,
+        help_text="The files of a folder. They are used instead of it if any of them is an artifact.",
+    )
+
+
+class SnapshotReportSerializer(StrictSerializer):
+    """Everything that one source sees running."""
+
+    source = StrictCharField(  # type: ignore[assignment]  # a field of that name
+        validators=[SOURCE_NAME_VALIDATOR], help_text="The name of the host or job."
+    )
+    interval_seconds = StrictIntegerField(
+        max_value=MAX_INTERVAL_SECONDS,
+        required=False,
+        help_text="The longest time between its reports. Defaults to its current interval, or to 3600.",
+    )
+    artifacts = serializers.ListField(child=ReportedArtifactSerializer())
+
+    def to_internal_value(self, data: Any) -> Any:
+        """Count the items first, because validating them takes much longer."""
+        if _count_items(data, "artifacts") > MAX_REPORTED_ITEMS:
+            message = (
+                f"A snapshot can have at most {MAX_REPORTED_ITEMS} items. Use several sources."
+            )
+            raise serializers.ValidationError({"artifacts": [message]})
+        return super().to_internal_value(data)
+
+
+class SnapshotReceiptSerializer(serializers.Serializer[Any]):
+    """A recorded report."""
+
+    source = serializers.CharField(source="source.name")  # type: ignore[assignment]  # a field of that name
+    interval_seconds = serializers.IntegerField(source="source.interval_seconds")
+    reported_at = serializers.DateTimeField(source="source.reported_at")
+    why_not = serializers.CharField(
+        help_text="Why the environment's live state is unknown, if it is."
+    )
+    open_findings = serializers.IntegerField(
+        help_text="The number of open findings from this source."
+    )
+
+
+def _count_items(data: Any, key: str) -> int:
+    items = data.get(key) if isinstance(data, dict) else None
+    if not isinstance(items, list):
+        return 0
+    return len(items) + sum(_count_items(item, "files") for item in items if key != "files")
+
+
+def _build_item(fields: dict[str, Any]) -> ReportedItem:
+    uri = re.sub(r"(?<=://)[^/]*@(?!sha256:)|\?.*", "", fields.get("uri", ""))
+    files = list(map(_build_item, fields.get("files", ())))
+    return ReportedItem(fields["digest"], fields.get("artifact", ""), uri, files)
+
+
 class SnapshotsView(BaseApiView):
     """``projects/{slug}/environments/{name}/snapshots/``."""
 
     queryset = Snapshot.objects.none()
+    required_scope = Scope.SNAPSHOTS
 
     @api_operation(
         "environments",
@@ -59,3 +152,30 @@ class SnapshotsView(BaseApiView):
             serializer.is_valid(raise_exception=True)
             rows = rows.filter(pk__in=rows.at(serializer.validated_data["at"]).values("pk")[:1])
         return self.list_response(rows, SnapshotSerializer)
+
+    @api_operation(
+        "environments",
+        "Report what runs in an environment",
+        name="snapshots_create",
+        body=SnapshotReportSerializer,
+        response=SnapshotReceiptSerializer,
+        status=201,
+        scope=Scope.SNAPSHOTS,
+    )
+    def post(self, request: Request, slug: str, name: str) -> Response:
+        """Requires a service account with `submit_change`.
+
+        In a protected environment, its credential must be confirmed. A longer interval returns 202
+        there: the report is recorded, and the interval waits for a second person.
+        """
+        environment = self.get_environment(slug, name)
+        fields = self.validate_body(SnapshotReportSerializer)
+        items = list(map(_build_item, fields.pop("artifacts")))
+        report = report_snapshot(environment, items=items, **fields, by=self.caller)
+        if (
+            seconds := fields.get("interval_seconds")
+        ) and seconds != report.source.interval_seconds:
+            report = report._replace(
+                source=set_source_interval(report.source, seconds=seconds, by=self.caller)
+            )
+        return Response(SnapshotReceiptSerializer(report).data, status=201)

@@ -39,10 +39,12 @@ from deployments.api.retirement import (
     ArchiveProjectView,
     ReinstateEnvironmentView,
     RenameEnvironmentView,
+    RetireArtifactView,
     RetireEnvironmentView,
     UnarchiveProjectView,
 )
 from deployments.api.rollback import RollbackView, UnpinView
+from deployments.api.snapshot_sources import RetireSourceView, SnapshotSourcesView
 from deployments.api.snapshots import SnapshotsView
 from deployments.api.targets import BindingsView, BindingView, TargetView
 from releases.api.urls import CHANGE_REQUEST_PATH
@@ -67,6 +69,9 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path(f"{ENVIRONMENT_PATH}unpin/", UnpinView.as_view()),
     path(f"{ENVIRONMENT_PATH}import/", ImportView.as_view()),
     path(f"{ENVIRONMENT_PATH}snapshots/", SnapshotsView.as_view()),
+    path(f"{ENVIRONMENT_PATH}snapshot-sources/", SnapshotSourcesView.as_view()),
+    path(f"{ENVIRONMENT_PATH}snapshot-sources/<int:pk>/retire/", RetireSourceView.as_view()),
+    path(f"{ENVIRONMENT_PATH}retire-artifact/", RetireArtifactView.as_view()),
     path(f"{ENVIRONMENT_PATH}metrics/<path:artifact>/", MetricHistoryView.as_view()),
     path(f"{ENVIRONMENT_PATH}lineage/", EnvironmentLineageView.as_view()),
     path("artifact-versions/<int:pk>/lineage/", VersionLineageView.as_view()),

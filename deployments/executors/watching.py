@@ -105,7 +105,7 @@ def check_watch(target: Target) -> None:
         InvalidTarget: a field is invalid.
     """
     if not is_watched(target):
-        for given in (NAMESPACE_FIELD, *_OPTIONAL_FIELDS):
+        for given in (NAMESPACE_FIELD, SELECTOR_FIELD, CHECKS_FIELD):
             if given.of(target):
                 raise InvalidTarget.for_field(
                     CLUSTER_FIELD.name,

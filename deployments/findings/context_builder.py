@@ -1,8 +1,8 @@
 """Load the data that finding detectors need."""
 
 from catalog.models import Environment
-from deployments.executors.kubernetes.target_fields import SIDECARS_FIELD
 from deployments.findings.context import DetectionContext
+from deployments.findings.sidecars import get_allowed_sidecars
 from deployments.live_state.deployed_versions import get_deployed_state
 from deployments.live_state.deployment_jobs import get_deployed_test_images, get_deployment_jobs
 from deployments.models import Target, WorkloadBinding
@@ -29,5 +29,5 @@ def build_detection_context(
         ),
         deployment_jobs=get_deployment_jobs(environment.pk),
         test_images=get_deployed_test_images(environment.pk),
-        sidecars=tuple(str(SIDECARS_FIELD.of(target)).replace(",", " ").split()),
+        sidecars=get_allowed_sidecars(target),
     )

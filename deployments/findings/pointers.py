@@ -19,7 +19,12 @@ def detect_pointer_problems(
             if not state.value:
                 continue
             kind = unapproved_image.KIND
-            yield kind, _build_problem(pointer, state, None, "No change request has deployed it.")
+            yield (
+                kind,
+                _build_problem(
+                    pointer, state, None, "No change request has deployed it, or it was retired."
+                ),
+            )
             continue
         expected = f"The approved version is {version.display_name} {version.version} (CR-{version.number})."
         if not state.value:

@@ -4,6 +4,9 @@ import re
 from collections.abc import Iterable
 from typing import Final
 
+from deployments.executors.kubernetes.target_fields import SIDECARS_FIELD
+from deployments.models import Target
+
 KNOWN_SIDECARS: Final = (
     "docker.io/istio/proxyv2",
     "gcr.io/istio-release/proxyv2",
@@ -44,3 +47,7 @@ def _qualify(reference: str) -> str:
     first, slash, _ = reference.partition("/")
     has_host = "." in first or ":" in first or first == "localhost"
     return f"docker.io/{reference}" if slash and not has_host else reference
+
+
+def get_allowed_sidecars(target: Target) -> tuple[str, ...]:
+    return tuple(str(SIDECARS_FIELD.of(target)).replace(",", " ").split())

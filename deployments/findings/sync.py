@@ -22,7 +22,7 @@ from deployments.findings.pending import Detection, ProblemGracePeriodTracker
 from deployments.findings.pointers import detect_pointer_problems
 from deployments.findings.registry import detect_problems, get_finding_kinds
 from deployments.findings.transitions import close_finding, open_finding, reopen_finding
-from deployments.live_state.deployed_versions import get_deployed_state
+from deployments.live_state.deployed_versions import DeployedVersion, get_deployed_state
 from deployments.models import Deployment, DeploymentState, Target
 from deployments.observation.cache import NamespaceObservation
 from deployments.observation.model_references import ObservedModel
@@ -98,12 +98,26 @@ def sync_pointer_findings(environment: Environment, states: Mapping[Pointer, Poi
     _apply_detections(context, detected, detected, ProblemGracePeriodTracker(), timezone.now())
 
 
+def sync_source_findings(
+    environment: Environment,
+    approved: Mapping[str, DeployedVersion],
+    detected: Sequence[Detection],
+    checked: Q,
+) -> None:
+    """Update the findings that a source's report has checked."""
+    context = DetectionContext(environment, (), approved, NamespaceObservation())
+    _apply_detections(
+        context, detected, detected, ProblemGracePeriodTracker(), timezone.now(), checked
+    )
+
+
 def _apply_detections(
     context: DetectionContext,
     detected: Sequence[Detection],
     due: Sequence[Detection],
     pending: ProblemGracePeriodTracker,
     now: datetime,
+    *conditions: Q,
 ) -> None:
     environment = context.environment
     watched = [
@@ -111,7 +125,9 @@ def _apply_detections(
         for finding_kind in get_finding_kinds().values()
         if finding_kind.is_watched
     ]
-    rows = Finding.objects.unsettled().filter(environment=environment, kind__in=watched)
+    rows = Finding.objects.unsettled().filter(
+        *conditions, environment=environment, kind__in=watched
+    )
     unresolved = {(row.kind, row.place): row for row in rows}
     current = {(kind.name, problem.location): problem for kind, problem in detected}
     _update_unresolved(context, unresolved, current, now)

@@ -17,12 +17,14 @@ from common.db.raw_sql import fetch_rows
 from deployments.live_state.deployed_versions import (
     LEFT_UNKNOWN_STATE_SQL,
     UnknownDeploymentState,
+    build_retired_at_sql,
     build_skipped_sql,
 )
 from deployments.models import UNFINISHED, DeploymentState
 from deployments.models.inventory import Observation
 from deployments.observation.display import NOT_OBSERVED_YET_MESSAGE
 from deployments.observation.polling import get_polled_kinds
+from deployments.status.unregistered import UNREGISTERED_MESSAGE, may_run_unregistered
 from releases.models.inventory import INDEX_FORMAT, INDEXED_KINDS
 
 # The subqueries with OFFSET 0 keep each lookup on its index, so that history does not slow it.
@@ -38,7 +40,7 @@ CROSS JOIN LATERAL (
     JOIN catalog_artifact a ON a.id = v.artifact_id
     WHERE bad.environment_id = env.environment_id AND bad.replaced_by IS NULL
         AND (bad.state NOT IN ('failed', 'errored') OR {LEFT_UNKNOWN_STATE_SQL})
-        AND NOT {build_skipped_sql("bad")}
+        AND NOT {build_skipped_sql("bad")} AND {build_retired_at_sql("bad")} IS NULL
     OFFSET 0
 ) AS item (name, id, version, digest, deployment)
 ORDER BY environment_id, name, deployment DESC
@@ -222,6 +224,7 @@ def get_artifacts_in(environments: Sequence[Environment]) -> list[RunningArtifac
         )
         deployed = list(_iter_deployed(location, items.get(location.id, ())))
         _apply_snapshot(environment, deployed)
+        _apply_unregistered(environment, location, deployed)
         running += _apply_drift(location, deployed, drift.get(location.id, ()))
     _attach_reports(running)
     return running
@@ -262,9 +265,11 @@ def _iter_deployed(
 
 
 def _apply_snapshot(environment: Environment, deployed: Sequence[RunningArtifact]) -> None:
-    """Add a doubt if the target is watched or polled, and its last snapshot does not show it."""
+    """Add a doubt if the target is observed, and its last snapshot does not show it."""
     target = getattr(environment, "target", None)
-    is_polled = target is not None and target.executor in get_polled_kinds()
+    is_polled = target is not None and (
+        target.reported_until or target.executor in get_polled_kinds()
+    )
     if target is None or not (is_polled or target.cluster_id):
         return
     snapshot = vars(environment)["live_status"]["snapshot"] or {"is_known": False, "why_not": ""}
@@ -274,6 +279,16 @@ def _apply_snapshot(environment: Environment, deployed: Sequence[RunningArtifact
         else:
             reason = snapshot["why_not"] or NOT_OBSERVED_YET_MESSAGE
             item.doubts = (doubt_live_state(reason), *item.doubts)
+
+
+def _apply_unregistered(
+    environment: Environment, location: Location, deployed: list[RunningArtifact]
+) -> None:
+    if not deployed and may_run_unregistered(environment, []):
+        deployed.append(RunningArtifact(location))
+    for item in deployed:
+        if may_run_unregistered(environment, [item.arrived_at]):
+            item.doubts += (Doubt("deployment_state_unknown", UNREGISTERED_MESSAGE),)
 
 
 def _apply_drift(

@@ -65,7 +65,9 @@ class InventoryScope:
         """The condition that an entry's last snapshot is too old, which depends on the clock."""
         now = timezone.now()
         is_old = Q(polled_at=None) | Q(polled_at__lte=now - MAX_READING_AGE)
-        unread = Target.objects.filter(is_old, executor__in=get_polled_kinds())
+        unread = Target.objects.filter(
+            Q(is_old, executor__in=get_polled_kinds()) | Q(reported_until__lte=now)
+        )
         condition = Q(
             is_in("environment", unread.values_list("environment", flat=True)),
             observation=Observation.POLLING,

@@ -41,6 +41,21 @@ def build_skipped_sql(deployment: str) -> str:
     )"""  # noqa: S608 -- callers pass an alias
 
 
+def build_retired_at_sql(deployment: str) -> str:
+    """Return when the artifact of the version ``v`` was first retired after a deployment, or null."""
+    return f"""(
+        SELECT min(retired_at) FROM releases_artifactretirement
+        WHERE environment_id = {deployment}.environment_id AND artifact_id = v.artifact_id
+            AND retired_at > {deployment}.started_at
+    )"""  # noqa: S608 -- callers pass an alias
+
+
+WAS_RETIRED_SQL: Final = f"""({build_retired_at_sql("d")} <= coalesce(
+    %(at)s::timestamptz, (SELECT started_at FROM deployments_deployment WHERE id = %(before)s::bigint),
+    'infinity'
+)) IS TRUE"""  # noqa: S608 -- composed of constants
+"""An SQL condition: ``v`` of the deployment ``d`` was retired by a time, before a deployment, or by now."""
+
 _CONTENT_DIGESTS_SQL: Final = (
     "v.digest, r.content_digest, (SELECT content_digest FROM releases_release WHERE id = r.base_id)"
 )
@@ -56,7 +71,8 @@ SELECT d.id, d.environment_id, d.finished_at, d.change_request_id, r.version, r.
           AND s.record -> 'artifacts' ? a.name
     ),
     {build_skipped_sql("d")},
-    a.name, a.kind, v.version, v.id, v.digest, d.state = 'succeeded',
+    CASE WHEN NOT {WAS_RETIRED_SQL} THEN a.name END,
+    a.kind, v.version, v.id, v.digest, d.state = 'succeeded',
     ARRAY({build_quarantines_sql(_CONTENT_DIGESTS_SQL, "r.project_id")}),
     EXISTS (
         SELECT FROM deployments_deploymentstep s
@@ -109,7 +125,7 @@ LEFT JOIN LATERAL (
 
 
 class _Item(NamedTuple):
-    """One artifact of a deployment. An empty release has one row without an artifact."""
+    """One artifact of a deployment. A retired artifact and an empty release have a row without a name."""
 
     deployment: int
     environment: int
@@ -182,6 +198,8 @@ class DeployedVersion:
     platform_digests: tuple[str, ...] = ()
     registry_name: str = ""
     report_only: bool = False
+    deployment_id: int = 0
+    since: datetime | None = None
 
     @property
     def display_name(self) -> str:
@@ -234,6 +252,8 @@ class DeployedState:
     """Newest first. Covers only artifacts that have not been deployed successfully since."""
     barred: frozenset[str] = frozenset()
     """The quarantined digests among the deployed versions and the release."""
+    retired: frozenset[int] = frozenset()
+    """The IDs of the versions that these deployments included, and that were retired since."""
 
     @property
     def by_artifact(self) -> dict[str, DeployedVersion]:
@@ -284,9 +304,15 @@ def get_deployed_states(
     ]
 
 
-def get_deployed_state(environment_id: int, *, before: int | None = None) -> DeployedState:
-    """Return an environment's deployed state, optionally as of before a deployment. Runs one query."""
-    return _load_states([environment_id], before).get(environment_id, EMPTY_DEPLOYED_STATE)
+def get_deployed_state(
+    environment_id: int, *, before: int | None = None, at: datetime | None = None
+) -> DeployedState:
+    """Return an environment's deployed state, optionally as of before a deployment. Runs one query.
+
+    Args:
+        at: ignore later retirements. The default is the start of that deployment.
+    """
+    return _load_states([environment_id], before, at).get(environment_id, EMPTY_DEPLOYED_STATE)
 
 
 def get_latest_releases(environments: Iterable[int]) -> dict[int, tuple[str, int]]:
@@ -332,16 +358,18 @@ def _determining_items(items: Sequence[_Item]) -> Iterator[_Item]:
     }.values()
 
 
-def _load_items(environments: Sequence[int], before: int | None) -> list[_Item]:
-    params = {"environments": list(environments), "before": before or _MAX_ID}
+def _load_items(
+    environments: Sequence[int], before: int | None, at: datetime | None = None
+) -> list[_Item]:
+    params = {"environments": list(environments), "before": before or _MAX_ID, "at": at}
     return list(map(_Item._make, fetch_rows(_EFFECTIVE_ITEMS_SQL, params)))
 
 
 def _load_states(
-    environments: Sequence[int], before: int | None = None
+    environments: Sequence[int], before: int | None = None, at: datetime | None = None
 ) -> dict[int, DeployedState]:
     by_environment: dict[int, list[_Item]] = defaultdict(list)
-    for item in _load_items(environments, before):
+    for item in _load_items(environments, before, at):
         by_environment[item.environment].append(item)
     return {environment: _build_state(items) for environment, items in by_environment.items()}
 
@@ -371,6 +399,9 @@ def _build_state(items: Sequence[_Item]) -> DeployedState:
         not_applied=tuple(not_applied.values()),
         doubts=unknown_states,
         barred=frozenset(digests & _quarantined_digests(succeeded)),
+        retired=frozenset(
+            {item.version_id for item in items if item.kind and not item.artifact} - deployed
+        ),
     )
 
 
@@ -428,6 +459,8 @@ def _latest_versions(
             platform_digests=tuple(item.platform_digests),
             registry_name=item.registry_name,
             report_only=item.report_only,
+            deployment_id=item.deployment,
+            since=item.finished_at,
         )
 
 

@@ -34,7 +34,9 @@ def find_approved_release(environment: Environment, artifacts: Collection[str]) 
     """
     history = DeploymentHistory.load(environment.pk)
     named = Artifact.objects.filter(project=environment.project_id, name__in=artifacts)
-    required = history.current_items.keys() & set(named.values_list("pk", flat=True))
+    required = (history.current_items.keys() - history.retired) & set(
+        named.values_list("pk", flat=True)
+    )
     if not required:
         names = ", ".join(sorted(artifacts))
         raise InvalidState(

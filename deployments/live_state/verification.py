@@ -4,6 +4,9 @@ from typing import Final
 
 from django.db.models import TextChoices
 
+SOURCES_KEY: Final = "snapshot_sources"
+"""Marks the step in which snapshot sources verified a deployment, and lists them."""
+
 
 class DigestVerificationStatus(TextChoices):
     """The values double as badge names in ``catalog.templatetags.status_styles``."""
@@ -50,6 +53,9 @@ _REASONS: Final = {
 # only if the files were read at deployment time or the address cannot change. hf://owner/model:revision
 # accepts a branch, tag or commit (kserve_storage.py in kserve/kserve), and only a commit is immutable.
 MODEL_VERIFICATION_SQL: Final = f"""CASE
+    WHEN a.kind IN ('model', 'prompt') AND EXISTS (
+        SELECT FROM deployments_deploymentstep WHERE deployment_id = d.id AND record ? '{SOURCES_KEY}'
+    ) THEN '{DigestVerificationStatus.COMPARED.value}'
     WHEN a.kind = 'prompt' AND NOT EXISTS (
         SELECT FROM models_registry_modelversion m
         WHERE m.artifact_version_id = v.id AND m.mismatch = ''

@@ -10,9 +10,15 @@ from django.db.models import Exists, Min, OuterRef, Q
 from catalog.models import Artifact, ArtifactVersion
 from common.db.from_json import build_instance
 from common.db.raw_sql import fetch_rows
-from deployments.live_state.deployed_versions import LEFT_UNKNOWN_STATE_SQL
+from deployments.live_state.deployed_versions import (
+    LEFT_UNKNOWN_STATE_SQL,
+    WAS_RETIRED_SQL,
+    build_retired_at_sql,
+)
+from deployments.live_state.verification import SOURCES_KEY
 from deployments.models import Deployment, DeploymentStep, StepState, StepType
 from releases.contents.deployed_versions import DeployedTimeSpan, DeployedVersion
+from releases.models.artifact_retirement import ArtifactRetirement
 
 MAX_UNKNOWN_OUTCOMES: Final = 5
 """The limit per artifact on deployments with an unknown outcome since the last success, newest first."""
@@ -36,7 +42,7 @@ _NEWEST_WITH_ARTIFACT_SQL: Final = """
     ) d
     CROSS JOIN LATERAL (
         SELECT r.version AS release, to_json(v)::text AS version,
-            v.artifact_id <> ALL(cr.not_applied) AS was_applied, cr.report_only
+            v.artifact_id <> ALL(cr.not_applied) AS was_applied, cr.report_only, {retired} AS is_retired
         FROM releases_changerequest cr
         JOIN releases_release r ON r.id = cr.release_id
         JOIN releases_releaseitem i ON i.release_id = r.id
@@ -47,11 +53,12 @@ _NEWEST_WITH_ARTIFACT_SQL: Final = """
     ORDER BY d.id DESC LIMIT {limit}
 """
 _LAST_SUCCESS_SQL: Final = _NEWEST_WITH_ARTIFACT_SQL.format(
-    condition="bad.state = 'succeeded'", applied=_WAS_APPLIED_SQL, limit=1
+    condition="bad.state = 'succeeded'", applied=_WAS_APPLIED_SQL, retired=WAS_RETIRED_SQL, limit=1
 )
 _UNKNOWN_SINCE_SQL: Final = _NEWEST_WITH_ARTIFACT_SQL.format(
     condition=f"{LEFT_UNKNOWN_STATE_SQL} AND bad.id > coalesce((SELECT id FROM arrived), 0)",  # noqa: S608 -- constants
     applied=_WAS_APPLIED_SQL,
+    retired=WAS_RETIRED_SQL,
     limit=MAX_UNKNOWN_OUTCOMES,
 )
 
@@ -64,6 +71,7 @@ JOIN catalog_artifact a ON a.id = wanted_artifact.id
 CROSS JOIN LATERAL (
     WITH arrived AS ({_LAST_SUCCESS_SQL}) SELECT * FROM arrived UNION ALL ({_UNKNOWN_SINCE_SQL})
 ) put
+WHERE put.is_retired = %(retired)s
 """  # noqa: S608 -- composed of constants
 
 # A version runs until the next deployment starts. Redeploying the same digest continues the period.
@@ -80,7 +88,8 @@ first AS (
     WHERE d.environment_id = ANY(%(environments)s::bigint[])
 ),
 put AS (
-    SELECT bad.id, bad.environment_id, v.artifact_id, v.digest, bad.state, bad.started_at, bad.finished_at
+    SELECT bad.id, bad.environment_id, v.artifact_id, v.digest, bad.state, bad.started_at, bad.finished_at,
+        {build_retired_at_sql("bad")} AS retired_at
     FROM deployments_deployment bad
     JOIN releases_changerequest cr ON cr.number = bad.change_request_id
     JOIN releases_releaseitem i ON i.release_id = cr.release_id
@@ -95,20 +104,30 @@ followed AS (
             THEN lead(finished_at) OVER later END AS came_again
     FROM put WINDOW later AS (PARTITION BY environment_id, artifact_id ORDER BY id)
 )
-SELECT environment_id, artifact_id, finished_at, coalesce(came_again, next_began)
+SELECT environment_id, artifact_id, finished_at, least(coalesce(came_again, next_began), retired_at)
 FROM followed JOIN wanted USING (artifact_id, digest)
 WHERE state = 'succeeded' ORDER BY id
 """  # noqa: S608 -- composed of constants
 
 
 def present_in(
-    environments: Collection[int], artifacts: Collection[int], *, before: int | None = None
+    environments: Collection[int],
+    artifacts: Collection[int],
+    *,
+    before: int | None = None,
+    retired: bool = False,
 ) -> list[DeployedVersion]:
-    """Return the deployed versions, optionally as of before a deployment. Runs one query."""
+    """Return the deployed versions, optionally as of before a deployment. Runs one query.
+
+    Args:
+        retired: return the last versions of the retired artifacts instead.
+    """
     params = {
         "environments": list(environments),
         "artifacts": list(artifacts),
         "before": before,
+        "at": None,
+        "retired": retired,
     }
     return [
         DeployedVersion(
@@ -125,6 +144,13 @@ def present_in(
             environment_id, number, release, since, is_certain, version, artifact, was_applied, report_only
         ) in fetch_rows(_DEPLOYED_VERSIONS_SQL, params)
     ]  # fmt: skip
+
+
+def find_retired_versions(environment_id: int) -> list[DeployedVersion]:
+    """Return the last version of each artifact that was retired and has not been deployed again."""
+    retirements = ArtifactRetirement.objects.filter(environment=environment_id)
+    artifacts = set(retirements.values_list("artifact", flat=True))
+    return present_in([environment_id], artifacts, retired=True) if artifacts else []
 
 
 def spans_in(
@@ -165,6 +191,7 @@ def was_verified() -> Exists:
     """Return the condition that a change request's deployment compared a digest or passed a check."""
     steps = DeploymentStep.objects.filter(
         ~Q(record__has_key="artifacts") | ~Q(record__artifacts=[]),
+        ~Q(record__has_key=SOURCES_KEY) | Q(record__uncompared=[]),
         deployment__change_request=OuterRef("pk"),
         verb=StepType.VERIFY,
         state=StepState.DONE,

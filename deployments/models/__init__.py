@@ -19,6 +19,7 @@ from deployments.models.inventory import (
 )
 from deployments.models.model_binding import ModelBinding, ReferenceForm
 from deployments.models.observation import Snapshot, Watcher
+from deployments.models.snapshot_source import SnapshotSource
 from deployments.models.target import Cluster, ReviewedOverlap, Target, WorkloadBinding
 from deployments.models.target_test import ConnectionTestResult, TargetTest
 
@@ -44,6 +45,7 @@ __all__ = [
     "ReviewedOverlap",
     "RunningReport",
     "Snapshot",
+    "SnapshotSource",
     "StepState",
     "StepType",
     "StepVerb",

@@ -87,7 +87,13 @@ class Target(models.Model):
     revision = models.PositiveIntegerField(default=1)
     """Incremented when the target or its bindings change. Part of the approval statement."""
     polled_at = models.DateTimeField(null=True, blank=True)
-    """When the last recorded reading of a polled target began."""
+    """When the last recorded reading of a polled target began, or its sources were last combined."""
+    reported_until = models.DateTimeField(null=True, blank=True)
+    """When the next snapshot source becomes overdue. None if the environment has no source."""
+    reports_match = models.BooleanField(default=False, db_default=False)
+    """Whether every source has reported only the deployed versions since their deployment."""
+    unregistered_at = models.DateTimeField(null=True, blank=True)
+    """When a job last deployed a version without a release, in report-only mode."""
     repository_history = models.JSONField(null=True, blank=True)
     """A GitOps target's repository and files. See ``gitops.identity`` and ``gitops.file_usage``."""
     model_bindings = models.JSONField(

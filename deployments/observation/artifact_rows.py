@@ -6,8 +6,8 @@ from dataclasses import dataclass
 from catalog.models import ArtifactKind
 from deployments.delivery.references import SCHEMES
 from deployments.live_state.deployed_versions import DeployedState, DeployedVersion
-from deployments.observation.display import LiveState, compare_with_approved
-from deployments.observation.objects import ObservedImage
+from deployments.observation.display import ImageComparison, LiveState, compare_with_approved
+from deployments.observation.objects import ObservedImage, ReportedKind
 
 
 @dataclass(frozen=True)
@@ -48,8 +48,20 @@ def build_artifact_rows(
             has_workload = version.kind == ArtifactKind.IMAGE or (
                 version.kind in SCHEMES and version.verified
             )
-            status = "not_seen" if live_state and has_workload else version.verification.value
+            is_expected = live_state and (has_workload or live_state.is_reported)
+            status = "not_seen" if is_expected else version.verification.value
             yield ArtifactRow(version, None, "drifted" if is_drifted else status)
     for match in observed:
         if match.running is None:
-            yield ArtifactRow(None, match.image, match.look if is_known else "not_seen")
+            status = _get_unmatched_status(match, drifted) if is_known else "not_seen"
+            yield ArtifactRow(None, match.image, status)
+
+
+def _get_unmatched_status(match: ImageComparison, drifted: Collection[str]) -> str:
+    """A reported version has a finding, unless a deployment or a later retirement explains it."""
+    kind, name = match.image.workload_kind, match.image.container
+    if kind == ReportedKind.SIDECAR:
+        return "sidecar"
+    if kind == ReportedKind.ARTIFACT and name not in drifted:
+        return "awaiting_snapshot"
+    return match.look

@@ -14,8 +14,8 @@ from deployments.clients.cluster import WorkloadKind
 from deployments.clients.watching import CONFIG_MAP_KIND
 from deployments.live_state.deployed_versions import DeployedState, DeployedVersion
 from deployments.models import Snapshot, Target, Watcher
-from deployments.observation.location import NOT_WATCHED_MESSAGE, get_watched_location
-from deployments.observation.objects import ObservedImage
+from deployments.observation.location import NOT_WATCHED_MESSAGE, is_observed
+from deployments.observation.objects import ObservedImage, ReportedKind
 from deployments.observation.polling import (
     NOT_READ_SINCE_DEPLOYMENT_MESSAGE,
     explain_stale_reading,
@@ -56,6 +56,8 @@ class LiveState:
     why_not: str = NOT_OBSERVED_YET_MESSAGE
     configuration: ConfigurationStatus = ConfigurationStatus()
     is_polled: bool = False
+    is_reported: bool = False
+    """Whether it comes from snapshot sources."""
 
 
 def get_live_states(environments: Iterable[int]) -> dict[int, LiveState]:
@@ -87,7 +89,7 @@ def live_state_from_snapshot(
     environment = snapshot.environment
     target: Target | None = getattr(environment, "target", None)
     stale = explain_stale_reading(target) if target else None
-    if environment.retired_at or get_watched_location(target) is None:
+    if environment.retired_at or not is_observed(target):
         reason = NOT_WATCHED_MESSAGE
     elif snapshot.is_known and stale is not None:
         # An earlier reading would show the previous version as running without approval.
@@ -100,6 +102,7 @@ def live_state_from_snapshot(
         is_known=not reason,
         why_not=reason,
         is_polled=stale is not None,
+        is_reported=bool(target and target.reported_until),
         configuration=ConfigurationStatus() if reason else _get_configuration_status(environment),
     )
 
@@ -133,6 +136,8 @@ class ImageComparison:
             return "not_approved"
         if self.running.report_only:
             return "report_only"
+        if self.image.workload_kind == ReportedKind.ARTIFACT:
+            return "as_approved"
         # A container runtime reports real digests; a model server does not.
         is_proven = (
             self.image.container and self.running.kind == ArtifactKind.IMAGE
@@ -151,6 +156,8 @@ def _find_approved_version(image: ObservedImage, state: DeployedState) -> Deploy
     """An InferenceService's digest is an annotation that survives an edit of its URI, so both must match."""
     is_annotated = image.workload_kind == WorkloadKind.INFERENCE_SERVICE
     for run in state.applied:
+        if image.workload_kind == ReportedKind.ARTIFACT and image.container != run.artifact:
+            continue
         has_uri = not run.uri or run.is_loaded_from(image.image)
         if image.digest in run.digests and (not is_annotated or has_uri):
             return run

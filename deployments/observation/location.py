@@ -7,7 +7,7 @@ from deployments.executors.selectors import SELECTOR_FIELD
 from deployments.models import Target
 
 NOT_WATCHED_MESSAGE: Final = (
-    "This environment is not watched: it is retired, or its target names no cluster."
+    "This environment is not watched: it is retired, or it has no cluster and no snapshot source."
 )
 
 
@@ -21,3 +21,13 @@ def get_watched_location(target: Target | None) -> tuple[int, str, str] | None:
     if target is None or target.cluster_id is None:
         return None
     return target.cluster_id, target.namespace, SELECTOR_FIELD.of(target)
+
+
+def is_observed(target: Target | None) -> bool:
+    """Return whether the target is watched or polled, or has snapshot sources."""
+    return target is not None and bool(target.reported_until or get_watched_location(target))
+
+
+def accepts_snapshots(target: Target | None) -> bool:
+    """What Gatehouse reads itself is never replaced by a report."""
+    return target is not None and get_watched_location(target) is None

@@ -15,9 +15,11 @@ from deployments.delivery.plan import Delivery
 from deployments.delivery.references import (
     build_reference,
     find_deployed_models,
+    select_models,
 )
 from deployments.delivery.settings import Location
 from deployments.executors.live_models import find_foreign_workloads
+from deployments.live_state.version_history import find_retired_versions
 from deployments.models import Deployment, DeploymentState, DeploymentStep, ReferenceForm, Target
 from deployments.observation.cache import NamespaceObservation
 from deployments.observation.objects import ObservedImage
@@ -42,10 +44,11 @@ class ObservedModel:
     version: str
     digest: str
     by: str
+    is_retired: bool = False
 
     @property
     def is_approved(self) -> bool:
-        return self.version == self.deployed.version.version
+        return not self.is_retired and self.version == self.deployed.version.version
 
     def as_image(self) -> ObservedImage:
         """Return its entry in a snapshot."""
@@ -65,8 +68,14 @@ def load_watched_locations(target: Target) -> dict[str, list[Location]]:
 
 
 def observe_models(target: Target, observation: NamespaceObservation) -> list[ObservedModel]:
-    """Compare the workloads with the deployed models and prompts."""
-    deployed = {row.version.artifact.name: row for row in find_deployed_models(target.environment)}
+    """Compare the workloads with the deployed models and prompts, and find those that name a retired one."""
+    retired = [
+        row for row in find_retired_versions(target.environment_id) if select_models([row.version])
+    ]
+    deployed = {
+        row.version.artifact.name: row
+        for row in (*retired, *find_deployed_models(target.environment))
+    }
     if not deployed:
         return []
     expected = {name: row.version for name, row in deployed.items()}
@@ -91,10 +100,12 @@ def observe_models(target: Target, observation: NamespaceObservation) -> list[Ob
             version=row.version,
             digest=digests.get((name, row.version), ""),
             by=fields.get(row.location, FieldValue("")).by,
+            is_retired=deployed[name] in retired,
         )
         for name, version in expected.items()
         for row in _select(version, mentions[name], bound.get(name, ()))
         if row.location[:2] in existing or row.location.kind == CONFIG_MAP_KIND
+        if row.text or deployed[name] not in retired
     ]
 
 

@@ -4,6 +4,7 @@ import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from datetime import datetime
+from enum import StrEnum
 from typing import Any, Final
 
 from deployments.clients import cluster_objects, inference, rollouts
@@ -33,6 +34,15 @@ See ``generateReplicaSetName`` in kubernetes/pkg/controller/deployment/sync.go, 
 """
 _CRON_JOB_NAME: Final = re.compile(r"(.+)-\d{8,10}")
 """A Job is named after its CronJob and scheduled minute (``getJobName`` in cronjob_controllerv2.go)."""
+
+
+class ReportedKind(StrEnum):
+    """The workload kinds of what a snapshot source reports. The workload is the source's name."""
+
+    ARTIFACT = "ReportedArtifact"
+    """The container is the artifact's name."""
+    SIDECAR = "ReportedSidecar"
+    OTHER = "ReportedOther"
 
 
 @dataclass(frozen=True, slots=True, order=True)

@@ -15,6 +15,7 @@ STALE_READING_MESSAGE: Final = (
     "The target has not been read for more than 5 minutes. Check that the workers are running."
 )
 POLLING_GAP_MESSAGE: Final = "The workers did not read the target."
+OVERDUE_SOURCE_MESSAGE: Final = "A snapshot source did not report within its interval."
 NOT_READ_SINCE_DEPLOYMENT_MESSAGE: Final = (
     "The target has not been read since the last deployment. Reload the page in a few seconds."
 )
@@ -42,8 +43,18 @@ def find_due_polls() -> list[int]:
     return list(due.values_list("pk", flat=True))
 
 
+def find_outdated_reports() -> list[int]:
+    """Return the environments in which a source has become overdue, or a deployment has ended since."""
+    targets = Target.objects.exclude(reported_until=None).alias(deployed_at=select_deployment_end())
+    is_overdue = Q(reported_until__range=(F("polled_at"), timezone.now()))
+    due = targets.filter(is_overdue | Q(polled_at=None) | Q(polled_at__lt=F("deployed_at")))
+    return list(due.values_list("environment", flat=True))
+
+
 def explain_stale_reading(target: Target) -> str | None:
-    """Return why the last reading is not current: empty if it is, None if the target is not polled."""
+    """Return why the last reading is not current: empty if it is, None if the watcher keeps it current."""
+    if target.reported_until:
+        return "" if target.reported_until > timezone.now() else OVERDUE_SOURCE_MESSAGE
     if not get_executor(target).is_polled:
         return None
     is_current = target.polled_at and target.polled_at > timezone.now() - MAX_READING_AGE

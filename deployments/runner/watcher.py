@@ -34,6 +34,7 @@ from deployments.models import Deployment, Target, Watcher
 from deployments.observation.cache import ObservationResult
 from deployments.observation.model_references import load_watched_locations
 from deployments.observation.namespace_watch import NamespaceWatch, WatchIntervals
+from releases.models.artifact_retirement import ArtifactRetirement
 
 POLL_INTERVAL_SECONDS: Final = 1.0
 """Seconds between checks for added, changed or removed targets. Cluster events wake the loop immediately."""
@@ -48,6 +49,11 @@ log = logging.getLogger("gatehouse.watcher")
 
 _ENVIRONMENT_DEPLOYMENTS: Final = Deployment.objects.filter(environment=OuterRef("environment"))
 _DEPLOYMENT_ANNOTATIONS: Final = {
+    "last_retirement": Subquery(
+        ArtifactRetirement.objects.filter(environment=OuterRef("environment"))
+        .order_by("-id")
+        .values("id")[:1]
+    ),
     "last_success": Subquery(
         _ENVIRONMENT_DEPLOYMENTS.filter(state="succeeded").order_by("-id").values("id")[:1]
     ),

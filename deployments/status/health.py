@@ -22,6 +22,7 @@ from deployments.findings.registry import get_finding_kinds
 from deployments.live_state.deployed_versions import DeployedState
 from deployments.models import DeploymentState
 from deployments.status.live_status import LiveStatus, get_live_status
+from deployments.status.unregistered import UNREGISTERED_MESSAGE, may_run_unregistered
 from models_registry.models import FindingState, Severity
 from models_registry.models.finding import FindingKind as ModelFindingKind
 from releases.blockers.calendar import find_calendar_blockers
@@ -35,6 +36,7 @@ PROBLEM_SEVERITIES: Final = (Severity.CRITICAL, Severity.HIGH)
 _MAX_NAMED_VULNERABILITIES: Final = 5
 _TONE_ORDER: Final = ("bad", "warn", "neutral")
 _MODEL_FINDING_TITLES: Final = dict(ModelFindingKind.choices)
+_UNKNOWN_STYLE: Final = StatusStyle("bad", "help-octagon", "Unknown state")
 _UNAPPROVED_STYLE: Final = StatusStyle("neutral", "eye", "Deployed in report-only mode")
 _RESTRICTION_STYLES: Final = {
     "freeze": get_status_style("frozen"),
@@ -82,6 +84,11 @@ class Health:
     drifted: frozenset[str]
     is_observed: bool
 
+    @property
+    def is_unknown(self) -> bool:
+        """Whether a deployment may have replaced the recorded versions."""
+        return any(issue.kind == "unknown_state" for issue in self.issues)
+
 
 def assess_health(
     environment: Environment,
@@ -96,7 +103,11 @@ def assess_health(
     """
     live = get_live_status(environment)
     issues = sorted(
-        [*_find_issues(state, quarantines, live), *_describe_vulnerabilities(critical)],
+        [
+            *_find_unregistered(environment, state),
+            *_find_issues(state, quarantines, live),
+            *_describe_vulnerabilities(critical),
+        ],
         key=lambda issue: _TONE_ORDER.index(issue.style.tone),
     )
     drifted = frozenset(finding["artifact"] for finding in live.findings if finding["artifact"])
@@ -106,7 +117,7 @@ def assess_health(
     elif drifted:
         status, badge = HealthStatus.WARNING, StatusStyle("warn", "shield-x", "Drift accepted")
     else:
-        status, badge = _assess_verification(state, live)
+        status, badge = _assess_verification(environment, state, live)
     return Health(
         status=status,
         badge=badge,
@@ -150,6 +161,11 @@ def describe_restrictions(
     return restrictions
 
 
+def _find_unregistered(environment: Environment, state: DeployedState) -> Iterator[Condition]:
+    if may_run_unregistered(environment, [run.since for run in state.applied]):
+        yield Condition("unknown_state", _UNKNOWN_STYLE, UNREGISTERED_MESSAGE)
+
+
 def _find_issues(
     state: DeployedState, quarantines: Sequence[QuarantineMatch], live: LiveStatus
 ) -> Iterator[Condition]:
@@ -158,9 +174,8 @@ def _find_issues(
         url = reverse("portal:bar", args=[match.bar.pk])
         yield Condition("quarantine", style, match.sentence, url, "View quarantine")
     for doubt in state.doubts:
-        style = StatusStyle("bad", "help-octagon", "Unknown state")
         url = get_change_request_url(doubt.number)
-        yield Condition("unknown_state", style, doubt.sentence, url, "View deployment")
+        yield Condition("unknown_state", _UNKNOWN_STYLE, doubt.sentence, url, "View deployment")
     yield from map(_describe_finding, live.findings)
     last = live.last_deployment
     if (
@@ -211,19 +226,29 @@ def _describe_finding(finding: Mapping[str, Any]) -> Condition:
 
 
 def _assess_verification(
-    state: DeployedState, live: LiveStatus
+    environment: Environment, state: DeployedState, live: LiveStatus
 ) -> tuple[HealthStatus, StatusStyle]:
-    if not state.release:
+    if not state.release or (state.retired and not state.runs):
         return HealthStatus.EMPTY, get_status_style("empty")
     if state.report_only:
         return HealthStatus.UNVERIFIED, _UNAPPROVED_STYLE
-    if state.not_applied:
-        return HealthStatus.UNVERIFIED, get_status_style("items_not_applied")
-    if live.why_not or not state.verified:
-        return HealthStatus.UNVERIFIED, get_status_style("not_seen")
-    if not all(run.verification.is_verified for run in state.items):
-        return HealthStatus.UNVERIFIED, get_status_style("partly_verified")
+    if badge := _find_missing_verification(environment, state, live):
+        return HealthStatus.UNVERIFIED, get_status_style(badge)
     return HealthStatus.IN_SYNC, get_status_style("as_approved")
+
+
+def _find_missing_verification(
+    environment: Environment, state: DeployedState, live: LiveStatus
+) -> str:
+    if state.not_applied:
+        return "items_not_applied"
+    if not live.why_not and environment.target.reported_until:
+        return (
+            "" if environment.target.reports_match and state.all_compared else "awaiting_snapshot"
+        )
+    if live.why_not or not state.verified:
+        return "not_seen"
+    return "" if all(run.verification.is_verified for run in state.items) else "partly_verified"
 
 
 def _explain_report_only(environment: Environment, state: DeployedState) -> Iterator[Condition]:
@@ -244,7 +269,7 @@ def _explain_verification(
     if not state.release or state.doubts:
         return
     executor = get_executor(target)
-    if not state.verified and not executor.compares_digests:
+    if not state.verified and not (executor.compares_digests or target.reported_until):
         label, detail = "Not verified", "Digests were not verified."
         if names := [run.display_name for run in state.verified_by_job]:
             only = "only " if len(names) < len(state.applied) else ""

@@ -12,7 +12,7 @@ from catalog.models import Environment
 from deployments.findings.display import SEVERITY_ORDER
 from deployments.models import UNFINISHED, Deployment, Snapshot, Watcher
 from deployments.observation.display import NO_WATCHER_MESSAGE, NOT_OBSERVED_YET_MESSAGE
-from deployments.observation.location import NOT_WATCHED_MESSAGE, get_watched_location
+from deployments.observation.location import NOT_WATCHED_MESSAGE, is_observed
 from deployments.observation.polling import explain_stale_reading
 from models_registry.models import Finding
 from releases.models import Pin
@@ -86,8 +86,9 @@ def with_live_status(environments: "QuerySet[Environment]") -> "QuerySet[Environ
 def get_live_status(environment: Environment) -> LiveStatus:
     """Return the live status of an environment from ``with_live_status``."""
     status = vars(environment)["live_status"]
-    location = get_watched_location(getattr(environment, "target", None))
-    is_watchable = location is not None and environment.retired_at is None
+    is_watchable = (
+        is_observed(getattr(environment, "target", None)) and environment.retired_at is None
+    )
     return LiveStatus(
         why_not=_explain_missing_observation(environment, status)
         if is_watchable

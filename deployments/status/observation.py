@@ -1,20 +1,28 @@
-"""When the watcher's last observation stops being current. Called inside an action."""
+"""When the last observation stops being current. Called inside an action."""
 
 from typing import Final
+
+from django.utils import timezone
 
 from audit.recording.record import record
 from catalog.models import Environment, get_system_user
 from deployments.audit_events import DeploymentEvent
 from deployments.findings.registry import get_finding_kinds
 from deployments.findings.transitions import close_finding
-from deployments.models import Snapshot
+from deployments.models import Snapshot, Target
 from models_registry.models import Finding
 
 TARGET_CHANGED_MESSAGE: Final = "The deployment target was changed after the last observation."
 
 
 def end_observation(environment: Environment, *, reason: str) -> None:
-    """Record that the live state of the locked environment is unknown, and close the watcher's findings."""
+    """Record that the live state of the locked environment is unknown, and close its drift findings.
+
+    Its snapshot sources are retired.
+    """
+    environment.snapshot_sources.active().update(retired_at=timezone.now())
+    reported = Target.objects.filter(environment=environment).exclude(reported_until=None)
+    reported.update(reported_until=None, reports_match=False)
     last = Snapshot.objects.filter(environment=environment).first()
     if last is not None and last.is_known:
         snapshot = Snapshot.objects.create(

@@ -12,7 +12,9 @@ def describe_deployment(change_request: ChangeRequest) -> str:
     if deployment_id is None:
         return ""
     names = defaultdict(list)
-    state = get_deployed_state(change_request.environment_id, before=deployment_id + 1)
+    state = get_deployed_state(
+        change_request.environment_id, before=deployment_id + 1, at=change_request.deployed_at
+    )
     for run in sorted(state.items, key=lambda run: run.artifact):
         if run.number == change_request.number:
             names[run.verification.label].append(run.display_name)

@@ -24,7 +24,7 @@ from deployments.live_state.rollback import find_rollback_release, roll_back
 from deployments.models import Deployment, DeploymentState
 from deployments.observation.artifact_rows import build_artifact_rows
 from deployments.observation.display import get_live_states
-from deployments.observation.location import get_watched_location
+from deployments.observation.location import accepts_snapshots, is_observed
 from deployments.status.health import assess_health, find_restrictions
 from deployments.status.live_status import with_live_status
 from deployments.targets.unbound_containers import get_unbound_containers
@@ -96,6 +96,7 @@ class EnvironmentPage(BaseTargetPage):
             if state.release or environment.retired_at
             else list(self._get_setup_steps(policy)),
             "now": state,
+            "accepts_snapshots": accepts_snapshots(self.target),
             **self._live_state_context(state),
             "pinned": pinned,
             "rollback": rollback,
@@ -160,8 +161,9 @@ class EnvironmentPage(BaseTargetPage):
         quarantines = get_quarantines_by_environment([(environment, state)])[environment.pk]
         critical = get_critical_vulnerabilities([environment])[environment.pk]
         health = assess_health(environment, state, quarantines, critical)
-        is_observed = get_watched_location(self.target) is not None
-        live_state = get_live_states([environment.pk])[environment.pk] if is_observed else None
+        live_state = (
+            get_live_states([environment.pk])[environment.pk] if is_observed(self.target) else None
+        )
         rows = list(build_artifact_rows(state, live_state, health.drifted))
         fingerprint = (live_state, rows, state.number, health.badge, health.issues, health.notes)
         return {

@@ -1,4 +1,4 @@
-"""Settings page actions to retire, reinstate and rename environments, and to archive projects."""
+"""Pages to retire, reinstate and rename environments, to retire artifacts, and to archive projects."""
 
 from typing import Any
 
@@ -6,13 +6,17 @@ from django.http import HttpRequest, HttpResponse
 from django.shortcuts import redirect
 
 from catalog.forms.projects import ArchiveReasonForm, RenameForm
-from catalog.views.page import PageAction
-from catalog.views.projects import EnvironmentSettingsPage, ProjectSettingsPage
+from catalog.permissions import Permission
+from catalog.views.page import FormPage, PageAction
+from catalog.views.projects import BaseEnvironmentPage, EnvironmentSettingsPage, ProjectSettingsPage
 from deployments.actions.archive_project import archive_project
 from deployments.actions.reinstate_environment import reinstate_environment
 from deployments.actions.rename_environment import rename_environment
+from deployments.actions.retire_artifact import retire_artifact
 from deployments.actions.retire_environment import retire_environment
 from deployments.actions.unarchive_project import unarchive_project
+from deployments.forms import RetireArtifactForm
+from deployments.live_state.deployed_versions import get_deployed_state
 
 
 class RetireEnvironment(EnvironmentSettingsPage):
@@ -59,6 +63,36 @@ class RenameEnvironment(RetireEnvironment):
         """Rename the environment, which changes its URL."""
         self.environment.name = rename_environment(self.environment, **fields, by=self.caller).name
         return f"The environment was renamed to {self.environment.name}."
+
+
+class RetireArtifactPage(FormPage, BaseEnvironmentPage):
+    """``/projects/<slug>/environments/<name>/retire-artifact/``."""
+
+    template_name = "catalog/project_form.html"
+
+    def get_form(self, data: Any = None) -> RetireArtifactForm:
+        return RetireArtifactForm(data, get_deployed_state(self.environment.pk))
+
+    def get_context(self) -> dict[str, Any]:
+        self.require_permission(Permission.MANAGE_PROJECT)
+        review = " A second person must approve this." if self.environment.protected else ""
+        return {
+            **super().get_context(),
+            "title": f"Retire an artifact from {self.environment.name}",
+            "lead": (
+                "The artifact is no longer listed as deployed, and its history stays. Gatehouse stops "
+                f"nothing: if the artifact is still observed, that is drift.{review}"
+            ),
+            "submit_label": "Retire artifact",
+            "cancel_url": self.environment_url,
+        }
+
+    def perform_action(self, fields: dict[str, Any]) -> str:
+        retirement = retire_artifact(self.environment, **fields, by=self.caller)
+        return f"{retirement.artifact.display_name} was retired from {self.environment.name}."
+
+    def get_success_url(self) -> str:
+        return self.environment_url
 
 
 class ArchiveProject(ProjectSettingsPage):

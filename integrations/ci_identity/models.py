@@ -65,8 +65,13 @@ class Trust(Confirmable):
 
     @property
     def is_for_deployments(self) -> bool:
-        """Whether it is the trust of a deployment job, which gets no scope from a broader trust."""
+        """Whether it is the trust of a deployment job."""
         return set(self.scopes) == set(DEPLOYMENT_JOB_SCOPES)
+
+    @property
+    def is_single_purpose(self) -> bool:
+        """Whether its job only deploys or sends snapshots, and gets no scope from a broader trust."""
+        return self.is_for_deployments or self.scopes == [TokenScope.SNAPSHOTS]
 
     @property
     def audit_stream(self) -> str:

@@ -12,6 +12,7 @@
 
     gatehouse deploy production -- ./deploy.sh                   deploy with your own command
 
+    gatehouse snapshot production /srv/app.jar                   report what runs
     gatehouse config export|plan|apply FILE                      manage the configuration as YAML
 
 Set GATEHOUSE_URL and GATEHOUSE_PROJECT. Authenticate with GATEHOUSE_TOKEN, or with the CI
@@ -682,7 +683,7 @@ class ApiClient:
             yield from page["results"]
             url = (page.get("next") or "").partition("/api/v1/")[2]
 
-    def post(self, path: str, document: Mapping[str, Any], *, key: str = "") -> Any:
+    def post(self, path: str, document: Mapping[str, Any], *, key: str | None = "") -> Any:
         """Send a POST request. All retries use the same idempotency key."""
         body = json.dumps(document).encode()
         return self.request("POST", path, body=body, key=key).json()
@@ -694,7 +695,7 @@ class ApiClient:
         *,
         body: bytes | None = None,
         content_type: str = "application/json",
-        key: str = "",
+        key: str | None = "",
         etag: str = "",
         anonymous: bool = False,
         is_csv: bool = False,
@@ -703,7 +704,7 @@ class ApiClient:
         """Send a request with retries, and raise ``CommandError`` unless it succeeds.
 
         Args:
-            key: the idempotency key; generated if empty.
+            key: the idempotency key; generated if empty. None for a request that is safe to repeat.
             etag: the ETag of the cached response.
             anonymous: send the request without a token.
             is_csv: expect CSV instead of JSON.
@@ -711,7 +712,7 @@ class ApiClient:
                 request, this raises ``PollCutError`` instead of retrying.
         """
         headers = {"Content-Type": content_type} if body is not None else {}
-        if method == "POST":
+        if method == "POST" and key is not None:
             headers["Idempotency-Key"] = key or os.urandom(16).hex()
         if etag:
             headers["If-None-Match"] = etag
@@ -1538,6 +1539,59 @@ def read_definition_file(path: str, *, is_json: bool) -> Any:
         raise CommandError(EXIT_USAGE, f"{path} is not valid JSON: {error}.") from error
 
 
+# ── folders.py ────────────────────────────────────────────────────────────────────────────────────
+# Hashing a folder as the server hashes the files of a model.
+
+# What downloaders add: MLflow for a models:/ URI, and huggingface_hub for a local_dir.
+_DOWNLOAD_METADATA_FILE = "registered_model_meta"
+_DOWNLOAD_METADATA_FOLDER = ".cache/huggingface/"
+
+
+def compute_folder_digest(files: Mapping[str, Any]) -> str:
+    """Return the digest of the result of ``hash_folder``."""
+    document = {
+        "files": [files[path] for path in sorted(files)],
+        "model": "gatehouse.model-files/v1",
+    }
+    text = json.dumps(document, sort_keys=True, separators=(",", ":"), ensure_ascii=False)
+    return f"sha256:{hashlib.sha256(text.encode('utf-8', 'surrogateescape')).hexdigest()}"
+
+
+def hash_folder(folder: str) -> dict[str, dict[str, Any]]:
+    """Return the path, size and SHA-256 of each file in the folder, by path."""
+    files = {}
+    try:
+        for file in iter_folder_files(Path(folder)):
+            path = file.relative_to(folder).as_posix()
+            if path == _DOWNLOAD_METADATA_FILE or path.startswith(_DOWNLOAD_METADATA_FOLDER):
+                continue
+            digest, size = hashlib.sha256(), 0
+            with file.open("rb") as stream:
+                while block := stream.read(1024 * 1024):
+                    digest.update(block)
+                    size += len(block)
+            files[path] = {"path": path, "size": size, "sha256": digest.hexdigest()}
+    except OSError as error:
+        raise CommandError(
+            EXIT_USAGE, f"Cannot read {error.filename}: {error.strerror}."
+        ) from error
+    return files
+
+
+def iter_folder_files(folder: Path, parents: tuple[Path, ...] = ()) -> Iterator[Path]:
+    """Yield the files under a folder. Links are followed, because Hugging Face's cache uses them."""
+    if folder.resolve() in parents:
+        raise CommandError(EXIT_USAGE, f"{folder} links to a folder that contains it.")
+    for name in sorted(os.listdir(folder)):
+        entry = folder / name
+        if entry.is_dir():
+            yield from iter_folder_files(entry, (*parents, folder.resolve()))
+        elif entry.is_file():
+            yield entry
+        else:
+            raise CommandError(EXIT_USAGE, f"{entry} is not a regular file or a link to one.")
+
+
 # ── descriptions.py ───────────────────────────────────────────────────────────────────────────────
 # Describing what a reference stands for: an image, buildx metadata, a wheel or another file.
 
@@ -1574,26 +1628,31 @@ def describe_artifacts(
         descriptions = describe_buildx_images(reference, targets, args.bake_target, console)
     elif os.path.isfile(reference):
         descriptions = [describe_file(reference, args.kind)]
-    elif match := _IMAGE.fullmatch(reference):
-        descriptions = [describe_image(match["uri"], match["digest"])]
-    elif match := _TAGGED_IMAGE.fullmatch(reference):
-        name = match["uri"].rpartition("/")[2]
-        kind = "chart" if reference.startswith("oci://") else "image"
-        descriptions = [{"artifact": name, "kind": kind, "uri": reference}]
-    elif _DIGEST.fullmatch(reference) and args.name:
-        descriptions = [{"artifact": args.name, "kind": "image", "digest": reference}]
+    elif os.path.isdir(reference) and args.name and (files := hash_folder(reference)):
+        descriptions = [{"kind": "file", "digest": compute_folder_digest(files)}]
     else:
-        raise CommandError(
-            EXIT_USAGE,
-            f"{reference} is not a file or an image with a digest "
-            "(registry.example.com/api@sha256:…). Push the image first, then get the digest from "
-            "the registry or from docker buildx --metadata-file.",
-        )
+        descriptions = [describe_reference(reference, args.name)]
     if args.name:
         require_single_artifact(descriptions, "--name")
         descriptions[0].pop("file_name", None)
         descriptions[0]["artifact"] = args.name
     return [{**item, "kind": args.kind or item["kind"]} for item in descriptions]
+
+
+def describe_reference(reference: str, name: str) -> dict[str, Any]:
+    if match := _IMAGE.fullmatch(reference):
+        return describe_image(match["uri"], match["digest"])
+    if match := _TAGGED_IMAGE.fullmatch(reference):
+        kind = "chart" if reference.startswith("oci://") else "image"
+        return {"artifact": match["uri"].rpartition("/")[2], "kind": kind, "uri": reference}
+    if _DIGEST.fullmatch(reference) and name:
+        return {"artifact": name, "kind": "image", "digest": reference}
+    raise CommandError(
+        EXIT_USAGE,
+        f"{reference} is not a file or an image with a digest "
+        "(registry.example.com/api@sha256:…). Push the image first, then get the digest from "
+        "the registry or from docker buildx --metadata-file. For a folder, use register --name.",
+    )
 
 
 def require_single_artifact(descriptions: list[dict[str, Any]], option: str) -> None:
@@ -3413,9 +3472,6 @@ def require_approved_commit(client: ApiClient, request: Mapping[str, Any]) -> No
 # ── model_folders.py ──────────────────────────────────────────────────────────────────────────────
 # Identifying a local model folder by the digest that the server gives the same files.
 
-# What downloaders add: MLflow for a models:/ URI, and huggingface_hub for a local_dir.
-_DOWNLOAD_METADATA_FILE = "registered_model_meta"
-_DOWNLOAD_METADATA_FOLDER = ".cache/huggingface/"
 _MAX_LISTED_DIFFERENCES = 20
 
 
@@ -3431,11 +3487,9 @@ def identify_model_folder(
     Raises:
         CommandError: No registered version has these files.
     """
-    local = hash_model_folder(folder)
-    files = [local[path] for path in sorted(local)]
-    document = {"files": files, "model": "gatehouse.model-files/v1"}
-    text = json.dumps(document, sort_keys=True, separators=(",", ":"), ensure_ascii=False)
-    digest = f"sha256:{hashlib.sha256(text.encode('utf-8', 'surrogateescape')).hexdigest()}"
+    if not (local := hash_folder(folder)):
+        raise CommandError(EXIT_FAILURE, f"{folder} contains no model files.")
+    digest = compute_folder_digest(local)
     known = client.get(f"{client.project_path}artifact-versions/", digest=digest)["results"]
     if any(name in (None, version["artifact"]) for version in known):
         return digest
@@ -3479,43 +3533,6 @@ def compare_model_files(local: Mapping[str, Any], approved: list[dict[str, Any]]
         elif path not in local and file["size"]:  # KServe does not download empty files from S3
             lines.append(f"missing: {path}")
     return lines
-
-
-def hash_model_folder(folder: str) -> dict[str, dict[str, Any]]:
-    """Return the path, size and SHA-256 of each file in the folder, by path."""
-    files = {}
-    try:
-        for file in iter_folder_files(Path(folder)):
-            path = file.relative_to(folder).as_posix()
-            if path == _DOWNLOAD_METADATA_FILE or path.startswith(_DOWNLOAD_METADATA_FOLDER):
-                continue
-            digest, size = hashlib.sha256(), 0
-            with file.open("rb") as stream:
-                while block := stream.read(1024 * 1024):
-                    digest.update(block)
-                    size += len(block)
-            files[path] = {"path": path, "size": size, "sha256": digest.hexdigest()}
-    except OSError as error:
-        raise CommandError(
-            EXIT_USAGE, f"Cannot read {error.filename}: {error.strerror}."
-        ) from error
-    if not files:
-        raise CommandError(EXIT_FAILURE, f"{folder} contains no model files.")
-    return files
-
-
-def iter_folder_files(folder: Path, parents: tuple[Path, ...] = ()) -> Iterator[Path]:
-    """Yield the files under a folder. Links are followed, because Hugging Face's cache uses them."""
-    if folder.resolve() in parents:
-        raise CommandError(EXIT_USAGE, f"{folder} links to a folder that contains it.")
-    for name in sorted(os.listdir(folder)):
-        entry = folder / name
-        if entry.is_dir():
-            yield from iter_folder_files(entry, (*parents, folder.resolve()))
-        elif entry.is_file():
-            yield entry
-        else:
-            raise CommandError(EXIT_USAGE, f"{entry} is not a regular file or a link to one.")
 
 
 # ── reports.py ────────────────────────────────────────────────────────────────────────────────────
@@ -5377,6 +5394,156 @@ def deploy_with_clearance(
     return DeploymentJob(client, claim, token).run(args.program, environment["name"], files)
 
 
+# ── snapshot.py ───────────────────────────────────────────────────────────────────────────────────
+# The ``snapshot`` command.
+
+MAX_SNAPSHOT_INPUT_BYTES = 8 * 1024 * 1024
+MAX_FOLDER_FILES = 200
+"""A larger folder is reported only as a whole."""
+
+_NAMED_ITEM = re.compile(r"([A-Za-z0-9][\w./-]*)=(.+)")
+_ITEM_DIGEST = re.compile(r"(?:([^@]+)@)?(sha256:[0-9a-f]{64})", re.IGNORECASE)
+_CHECKSUM_LINE = re.compile(r"([0-9a-f]{64}) [ *](.+)")
+
+
+def add_snapshot_arguments(parser: argparse.ArgumentParser) -> None:
+    """Add the arguments of ``snapshot``."""
+    parser.add_argument("environment", type=parse_environment)
+    help_text = (
+        "a file, folder, digest or IMAGE@DIGEST, optionally after ARTIFACT=; use - to read images "
+        "from standard input (the default)"
+    )
+    parser.add_argument("items", type=require_non_empty, nargs="*", metavar="ITEM", help=help_text)
+    add_string_options(
+        parser, source="name of this host or job (default: the host name, or ci in CI)"
+    )
+    help_text = "longest time between reports, such as 30m (default: unchanged, at first 1h)"
+    parser.add_argument("--interval", type=parse_duration, help=help_text)
+
+
+def handle_snapshot(client: ApiClient, args: argparse.Namespace) -> int:
+    """Report what runs in an environment, from a host or a scheduled job."""
+    from socket import gethostname
+
+    console, items, is_complete = client.console, [], True
+    for argument in args.items or ["-"]:
+        found = (
+            parse_snapshot_input(read_snapshot_input())
+            if argument == "-"
+            else describe_running_item(argument)
+        )
+        if not found:
+            is_complete = False
+            console.warn(f"Found nothing in {'standard input' if argument == '-' else argument}.")
+        items += found
+    source = args.source or ("ci" if detect_ci().marker or os.environ.get("CI") else gethostname())
+    body: dict[str, Any] = {
+        "source": source,
+        "artifacts": list({str(item): item for item in items}.values()),
+    }
+    if args.interval != "":
+        body["interval_seconds"] = int(args.interval)
+    path = f"{client.project_path}environments/{args.environment}/snapshots/"
+    result = console.result = client.post(path, body, key=None)
+    count = len(body["artifacts"])
+    console.info(
+        f"Reported {count} item{'' if count == 1 else 's'} in {args.environment} as {source}."
+    )
+    if "config_change" in result:
+        console.warn(
+            "The longer interval needs a second person: "
+            f"{client.url}/config-changes/{result['config_change']}/"
+        )
+    if result.get("why_not"):
+        console.warn(f"The live state is unknown. {result['why_not']}")
+    if result.get("open_findings"):
+        page = f"{client.url}/{client.project_path}environments/{args.environment}/"
+        console.warn(f"What runs differs from what was approved: {page}")
+    return EXIT_SUCCESS if is_complete else EXIT_FAILURE
+
+
+def describe_running_item(argument: str) -> list[dict[str, Any]]:
+    """Return the item, or nothing for a missing path or an empty folder: a deleted file is a change."""
+    named = None if os.path.lexists(argument) else _NAMED_ITEM.fullmatch(argument)
+    text = named[2] if named else argument
+    if os.path.isfile(text):
+        try:
+            item = describe_running_file(text, describe_file(text)["digest"])
+        except OSError as error:
+            raise CommandError(EXIT_USAGE, f"Cannot read {text}: {error.strerror}.") from error
+    elif os.path.isdir(text):
+        item = describe_running_folder(text)
+    elif ":" in text[2:] and not os.path.isabs(text):
+        item = parse_running_image(text)
+    else:
+        item = {}
+    return [{**item, "artifact": named[1]} if named else item] if item else []
+
+
+def describe_running_file(path: str, digest: str) -> dict[str, Any]:
+    name = parse_file_name(path)[0] or os.path.basename(path)
+    uri = Path(os.path.abspath(path)).as_uri()
+    return {"digest": digest, "artifact": name if name.isprintable() else "", "uri": uri}
+
+
+def describe_running_folder(folder: str) -> dict[str, Any]:
+    if not (files := hash_folder(folder)):
+        return {}
+    listed = [
+        describe_running_file(os.path.join(folder, path), f"sha256:{files[path]['sha256']}")
+        for path in (files if len(files) <= MAX_FOLDER_FILES else ())
+    ]
+    return {
+        "digest": compute_folder_digest(files),
+        "uri": Path(os.path.abspath(folder)).as_uri(),
+        "files": listed,
+    }
+
+
+def parse_running_image(text: str) -> dict[str, Any]:
+    named = _NAMED_ITEM.fullmatch(text)
+    match = _ITEM_DIGEST.fullmatch(named[2] if named else text)
+    if match is None:
+        raise CommandError(
+            EXIT_USAGE,
+            f"{text:.200} has no SHA-256 digest, and a tag does not show what runs. Use "
+            "IMAGE@sha256:…. Nothing was reported.",
+        )
+    return {
+        "digest": match[2].lower(),
+        "uri": match[1] or "",
+        "artifact": named[1] if named else "",
+    }
+
+
+def read_snapshot_input() -> str:
+    if sys.stdin is None or sys.stdin.isatty():
+        raise CommandError(
+            EXIT_USAGE, "Name the files to report, or pipe image references to this command."
+        )
+    content = sys.stdin.buffer.read(MAX_SNAPSHOT_INPUT_BYTES + 1)
+    if len(content) > MAX_SNAPSHOT_INPUT_BYTES:
+        raise CommandError(EXIT_USAGE, "Standard input is larger than 8 MB. Nothing was reported.")
+    is_utf16 = content.startswith((b"\xff\xfe", b"\xfe\xff"))  # from Windows PowerShell
+    return content.decode("utf-16" if is_utf16 else "utf-8-sig", "replace")
+
+
+def parse_snapshot_input(text: str) -> list[dict[str, Any]]:
+    """Read lists of references, lines with an image and its digest, and the output of sha256sum."""
+    items = []
+    for line in map(str.strip, text.splitlines()):
+        words = re.findall(r"""[^\s,;"'\[\]]+""", line.partition("#")[0])
+        if checksum := _CHECKSUM_LINE.fullmatch(line):
+            items.append(describe_running_file(checksum[2], f"sha256:{checksum[1]}"))
+        elif [word.startswith("sha256:") for word in words] == [False, True]:
+            items.append(parse_running_image(f"{words[0].partition('@')[0]}@{words[1]}"))
+        else:
+            if words[1:] == ["None"]:  # how the AWS CLI prints a missing digest
+                words.pop()
+            items += map(parse_running_image, words)
+    return items
+
+
 # ── main.py ───────────────────────────────────────────────────────────────────────────────────────
 
 VERSION = "0.6.0"
@@ -5411,7 +5578,15 @@ def parse_arguments(argv: Sequence[str] | None) -> argparse.Namespace:
     """Parse the command line. Omitted options become empty strings."""
     parser = build_parser()
     words = list(sys.argv[1:] if argv is None else argv)
-    args = parser.parse_args(words)
+    args, extra = parser.parse_known_args(words)
+    if (
+        args.command == "snapshot"
+        and not any(word.startswith("-") and word != "-" for word in extra)
+        and all(extra)
+    ):
+        args.items += extra  # before Python 3.12, argparse rejects items after an option
+    elif extra:
+        parser.error(f"unrecognized arguments: {' '.join(extra)}")
     if args.command == "deploy" and "--" in words:  # argparse drops a "--" within the command
         args.program = words[words.index("--") + 1 :]
         if not args.program:
@@ -5437,6 +5612,7 @@ COMMANDS: dict[str, tuple[Callable[[ApiClient, argparse.Namespace], int], Any]] 
     "check": (handle_check, add_check_arguments),
     "verify": (handle_verify, add_verify_arguments),
     "status": (handle_status, add_environment_argument),
+    "snapshot": (handle_snapshot, add_snapshot_arguments),
     "withdraw": (handle_withdraw, add_withdraw_arguments),
     "change-report": (handle_change_report, add_change_report_arguments),
     "doctor": (handle_doctor, None),

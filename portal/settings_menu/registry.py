@@ -180,6 +180,7 @@ _ENVIRONMENT: Final[Groups] = {
             permissions=(Permission.ACTIVATE_POLICY,),
             needs_active_environment=True,
         ),
+        Entry("deployments:snapshot-sources", "Snapshots", "eye", "sources live state drift host"),
         Entry("monitoring:rules", "Monitoring rules", "activity"),
         Entry("deployments:enforcement", "Admission enforcement", "shield-check"),
     ),

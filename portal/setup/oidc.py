@@ -108,7 +108,7 @@ def trust_deployment_job(project: Project, branch: str, *, by: User) -> None:
     trusts = Trust.objects.active().filter(
         account__project=project, kind=project.pipeline_settings.get("system", "")
     )
-    build = next((row for row in trusts if not row.is_for_deployments), None)
+    build = next((row for row in trusts if not row.is_single_purpose), None)
     if build is None or not (kind := get_issuer_types()[build.kind]).ref_claims:
         return
     claims = {name: build.claims[name] for name in kind.identity_claims}

@@ -17,6 +17,7 @@ from catalog.models import (
     Membership,
     Project,
     Tier,
+    TokenScope,
     User,
 )
 from catalog.permissions import Permission
@@ -165,7 +166,7 @@ class SetupState:
     def has_ci_credential(self) -> bool:
         tokens = ApiToken.objects.filter(
             user__service_account__project=self.project, revoked_at=None
-        )
+        ).exclude(scopes=[TokenScope.SNAPSHOTS])
         return (
             tokens.exists()
             or Trust.objects.filter(account__project=self.project, ended_at=None).exists()

@@ -14,6 +14,7 @@ from django.utils.functional import cached_property
 from catalog.secrets.form_page import CredentialAction
 from catalog.views.preview import Preview, PreviewMixin
 from catalog.views.projects import ProjectPage
+from deployments.observation.location import is_observed
 from integrations.ci_identity.pipelines.snippet import build_snippet
 from portal.setup.registry import get_setup_steps
 from portal.setup.state import SetupState
@@ -75,6 +76,11 @@ class SetupPage(ProjectPage):
             ],
             "is_done": state.first_final_deployment is not None,
             "report_only": next((row for row in state.final_environments if row.report_only), None),
+            "unwatched": [
+                row
+                for row in state.final_environments
+                if (target := getattr(row, "target", None)) and not is_observed(target)
+            ],
             "is_model_path": state.is_model_path,
             "has_builds": state.has_builds,
             "has_policies": bool(state.policies),

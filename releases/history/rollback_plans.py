@@ -93,7 +93,9 @@ def describe_rollback(plan: RollbackPlan, history: DeploymentHistory) -> list[tu
     replaced = history.find_next_to_undo()
     rows = []
     for pk, current in history.current_items.items():
-        if pk in changes:
+        if pk in changes & history.retired:
+            rows.append((current.name, f"was retired, and returns at {items[pk].label}"))
+        elif pk in changes:
             rows.append((current.name, f"{current.label} → {items[pk].label}"))
         elif pk in items:
             rows.append((current.name, f"stays at {current.label}"))

@@ -13,13 +13,15 @@ from functools import cached_property
 from typing import Any, Final, NamedTuple, Self
 
 from django.contrib.postgres.aggregates import ArrayAgg
-from django.db.models import Max, Q, Value
+from django.contrib.postgres.expressions import ArraySubquery
+from django.db.models import Max, OuterRef, Q, Value
 from django.db.models.functions import Coalesce, NullIf
 
 from catalog.models import ArtifactVersion, Environment
 from models_registry.models import AliasOrder, Finding
 from releases.hooks import TARGET_NOT_APPLIED
 from releases.models import ChangeKind, ChangeRequest, Release
+from releases.models.artifact_retirement import ArtifactRetirement
 from releases.states import ChangeRequestState
 
 VALUES: Final = 0
@@ -60,6 +62,8 @@ class DeployedChange:
     is_composed: bool
     base_id: int | None
     not_applied: Sequence[int]
+    retired: Sequence[int] = ()
+    """The artifacts that were retired from the environment after it."""
 
     def has_content_of(self, release: Release) -> bool:
         """A copy of a composed release lacks its sources, so it does not share its history."""
@@ -90,9 +94,14 @@ class DeploymentHistory:
         self._stacks: dict[int, dict[str, DeployedChange]] = defaultdict(dict)
         self._last_change: dict[int, DeployedChange] = {}
         self._ended_by: dict[tuple[int, str], DeployedChange] = {}
+        self.retired: set[int] = set()
         for deployment in self._deployments:
             for artifact_id, digest in deployment.digests.items():
                 self._apply(deployment, artifact_id, digest)
+        latest = {pk: row for row in self._deployments for pk in row.items}
+        self.retired = {pk for pk, row in latest.items() if pk in row.retired}
+        for pk in self.retired:
+            del self._last_change[pk]
 
     @classmethod
     def load(cls, environment_id: int, artifact_ids: Collection[int] | None = None) -> Self:
@@ -107,6 +116,9 @@ class DeploymentHistory:
                 Q(**{f"{artifact}__in": artifact_ids}) | Q(helm_values__isnull=False)
             )
         name = Coalesce(NullIf(f"{artifact}__registry_name", Value("")), f"{artifact}__name")
+        retirements = ArtifactRetirement.objects.filter(
+            environment=environment_id, retired_at__gt=OuterRef("deployed_at")
+        )
         rows = (
             requests.values(
                 "number", "kind", "deployed_at", "not_applied", "helm_values__digest", "release",
@@ -120,6 +132,7 @@ class DeploymentHistory:
                 labels=ArrayAgg(f"{version}__version"),
                 kinds=ArrayAgg(f"{artifact}__kind"),
                 sources=ArrayAgg(Coalesce("release__items__source", "release")),
+                retired=ArraySubquery(retirements.values("artifact")),
             )
             .order_by("deployed_at", "number")
         )  # fmt: skip
@@ -152,6 +165,7 @@ class DeploymentHistory:
                         is_composed=row["release__composed_for"] is not None,
                         base_id=row["release__base"],
                         not_applied=skipped,
+                        retired=row["retired"],
                     )
                 )
         return cls(changes)
@@ -168,7 +182,9 @@ class DeploymentHistory:
             self._ended_by[artifact_id, stack.popitem()[0]] = deployment
 
     def current_digest(self, artifact_id: int) -> str | None:
-        """Return the deployed digest of an artifact, or None if it was never deployed."""
+        """Return the deployed digest of an artifact, or None if it was never deployed or is retired."""
+        if artifact_id in self.retired:
+            return None
         return next(reversed(self._stacks[artifact_id]), None)
 
     def last_change(self, artifact_ids: Iterable[int] | None = None) -> DeployedChange | None:
@@ -190,7 +206,7 @@ class DeploymentHistory:
         origins = {
             pk: next(reversed(stack.values()))
             for pk, stack in self._stacks.items()
-            if len(stack) > 1
+            if len(stack) > 1 and pk not in self.retired
         }
         candidates = (change for pk, change in origins.items() if artifact_id in {None, pk})
         latest = max(
@@ -213,7 +229,7 @@ class DeploymentHistory:
 
     @cached_property
     def current_items(self) -> Mapping[int, DeployedItem]:
-        """The deployed version of each artifact."""
+        """The last deployed version of each artifact, including retired ones."""
         return {pk: item for row in self._deployments for pk, item in row.items.items()}
 
     def deployments_of(self, release: Release) -> list[DeployedChange]:

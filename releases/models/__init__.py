@@ -1,5 +1,6 @@
 """Models of the releases app."""
 
+from releases.models.artifact_retirement import ArtifactRetirement
 from releases.models.auto_promotion import AutoPromotion
 from releases.models.baseline import BaselinePolicy
 from releases.models.calendar import (
@@ -47,6 +48,7 @@ __all__ = [
     "DATA_KINDS",
     "Approval",
     "ApprovalDecision",
+    "ArtifactRetirement",
     "AutoPromotion",
     "BaselinePolicy",
     "BlockKind",

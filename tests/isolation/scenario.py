@@ -104,6 +104,7 @@ from releases.actions.validator_findings import raise_finding
 from releases.actions.waive import waive_gate
 from releases.actions.withdraw import withdraw
 from releases.models import PolicyVersion, Review
+from releases.models.artifact_retirement import ArtifactRetirement
 from tests import factories
 from tests.models_registry.scenario import create_model
 from tests.portal.pages.sample_project import FAILED, PASSED, World
@@ -255,6 +256,17 @@ def plant_changes(world):
         record(DeploymentEvent.FINDING_OPENED, subject=world.staging, by=get_system_user(), **facts)
     # Workers write these from what a cluster reports.
     Snapshot.objects.create(environment=world.staging, images=[], is_known=False, why_not=TEXT)
+    world.staging.snapshot_sources.create(
+        name=MARKER,
+        artifacts={ARTIFACT: 0},
+        reported_at=timezone.now(),
+        reported_by=world.machine.user,
+    )
+    ArtifactRetirement.objects.create(
+        environment=world.staging,
+        artifact=world.project.artifacts.first(),
+        retired_at=world.staging.created_at,
+    )
     DeploymentStep.objects.update(sentence=TEXT)
     for request in world.project.change_requests.all():
         Dispatch.objects.create(

@@ -154,6 +154,9 @@ api/v1/projects/<slug:slug>/environments/<slug:name>/model-alias/
 api/v1/projects/<slug:slug>/environments/<slug:name>/policy/
 api/v1/projects/<slug:slug>/environments/<slug:name>/rollback/
 api/v1/projects/<slug:slug>/environments/<slug:name>/snapshots/
+api/v1/projects/<slug:slug>/environments/<slug:name>/snapshot-sources/
+api/v1/projects/<slug:slug>/environments/<slug:name>/snapshot-sources/<int:pk>/retire/
+api/v1/projects/<slug:slug>/environments/<slug:name>/retire-artifact/
 api/v1/projects/<slug:slug>/environments/<slug:name>/target/
 api/v1/projects/<slug:slug>/environments/<slug:name>/target/bindings/
 api/v1/projects/<slug:slug>/environments/<slug:name>/target/bindings/<int:pk>/
@@ -310,6 +313,10 @@ projects/<slug:slug>/environments/<slug:name>/enforce/
 projects/<slug:slug>/environments/<slug:name>/report-only/
 projects/<slug:slug>/environments/<slug:name>/settings/
 projects/<slug:slug>/environments/<slug:name>/settings/target/
+projects/<slug:slug>/environments/<slug:name>/settings/snapshots/
+projects/<slug:slug>/environments/<slug:name>/settings/snapshots/token/
+projects/<slug:slug>/environments/<slug:name>/settings/snapshots/<int:pk>/retire/
+projects/<slug:slug>/environments/<slug:name>/retire-artifact/
 projects/<slug:slug>/environments/<slug:name>/rollback/
 projects/<slug:slug>/environments/<slug:name>/seen/
 projects/<slug:slug>/environments/<slug:name>/target/

@@ -25,7 +25,7 @@ PKS = {
     "destinations": "destination", "events": "event", "views": "view", "packs": "pack",
     "model-inventory": "inventory_model", "model-plots": "model_plot",
     "freezes": "freeze", "change-windows": "window",
-    "calendar": "freeze", "claims": "claim",
+    "calendar": "freeze", "claims": "claim", "snapshots": "source", "snapshot-sources": "source",
     "release-trains": "train", "release-train-templates": "train_template",
     "bars": "bar", "waivers": "waiver", "absences": "absence", "trusts": "trust",
     "findings": "found", "config-changes": "config_change",

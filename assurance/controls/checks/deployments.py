@@ -27,7 +27,7 @@ from assurance.rules.environment_filter import (
     build_in_scope_sql,
 )
 from deployments.audit_events import DeploymentEvent
-from deployments.live_state.verification import MODEL_VERIFICATION_SQL
+from deployments.live_state.verification import MODEL_VERIFICATION_SQL, SOURCES_KEY
 from releases.models.evidence import build_labels_sql
 from releases.rules.gates.gate_finding import KNOWN_AUTHORS_GATE
 from releases.states import GateVerdict
@@ -198,7 +198,8 @@ SELECT {CHANGE_COLUMNS_SQL}, c.at,
         JOIN catalog_artifact a ON a.id = v.artifact_id AND step.record -> 'artifacts' ? a.name
         WHERE d.id = c.deployment AND {MODEL_VERIFICATION_SQL} = 'digest_unverified'
     ) THEN false WHEN bool_or(s.state = 'done') AND NOT bool_or(s.record @> '{{"live_state": true}}'
-        AND s.record -> 'artifacts' IS NOT DISTINCT FROM '[]') THEN true END AS holds,
+        AND s.record -> 'artifacts' IS NOT DISTINCT FROM '[]'
+        OR s.record ? '{SOURCES_KEY}' AND s.record -> 'uncompared' <> '[]') THEN true END AS holds,
     'The live state was not verified against the approved release.' AS why, 1::bigint AS cases
 FROM carried c LEFT JOIN deployments_deploymentstep s ON s.deployment_id = c.deployment AND s.verb = 'verify'
 WHERE c.state = 'succeeded' AND (c.is_production OR s.id IS NOT NULL)

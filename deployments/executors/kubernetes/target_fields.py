@@ -144,7 +144,7 @@ CHECKS_FIELD: Final = ChecksField(
 SIDECARS_FIELD: Final = TargetField(
     name="sidecars",
     label="Allowed sidecars",
-    help="image repositories that may run in any pod, such as docker.io/istio/proxyv2.",
+    help="image repositories that may run without approval, such as docker.io/istio/proxyv2.",
     longest=1000,
 )
 

@@ -49,15 +49,19 @@ def _describe_model(model: ObservedModel) -> DetectedProblem:
     actual = (
         f"names {model.text}" if model.text else f"no longer names {approved.artifact.display_name}"
     )
+    expected = (
+        f"{approved.artifact.display_name} was retired from this environment."
+        if model.is_retired
+        else f"The approved version is {approved} (CR-{model.deployed.number})."
+    )
     return DetectedProblem(
         str(model.location),
-        f"{model.location} {actual}{f', as set by {model.by}' if model.by else ''}. "
-        f"The approved version is {approved} (CR-{model.deployed.number}).",
+        f"{model.location} {actual}{f', as set by {model.by}' if model.by else ''}. {expected}",
         {
             "by": model.by,
             "value": model.text,
             "version": model.version,
-            "approved": approved.digest,
+            "approved": "" if model.is_retired else approved.digest,
         },
         artifact=approved.artifact.name,
     )

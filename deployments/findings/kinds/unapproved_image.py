@@ -32,7 +32,7 @@ class UnapprovedImageFinding(FindingKind):
                 detail = (
                     f"The approved version is {bound.approved_label}."
                     if bound.approved
-                    else "No change request has deployed to it yet."
+                    else "No change request has deployed to it yet, or its artifact was retired."
                 )
                 yield DetectedProblem(
                     bound.location,

@@ -7,11 +7,11 @@ from typing import Any
 from django.db import transaction
 
 from audit.recording.record import record
-from catalog.actions.issue_token import clean_scopes
+from catalog.actions.issue_token import clean_scopes, find_excess_scopes
 from catalog.db.locking import lock_row
 from catalog.db.validation import check_text, reject_duplicates
 from catalog.errors import InvalidInput, NotPermitted
-from catalog.models import ServiceAccount, TokenScope, User
+from catalog.models import ServiceAccount, User
 from catalog.models.service_account import CI_JOB_SCOPES, TRUST_SCOPES
 from catalog.permissions import Permission, require_permission
 from catalog.protection.confirmations import request_ci_confirmation
@@ -154,9 +154,7 @@ def _validate_scopes(scopes: Iterable[str], within: Collection[str] | None) -> l
             "scopes",
             f"CI jobs cannot have the scope {', '.join(forbidden)}. Choose from {', '.join(TRUST_SCOPES)}.",
         )
-    if within is not None and TokenScope.CHANGES in within:
-        within = {*within, TokenScope.DEPLOYMENTS}
-    if within is not None and (missing := [scope for scope in requested if scope not in within]):
+    if missing := find_excess_scopes(requested, within):
         raise NotPermitted(
             f"Your API token lacks the scope {', '.join(missing)}, so it cannot grant that scope."
         )

@@ -75,7 +75,7 @@ def _select_trusts(trusts: list[Trust], project: str) -> list[Trust]:
         )
     broadest = min(len(trust.claims) for trust in matching)
     matching = [
-        row for row in matching if row.is_for_deployments and len(row.claims) > broadest
+        row for row in matching if row.is_single_purpose and len(row.claims) > broadest
     ] or matching
     return matching if matching[0].is_confirmed else matching[:1]
 

@@ -124,7 +124,7 @@ class ApiClient:
             yield from page["results"]
             url = (page.get("next") or "").partition("/api/v1/")[2]
 
-    def post(self, path: str, document: Mapping[str, Any], *, key: str = "") -> Any:
+    def post(self, path: str, document: Mapping[str, Any], *, key: str | None = "") -> Any:
         """Send a POST request. All retries use the same idempotency key."""
         body = json.dumps(document).encode()
         return self.request("POST", path, body=body, key=key).json()
@@ -136,7 +136,7 @@ class ApiClient:
         *,
         body: bytes | None = None,
         content_type: str = "application/json",
-        key: str = "",
+        key: str | None = "",
         etag: str = "",
         anonymous: bool = False,
         is_csv: bool = False,
@@ -145,7 +145,7 @@ class ApiClient:
         """Send a request with retries, and raise ``CommandError`` unless it succeeds.
 
         Args:
-            key: the idempotency key; generated if empty.
+            key: the idempotency key; generated if empty. None for a request that is safe to repeat.
             etag: the ETag of the cached response.
             anonymous: send the request without a token.
             is_csv: expect CSV instead of JSON.
@@ -153,7 +153,7 @@ class ApiClient:
                 request, this raises ``PollCutError`` instead of retrying.
         """
         headers = {"Content-Type": content_type} if body is not None else {}
-        if method == "POST":
+        if method == "POST" and key is not None:
             headers["Idempotency-Key"] = key or os.urandom(16).hex()
         if etag:
             headers["If-None-Match"] = etag

@@ -11,6 +11,7 @@ from typing import Any
 from integrations.cli.src.definitions import DEFINED_KINDS, describe_definition
 from integrations.cli.src.errors import EXIT_USAGE, CommandError
 from integrations.cli.src.files import read_bytes
+from integrations.cli.src.folders import compute_folder_digest, hash_folder
 from integrations.cli.src.output import Console
 
 MAX_METADATA_BYTES = 64 * 1024 * 1024
@@ -46,26 +47,31 @@ def describe_artifacts(
         descriptions = describe_buildx_images(reference, targets, args.bake_target, console)
     elif os.path.isfile(reference):
         descriptions = [describe_file(reference, args.kind)]
-    elif match := _IMAGE.fullmatch(reference):
-        descriptions = [describe_image(match["uri"], match["digest"])]
-    elif match := _TAGGED_IMAGE.fullmatch(reference):
-        name = match["uri"].rpartition("/")[2]
-        kind = "chart" if reference.startswith("oci://") else "image"
-        descriptions = [{"artifact": name, "kind": kind, "uri": reference}]
-    elif _DIGEST.fullmatch(reference) and args.name:
-        descriptions = [{"artifact": args.name, "kind": "image", "digest": reference}]
+    elif os.path.isdir(reference) and args.name and (files := hash_folder(reference)):
+        descriptions = [{"kind": "file", "digest": compute_folder_digest(files)}]
     else:
-        raise CommandError(
-            EXIT_USAGE,
-            f"{reference} is not a file or an image with a digest "
-            "(registry.example.com/api@sha256:…). Push the image first, then get the digest from "
-            "the registry or from docker buildx --metadata-file.",
-        )
+        descriptions = [describe_reference(reference, args.name)]
     if args.name:
         require_single_artifact(descriptions, "--name")
         descriptions[0].pop("file_name", None)
         descriptions[0]["artifact"] = args.name
     return [{**item, "kind": args.kind or item["kind"]} for item in descriptions]
+
+
+def describe_reference(reference: str, name: str) -> dict[str, Any]:
+    if match := _IMAGE.fullmatch(reference):
+        return describe_image(match["uri"], match["digest"])
+    if match := _TAGGED_IMAGE.fullmatch(reference):
+        kind = "chart" if reference.startswith("oci://") else "image"
+        return {"artifact": match["uri"].rpartition("/")[2], "kind": kind, "uri": reference}
+    if _DIGEST.fullmatch(reference) and name:
+        return {"artifact": name, "kind": "image", "digest": reference}
+    raise CommandError(
+        EXIT_USAGE,
+        f"{reference} is not a file or an image with a digest "
+        "(registry.example.com/api@sha256:…). Push the image first, then get the digest from "
+        "the registry or from docker buildx --metadata-file. For a folder, use register --name.",
+    )
 
 
 def require_single_artifact(descriptions: list[dict[str, Any]], option: str) -> None:

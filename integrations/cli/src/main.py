@@ -10,6 +10,7 @@
 
     gatehouse deploy production -- ./deploy.sh                   deploy with your own command
 
+    gatehouse snapshot production /srv/app.jar                   report what runs
     gatehouse config export|plan|apply FILE                      manage the configuration as YAML
 
 Set GATEHOUSE_URL and GATEHOUSE_PROJECT. Authenticate with GATEHOUSE_TOKEN, or with the CI
@@ -85,6 +86,7 @@ from integrations.cli.src.request_commands import (
     handle_wait,
     handle_withdraw,
 )
+from integrations.cli.src.snapshot import add_snapshot_arguments, handle_snapshot
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -122,7 +124,15 @@ def parse_arguments(argv: Sequence[str] | None) -> argparse.Namespace:
     """Parse the command line. Omitted options become empty strings."""
     parser = build_parser()
     words = list(sys.argv[1:] if argv is None else argv)
-    args = parser.parse_args(words)
+    args, extra = parser.parse_known_args(words)
+    if (
+        args.command == "snapshot"
+        and not any(word.startswith("-") and word != "-" for word in extra)
+        and all(extra)
+    ):
+        args.items += extra  # before Python 3.12, argparse rejects items after an option
+    elif extra:
+        parser.error(f"unrecognized arguments: {' '.join(extra)}")
     if args.command == "deploy" and "--" in words:  # argparse drops a "--" within the command
         args.program = words[words.index("--") + 1 :]
         if not args.program:
@@ -148,6 +158,7 @@ COMMANDS: dict[str, tuple[Callable[[ApiClient, argparse.Namespace], int], Any]] 
     "check": (handle_check, add_check_arguments),
     "verify": (handle_verify, add_verify_arguments),
     "status": (handle_status, add_environment_argument),
+    "snapshot": (handle_snapshot, add_snapshot_arguments),
     "withdraw": (handle_withdraw, add_withdraw_arguments),
     "change-report": (handle_change_report, add_change_report_arguments),
     "doctor": (handle_doctor, None),

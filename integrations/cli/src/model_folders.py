@@ -2,22 +2,16 @@
 
 from __future__ import annotations
 
-import hashlib
-import json
-import os
-from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from integrations.cli.src.api_client import ApiClient
-from integrations.cli.src.errors import EXIT_FAILURE, EXIT_USAGE, CommandError
+from integrations.cli.src.errors import EXIT_FAILURE, CommandError
+from integrations.cli.src.folders import compute_folder_digest, hash_folder
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Mapping
 
 
-# What downloaders add: MLflow for a models:/ URI, and huggingface_hub for a local_dir.
-_DOWNLOAD_METADATA_FILE = "registered_model_meta"
-_DOWNLOAD_METADATA_FOLDER = ".cache/huggingface/"
 _MAX_LISTED_DIFFERENCES = 20
 
 
@@ -33,11 +27,9 @@ def identify_model_folder(
     Raises:
         CommandError: No registered version has these files.
     """
-    local = hash_model_folder(folder)
-    files = [local[path] for path in sorted(local)]
-    document = {"files": files, "model": "gatehouse.model-files/v1"}
-    text = json.dumps(document, sort_keys=True, separators=(",", ":"), ensure_ascii=False)
-    digest = f"sha256:{hashlib.sha256(text.encode('utf-8', 'surrogateescape')).hexdigest()}"
+    if not (local := hash_folder(folder)):
+        raise CommandError(EXIT_FAILURE, f"{folder} contains no model files.")
+    digest = compute_folder_digest(local)
     known = client.get(f"{client.project_path}artifact-versions/", digest=digest)["results"]
     if any(name in (None, version["artifact"]) for version in known):
         return digest
@@ -81,40 +73,3 @@ def compare_model_files(local: Mapping[str, Any], approved: list[dict[str, Any]]
         elif path not in local and file["size"]:  # KServe does not download empty files from S3
             lines.append(f"missing: {path}")
     return lines
-
-
-def hash_model_folder(folder: str) -> dict[str, dict[str, Any]]:
-    """Return the path, size and SHA-256 of each file in the folder, by path."""
-    files = {}
-    try:
-        for file in iter_folder_files(Path(folder)):
-            path = file.relative_to(folder).as_posix()
-            if path == _DOWNLOAD_METADATA_FILE or path.startswith(_DOWNLOAD_METADATA_FOLDER):
-                continue
-            digest, size = hashlib.sha256(), 0
-            with file.open("rb") as stream:
-                while block := stream.read(1024 * 1024):
-                    digest.update(block)
-                    size += len(block)
-            files[path] = {"path": path, "size": size, "sha256": digest.hexdigest()}
-    except OSError as error:
-        raise CommandError(
-            EXIT_USAGE, f"Cannot read {error.filename}: {error.strerror}."
-        ) from error
-    if not files:
-        raise CommandError(EXIT_FAILURE, f"{folder} contains no model files.")
-    return files
-
-
-def iter_folder_files(folder: Path, parents: tuple[Path, ...] = ()) -> Iterator[Path]:
-    """Yield the files under a folder. Links are followed, because Hugging Face's cache uses them."""
-    if folder.resolve() in parents:
-        raise CommandError(EXIT_USAGE, f"{folder} links to a folder that contains it.")
-    for name in sorted(os.listdir(folder)):
-        entry = folder / name
-        if entry.is_dir():
-            yield from iter_folder_files(entry, (*parents, folder.resolve()))
-        elif entry.is_file():
-            yield entry
-        else:
-            raise CommandError(EXIT_USAGE, f"{entry} is not a regular file or a link to one.")

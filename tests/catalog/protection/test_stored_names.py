@@ -14,7 +14,7 @@ STORED_NAMES = """
     assign_github_repository change_environment change_person change_project change_role choose_alias
     connect_ci_system delete_group_mapping delete_secret end_subscription give_membership issue_scim_token
     link_directory_accounts link_external_identities map_group_to_role map_group_to_team name_deputy
-    promote_user
+    promote_user retire_artifact retire_source set_source_interval
 reactivate_person register_github_app remove_baseline remove_binding remove_identity
     remove_monitoring_rule remove_oci_registry
     rename_environment retire_environment save_inventory_record

@@ -5,6 +5,7 @@ from django.utils import timezone
 
 from audit.models import Event
 from deployments.actions.remove_binding import remove_binding
+from deployments.actions.retire_artifact import retire_artifact
 from deployments.actions.submit_manual_result import submit_manual_result
 from deployments.findings.remediation import revert_drift
 from deployments.live_state.rollback import roll_back
@@ -142,6 +143,22 @@ def test_other_version_is_drift_until_it_is_restored(service, scenario, api, get
     service.finish(scenario.complete_dry_run(request.number))
     assert get_variables(api.spec()) == {"MODEL_URI": "models:/churn/2"}
     assert observe() == []
+
+
+def test_retired_model_and_image_are_drift_while_they_run(service, scenario, api):
+    service.bind()
+    versions = scenario.version(), service.model(2)
+    service.deploy(*versions)
+    assert observe() == []
+
+    for version in versions:
+        retire_artifact(
+            scenario.staging, artifact=version.artifact.name, reason="Unused.", by=factories.admin()
+        )
+
+    assert ["was retired" in finding.sentence for finding in observe()] == [True, True]
+    set_variables(api, MODEL_URI="none")
+    assert "churn" not in {finding.facts.get("artifact") for finding in observe()}
 
 
 def test_unknown_value_is_drift_and_is_not_repeated(service, scenario, api, get_page):

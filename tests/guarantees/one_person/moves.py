@@ -21,8 +21,10 @@ from catalog.artifacts.unmatched_authors import find_unmatched_authors
 from catalog.models import ArtifactVersion, Bar, ConfigChange, Role, ServiceAccount
 from common.governance import Exemption
 from deployments.actions.add_binding import BindingSpec, add_binding
+from deployments.actions.change_source import retire_source
 from deployments.actions.reinstate_environment import reinstate_environment
 from deployments.actions.report_job_status import report_job_status
+from deployments.actions.retire_artifact import retire_artifact
 from deployments.actions.retire_environment import retire_environment
 from deployments.actions.set_target import TargetSpec, set_target
 from deployments.actions.start_report_only import start_report_only
@@ -332,6 +334,28 @@ def retire_and_reinstate(case):
     case.withdraw_requests()
     case.act(retire_environment, case.environment, reason="Unused.")
     case.act(reinstate_environment, case.environment)
+
+
+@move
+def retire_deployed_artifact(case):
+    case.act(
+        retire_artifact, case.environment, artifact=case.version.artifact.name, reason="Unused."
+    )
+
+
+@move
+def report_version_as_running(case):
+    """Drift allows a rollback to what is deployed, but a report deploys and approves nothing."""
+    path = f"/api/v1/projects/{case.environment.project.slug}/environments/{case.environment.name}/snapshots/"
+    for seconds in (60, 86400):
+        body = {
+            "source": "web-1",
+            "interval_seconds": seconds,
+            "artifacts": [{"digest": case.version.digest}],
+        }
+        case.ci_client.post(path, body, format="json")
+    for source in case.environment.snapshot_sources.active():
+        case.act(retire_source, source, reason="Unused.")
 
 
 def _edit_target(case, **changes):

@@ -350,6 +350,21 @@ PROJECT_WRITES = {
         "projects/payments/environments/staging/retire/",
         {"reason": "nobody uses it"},
     ),
+    "environments_retire_artifact": (
+        "POST",
+        "projects/payments/environments/staging/retire-artifact/",
+        {"artifact": "payments-api", "reason": "Renamed."},
+    ),
+    "snapshots_create": (
+        "POST",
+        "projects/payments/environments/staging/snapshots/",
+        {"source": "web-1", "artifacts": []},
+    ),
+    "snapshot_sources_retire": (
+        "POST",
+        "projects/payments/environments/staging/snapshot-sources/{source}/retire/",
+        {"reason": "Shut down."},
+    ),
     "environments_reinstate": ("POST", "projects/payments/environments/staging/reinstate/", {}),
     "environments_rename": (
         "POST",
@@ -648,7 +663,16 @@ def test_read_only_token_cannot_write(world, furnished):
             "releases",
             "changes",
             "approve",
+            "snapshots",
         }
+
+
+def test_snapshot_token_can_do_nothing_else(world, furnished):
+    client = world.as_("admin", "snapshots")
+    for name, (method, path, body) in WRITES.items():
+        for call in [("GET", path, None)] + [(method, path, body)] * (name != "snapshots_create"):
+            response = send(client, call, furnished)
+            assert (response.status_code, "required_scope" in response.json()) == (403, True), name
 
 
 def test_viewer_cannot_write(world, furnished):

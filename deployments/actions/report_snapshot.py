@@ -1,0 +1,124 @@
+"""Record what a host or scheduled job reports as running."""
+
+from collections.abc import Sequence
+from typing import Final, NamedTuple
+
+from django.db import transaction
+from django.utils import timezone
+
+from audit.recording.record import record
+from catalog.access.issuers import format_confirmation_hint
+from catalog.db.locking import lock_row
+from catalog.db.validation import check_fields, run_validator
+from catalog.errors import InvalidState, NotPermitted
+from catalog.models import Environment, User
+from catalog.permissions import Permission, require_permission
+from common.governance import Exemption, Safeguard, governed
+from deployments.audit_events import DeploymentEvent
+from deployments.findings.sidecars import get_allowed_sidecars
+from deployments.live_state.deployed_versions import get_deployed_state
+from deployments.models import Target
+from deployments.models.snapshot_source import (
+    DEFAULT_INTERVAL_SECONDS,
+    SOURCE_NAME_VALIDATOR,
+    SnapshotSource,
+)
+from deployments.models.target import find_target
+from deployments.observation.location import accepts_snapshots
+from deployments.sources.attribution import Attribution, ReportedItem
+from deployments.sources.detection import get_source_findings, update_findings
+from deployments.sources.live_state import combine_reports
+from models_registry.models import FindingState
+
+MAX_SOURCES: Final = 200
+
+
+class RecordedReport(NamedTuple):
+    source: SnapshotSource
+    why_not: str
+    """Why the environment's live state is unknown, if it is."""
+    open_findings: int
+
+
+@governed(Exemption.RESULTS)
+@transaction.atomic(durable=True)
+def report_snapshot(
+    environment: Environment,
+    *,
+    source: str,
+    items: Sequence[ReportedItem],
+    interval_seconds: int = DEFAULT_INTERVAL_SECONDS,
+    by: User,
+) -> RecordedReport:
+    """Store the report, and update the live state and the source's findings.
+
+    Args:
+        interval_seconds: applies only to a new source. See ``set_source_interval``.
+
+    Raises:
+        NotPermitted: ``by`` may not report for the environment.
+        InvalidState: the environment has no target, Gatehouse observes it, or it has too many sources.
+        InvalidInput: the name or the interval is invalid.
+    """
+    environment = lock_row(environment)
+    require_reporter(environment, by)
+    target = _get_target(environment)
+    if target.reported_until and target.reported_until <= timezone.now():
+        combine_reports(environment)  # records the gap, in case no worker has
+    row = environment.snapshot_sources.active().filter(name=source).first()
+    row = row or _build_source(environment, source, interval_seconds, by)
+    approved = get_deployed_state(environment.pk).by_artifact
+    images = Attribution(row, items, approved, get_allowed_sidecars(target)).build_images()
+    row.images = [image.as_json() for image in images]
+    row.reported_at, row.reported_by = timezone.now(), by
+    row.save()
+    why_not = combine_reports(environment)
+    update_findings(row, approved)
+    return RecordedReport(
+        row, why_not, get_source_findings(row).filter(state=FindingState.OPEN).count()
+    )
+
+
+@governed(Safeguard.SYSTEM_ONLY)
+@transaction.atomic(durable=True)
+def refresh_reported_state(environment_id: int) -> None:
+    """Update the live state after a source became overdue or a deployment ended."""
+    combine_reports(lock_row(Environment.objects.get(pk=environment_id)))
+
+
+def require_reporter(environment: Environment, user: User) -> None:
+    """Require CI, because one person could otherwise hide a change that they made by hand."""
+    require_permission(Permission.SUBMIT_CHANGE, user, environment)
+    if user.is_person:
+        raise NotPermitted(
+            "Only a service account can send snapshots. Create its token under Snapshots in the "
+            "environment's settings."
+        )
+    if environment.protected and user.confirmation_ids:
+        raise NotPermitted(
+            f"{environment.name} is protected, and this credential is not confirmed. "
+            f"{format_confirmation_hint(user.confirmation_ids)}"
+        )
+
+
+def _get_target(environment: Environment) -> Target:
+    target = find_target(environment.pk)
+    if target is None:
+        raise InvalidState(f"{environment.name} has no deployment target. Configure one first.")
+    if not accepts_snapshots(target):
+        raise InvalidState(
+            f"Gatehouse watches {environment.name} itself, so it accepts no snapshots."
+        )
+    return target
+
+
+def _build_source(environment: Environment, name: str, seconds: int, by: User) -> SnapshotSource:
+    run_validator(SOURCE_NAME_VALIDATOR, "source", name)
+    source = SnapshotSource(environment=environment, name=name, interval_seconds=seconds)
+    check_fields(source, "interval_seconds")
+    if environment.snapshot_sources.active().count() >= MAX_SOURCES:
+        raise InvalidState(
+            f"{environment.name} already has {MAX_SOURCES} sources. Retire some, or use an existing name."
+        )
+    record(DeploymentEvent.SOURCE_ADDED, subject=environment, by=by, source=name, seconds=seconds)
+    return source

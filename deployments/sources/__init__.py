@@ -1,0 +1,1 @@
+"""The live state of environments outside Kubernetes, as hosts and scheduled jobs report it."""

@@ -1,0 +1,111 @@
+"""Compare a source's report with the approved versions, using the finding kinds that a cluster has."""
+
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Mapping
+from typing import Final
+
+from django.db.models import Q, QuerySet
+
+from catalog.models import ArtifactKind
+from common.text_lists import join_first
+from deployments.findings.base import DetectedProblem
+from deployments.findings.kinds import drift, not_running, unapproved_image, unbound_workload
+from deployments.findings.pending import Detection
+from deployments.findings.sync import sync_source_findings
+from deployments.live_state.deployed_versions import DeployedVersion
+from deployments.models.snapshot_source import SnapshotSource
+from deployments.observation.objects import ReportedKind, format_location
+from deployments.sources.attribution import get_reported_images, group_digests
+from deployments.sources.rollouts import find_rollout_digests
+from models_registry.models import Finding
+
+_PLATFORM_ADVICE: Final = (
+    " If this is one platform of that image, connect its registry so that Gatehouse can tell."
+)
+
+
+def get_source_findings(source: SnapshotSource) -> QuerySet[Finding]:
+    """Return the unresolved findings that come from the source's reports."""
+    return Finding.objects.unsettled().filter(
+        environment=source.environment_id, facts__snapshot_source=source.name
+    )
+
+
+def update_findings(source: SnapshotSource, approved: Mapping[str, DeployedVersion]) -> None:
+    """Open and resolve the findings of the report that the source has just sent."""
+    rollouts = find_rollout_digests(source)
+    detected = [
+        *_detect_unapproved(source, approved, rollouts),
+        *_detect_missing(source, approved, rollouts),
+    ]
+    detected.sort(key=lambda detection: detection[0].position)
+    checked = Q(facts__snapshot_source=source.name)
+    if not source.images:  # the command that lists them may have failed, so this resolves no drift
+        checked &= Q(kind=not_running.KIND.name)
+    sync_source_findings(source.environment, approved, detected, checked)
+
+
+def _detect_unapproved(
+    source: SnapshotSource,
+    approved: Mapping[str, DeployedVersion],
+    rollouts: Mapping[str, set[str]],
+) -> Iterator[Detection]:
+    groups = defaultdict(list)
+    for image in get_reported_images(source):
+        name = image.container if image.workload_kind == ReportedKind.ARTIFACT else ""
+        expected = {*(approved[name].digests if name in approved else ()), *rollouts.get(name, ())}
+        if image.workload_kind != ReportedKind.SIDECAR and image.digest not in expected:
+            groups[image.place, name].append(image)
+    for (place, name), images in groups.items():
+        digests = sorted({image.digest for image in images})
+        subject = images[0].image.partition("@sha256:")[0] or images[0].container
+        found = f"The source {source} reports {subject} ({join_first(digests)})"
+        facts = {"snapshot_source": source.name, "digests": digests}
+        if run := approved.get(name):
+            message = f"{found}. It was changed outside Gatehouse. The approved version is {_describe(run)}."
+            if run.kind == ArtifactKind.IMAGE and not (
+                run.platform_digests or source.artifacts.get(name)
+            ):
+                message += _PLATFORM_ADVICE
+            yield (
+                drift.KIND,
+                DetectedProblem(place, message, {**facts, "approved": run.digest}, name),
+            )
+        elif name:
+            message = (
+                f"{found}, but {name} was retired from this environment or never deployed to it."
+            )
+            yield (
+                unapproved_image.KIND,
+                DetectedProblem(place, message, {**facts, "approved": ""}, name),
+            )
+        else:
+            message = (
+                f"{found}, which is neither an artifact of this project nor an allowed sidecar."
+            )
+            yield unbound_workload.KIND, DetectedProblem(place, message, facts)
+
+
+def _detect_missing(
+    source: SnapshotSource, approved: Mapping[str, DeployedVersion], rollouts: Collection[str]
+) -> Iterator[Detection]:
+    reported = group_digests(source)
+    for name, run in approved.items():
+        if name in source.artifacts and name not in reported and name not in rollouts:
+            # A container may have crashed, but a file was removed.
+            is_removed = bool(source.images) and run.kind != ArtifactKind.IMAGE
+            problem = DetectedProblem(
+                format_location(ReportedKind.ARTIFACT, source.name, name),
+                f"{_describe(run)} should be running, but the source {source} no longer reports it.",
+                {
+                    "snapshot_source": source.name,
+                    "approved": run.digest,
+                    "is_there": not is_removed,
+                },
+                name,
+            )
+            yield not_running.KIND, problem
+
+
+def _describe(run: DeployedVersion) -> str:
+    return f"{run.display_name} {run.version} (CR-{run.number})"

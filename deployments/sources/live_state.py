@@ -1,0 +1,117 @@
+"""Combine the last reports of an environment's sources into its live state."""
+
+from collections.abc import Mapping, Sequence
+from datetime import datetime
+
+from django.utils import timezone
+
+from catalog.models import Environment
+from common.text_lists import join_first
+from deployments.live_state.deployed_versions import DeployedVersion, get_deployed_state
+from deployments.models import Deployment, Target
+from deployments.models.snapshot_source import SnapshotSource
+from deployments.observation.snapshots import take_snapshot
+from deployments.sources.attribution import get_reported_images, group_digests
+from deployments.sources.verification import record_verification
+
+
+def combine_reports(environment: Environment) -> str:
+    """Take a snapshot of the locked environment, and verify its deployments.
+
+    This opens no finding, because a report says nothing about a later deployment or retirement.
+
+    Returns:
+        Why the live state is unknown. Empty if it is known, or if the environment has no source.
+    """
+    now = timezone.now()
+    if not (active := list(environment.snapshot_sources.active())):
+        return ""
+    approved = get_deployed_state(environment.pk).by_artifact
+    deployments = Deployment.objects.in_bulk({run.deployment_id for run in approved.values()})
+    matching = {source: _update_artifacts(source, approved, deployments) for source in active}
+    # A source whose artifacts were all retired may stop reporting.
+    sources = [source for source in active if source.artifacts or not source.is_overdue] or active
+    why_not, since = _find_gap(sources, approved)
+    images = [image for source in sources for image in get_reported_images(source)]
+    take_snapshot(environment, images, why_not, since=since)
+    _verify(approved, deployments, matching)
+    target = Target.objects.filter(environment=environment)
+    target.update(
+        polled_at=now,
+        reported_until=min(source.overdue_at for source in sources),
+        reports_match=not why_not
+        and all(
+            matching[source] == {*source.artifacts, *group_digests(source)} for source in sources
+        ),
+    )
+    if not why_not:
+        oldest = min(source.reported_at for source in sources)
+        target.filter(unregistered_at__lt=oldest).update(unregistered_at=None)
+    return why_not
+
+
+def _update_artifacts(
+    source: SnapshotSource,
+    approved: Mapping[str, DeployedVersion],
+    deployments: Mapping[int, Deployment],
+) -> set[str]:
+    """Store which artifacts the source covers. Return those of which it has only the deployed version."""
+    reported = group_digests(source)
+    covered = approved.keys() & {*source.artifacts, *reported}
+    matching = {
+        name: run.deployment_id
+        for name, run in approved.items()
+        if name in reported
+        and reported[name] <= run.digests
+        and source.reported_at >= deployments[run.deployment_id].started_at
+    }
+    artifacts = {name: source.artifacts.get(name, 0) for name in covered} | matching
+    if artifacts != source.artifacts:
+        source.artifacts = artifacts
+        source.save(update_fields=["artifacts"])
+    return set(matching)
+
+
+def _find_gap(
+    sources: Sequence[SnapshotSource], approved: Mapping[str, DeployedVersion]
+) -> tuple[str, datetime | None]:
+    """Return why a change could go unnoticed, and since when."""
+    if overdue := [source for source in sources if source.is_overdue]:
+        names = join_first([source.name for source in overdue])
+        message = f"The snapshot from {names} is overdue. Check the job, or retire the source."
+        return message, min(source.due_at for source in overdue)
+    if empty := [source.name for source in sources if not source.images]:
+        return f"The last snapshot from {join_first(empty)} was empty.", None
+    covered = {name for source in sources for name in source.artifacts}
+    if missing := [run.display_name for name, run in approved.items() if name not in covered]:
+        return (
+            f"No source reports {join_first(missing)}. Add it to a snapshot job, or retire it.",
+            None,
+        )
+    return "", None
+
+
+def _verify(
+    approved: Mapping[str, DeployedVersion],
+    deployments: Mapping[int, Deployment],
+    matching: Mapping[SnapshotSource, set[str]],
+) -> None:
+    """A version is verified once every source that covers its artifact has only that version."""
+    differing = {
+        name for source, names in matching.items() for name in source.artifacts.keys() - names
+    }
+    verified = {name for names in matching.values() for name in names} - differing
+    for pk, deployment in deployments.items():
+        runs = [
+            run
+            for name, run in approved.items()
+            if name in verified and run.deployment_id == pk and not run.verification.is_verified
+        ]
+        if runs:
+            sources = {
+                source.name
+                for source in matching
+                for run in runs
+                if run.artifact in source.artifacts
+            }
+            record_verification(deployment, runs, sources)

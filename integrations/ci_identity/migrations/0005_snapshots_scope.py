@@ -1,0 +1,31 @@
+import django.contrib.postgres.fields
+from django.db import migrations, models
+
+
+class Migration(migrations.Migration):
+    dependencies = [
+        ("ci_identity", "0004_alter_trust_scopes"),
+    ]
+
+    operations = [
+        migrations.AlterField(
+            model_name="trust",
+            name="scopes",
+            field=django.contrib.postgres.fields.ArrayField(
+                base_field=models.CharField(
+                    choices=[
+                        ("read", "Read"),
+                        ("artifacts", "Register artifact versions and add evidence"),
+                        ("releases", "Create releases"),
+                        ("changes", "Submit and withdraw change requests"),
+                        ("deployments", "Only claim and report deployments"),
+                        ("snapshots", "Only report what runs"),
+                        ("approve", "Approve and reject"),
+                        ("admin", "Manage projects, users, policies and service accounts"),
+                    ],
+                    max_length=20,
+                ),
+                size=None,
+            ),
+        ),
+    ]

@@ -1,0 +1,88 @@
+"""Who may send snapshots, and which changes to a source need a second person."""
+
+import pytest
+
+from catalog.errors import NotPermitted
+from catalog.models import ApiToken, ConfigChange
+from deployments.actions.set_target import TargetSpec, set_target
+from deployments.models import Cluster, Snapshot, SnapshotSource
+from tests.deployments.sources.team import API, OTHER_DIGEST, PAGE, SnapshotTeam
+from tests.support.api_clients import TokenClient, create_api_client
+
+SETTINGS = f"{PAGE}settings/snapshots/"
+
+
+def test_new_token_works_after_one_review(team):
+    [api] = team.deploy("api")
+    assert team.browser(team.ben).post(f"{SETTINGS}token/").status_code == 403
+    page = team.browser(team.max).post(f"{SETTINGS}token/")
+    host = TokenClient(page.context["token"])
+    assert "not confirmed" in team.report(api, client=host, status=403)["detail"]
+    assert not Snapshot.objects.exists()
+
+    team.review({"config_change": ApiToken.objects.first().confirmation_id})
+
+    team.report(api, client=host)
+    assert not ConfigChange.objects.pending().exists()
+    body = {"source": "web-1", "artifacts": []}
+    assert (
+        host.post(
+            f"{API}snapshots/".replace("production", "staging"), body, format="json"
+        ).status_code
+        == 403
+    )
+    proposal = team.report(api, client=host, interval_seconds=7200, status=202)
+    with pytest.raises(NotPermitted):
+        team.review(proposal, by=team.max)
+
+
+def test_person_and_build_token_cannot_report(team):
+    team.report(client=team.reader, status=403)
+    team.report(
+        client=create_api_client(team.ci, ["read", "artifacts", "releases", "changes"]), status=403
+    )
+
+
+def test_watched_cluster_replaces_sources(db):
+    team = SnapshotTeam(protected=False)
+    team.report({"digest": OTHER_DIGEST})
+    cluster = Cluster.objects.create(name="main", server="http://127.0.0.1:1")
+    set_target(
+        team.production,
+        TargetSpec(executor="manual", cluster=cluster, namespace="orders"),
+        by=team.admin,
+    )
+    assert "watches production itself" in team.report(status=409)["detail"]
+    assert (team.findings, team.get(f"{API}snapshot-sources/")["results"]) == ([], [])
+
+
+def test_only_longer_interval_needs_review(team):
+    [api] = team.deploy("api")
+    team.report(api)
+    assert team.report(api, interval_seconds=600)["interval_seconds"] == 600
+    assert team.report(api)["interval_seconds"] == 600
+    for _ in range(2):
+        proposal = team.report({"digest": OTHER_DIGEST}, interval_seconds=7200, status=202)
+    assert (SnapshotSource.objects.get().interval_seconds, len(team.findings)) == (600, 1)
+    assert ConfigChange.objects.count() == 1
+    team.review(proposal)
+    assert team.report(api, interval_seconds=7200)["interval_seconds"] == 7200
+
+
+def test_retiring_source_needs_review(team):
+    [api] = team.deploy("api")
+    team.report(api)
+    team.report({"digest": OTHER_DIGEST, "artifact": "api"}, source="web-2")
+    first, second = SnapshotSource.objects.all()
+
+    proposal = team.propose(f"snapshot-sources/{second.pk}/retire/")
+    assert team.health == "problem"
+    assert OTHER_DIGEST in str(ConfigChange.objects.get().diff)
+    team.review(proposal)
+    assert team.health == "in_sync"
+
+    team.browser(team.max).post(f"{SETTINGS}{first.pk}/retire/", {"reason": "Moved."})
+    team.review({"config_change": ConfigChange.objects.pending().get().pk})
+    assert (team.health, team.get()["observed"]["is_known"]) == ("unverified", False)
+    team.report(api)
+    assert team.health == "in_sync"

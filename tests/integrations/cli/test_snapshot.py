@@ -1,0 +1,102 @@
+"""``gatehouse snapshot``."""
+
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from catalog.models import ArtifactVersion
+from deployments.models import SnapshotSource
+from deployments.views.snapshot_sources import DOCKER_RECIPE
+from portal.models import IdempotencyKey
+from tests import factories
+from tests.deployments.sources.team import SnapshotTeam
+from tests.integrations.cli.test_client import CLIENT
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.fixture
+def team(db):
+    return SnapshotTeam()
+
+
+@pytest.fixture
+def run(team, server, tmp_path):
+    def run_cli(
+        *args,
+        stdin=b"",
+        command=("snapshot", "production", "--source", "web-1"),
+        token=team.host.token,
+    ):
+        environment = {
+            "GATEHOUSE_URL": server.url,
+            "GATEHOUSE_PROJECT": "orders",
+            "GATEHOUSE_TOKEN": token,
+        }
+        result = subprocess.run(
+            [sys.executable, "-I", CLIENT, *command, *args], cwd=tmp_path, env=environment, input=stdin,
+            capture_output=True, check=False, timeout=60,
+        )  # fmt: skip
+        return result.returncode, result.stderr.decode()
+
+    return run_cli
+
+
+@pytest.mark.parametrize(
+    "argument", ["our app/app-1.0.0.jar", "our app", "app.jar=our app/app-1.0.0.jar"]
+)
+def test_replaced_and_deleted_file(team, run, tmp_path, argument):
+    team.deploy("app.jar", kind="package", uri="", digest=factories.digest("one"))
+    file = tmp_path / "our app/app-1.0.0.jar"
+    file.parent.mkdir()
+    file.write_text("one")
+    assert (run(argument), team.health) == ((0, ""), "in_sync")
+    assert not IdempotencyKey.objects.exists()
+    file.write_text("two")
+    assert "differs from what was approved" in run(argument)[1]
+    assert team.findings == [("changed_by_hand", "web-1/app.jar")]
+    file.unlink()
+    assert run(argument)[0] == 1
+    assert ("not_running", "web-1/app.jar") in team.findings
+
+
+@pytest.mark.parametrize("kind", ["file", "model"])
+def test_folder_is_one_artifact(team, run, tmp_path, kind):
+    (tmp_path / "www").mkdir()
+    (tmp_path / "www/índex.html").write_text("one")
+    arguments = "www", "--name", "site", "--kind", kind, "--version", "1"
+    assert run(*arguments, command=["register"], token=factories.token(team.ci))[0] == 0
+    team.upload(version := ArtifactVersion.objects.get())
+    team.ship(team.request(version))
+    assert (run("www/"), team.health) == ((0, ""), "in_sync")
+    (tmp_path / "www/shell.php").write_text("two")
+    run("www")
+    assert team.findings == [("changed_by_hand", "web-1/site")]
+
+
+def test_formats_of_standard_input(team, run):
+    [api] = team.deploy("api")
+    reference = f"{api.uri}@{api.digest}"
+    for content in (
+        f"{reference}\n{reference}\n\n".encode(),
+        f"{reference}\r\n".encode("utf-16"),
+        f'[\r\n  "{reference}"\r\n]'.encode("utf-8-sig"),
+        f"{api.uri}:1.0\t{api.digest}\n{reference}\t{api.digest}\n{reference}\tNone".encode(),
+        f"{api.digest[7:]}  api\n".encode(),
+        api.digest.encode(),
+    ):
+        assert (run(stdin=content), team.health) == ((0, ""), "in_sync"), content
+    assert "needs a second person" in run(reference, "--interval", "2h")[1]
+    assert (run("-")[0], team.health) == (1, "problem")
+
+
+def test_tag_is_rejected(run):
+    for status, message in (run("redis:7"), run(stdin=b"redis:7\tNone\n")):
+        assert (status, "redis:7 has no SHA-256 digest" in message) == (2, True)
+    assert not SnapshotSource.objects.exists()
+
+
+def test_page_and_manual_have_same_docker_recipe():
+    assert DOCKER_RECIPE in Path("docs/guides/snapshots.md").read_text()
