@@ -137,9 +137,11 @@ def create_sample_objects(world: ApiScenario) -> dict[str, object]:
         "window": _period(world.project, "window").pk,
         "train": (train := _train(waiver.change_request)).pk,
         "train_template": save_template(train, name="For payments", by=admin).pk,
-        "source": world.staging.snapshot_sources.create(
+        "source": world.project.environments.get(name="staging")
+        .snapshot_sources.create(
             name="web-1", reported_at=timezone.now(), reported_by=world.machine.user
-        ).pk,
+        )
+        .pk,
         "carded": _model_with_card(world.project).pk,
         "evidence": Evidence.objects.first().pk,
         "release": change_request["release"]["id"],

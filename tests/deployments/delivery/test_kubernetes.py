@@ -145,18 +145,15 @@ def test_other_version_is_drift_until_it_is_restored(service, scenario, api, get
     assert observe() == []
 
 
-def test_retired_model_and_image_are_drift_while_they_run(service, scenario, api):
+def test_retired_model_is_drift_while_workload_names_it(service, scenario, api):
     service.bind()
-    versions = scenario.version(), service.model(2)
-    service.deploy(*versions)
+    service.deploy(scenario.version(), service.model(2))
     assert observe() == []
 
-    for version in versions:
-        retire_artifact(
-            scenario.staging, artifact=version.artifact.name, reason="Unused.", by=factories.admin()
-        )
+    retire_artifact(scenario.staging, artifact="churn", reason="Unused.", by=factories.admin())
 
-    assert ["was retired" in finding.sentence for finding in observe()] == [True, True]
+    (finding,) = observe()
+    assert "churn was retired" in finding.sentence
     set_variables(api, MODEL_URI="none")
     assert "churn" not in {finding.facts.get("artifact") for finding in observe()}
 

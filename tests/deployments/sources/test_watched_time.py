@@ -78,7 +78,7 @@ def test_changes_during_gap_do_not_make_it_brief(team, wait):
         wait(minutes=10)
     team.report(api, worker)
     assert not is_watched()
-    assert [gap["gaps"] for gap in team.get_change_report()["unwatched"]] == [1]
+    assert [gap["seconds"] // 600 for gap in team.get_change_report()["unwatched"]] == [3]
 
 
 def test_snapshot_shows_what_runs_after_deployment_without_release(db):
