@@ -28,6 +28,7 @@ from deployments.observation.location import accepts_snapshots
 from deployments.sources.attribution import Attribution, ReportedItem
 from deployments.sources.detection import get_source_findings, update_findings
 from deployments.sources.live_state import combine_reports
+from deployments.sources.rollouts import find_rollout_digests
 from models_registry.models import FindingState
 
 MAX_SOURCES: Final = 200
@@ -67,13 +68,16 @@ def report_snapshot(
         combine_reports(environment)  # records the gap, in case no worker has
     row = environment.snapshot_sources.active().filter(name=source).first()
     row = row or _build_source(environment, source, interval_seconds, by)
-    approved = get_deployed_state(environment.pk).by_artifact
-    images = Attribution(row, items, approved, get_allowed_sidecars(target)).build_images()
-    row.images = [image.as_json() for image in images]
     row.reported_at, row.reported_by = timezone.now(), by
+    rollouts = find_rollout_digests(row)
+    approved = get_deployed_state(environment.pk).by_artifact
+    images = Attribution(
+        row, items, approved, rollouts, get_allowed_sidecars(target)
+    ).build_images()
+    row.images = [image.as_json() for image in images]
     row.save()
     why_not = combine_reports(environment)
-    update_findings(row, approved)
+    update_findings(row, approved, rollouts)
     return RecordedReport(
         row, why_not, get_source_findings(row).filter(state=FindingState.OPEN).count()
     )

@@ -74,6 +74,11 @@ class ReportedFileSerializer(StrictSerializer):
 class ReportedArtifactSerializer(ReportedFileSerializer):
     """An image, file or folder that runs."""
 
+    other_digests = serializers.ListField(
+        child=StrictCharField(validators=[DIGEST]),
+        required=False,
+        help_text="Further digests of the same image, such as in Docker's `RepoDigests`.",
+    )
     files = serializers.ListField(
         child=ReportedFileSerializer(),
         required=False,
@@ -96,7 +101,7 @@ class SnapshotReportSerializer(StrictSerializer):
 
     def to_internal_value(self, data: Any) -> Any:
         """Count the items first, because validating them takes much longer."""
-        if _count_items(data, "artifacts") > MAX_REPORTED_ITEMS:
+        if _count_items(data, "artifacts", "files", "other_digests") > MAX_REPORTED_ITEMS:
             message = (
                 f"A snapshot can have at most {MAX_REPORTED_ITEMS} items. Use several sources."
             )
@@ -118,17 +123,19 @@ class SnapshotReceiptSerializer(serializers.Serializer[Any]):
     )
 
 
-def _count_items(data: Any, key: str) -> int:
+def _count_items(data: Any, key: str, *nested: str) -> int:
     items = data.get(key) if isinstance(data, dict) else None
     if not isinstance(items, list):
         return 0
-    return len(items) + sum(_count_items(item, "files") for item in items if key != "files")
+    return len(items) + sum(_count_items(item, name) for item in items for name in nested)
 
 
 def _build_item(fields: dict[str, Any]) -> ReportedItem:
     uri = re.sub(r"(?<=://)[^/]*@(?!sha256:)|\?.*", "", fields.get("uri", ""))
     files = list(map(_build_item, fields.get("files", ())))
-    return ReportedItem(fields["digest"], fields.get("artifact", ""), uri, files)
+    return ReportedItem(
+        fields["digest"], fields.get("artifact", ""), uri, files, fields.get("other_digests", ())
+    )
 
 
 class SnapshotsView(BaseApiView):

@@ -24,6 +24,8 @@ class ReportedItem(NamedTuple):
     uri: str = ""
     files: "Sequence[ReportedItem]" = ()
     """The files of a folder."""
+    other_digests: Sequence[str] = ()
+    """Those of other manifests or indexes of the same image."""
 
     @property
     def repository(self) -> str:
@@ -44,8 +46,12 @@ class Attribution:
         source: SnapshotSource,
         items: Sequence[ReportedItem],
         approved: Mapping[str, DeployedVersion],
+        rollouts: Mapping[str, set[str]],
         sidecars: Collection[str],
     ) -> None:
+        deployed = {digest for run in approved.values() for digest in run.digests}
+        rolling = set[str]().union(*rollouts.values())
+        items = [_choose_digest(item, deployed, rolling) for item in items]
         self.source, self.items, self.approved, self.sidecars = source, items, approved, sidecars
         artifacts = Artifact.objects.filter(project=source.environment.project_id)
         self.names = {name: row.name for row in artifacts for name in (row.display_name, row.name)}
@@ -130,6 +136,12 @@ def group_digests(source: SnapshotSource) -> dict[str, set[str]]:
         if image.workload_kind == ReportedKind.ARTIFACT:
             digests.setdefault(image.container, set()).add(image.digest)
     return digests
+
+
+def _choose_digest(item: ReportedItem, *preferred: Collection[str]) -> ReportedItem:
+    own = (item.digest, *item.other_digests)
+    matches = (digest for digests in preferred for digest in own if digest in digests)
+    return item._replace(digest=next(matches, item.digest))
 
 
 def _get_repository(uri: str) -> str:

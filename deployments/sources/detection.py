@@ -16,7 +16,6 @@ from deployments.live_state.deployed_versions import DeployedVersion
 from deployments.models.snapshot_source import SnapshotSource
 from deployments.observation.objects import ReportedKind, format_location
 from deployments.sources.attribution import get_reported_images, group_digests
-from deployments.sources.rollouts import find_rollout_digests
 from models_registry.models import Finding
 
 _PLATFORM_ADVICE: Final = (
@@ -31,9 +30,12 @@ def get_source_findings(source: SnapshotSource) -> QuerySet[Finding]:
     )
 
 
-def update_findings(source: SnapshotSource, approved: Mapping[str, DeployedVersion]) -> None:
+def update_findings(
+    source: SnapshotSource,
+    approved: Mapping[str, DeployedVersion],
+    rollouts: Mapping[str, set[str]],
+) -> None:
     """Open and resolve the findings of the report that the source has just sent."""
-    rollouts = find_rollout_digests(source)
     detected = [
         *_detect_unapproved(source, approved, rollouts),
         *_detect_missing(source, approved, rollouts),

@@ -30,7 +30,7 @@ _MAX_USERNAME_LENGTH: Final = 63
 
 DOCKER_RECIPE: Final = (
     "docker ps -q | xargs -r docker inspect -f '{{.Image}}' | xargs -r docker image inspect "
-    "-f '{{if .RepoDigests}}{{index .RepoDigests 0}}{{else}}{{.Id}}{{end}}'"
+    "-f '{{or .RepoDigests .Id}}'"
 )
 
 

@@ -5403,6 +5403,8 @@ MAX_FOLDER_FILES = 200
 
 _NAMED_ITEM = re.compile(r"([A-Za-z0-9][\w./-]*)=(.+)")
 _ITEM_DIGEST = re.compile(r"(?:([^@]+)@)?(sha256:[0-9a-f]{64})", re.IGNORECASE)
+_REPO_DIGESTS = re.compile(r"\[[^\"',\[\]]*\]")
+"""How Docker prints the references of one image. Their digests can differ (moby/moby#36789)."""
 _CHECKSUM_LINE = re.compile(r"([0-9a-f]{64}) [ *](.+)")
 
 
@@ -5535,6 +5537,9 @@ def parse_snapshot_input(text: str) -> list[dict[str, Any]]:
         words = re.findall(r"""[^\s,;"'\[\]]+""", line.partition("#")[0])
         if checksum := _CHECKSUM_LINE.fullmatch(line):
             items.append(describe_running_file(checksum[2], f"sha256:{checksum[1]}"))
+        elif _REPO_DIGESTS.fullmatch(line):
+            first, *others = map(parse_running_image, words or ["An image that was never pushed"])
+            items.append({**first, "other_digests": [other["digest"] for other in others]})
         elif [word.startswith("sha256:") for word in words] == [False, True]:
             items.append(parse_running_image(f"{words[0].partition('@')[0]}@{words[1]}"))
         else:

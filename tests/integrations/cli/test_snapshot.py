@@ -86,6 +86,7 @@ def test_formats_of_standard_input(team, run):
         f"{api.uri}:1.0\t{api.digest}\n{reference}\t{api.digest}\n{reference}\tNone".encode(),
         f"{api.digest[7:]}  api\n".encode(),
         api.digest.encode(),
+        f"[{api.uri}@{factories.digest('earlier index')} {reference}]".encode(),
     ):
         assert (run(stdin=content), team.health) == ((0, ""), "in_sync"), content
     assert "needs a second person" in run(reference, "--interval", "2h")[1]
