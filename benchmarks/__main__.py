@@ -82,8 +82,8 @@ def main() -> None:
         "--against", metavar="COMMIT", help="compare the CPU cost with that of an earlier commit"
     )
     options = parser.parse_args()
-    if options.against and options.benchmarks not in ([], ["reports"]):
-        parser.error("--against runs its own benchmarks, or only `reports`")
+    if options.against and options.benchmarks not in ([], ["reports"], ["inventory"]):
+        parser.error("--against runs its own benchmarks, or only `reports` or `inventory`")
     selected = [] if options.against else options.benchmarks
     names = selected or (_QUICK_BENCHMARKS if options.quick else BENCHMARKS)
     if options.projects:

@@ -158,6 +158,15 @@ class DeploymentEvent(EventName):
         "The severity of a finding in {object} rose to {severity}: {what}",
         "not_approved",
     )
+    FINDING_RETURNED = (
+        "deployments.finding_returned",
+        "A resolved finding in {object} was detected again: {what}",
+        "not_approved",
+    )
+    ACCEPTANCE_APPLIED = (
+        "deployments.acceptance_applied",
+        "An earlier risk acceptance covers a finding in {object}: {what}",
+    )
     FINDING_CLOSED = (
         "deployments.finding_closed",
         "A finding in {object} was resolved. {why} Finding: {what}",

@@ -15,9 +15,11 @@ from deployments.actions.check_overdue import check_overdue
 from deployments.actions.check_shared_destinations import check_shared_destinations
 from deployments.actions.recheck_gates import recheck_gates
 from deployments.actions.report_snapshot import refresh_reported_state
+from deployments.actions.sync_vulnerability_findings import sync_vulnerability_findings
 from deployments.actions.time_out_deployment import time_out_deployment
 from deployments.executors.work import get_lease_expiry
 from deployments.findings.kinds.shared_destination import KIND as SHARED_DESTINATION
+from deployments.inventory.table import SYNC_FINDINGS_TASK
 from deployments.lifecycle.dispatch_queue import DISPATCH_TASK, find_due_dispatches
 from deployments.lifecycle.queue import (
     AUTO_ROLLBACK_TASK,
@@ -27,7 +29,7 @@ from deployments.lifecycle.queue import (
     find_environments_with_version,
     find_unclaimed_requests,
 )
-from deployments.models import Deployment, TargetTest
+from deployments.models import Deployment, EnvironmentSummary, TargetTest
 from deployments.observation.polling import find_due_polls, find_outdated_reports
 from deployments.protection.files import scan_project
 from deployments.protection.repositories import identify_older_targets
@@ -146,6 +148,21 @@ def recheck_project(project_id: int) -> None:
         for environment_id in environments.values_list("pk", flat=True):
             recheck_gates(environment_id)
     check_destinations(project_id)
+
+
+@shared_task(name=SYNC_FINDINGS_TASK, soft_time_limit=300)
+def sync_vulnerabilities(project_id: int) -> None:
+    """Update one project's findings about vulnerable packages."""
+    with use_request_origin(RequestOrigin("worker")):
+        sync_vulnerability_findings(project_id)
+
+
+@shared_task(name="deployments.sweep_vulnerability_findings", soft_time_limit=60)
+def sweep_vulnerabilities() -> None:
+    """Enqueue the projects whose findings are still outdated, because a message was lost."""
+    outdated = EnvironmentSummary.objects.filter(has_outdated_findings=True)
+    for project_id in outdated.values_list("project", flat=True).distinct():
+        enqueue_task(SYNC_FINDINGS_TASK, project_id, expires=300)
 
 
 @shared_task(name=CHECK_OVERDUE_TASK, soft_time_limit=120)

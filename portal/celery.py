@@ -133,6 +133,10 @@ app.conf.update(
             "task": "audit.prune",
             "schedule": crontab(hour="3", minute="45"),
         },
+        "update outdated vulnerability findings": {
+            "task": "deployments.sweep_vulnerability_findings",
+            "schedule": 300.0,
+        },
         "derive stale stored answers": {"task": "catalog.sweep_derived_tables", "schedule": 30.0},
         "compare the stored answers with their sources": {
             "task": "catalog.compare_derived_tables",

@@ -37,10 +37,12 @@ def _prepare_workloads(
     machine.manage("migrate", "--verbosity", "0")
     os.environ.update(machine.environment())
     django.setup()
-    from benchmarks.comparison import demo, reports, requests  # noqa: PLC0415 -- they import models
+    from benchmarks.comparison import demo, inventory, reports, requests  # noqa: PLC0415 -- models
 
     if "reports" in names:
         return {"wait": dict, "reports": reports.prepare(machine)}
+    if "inventory" in names:
+        return {"wait": dict, "inventory": inventory.prepare(machine)}
     demo.create_template(machine)
     traffic = requests.start_traffic(machine)
     return {

@@ -9,12 +9,15 @@ from audit.recording.record import record
 from catalog.db.locking import lock_row
 from catalog.db.validation import check_text
 from catalog.errors import InvalidInput, InvalidState
-from catalog.models import User
+from catalog.models import Environment, User
 from catalog.permissions import Permission
 from common.governance import Exemption, governed
+from deployments.advisories.stale_marks import mark_projects_stale
 from deployments.audit_events import DeploymentEvent
 from deployments.findings.permissions import require_finding_permission
+from deployments.inventory.acceptances import DEFAULT_ACCEPTANCE_PERIOD, get_same_risks
 from models_registry.models import Finding, FindingState
+from models_registry.models.finding import VULNERABILITY_KIND
 
 MAX_REASON_LENGTH = 2000
 MAX_ACCEPTANCE_PERIOD = timedelta(days=365)
@@ -27,11 +30,16 @@ def accept_finding(
 ) -> Finding:
     """Accept the finding. It reopens when the acceptance expires or the live state changes.
 
+    A vulnerability is accepted for its package in the whole project, and only for a limited time.
+
     Raises:
-        NotPermitted: without ``deploy_to_environment``.
+        NotPermitted: without ``deploy_to_environment`` in each environment that has the finding.
         InvalidState: the finding is resolved, or is a model registry finding.
         InvalidInput: the reason is empty, or ``until`` is in the past or too far ahead.
     """
+    if finding.kind == VULNERABILITY_KIND:
+        environments = Environment.objects.filter(project=finding.project_id).order_by("pk")
+        list(environments.select_for_update(no_key=True))
     environment = lock_row(finding.environment) if finding.environment else None
     require_finding_permission(finding, Permission.DEPLOY, by)
     if finding.model_id is not None or environment is None:
@@ -50,16 +58,33 @@ def accept_finding(
         raise InvalidInput.for_field(
             "until", f"Enter a time within the next {MAX_ACCEPTANCE_PERIOD.days} days."
         )
-    row.state, row.settled_at, row.settled_by = FindingState.ACCEPTED, now, by
+    if row.kind == VULNERABILITY_KIND:
+        until = until or now + DEFAULT_ACCEPTANCE_PERIOD
+        _accept_same_risks(row, reason, until, by)
+        mark_projects_stale([environment.project_id])
+    _accept(row, reason, until, by)
+    return row
+
+
+def _accept_same_risks(finding: Finding, reason: str, until: datetime, by: User) -> None:
+    """Replace any earlier acceptance, which may have been longer."""
+    others = get_same_risks(finding)
+    others.filter(state=FindingState.SETTLED).update(accepted_until=None)
+    for other in others.unsettled().select_related("environment__project"):
+        require_finding_permission(other, Permission.DEPLOY, by)
+        _accept(other, reason, until, by)
+
+
+def _accept(row: Finding, reason: str, until: datetime | None, by: User) -> None:
+    row.state, row.settled_at, row.settled_by = FindingState.ACCEPTED, timezone.now(), by
     row.comment, row.accepted_until, row.owner = reason, until, by
     row.save()
     record(
         DeploymentEvent.FINDING_ACCEPTED,
-        subject=environment,
+        subject=row.subject,
         by=by,
         private={"reason": reason},
         what=row.sentence,
         until=until.isoformat() if until else None,
         finding=row.pk,
     )
-    return row

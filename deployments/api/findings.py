@@ -83,7 +83,9 @@ class ReasonSerializer(StrictSerializer):
 class AcceptanceSerializer(ReasonSerializer):
     """A risk acceptance. Without `until`, it lasts until the live state changes."""
 
-    until = StrictDateTimeField(required=False, allow_null=True)
+    until = StrictDateTimeField(
+        required=False, allow_null=True, help_text="The default for a vulnerability is in 90 days."
+    )
 
 
 class FindingFilter(filters.FilterSet):

@@ -34,7 +34,9 @@ class InventoryUnknownSerializer(InventoryArtifactSerializer):
     reason = serializers.CharField()
     codes = _strings(
         "`no_sbom`, `no_scan`, `not_indexed`, `incomplete`, `inconclusive`, `expired`, `drift`, "
-        "`live_state_unknown` or `deployment_state_unknown`."
+        "`live_state_unknown` or `deployment_state_unknown`. With advisory feeds, also `feed_pending`, "
+        "`feed_stale`, `no_advisory`, `unsupported_ecosystem`, `unsupported_release`, "
+        "`no_source_packages` or `uncertain_version`."
     )
 
 
@@ -46,6 +48,14 @@ class InventoryVulnerabilitySerializer(serializers.Serializer[Any]):
     fixed_in = serializers.CharField()
     known_exploited = serializers.BooleanField()
     suppressed_by = serializers.CharField(help_text="`vex`, `scanner` or empty.")
+    in_scan = serializers.BooleanField(help_text="Whether an uploaded report lists it.")
+    advisory = serializers.CharField(help_text="The ID of the matching OSV record, if any.")
+    advisory_url = serializers.CharField()
+    malware = serializers.BooleanField()
+    needs_subscription = serializers.BooleanField(help_text="The fix is only in Ubuntu Pro.")
+    accepted_until = serializers.DateTimeField(
+        allow_null=True, help_text="When the project's acceptance of the risk expires."
+    )
 
 
 class InventoryPackageSerializer(serializers.Serializer[Any]):

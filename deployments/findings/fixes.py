@@ -3,7 +3,12 @@
 from django.db.models import Q
 
 from catalog.models import ArtifactVersion
-from deployments.findings.kinds import gate_regression, monitoring, rollback_unavailable
+from deployments.findings.kinds import (
+    gate_regression,
+    monitoring,
+    rollback_unavailable,
+    vulnerability,
+)
 from deployments.findings.registry import get_finding_kinds
 from models_registry.models import Finding, FindingState
 from releases.models import ChangeKind, ChangeRequest
@@ -35,6 +40,8 @@ def _build_condition(finding: Finding) -> Q:
         return Q(
             release__artifact_versions__in=replacements.exclude(digest__in=failing.values("digest"))
         )
+    if finding.kind == vulnerability.KIND.name:
+        return Q(pk__in=[])  # Whether a version has the fix is only assessed once it runs.
     artifact = finding.facts.get("artifact")
     deploys_artifact = Q(release__artifact_versions__artifact__name=artifact) if artifact else Q()
     kind = get_finding_kinds().get(finding.kind)

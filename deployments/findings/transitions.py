@@ -23,6 +23,7 @@ def open_finding(
     facts: Mapping[str, Any],
     owner: User | None = None,
     inventory_model: InventoryModel | None = None,
+    **event_data: Any,
 ) -> Finding:
     finding = Finding.objects.create(
         project=environment.project,
@@ -44,6 +45,7 @@ def open_finding(
         kind=kind,
         severity=str(severity),
         finding=finding.pk,
+        **event_data,
     )
     return finding
 

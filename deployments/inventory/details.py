@@ -6,22 +6,25 @@ from datetime import datetime
 from typing import Final
 
 from catalog.models.quarantine import build_quarantines_sql
-from common.db.arrays import is_in
 from common.db.raw_sql import fetch_rows
+from deployments.advisories.models import get_advisory_url
+from deployments.inventory.acceptances import FindingIndex, load_acceptances
+from deployments.inventory.assessment import Assessment, Assessor
 from deployments.inventory.coverage import SCAN
+from deployments.inventory.feed_coverage import StoredArtifact
+from deployments.inventory.feed_matches import load_matches
 from deployments.inventory.findings import (
     SEVERITY_ORDER,
-    IndexedFinding,
-    apply_statements,
     load_findings,
     load_statements,
     load_waivers,
-    waiver_covers,
 )
 from deployments.inventory.matching import PackageMatch
 from deployments.inventory.running import Report, RunningArtifact
 from deployments.inventory.search import SearchResult
 from deployments.models import UNFINISHED
+from deployments.models.inventory import FeedCoverage
+from models_registry.models import Finding
 from releases.models import Waiver
 from report_formats.port import Facts
 
@@ -59,7 +62,7 @@ ORDER BY item.position
 
 @dataclass
 class FoundVulnerability:
-    """A vulnerability in a package version. Reports that agree on its name are merged."""
+    """A vulnerability in a package version. Reports and advisories about it are merged."""
 
     id: str
     severity: str
@@ -67,6 +70,12 @@ class FoundVulnerability:
     known_exploited: bool
     suppressed_by: str
     """``vex`` or ``scanner``; empty if any report counts it."""
+    in_scan: bool = False
+    advisory: str = ""
+    advisory_url: str = ""
+    malware: bool = False
+    needs_subscription: bool = False
+    accepted_until: datetime | None = None
 
 
 @dataclass
@@ -96,6 +105,7 @@ class Match:
     vex: list[Facts] = field(default_factory=list)
     waivers: list[Waiver] = field(default_factory=list)
     scans: list[Report] = field(default_factory=list)
+    acceptances: list[Finding] = field(default_factory=list)
     is_from_release_report: bool = False
 
     @property
@@ -108,6 +118,14 @@ class Match:
         entries = [entry for entry in self.vulnerabilities if not entry.suppressed_by]
         severities = [entry.severity for entry in entries or self.vulnerabilities]
         return min(severities, key=SEVERITY_ORDER.index, default=None)
+
+    @property
+    def threat(self) -> str:
+        """The label for malware or a known exploit, or an empty string."""
+        entries = [entry for entry in self.vulnerabilities if not entry.suppressed_by]
+        if any(entry.malware for entry in entries):
+            return "Malware"
+        return "Known exploited" if any(entry.known_exploited for entry in entries) else ""
 
     @property
     def is_suppressed(self) -> bool:
@@ -130,14 +148,9 @@ class Match:
         return list(dict.fromkeys([*reasons, *(doubt.message for doubt in self.item.doubts)]))
 
 
-def describe_matches(result: SearchResult, running: Sequence[RunningArtifact]) -> list[Match]:
-    """Return the details of some of the result's matches. Runs at most four queries."""
-    if result.aliases:
-        findings = load_findings(running, is_in("vulnerability", result.aliases.rows))
-    else:
-        packages = {match.package_id for matches in result.by_report.values() for match in matches}
-        findings = load_findings(running, is_in("package", packages))
-    statements, waivers = load_statements(running), load_waivers(running)
+def describe_matches(result: SearchResult, running: Sequence[StoredArtifact]) -> list[Match]:
+    """Return the details of some of the result's matches. Runs at most six queries."""
+    assessor = _load_assessor(result, running)
     matches = _load_history(running)
     for match in matches:
         item = match.item
@@ -151,15 +164,27 @@ def describe_matches(result: SearchResult, running: Sequence[RunningArtifact]) -
             {id(package): package for package in packages_by_key.values()}.values(),
             key=lambda package: (package.name, package.version),
         )
-        for finding in (entry for report in reports for entry in findings.get(report.id, ())):
-            if package := packages_by_key.get((finding.package_id, finding.version)):
-                _add_finding(match, package, finding, statements.get(item, ()))
-                match.waivers += [
-                    waiver
-                    for waiver in waivers.get(item.location.id, ())
-                    if waiver not in match.waivers and waiver_covers(waiver, finding, item)
-                ]
+        for row in assessor.assess(item):
+            if package := packages_by_key.get((row.finding.package_id, row.finding.version)):
+                _add_finding(package, row)
+                match.vex += [entry for entry in row.statements if entry not in match.vex]
+                match.waivers += [waiver for waiver in row.waivers if waiver not in match.waivers]
+                if row.acceptance and row.acceptance not in match.acceptances:
+                    match.acceptances.append(row.acceptance)
     return matches
+
+
+def _load_assessor(result: SearchResult, running: Sequence[StoredArtifact]) -> Assessor:
+    matched = [item for item in running if item.feed_coverage != FeedCoverage.OFF]
+    if result.aliases:
+        findings = load_findings(running, vulnerability_id=result.aliases.rows)
+        matches = load_matches(matched, identifiers=result.aliases.identifiers)
+    else:
+        packages = {match.package_id for rows in result.by_report.values() for match in rows}
+        findings = load_findings(running, package_id=packages)
+        matches = load_matches(matched, packages=packages)
+    acceptances = FindingIndex(load_acceptances({item.location.project_id for item in matched}))
+    return Assessor(findings, matches, load_statements(running), load_waivers(running), acceptances)
 
 
 def _load_history(running: Sequence[RunningArtifact]) -> list[Match]:
@@ -199,25 +224,21 @@ def _merge_packages(matches: Iterable[PackageMatch]) -> Mapping[tuple[int, str],
     return by_key
 
 
-def _add_finding(
-    match: Match, package: FoundPackage, finding: IndexedFinding, statements: Sequence[Facts]
-) -> None:
-    applicable, is_suppressed = apply_statements(finding, statements, match.item)
-    match.vex += [statement for statement in applicable if statement not in match.vex]
-    suppressed_by = "vex" if is_suppressed else "scanner" if finding.is_ignored else ""
+def _add_finding(package: FoundPackage, row: Assessment) -> None:
+    finding = row.finding
     known = next((entry for entry in package.vulnerabilities if entry.id == finding.name), None)
     if known is None:
-        package.vulnerabilities.append(
-            FoundVulnerability(
-                finding.name,
-                finding.severity,
-                finding.fixed_in,
-                finding.is_exploited,
-                suppressed_by,
-            )
+        known = FoundVulnerability(
+            finding.name, finding.severity, "", finding.is_exploited, row.suppressed_by
         )
-        return
+        package.vulnerabilities.append(known)
     known.severity = min(known.severity, finding.severity, key=SEVERITY_ORDER.index)
     known.fixed_in = known.fixed_in or finding.fixed_in
     known.known_exploited |= finding.is_exploited
-    known.suppressed_by = suppressed_by and known.suppressed_by
+    known.suppressed_by = row.suppressed_by and known.suppressed_by
+    known.in_scan |= not finding.is_from_feed
+    if finding.is_from_feed and (match := finding.match):
+        known.advisory, known.advisory_url = match.advisory, get_advisory_url(match.advisory)
+        known.fixed_in = match.fixed_in or known.fixed_in
+        known.malware, known.needs_subscription = match.is_malware, match.needs_subscription
+        known.accepted_until = row.acceptance.accepted_until if row.acceptance else None

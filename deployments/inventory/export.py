@@ -12,6 +12,7 @@ CSV_COLUMNS: Final = (
     "status", "project", "environment", "tier", "artifact", "version", "digest", "change_request",
     "scanned_at", "sbom_at", "reason", "since", "approved_by", "package", "ecosystem", "package_version",
     "vulnerabilities", "severity", "fixed_in", "vex", "waivers", "quarantined", "distribution", "matched_as",
+    "known_exploited", "advisories", "accepted_risks",
 )  # fmt: skip
 
 
@@ -50,6 +51,13 @@ def _iter_match_rows(match: Match) -> Iterator[Sequence[Any]]:
             match.is_quarantined,
             package.distribution,
             package.matched_as,
+            "; ".join(entry.id for entry in found if entry.known_exploited),
+            "; ".join(entry.advisory_url for entry in found if entry.advisory_url),
+            "; ".join(
+                f"{entry.id} until {entry.accepted_until:%Y-%m-%d}"
+                for entry in found
+                if entry.accepted_until
+            ),
         )
 
 

@@ -2,18 +2,20 @@
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Final, NamedTuple
+from typing import Final, NamedTuple, Self
 
-from django.db.models import Exists, Func, OuterRef, Q, QuerySet
+from django.db.models import Exists, OuterRef, Q, QuerySet
 from django.utils import timezone
 
-from common.db.arrays import is_in
+from common.db.arrays import format_ids
 from common.db.compiled_query import compiled_query
+from common.db.raw_sql import fetch_rows
+from deployments.inventory.feed_matches import FeedMatch
 from deployments.inventory.running import RunningArtifact
 from releases.gates.gate import GateItem
 from releases.gates.vex import find_applicable_statements, find_suppressing_statement
 from releases.gates.violations import UNLISTED_FINDINGS_MARKER
-from releases.models import Evidence, GateResult, ReportFinding, Waiver
+from releases.models import Evidence, GateResult, Waiver
 from report_formats.facts.severity import SEVERITIES
 from report_formats.outcomes import EvidenceOutcome
 from report_formats.port import Facts
@@ -21,15 +23,16 @@ from report_formats.readers.vulnerabilities.base import UNKNOWN_SEVERITY
 
 SEVERITY_ORDER: Final = (*SEVERITIES, UNKNOWN_SEVERITY)
 
-_FINDING_FIELDS: Final = (
-    "evidence", "package", "version", "vulnerability__name", "vulnerability__reported_id",
-    "vulnerability__identifiers", "severity", "reported_name", "purl", "fixed_in", "is_exploited",
-    "is_ignored",
-)  # fmt: skip
+_FINDINGS_SQL: Final = """
+SELECT f.evidence_id, f.package_id, f.version, v.name, v.reported_id, v.identifiers, f.severity,
+    f.reported_name, f.purl, f.fixed_in, f.is_exploited, f.is_ignored
+FROM releases_reportfinding f JOIN releases_vulnerability v ON v.id = f.vulnerability_id
+WHERE {condition} ORDER BY v.name, f.id
+"""
 
 
 class IndexedFinding(NamedTuple):
-    """A ``ReportFinding`` with its vulnerability."""
+    """A ``ReportFinding`` with its vulnerability, or a match of the feeds in the same form."""
 
     report_id: int
     package_id: int
@@ -43,17 +46,43 @@ class IndexedFinding(NamedTuple):
     fixed_in: str
     is_exploited: bool
     is_ignored: bool
+    match: FeedMatch | None = None
+    """The feeds' match for the same vulnerability and package."""
+    is_from_feed: bool = False
+
+    @classmethod
+    def from_match(cls, match: FeedMatch) -> Self:
+        return cls(
+            report_id=match.report_id,
+            package_id=match.package_id,
+            version=match.version,
+            name=match.name,
+            reported_id=match.advisory,
+            identifiers=match.identifiers,
+            severity=match.severity,
+            reported_name=match.package,
+            purl="",
+            fixed_in=match.fixed_in,
+            is_exploited=match.is_exploited,
+            is_ignored=False,
+            match=match,
+            is_from_feed=True,
+        )
 
 
 def load_findings(
-    running: Iterable[RunningArtifact], *conditions: Func
+    running: Iterable[RunningArtifact], **filters: Iterable[int]
 ) -> Mapping[int, Sequence[IndexedFinding]]:
-    """Return the findings of the artifacts' reports, by report. Runs one query."""
-    reports = is_in("evidence", (report.id for item in running for report in item.reports))
-    rows = ReportFinding.objects.filter(reports, *conditions).order_by("vulnerability__name", "pk")
-    findings = defaultdict(list)
-    for row in rows.values_list(*_FINDING_FIELDS):
-        findings[row[0]].append(IndexedFinding._make(row))
+    """Return the findings of the artifacts' reports, by report. Runs one query.
+
+    Args:
+        filters: the values of ``package_id`` or ``vulnerability_id`` to select.
+    """
+    filters["evidence_id"] = (report.id for item in running for report in item.reports)
+    condition = " AND ".join(f"f.{column} = ANY (%s::bigint[])" for column in filters)
+    sql, findings = _FINDINGS_SQL.format(condition=condition), defaultdict(list)
+    for row in fetch_rows(sql, list(map(format_ids, filters.values())), binary=True):
+        findings[row[0]].append(IndexedFinding(*row))
     return findings
 
 
@@ -64,6 +93,8 @@ def load_statements(running: Sequence[RunningArtifact]) -> Mapping[RunningArtifa
         for item in running
         if (ids := [report.id for report in item.reports if report.kind == "vex"])
     }
+    if not reports:
+        return {}
     valid = Evidence.objects.valid().filter(
         pk__in={pk for ids in reports.values() for pk in ids}, outcome=EvidenceOutcome.PASS
     )
@@ -86,8 +117,11 @@ def apply_statements(
         "purl": finding.purl,
     }
     subject = GateItem(item.artifact, "", item.version, item.digest)
-    applicable = find_applicable_statements(facts, statements, subject)
-    return applicable, find_suppressing_statement(facts, applicable, subject) is not None
+    is_package = finding.match.has_package_url if finding.match and finding.is_from_feed else None
+    applicable = find_applicable_statements(facts, statements, subject, is_package)
+    return applicable, find_suppressing_statement(
+        facts, applicable, subject, is_package
+    ) is not None
 
 
 def load_waivers(running: Sequence[RunningArtifact]) -> Mapping[int, Sequence[Waiver]]:

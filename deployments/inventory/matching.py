@@ -25,6 +25,9 @@ from django.db.models.functions import Greatest, Length
 from catalog.errors import InvalidInput
 from catalog.models import User
 from common.db.arrays import is_in
+from common.db.raw_sql import fetch_rows
+from deployments.advisories.models import MATCHES_COMPONENT_SQL
+from deployments.inventory.feed_matches import INSTALLED_PACKAGE_SQL, INSTALLED_VERSION_SQL
 from deployments.inventory.query import PackageQuery
 from deployments.inventory.scope import InventoryScope
 from releases.models import Package, ReportComponent, ReportFinding, Vulnerability
@@ -32,6 +35,27 @@ from releases.models import Package, ReportComponent, ReportFinding, Vulnerabili
 MAX_PACKAGE_VERSIONS: Final = 2000
 MAX_SIMILAR_PACKAGES: Final = 5
 MIN_SIMILARITY: Final = "0.4"
+
+# Returns no row if the feeds are off.
+_ADVISORIES_SQL: Final = """
+SELECT (
+    SELECT coalesce(json_agg(json_build_array(name, identifiers)), '[]') FROM advisories_advisory
+    WHERE identifiers && %s::text[]
+) FROM advisories_feedsettings WHERE enabled
+"""
+_FEED_MATCHES_SQL: Final = f"""
+SELECT p.id, p.ecosystem, p.name, found.version, reports, distribution, source.name, source_version,
+    status = 'unknown'
+FROM (
+    SELECT {INSTALLED_PACKAGE_SQL}, {INSTALLED_VERSION_SQL}, m.package_id, m.version, m.distribution,
+        m.status, array_agg(c.evidence_id)
+    FROM advisories_match m JOIN releases_reportcomponent c ON {MATCHES_COMPONENT_SQL}
+    WHERE m.identifiers && %s::text[] AND m.status <> 'closed' AND c.evidence_id IN ({{reports}})
+    GROUP BY 1, 2, 3, 4, 5, 6
+) AS found (package_id, version, source_id, source_version, distribution, status, reports)
+JOIN releases_package p ON p.id = found.package_id JOIN releases_package source ON source.id = source_id
+ORDER BY 3, 4
+"""  # noqa: S608 -- composed of constants
 
 
 class PackageMatch(NamedTuple):
@@ -67,17 +91,22 @@ class Aliases(NamedTuple):
     rows: list[int]
     covers_advisories: bool
     """Whether the IDs also find a report that states no CVE IDs."""
+    uses_feeds: bool
+    without_advisory: list[str]
+    """The requested IDs that no feed knows."""
 
 
 def resolve_aliases(wanted: Sequence[str], user: User) -> Aliases:
-    """Return the aliases of uppercase IDs that reports in the user's projects state. Runs two queries.
+    """Return the aliases of uppercase IDs from the feeds and the user's reports. Runs three queries.
 
     An advisory that bundles several CVEs does not make them aliases of each other.
     """
     stated = Vulnerability.objects.visible_to(user).filter(identifiers__overlap=list(wanted))
     identifiers = set(wanted)
     advisories = {name for name in wanted if not name.startswith("CVE-")}
-    for reported_id, names in stated.values_list("reported_id", "identifiers"):
+    feeds = fetch_rows(_ADVISORIES_SQL, [list(wanted)])
+    published = feeds[0][0] if feeds else []
+    for reported_id, names in (*stated.values_list("reported_id", "identifiers"), *published):
         is_bundle = sum(name.startswith("CVE-") for name in names) > 1
         if not is_bundle or reported_id.upper() in advisories:
             identifiers.update(names)
@@ -86,7 +115,20 @@ def resolve_aliases(wanted: Sequence[str], user: User) -> Aliases:
     covers_advisories = not cves or (
         cves == 1 and any(name.startswith("GHSA-") for name in identifiers)
     )
-    return Aliases(sorted(identifiers), list(rows.values_list("pk", flat=True)), covers_advisories)
+    return Aliases(
+        sorted(identifiers),
+        list(rows.values_list("pk", flat=True)),
+        covers_advisories,
+        uses_feeds=bool(feeds),
+        without_advisory=sorted(set(wanted).difference(*(names for _, names in published))),
+    )
+
+
+def match_advisories(aliases: Aliases, scope: InventoryScope) -> list[PackageMatch]:
+    """Return the package versions that are or may be affected according to the feeds. One query."""
+    reports, parameters = scope.reports.values("evidence_id").query.sql_with_params()
+    rows = fetch_rows(_FEED_MATCHES_SQL.format(reports=reports), [aliases.identifiers, *parameters])
+    return [PackageMatch(*row) for row in rows]
 
 
 def match_vulnerability(aliases: Aliases, scope: InventoryScope) -> list[PackageMatch]:

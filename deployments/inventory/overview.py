@@ -12,11 +12,12 @@ from django.utils import timezone
 
 from catalog.models import Tier
 from deployments.inventory.coverage import SBOM, SCAN, find_gaps, find_unindexed
+from deployments.inventory.feed_coverage import StoredArtifact
 from deployments.inventory.findings import SEVERITY_ORDER
-from deployments.inventory.running import RunningArtifact
 from deployments.inventory.scope import EntryList, InventoryScope
 from deployments.inventory.search import UnknownArtifact
 from deployments.models import EnvironmentVulnerability
+from deployments.models.inventory import FeedCoverage
 from releases.models import Package
 
 RECENT_SCAN_AGE: Final = timedelta(days=7)
@@ -64,6 +65,9 @@ class Overview:
     with_sbom: int
     with_scan: int
     with_recent_scan: int
+    with_feeds: int
+    """Zero if the advisory feeds are off."""
+    fully_matched: int
     unindexed: int
     unknown: EntryList
 
@@ -74,6 +78,7 @@ class Overview:
             ("SBOM", self.with_sbom),
             ("Vulnerability scan", self.with_scan),
             (f"Scan in the last {RECENT_SCAN_AGE.days} days", self.with_recent_scan),
+            *([("Matched against advisories", self.fully_matched)] if self.with_feeds else []),
         ]
 
     @property
@@ -86,7 +91,9 @@ class Overview:
 
 def build_overview(scope: InventoryScope) -> Overview:
     """Summarize the running artifacts. Runs two queries."""
-    is_unknown = scope.is_doubtful | Q(lacks_sbom=True) | Q(lacks_scan=True)
+    is_matched = Q(feed_coverage=FeedCoverage.COMPLETE)
+    is_unchecked = Q(feed_coverage=FeedCoverage.UNKNOWN) | (Q(lacks_scan=True) & ~is_matched)
+    is_unknown = scope.is_doubtful | Q(lacks_sbom=True) | is_unchecked
     is_indexed = Q(version_id__isnull=False, is_unindexed=False)
     has_scan = is_indexed & Q(lacks_scan=False)
     is_recent = Q(scanned_at__gte=timezone.now() - RECENT_SCAN_AGE)
@@ -95,6 +102,8 @@ def build_overview(scope: InventoryScope) -> Overview:
         with_sbom=Count("pk", filter=is_indexed & Q(lacks_sbom=False)),
         with_scan=Count("pk", filter=has_scan),
         with_recent_scan=Count("pk", filter=has_scan & is_recent),
+        with_feeds=Count("pk", filter=~Q(feed_coverage=FeedCoverage.OFF)),
+        fully_matched=Count("pk", filter=is_matched),
         unindexed=Count("pk", filter=Q(is_unindexed=True)),
         unknown=Count("pk", filter=is_unknown),
     )
@@ -102,10 +111,11 @@ def build_overview(scope: InventoryScope) -> Overview:
     return Overview(_load_vulnerabilities(scope), **counts)
 
 
-def explain_unknown(item: RunningArtifact) -> UnknownArtifact:
+def explain_unknown(item: StoredArtifact) -> UnknownArtifact:
     """Return the doubts about an entry of ``Overview.unknown``."""
-    gaps = [gap for kind in (SBOM, SCAN) for gap in find_gaps(item, kind, timezone.now())]
-    return UnknownArtifact(item, [*gaps, *find_unindexed(item), *item.doubts])
+    kinds = () if item.feed_coverage == FeedCoverage.COMPLETE else (SBOM, SCAN)
+    gaps = [gap for kind in kinds for gap in find_gaps(item, kind, timezone.now())]
+    return UnknownArtifact(item, [*gaps, *item.feed_doubts, *find_unindexed(item), *item.doubts])
 
 
 def add_package_names(rows: Sequence[RunningVulnerability]) -> list[RunningVulnerability]:

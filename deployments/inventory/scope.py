@@ -3,21 +3,32 @@
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
+from datetime import datetime
 from functools import cached_property
-from typing import Final, TypeVar
+from typing import Any, Final, TypeVar
 
-from django.db.models import BooleanField, Case, ExpressionWrapper, Q, QuerySet, Value, When
+from django.db.models import (
+    BooleanField,
+    ExpressionWrapper,
+    Func,
+    IntegerField,
+    Q,
+    QuerySet,
+    Value,
+)
 from django.utils import timezone
 
 from catalog.models import Project, Tier, User
 from catalog.models.project import get_visible_project_ids
 from catalog.models.visibility import can_view_all_projects
 from common.db.arrays import is_in
+from common.db.compiled_query import compiled_values
 from common.db.snapshot import read_snapshot
+from deployments.inventory.feed_coverage import StoredArtifact
 from deployments.inventory.running import (
     STORED_FIELDS,
+    Doubt,
     Location,
-    RunningArtifact,
     doubt_live_state,
 )
 from deployments.inventory.table import INVENTORY
@@ -29,7 +40,12 @@ from deployments.observation.polling import MAX_READING_AGE, STALE_READING_MESSA
 Row = TypeVar("Row", bound=InventoryRow)
 
 _PRODUCTION_FIRST: Final = (
-    Case(*(When(tier=tier, then=Value(-rank)) for rank, tier in enumerate(Tier.values))),
+    Func(
+        Value(f"{{{','.join(Tier.values)}}}"),
+        "tier",
+        function="array_position",
+        output_field=IntegerField(),
+    ).desc(),
     "project_slug",
     "environment_position",
     "environment_id",
@@ -52,11 +68,11 @@ class InventoryScope:
     def filter(self, model: type[Row]) -> QuerySet[Row]:
         return model._default_manager.filter(self.condition)
 
-    @property
+    @cached_property
     def entries(self) -> QuerySet[InventoryEntry]:
         return self.filter(InventoryEntry)
 
-    @property
+    @cached_property
     def reports(self) -> QuerySet[RunningReport]:
         return self.filter(RunningReport)
 
@@ -64,15 +80,11 @@ class InventoryScope:
     def is_unobserved(self) -> Q:
         """The condition that an entry's last snapshot is too old, which depends on the clock."""
         now = timezone.now()
-        is_old = Q(polled_at=None) | Q(polled_at__lte=now - MAX_READING_AGE)
-        unread = Target.objects.filter(
-            Q(is_old, executor__in=get_polled_kinds()) | Q(reported_until__lte=now)
-        )
+        unread = _load_unread(list(get_polled_kinds()), now - MAX_READING_AGE, now)
         condition = Q(
-            is_in("environment", unread.values_list("environment", flat=True)),
-            observation=Observation.POLLING,
+            is_in("environment", (pk for (pk,) in unread)), observation=Observation.POLLING
         )
-        if Watcher.objects.filter(lease_until__gt=now).exists():
+        if _load_watchers(now):
             return condition
         return condition | Q(observation=Observation.WATCHER)
 
@@ -81,17 +93,21 @@ class InventoryScope:
         """The condition that an entry is unknown to every search, even if it matches."""
         return Q(has_doubts=True) | Q(is_unindexed=True) | self.is_unobserved
 
-    def load(self, condition: Q, window: slice, *order: str) -> list[RunningArtifact]:
+    def load(self, condition: Q, window: slice, *order: str) -> list[StoredArtifact]:
         """Return some of the entries, by default with production first."""
         entries = self.entries.filter(condition).order_by(*order, *_PRODUCTION_FIRST)
         rows = entries.values(
             *_LOCATION_FIELDS,
             *STORED_FIELDS,
+            "feed_coverage",
+            "feed_doubts",
             is_unobserved=ExpressionWrapper(self.is_unobserved, BooleanField()),
         )
         items = []
         for row in rows[window]:
-            item = RunningArtifact.from_fields(Location(*map(row.get, _LOCATION_FIELDS)), row)
+            item = StoredArtifact.from_fields(Location(*map(row.get, _LOCATION_FIELDS)), row)
+            item.feed_coverage = row["feed_coverage"]
+            item.feed_doubts = list(map(Doubt._make, row["feed_doubts"]))
             if row["is_unobserved"]:
                 item.doubts = (doubt_live_state(_WHY_UNOBSERVED[row["observation"]]), *item.doubts)
             items.append(item)
@@ -110,7 +126,7 @@ class EntryList:
     def __len__(self) -> int:
         return self.length
 
-    def __getitem__(self, window: slice) -> list[RunningArtifact]:
+    def __getitem__(self, window: slice) -> list[StoredArtifact]:
         if (window.start or 0) >= self.length:
             return []
         return self.scope.load(self.condition, window, *self.order)
@@ -132,3 +148,15 @@ def open_inventory(user: User, *, tier: str = "", project: str = "") -> Iterator
         INVENTORY.refresh(stale.intersection(projects.values_list("pk", flat=True)))
     with read_snapshot():
         yield InventoryScope(user, condition)
+
+
+@compiled_values
+def _load_unread(executors: list[str], since: datetime, now: datetime) -> QuerySet[Target, Any]:
+    is_old = Q(polled_at=None) | Q(polled_at__lte=since)
+    is_unread = Q(is_old, executor__in=executors) | Q(reported_until__lte=now)
+    return Target.objects.filter(is_unread).values_list("environment")
+
+
+@compiled_values
+def _load_watchers(now: datetime) -> QuerySet[Watcher, Any]:
+    return Watcher.objects.filter(lease_until__gt=now).values_list("pk")

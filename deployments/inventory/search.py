@@ -14,6 +14,9 @@ from django.utils import timezone
 
 from catalog.models import Tier
 from common.db.arrays import is_in
+from common.text_lists import join_first
+from deployments.advisories.coverage import Gap
+from deployments.advisories.states import GapCode
 from deployments.inventory.coverage import (
     SBOM,
     SCAN,
@@ -21,10 +24,12 @@ from deployments.inventory.coverage import (
     find_missing_cves,
     find_unindexed,
 )
+from deployments.inventory.feed_coverage import StoredArtifact, describe_gaps
 from deployments.inventory.matching import (
     Aliases,
     PackageMatch,
     find_similar_packages,
+    match_advisories,
     match_packages,
     match_vulnerability,
     resolve_aliases,
@@ -32,6 +37,7 @@ from deployments.inventory.matching import (
 from deployments.inventory.query import InventoryQuery
 from deployments.inventory.running import Doubt, RunningArtifact
 from deployments.inventory.scope import EntryList, InventoryScope
+from deployments.models.inventory import FeedCoverage
 
 MAX_OTHER_VERSIONS: Final = 20
 
@@ -63,6 +69,8 @@ class SearchResult:
     query: InventoryQuery
     aliases: Aliases | None
     by_report: Mapping[int, Sequence[PackageMatch]]
+    uncertain: Mapping[int, Sequence[PackageMatch]]
+    """By report, the package versions that cannot be compared with the advisory."""
     environments: Mapping[int, AbstractSet[tuple[int, str]]]
     """The IDs and tiers of the environments in which each report of ``by_report`` runs."""
     matches: EntryList
@@ -101,14 +109,29 @@ class SearchResult:
         production = sum(tier == Tier.PRODUCTION for _, tier in found)
         return f"{len(found)} environment{pluralize(len(found))}, {production} in production"
 
-    def explain_unknown(self, item: RunningArtifact) -> UnknownArtifact:
+    def explain_unknown(self, item: StoredArtifact) -> UnknownArtifact:
         """Return the doubts about an entry of ``unknown``."""
-        gaps = find_unindexed(item)
-        if not any(report.id in self.by_report for report in item.reports):
-            gaps = [*find_gaps(item, SCAN if self.aliases else SBOM, timezone.now()), *gaps]
-            if self.aliases and not self.aliases.covers_advisories:
-                gaps += find_missing_cves(item)
-        return UnknownArtifact(item, [*gaps, *item.doubts])
+        is_match = any(report.id in self.by_report for report in item.reports)
+        gaps = [] if is_match else self._find_gaps(item)
+        return UnknownArtifact(item, [*gaps, *find_unindexed(item), *item.doubts])
+
+    def _find_gaps(self, item: StoredArtifact) -> list[Doubt]:
+        aliases, now = self.aliases, timezone.now()
+        if aliases is None:
+            return find_gaps(item, SBOM, now)
+        if not aliases.uses_feeds:
+            missing = [] if aliases.covers_advisories else find_missing_cves(item)
+            return [*find_gaps(item, SCAN, now), *missing]
+        uncertain = [
+            Gap(GapCode.UNCERTAIN_VERSION, f"{package.name} {package.version}".strip())
+            for report in item.reports
+            for package in self.uncertain.get(report.id, ())
+        ]
+        gaps = [*find_gaps(item, SBOM, now), *describe_gaps(uncertain)]
+        gaps += [doubt for doubt in item.feed_doubts if doubt.code != GapCode.UNCERTAIN_VERSION]
+        if names := aliases.without_advisory:
+            gaps.append(Doubt("no_advisory", f"No advisory feed lists {join_first(names)}."))
+        return gaps
 
 
 def search_inventory(query: InventoryQuery, scope: InventoryScope) -> SearchResult:
@@ -118,6 +141,7 @@ def search_inventory(query: InventoryQuery, scope: InventoryScope) -> SearchResu
         InvalidInput: too many package versions match.
     """
     aliases, others, similar = None, list[PackageMatch](), []
+    published: list[PackageMatch] = []
     if query.packages:
         packages, others, unlisted = match_packages(query.packages, scope)
         if unlisted and not (packages or others):
@@ -125,22 +149,24 @@ def search_inventory(query: InventoryQuery, scope: InventoryScope) -> SearchResu
     else:
         aliases = resolve_aliases(query.vulnerabilities, scope.user)
         packages = match_vulnerability(aliases, scope)
-    by_report = defaultdict(list)
-    for package in packages:
-        for report in set(package.reports):
-            by_report[report].append(package)
-    reports = [*by_report, *(report for other in others for report in other.reports)]
+        published = match_advisories(aliases, scope) if aliases.uses_feeds else []
+    by_report = _group_by_report([*(row for row in published if not row.is_uncertain), *packages])
+    uncertain = _group_by_report(row for row in published if row.is_uncertain)
+    reports = [*by_report, *uncertain, *_group_by_report(others)]
     links = scope.reports.filter(is_in("evidence_id", reports))
-    environments, entries = defaultdict(set), set()
+    environments, entries, undecided = defaultdict(set), set(), set()
     for report, entry, environment, tier in links.values_list(
         "evidence_id", "entry", "environment", "tier"
     ):
         environments[report].add((environment, tier))
         if report in by_report:
             entries.add(entry)
-    is_match, reported_at = Q(is_in("pk", entries)), "scanned_at" if aliases else "sbom_at"
-    is_unknown = scope.is_doubtful | (_build_gap_condition(aliases) & ~is_match)
-    is_not_found = ~(scope.is_doubtful | _build_gap_condition(aliases) | is_match)
+        if report in uncertain:
+            undecided.add(entry)
+    is_match, has_gap = Q(is_in("pk", entries)), _build_gap_condition(aliases, undecided)
+    reported_at = "scanned_at" if aliases and not aliases.uses_feeds else "sbom_at"
+    is_unknown = scope.is_doubtful | (has_gap & ~is_match)
+    is_not_found = ~(scope.is_doubtful | has_gap | is_match)
     totals = scope.entries.aggregate(
         unknown=Count("pk", filter=is_unknown),
         environments=Count("environment", distinct=True, filter=is_unknown),
@@ -151,7 +177,8 @@ def search_inventory(query: InventoryQuery, scope: InventoryScope) -> SearchResu
     return SearchResult(
         query=query,
         aliases=aliases,
-        by_report=dict(by_report),
+        by_report=by_report,
+        uncertain=uncertain,
         environments=environments,
         matches=EntryList(scope, is_match, len(entries)),
         unknown=EntryList(scope, is_unknown, totals["unknown"]),
@@ -164,11 +191,24 @@ def search_inventory(query: InventoryQuery, scope: InventoryScope) -> SearchResu
     )
 
 
-def _build_gap_condition(aliases: Aliases | None) -> Q:
+def _group_by_report(packages: Iterable[PackageMatch]) -> Mapping[int, Sequence[PackageMatch]]:
+    by_report = defaultdict(list)
+    for package in packages:
+        for report in set(package.reports):
+            by_report[report].append(package)
+    return dict(by_report)
+
+
+def _build_gap_condition(aliases: Aliases | None, undecided: AbstractSet[int]) -> Q:
     """Return the condition that an entry's reports cannot rule out a match."""
     if aliases is None:
         return Q(lacks_sbom=True)
-    return Q(lacks_scan=True) | (Q() if aliases.covers_advisories else Q(lacks_cves=True))
+    if not aliases.uses_feeds:
+        return Q(lacks_scan=True) | (Q() if aliases.covers_advisories else Q(lacks_cves=True))
+    if aliases.without_advisory:
+        return Q(pk__isnull=False)
+    is_covered = Q(feed_coverage__in=(FeedCoverage.COMPLETE, FeedCoverage.UNCERTAIN))
+    return ~is_covered | (Q(is_in("pk", undecided)) if undecided else Q())
 
 
 def _count_environments(

@@ -9,12 +9,14 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from datetime import datetime
 from typing import Any, Final
 
-from django.db.models import Model, Q
+from django.db.models import Model, Q, QuerySet
 from django.db.models.functions import Now
 from django.utils import timezone
 
 from catalog.derived.table import DerivedTable
 from catalog.models import Environment, Project
+from catalog.workers.enqueue import enqueue_task
+from common.db.compiled_query import compiled_values
 from deployments.inventory.derivation import EnvironmentRows, Fields, derive_environments
 from deployments.models import (
     EnvironmentSummary,
@@ -23,6 +25,8 @@ from deployments.models import (
     RunningReport,
 )
 from releases.models.inventory import INDEX_FORMAT
+
+SYNC_FINDINGS_TASK: Final = "deployments.sync_vulnerability_findings"
 
 _Rows = Mapping[int, Mapping[int, EnvironmentRows]]
 _INSERT_BATCH_SIZE: Final = 2000
@@ -46,11 +50,7 @@ class InventoryTable(DerivedTable[Mapping[int, EnvironmentRows]]):
         return Project.objects.values_list("pk", flat=True)
 
     def get_outdated_keys(self) -> Iterable[int]:
-        return (
-            Environment.objects.filter(is_outdated(timezone.now()))
-            .order_by()
-            .values_list("project", flat=True)
-        )
+        return [pk for (pk,) in _load_outdated(timezone.now())]
 
     def derive(self, keys: Collection[int]) -> _Rows:
         return derive_environments(keys)
@@ -75,6 +75,8 @@ class InventoryTable(DerivedTable[Mapping[int, EnvironmentRows]]):
         stored = self.load(keys)
         unchanged, changed = [], []
         for project, environments in answers.items():
+            if any(rows.summary["has_outdated_findings"] for rows in environments.values()):
+                enqueue_task(SYNC_FINDINGS_TASK, project)
             for pk, rows in environments.items():
                 if rows == stored.get(project, {}).get(pk):
                     unchanged.append(pk)
@@ -88,6 +90,11 @@ class InventoryTable(DerivedTable[Mapping[int, EnvironmentRows]]):
 
 
 INVENTORY: Final = InventoryTable()
+
+
+@compiled_values
+def _load_outdated(now: datetime) -> QuerySet[Environment, Any]:
+    return Environment.objects.filter(is_outdated(now)).order_by().values_list("project")
 
 
 def _iter_rows(model: type[Model], projects: Collection[int]) -> Iterator[tuple[int, int, Fields]]:

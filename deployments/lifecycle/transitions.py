@@ -22,6 +22,7 @@ from deployments.findings.kinds.gate_regression import KIND as GATE_REGRESSION
 from deployments.findings.kinds.retired_model import KIND as RETIRED_MODEL
 from deployments.findings.kinds.rollback_unavailable import KIND as NOT_TAKEN_BACK
 from deployments.findings.transitions import close_finding
+from deployments.inventory.table import SYNC_FINDINGS_TASK
 from deployments.lifecycle.observed_bindings import store_observed_bindings
 from deployments.lifecycle.queue import enqueue_auto_rollback, enqueue_next_deployment
 from deployments.lifecycle.setup_protection import protect_after_setup
@@ -40,6 +41,7 @@ from deployments.models import (
 )
 from deployments.models.deployment import load_steps
 from models_registry.models import Finding
+from models_registry.models.finding import VULNERABILITY_KIND
 from models_registry.sync.aliases import queue_alias_updates
 from releases.changes.auto_promotion import queue_auto_promotion
 from releases.changes.reevaluation import (
@@ -131,13 +133,16 @@ def _settle_findings(deployment: Deployment) -> None:
     for finding in findings:
         if finding.kind == NOT_TAKEN_BACK.name:
             close_finding(finding, "A later deployment succeeded.")
-    if any(finding.kind != NOT_TAKEN_BACK.name for finding in findings):
+    kinds = {finding.kind for finding in findings}
+    if VULNERABILITY_KIND in kinds:
+        enqueue_task(SYNC_FINDINGS_TASK, deployment.change_request.project_id)
+    if kinds - {NOT_TAKEN_BACK.name, VULNERABILITY_KIND}:
         enqueue_task(RECHECK_PROJECT_TASK, deployment.change_request.project_id)
 
 
 @compiled_query()
 def _load_earlier_findings(environment_id: int) -> QuerySet[Finding]:
-    kinds = [kind.name for kind in (NOT_TAKEN_BACK, GATE_REGRESSION, RETIRED_MODEL)]
+    kinds = [NOT_TAKEN_BACK.name, GATE_REGRESSION.name, RETIRED_MODEL.name, VULNERABILITY_KIND]
     return Finding.objects.unsettled().filter(environment=environment_id, kind__in=kinds)
 
 

@@ -23,11 +23,13 @@ class EnvironmentSummary(models.Model):
     critical = ArrayField(models.TextField())
     """The IDs of the critical vulnerabilities that are neither suppressed nor waived."""
     has_gaps = models.BooleanField()
-    """Whether an artifact has drifted, has no usable scan, or has a report that is not indexed yet."""
+    """Whether an artifact has drifted, or may have vulnerabilities that are not known."""
     has_problem = models.BooleanField()
     """Whether its health is ``problem``."""
     valid_until = models.DateTimeField(null=True)
-    """When the next report or waiver expires."""
+    """When the next report, waiver, risk acceptance or advisory feed expires."""
+    has_outdated_findings = models.BooleanField(db_default=False)
+    """Whether a finding about a vulnerability has to be opened, updated or resolved."""
     index_format = models.PositiveSmallIntegerField()
 
     def __str__(self) -> str:
@@ -52,6 +54,19 @@ class Observation(models.TextChoices):
 
     WATCHER = "watcher"
     POLLING = "polling"
+
+
+class FeedCoverage(models.TextChoices):
+    """How far the advisory feeds can rule out a vulnerability in an artifact."""
+
+    OFF = "off"
+    COMPLETE = "complete"
+    UNCERTAIN = "uncertain"
+    """Complete, except for advisories with which a version cannot be compared."""
+    PARTIAL = "partial"
+    """No feed covers some of its packages."""
+    UNKNOWN = "unknown"
+    """It has no usable SBOM, or a feed is missing or out of date."""
 
 
 class InventoryEntry(InventoryRow):
@@ -81,6 +96,8 @@ class InventoryEntry(InventoryRow):
     lacks_sbom = models.BooleanField()
     lacks_scan = models.BooleanField()
     lacks_cves = models.BooleanField()
+    feed_coverage = models.CharField(max_length=9, choices=FeedCoverage, db_default="off")
+    feed_doubts = models.JSONField(db_default=models.Value([], models.JSONField()))
 
     class Meta:
         verbose_name_plural = "inventory entries"
@@ -102,7 +119,7 @@ class RunningReport(InventoryRow):
 
 
 class EnvironmentVulnerability(InventoryRow):
-    """A vulnerability that the reports of an environment's artifacts list."""
+    """A vulnerability that reports or advisories list for an environment's artifacts."""
 
     name = models.TextField()
     rank = models.PositiveSmallIntegerField()

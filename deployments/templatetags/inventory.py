@@ -4,11 +4,13 @@ from datetime import datetime
 from urllib.parse import urlencode
 
 from django import template
+from django.template.defaultfilters import truncatechars
 from django.urls import reverse
 from django.utils.html import format_html
 from django.utils.safestring import SafeString
 
 from catalog.templatetags import ui
+from deployments.inventory.details import FoundVulnerability
 from deployments.inventory.findings import get_waiver_state
 from deployments.inventory.running import RunningArtifact
 from report_formats.inventory import VULNERABILITY_ID
@@ -45,6 +47,17 @@ def artifact_cells(item: RunningArtifact) -> SafeString:
         location.name,
         artifact,
     )
+
+
+@register.simple_tag
+def fix_and_source(entry: FoundVulnerability) -> SafeString:
+    """Render the fixed version, and a link to the advisory if a feed has one."""
+    fix = f"· fix: {truncatechars(entry.fixed_in, 60)}" if entry.fixed_in else ""
+    if not entry.advisory:
+        return format_html("{}", fix)
+    fix += " (Ubuntu Pro)" if fix and entry.needs_subscription else ""
+    html = '{} · <a class="gh-nowrap" href="{}" rel="noreferrer">{}</a>'
+    return format_html(html, fix or "· no fix", entry.advisory_url, entry.advisory)
 
 
 @register.simple_tag

@@ -21,6 +21,7 @@ from deployments.status.live_status import get_live_status, with_live_status
 from deployments.trains.models import ReleaseTrain, TrainMember, TrainStage
 from deployments.trains.states import FAILED_MEMBER_STATES
 from models_registry.models import Finding, FindingState
+from models_registry.models.finding import VULNERABILITY_KIND
 from releases.models import Release, ReleaseItem
 from releases.quarantine.lookup import is_quarantined_expression
 from releases.reasons import Effect, Wait
@@ -31,7 +32,7 @@ from releases.validation.findings import OVERDUE_KINDS
 Problem = tuple[TrainMember, str]
 
 _FINDINGS: Final = Finding.objects.filter(model=None).exclude(
-    Q(kind__in=[UNBOUND_WORKLOAD.name, SHARED_DESTINATION.name, *OVERDUE_KINDS])
+    Q(kind__in=[UNBOUND_WORKLOAD.name, SHARED_DESTINATION.name, VULNERABILITY_KIND, *OVERDUE_KINDS])
     | Q(state=FindingState.ACCEPTED)
 )
 _OPEN_FINDINGS: Final = _FINDINGS.filter(state=FindingState.OPEN).exclude(kind=GATE_REGRESSION.name)

@@ -22,8 +22,11 @@ from deployments.findings.display import FindingRow, get_finding_history, with_c
 from deployments.findings.fixes import find_pending_fixes
 from deployments.findings.registry import get_finding_kinds
 from deployments.findings.remediation import adopt_live_state, revert_drift
+from deployments.findings.vulnerability_details import describe_vulnerability
 from deployments.forms import AcceptRiskForm, ReasonForm
+from deployments.inventory.acceptances import DEFAULT_ACCEPTANCE_PERIOD
 from models_registry.models import Finding, FindingState
+from models_registry.models.finding import VULNERABILITY_KIND
 from releases.models import ChangeKind
 from releases.policy.approval_preview import describe_required_approvals
 from releases.policy.baselines.scope import build_baselines_annotation, filter_applicable_summaries
@@ -78,6 +81,7 @@ class FindingPage(Page):
         environment_url = reverse("deployments:environment", args=[project.slug, environment.name])
         may_deploy = is_unresolved and permissions.has(Permission.DEPLOY, environment.pk)
         return {
+            "vulnerability": describe_vulnerability(finding),
             "comparison": compare_versions(finding),
             **(self._describe_approvals(environment) if may_submit else {}),
             "may_assign": may_deploy
@@ -96,13 +100,20 @@ class FindingPage(Page):
             "may_accept": may_deploy and finding.state == FindingState.OPEN,
             "restore_form": ReasonForm(auto_id="id_restore_%s"),
             "adopt_form": ReasonForm(auto_id="id_adopt_%s"),
-            "accept_form": AcceptRiskForm(auto_id="id_accept_%s"),
+            "accept_form": self.build_accept_form(),
             "crumbs": [
                 ("Projects", reverse("catalog:projects")),
                 (project.name, reverse("portal:project", args=[project.slug])),
                 (environment.name, environment_url),
             ],
         }
+
+    def build_accept_form(self, data: Any = None) -> forms.Form:
+        form = AcceptRiskForm(data, auto_id="id_accept_%s")
+        if self.finding.kind == VULNERABILITY_KIND:
+            days = DEFAULT_ACCEPTANCE_PERIOD.days
+            form.fields["until"].help_text = f"Leave empty to accept the risk for {days} days."
+        return form
 
     def _describe_approvals(self, environment: Environment) -> dict[str, str]:
         activation = getattr(self.finding, "activation", None)
@@ -151,10 +162,12 @@ class AcceptFinding(PageAction, FindingPage):
     form_name = "accept_form"
 
     def get_form(self, data: Any = None) -> forms.Form:
-        return AcceptRiskForm(data, auto_id="id_accept_%s")
+        return self.build_accept_form(data)
 
     def perform_action(self, fields: dict[str, Any]) -> str:
         accept_finding(self.finding, **fields, by=self.caller)
+        if self.finding.kind == VULNERABILITY_KIND:
+            return "The risk was accepted. The finding reopens when the acceptance expires."
         return (
             "The risk was accepted. The finding reopens when the acceptance expires or the live "
             "state changes."

@@ -2,12 +2,14 @@
 
 from abc import ABC, abstractmethod
 from collections.abc import Collection, Iterator, Sequence
+from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Any, ClassVar, Final
 
 from catalog.models import EnvironmentUserObjectPermission, User, UserKind
 from integrations.notifications.message import EventContext, Message
 from integrations.outbound.text import build_absolute_url, to_single_line, truncate_text
+from models_registry.models.finding import VULNERABILITY_KIND
 from releases.changes.list_rows import get_change_request_url
 from releases.evaluation.gate_summary import summarize_gates
 from releases.models import ChangeKind, ChangeRequest
@@ -78,6 +80,10 @@ class NotificationType(ABC):
         """Return a key that prevents duplicates; empty to notify for every event."""
         return ""
 
+    def get_message_id(self, context: EventContext) -> str:
+        """Return the message's ID. A subscription gets one message for each ID."""
+        return f"{context.event.uid}.{self.variant_of or self.name}"
+
     def get_reminder_delay(self) -> timedelta | None:
         """Return the delay before a single reminder, or None for no reminder."""
         return None
@@ -89,6 +95,34 @@ class NotificationType(ABC):
     @abstractmethod
     def compose(self, context: EventContext, message_id: str) -> Message:
         """Build the message."""
+
+
+class FindingNotification(NotificationType):
+    """A notification about a finding. Vulnerabilities that are found together share one summary."""
+
+    def get_message_id(self, context: EventContext) -> str:
+        if context.data.get("kind") != VULNERABILITY_KIND:
+            return super().get_message_id(context)
+        return f"{context.data.get('batch', {}).get('id', context.event.uid)}.finding"
+
+    @abstractmethod
+    def describe_finding(self, context: EventContext, message_id: str) -> Message:
+        """Build the message about the event's own finding."""
+
+    def compose(self, context: EventContext, message_id: str) -> Message:
+        message = self.describe_finding(context, message_id)
+        if not (batch := context.data.get("batch")):
+            return message
+        count, project = batch["count"], message.project
+        return replace(
+            message,
+            title=f"[{project}] {count} vulnerability findings in production",
+            text=f"Matching the running packages against advisories opened {count} findings.",
+            facts=tuple(("Finding", truncate_text(text, 400)) for text in batch["examples"]),
+            url=build_absolute_url(f"/findings/?project={project}"),
+            action="View findings",
+            payload={**message.payload, "content": {**message.payload["content"], "count": count}},
+        )
 
 
 class ChangeRequestNotification(NotificationType):

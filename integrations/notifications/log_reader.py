@@ -189,7 +189,7 @@ def _build_deliveries(
     subscription: Subscription, kind: NotificationType, context: EventContext
 ) -> Iterator[Delivery]:
     now = timezone.now()
-    message_id = f"{context.event.uid}.{kind.variant_of or kind.name}"
+    message_id = kind.get_message_id(context)
     dedup_key = kind.get_dedup_key(context)
     if subscription.channel == "webhook" and not kind.deduplicates_webhooks:
         dedup_key = ""

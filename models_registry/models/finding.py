@@ -21,6 +21,8 @@ if TYPE_CHECKING:
 
 LIVE_STATE_KINDS: Final = ("changed_by_hand", "not_approved", "not_running")
 """A target reports these if an alias or workload differs from what was approved. They name an artifact."""
+VULNERABILITY_KIND: Final = "vulnerability"
+"""Opened by advisory feeds, so nothing that decides about a deployment may count it."""
 PRODUCTION_STAGE: Final = "Production"
 """MLflow's legacy stage, by which clients can load a version."""
 

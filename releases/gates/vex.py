@@ -6,10 +6,10 @@ counts.
 """
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
-from functools import lru_cache
+from functools import lru_cache, partial
 from typing import Final
 
 from packageurl import PackageURL
@@ -22,6 +22,9 @@ from report_formats.port import Facts
 from report_formats.readers.vex.base import SUPPRESSING_STATUSES, get_statement_time
 
 _MAX_LISTED: Final = 5
+
+PurlTest = Callable[[str], bool]
+"""Whether a package URL names the package of a finding that has no URL of its own."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -103,14 +106,14 @@ def _decrement(counts: dict[str, Json], name: str) -> None:
 
 
 def find_suppressing_statement(
-    finding: Facts, statements: Sequence[Facts], item: GateItem
+    finding: Facts, statements: Sequence[Facts], item: GateItem, is_package: PurlTest | None = None
 ) -> Facts | None:
     """Return the statement that suppresses the finding, if any.
 
     Each author's latest statement counts, and all authors must agree.
     """
     by_author = defaultdict(list)
-    for statement in find_applicable_statements(finding, statements, item):
+    for statement in find_applicable_statements(finding, statements, item, is_package):
         by_author[str(statement.get("author", ""))].append(statement)
     # Anonymous statements may be of different authors, so none supersedes another.
     current = by_author.pop("", [])
@@ -119,10 +122,11 @@ def find_suppressing_statement(
 
 
 def find_applicable_statements(
-    finding: Facts, statements: Sequence[Facts], item: GateItem
+    finding: Facts, statements: Sequence[Facts], item: GateItem, is_package: PurlTest | None = None
 ) -> list[Facts]:
     """Return the statements about this finding, whatever their status."""
-    return [statement for statement in statements if _applies_to(statement, finding, item)]
+    is_package = is_package or partial(purl_matches, package=str(finding.get("purl", "")))
+    return [row for row in statements if _applies_to(row, finding, item, is_package)]
 
 
 def _not_superseded(statements: Sequence[Facts]) -> list[Facts]:
@@ -141,16 +145,15 @@ def _suppresses(statement: Facts) -> bool:
     )
 
 
-def _applies_to(statement: Facts, finding: Facts, item: GateItem) -> bool:
+def _applies_to(statement: Facts, finding: Facts, item: GateItem, is_package: PurlTest) -> bool:
     if not set(_get_identifiers(statement, "vulnerability")) & set(_get_identifiers(finding, "id")):
         return False
     product, component = (str(statement.get(name, "")) for name in ("product", "component"))
-    package = str(finding.get("purl", ""))
     if product and product != item.digest:
         # A supplier's statement about its own package applies in any image.
-        return not component and purl_matches(product, package)
+        return not component and is_package(product)
     if component:
-        return purl_matches(component, package)
+        return is_package(component)
     return bool(product)
 
 

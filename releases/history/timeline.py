@@ -19,6 +19,7 @@ from django.db.models.functions import Coalesce, NullIf
 
 from catalog.models import ArtifactVersion, Environment
 from models_registry.models import AliasOrder, Finding
+from models_registry.models.finding import VULNERABILITY_KIND
 from releases.hooks import TARGET_NOT_APPLIED
 from releases.models import ChangeKind, ChangeRequest, Release
 from releases.models.artifact_retirement import ArtifactRetirement
@@ -343,7 +344,7 @@ def may_have_diverged(environment: Environment) -> bool:
     if (
         Finding.objects.unsettled()
         .filter(environment=environment)
-        .exclude(kind__in=("alert", "monitoring", "shared_destination"))
+        .exclude(kind__in=("alert", "monitoring", "shared_destination", VULNERABILITY_KIND))
         .exists()
     ):
         return True

@@ -42,12 +42,14 @@ from catalog.protection.errors import ApprovalRequired
 from catalog.protection.proposal_context import review_together
 from catalog.secrets.actions import set_secret
 from catalog.secrets.models import ExposedSecret
+from deployments.actions.accept_finding import accept_finding
 from deployments.actions.add_binding import BindingSpec, add_binding
 from deployments.actions.create_cluster import create_cluster
 from deployments.actions.set_target import TargetSpec, set_target
 from deployments.audit_events import DeploymentEvent
 from deployments.live_state.rollback import roll_back
 from deployments.models import DeploymentStep, Dispatch, Snapshot, TargetTest
+from deployments.tasks import sync_vulnerabilities
 from deployments.trains.actions.advance_train import advance_train
 from deployments.trains.actions.control import cancel_train
 from deployments.trains.actions.create_train import StageSpec, create_train
@@ -106,6 +108,8 @@ from releases.actions.withdraw import withdraw
 from releases.models import PolicyVersion, Review
 from releases.models.artifact_retirement import ArtifactRetirement
 from tests import factories
+from tests.deployments.advisories import mirror as feeds
+from tests.deployments.inventory.reports import sbom, upload
 from tests.models_registry.scenario import create_model
 from tests.portal.pages.sample_project import FAILED, PASSED, World
 from tests.releases.model_card_scenario import CONTENT
@@ -126,6 +130,7 @@ URL = f"https://{MARKER}.example.com"
 NEIGHBOR = "lending"
 SHARED_DIGEST = factories.digest("a base image that both projects ship")
 SHARED_CVE = "CVE-2021-44228"
+FEED_CVES = ("CVE-2024-1001", "CVE-2024-1002")
 SHARED_DATA = f"md5:{ONE}"
 
 
@@ -176,6 +181,7 @@ class Scenario:
         plant_models(self.hidden)
         plant_settings(self.hidden)
         plant_integrations(self.hidden)
+        plant_advisories(self.hidden, self.neighbor)
         share(self.hidden, self.neighbor)
         plant_trains(self.hidden, self.neighbor)
         plant_controls(self.hidden, self.neighbor)
@@ -477,6 +483,26 @@ def plant_trains(hidden, neighbor):
     kept = hidden.request(release, hidden.production, reason=TEXT)
     stages = [StageSpec(change_requests=[row.pk]) for row in (kept, neighbor.request())]
     cancel_train(create_train(name="Summer", stages=stages, by=admin), keep_existing=True, by=admin)
+
+
+def plant_advisories(hidden, neighbor):
+    """Publish advisories about one package in each project's production, and accept a hidden risk."""
+    admin, packages = factories.admin(), (f"shared-{MARKER}", "left-pad")
+    for world, package in zip((hidden, neighbor), packages, strict=True):
+        environment = create_environment(world.project, name=package, tier="production", by=admin)
+        set_target(environment, TargetSpec(executor="manual"), by=admin)
+        activate_policy(environment, PolicyVersion.objects.get(policy__name="standard"), by=admin)
+        version = world.version(package)
+        upload(version, sbom(f"pkg:npm/{package}@1.0.0"))
+        world.deployed(world.request(world.release(version), environment))
+    affected = [feeds.affected("npm", package, "introduced 0") for package in packages]
+    with feeds.Mirror() as mirror:
+        mirror.publish(*(feeds.record(cve, "npm", "", affected=affected) for cve in FEED_CVES))
+        mirror.set_exploited(*FEED_CVES)
+        mirror.sync()
+    for world in (hidden, neighbor):
+        sync_vulnerabilities(world.project.pk)
+    accept_finding(hidden.project.findings.filter(kind="vulnerability")[0], reason=TEXT, by=admin)
 
 
 def plant_controls(hidden, neighbor):

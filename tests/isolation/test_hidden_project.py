@@ -137,6 +137,10 @@ def parameter_values(calendar_secrets):
         "release-trains/pk": [1, 2, 3],
         "release-train-templates/pk": [1, 2],
         "model-findings/pk": list(Finding.objects.for_models().values_list("pk", flat=True)),
+        "findings/pk": [
+            1,
+            *Finding.objects.filter(kind="vulnerability").values_list("pk", flat=True),
+        ],
         "monitoring-rules/pk": [1],
         "change-requests/number": [1, *own_requests.values_list("number", flat=True)],
         "versions/number": [1],
@@ -231,7 +235,7 @@ def check_pack(pack):
 def check_search(admin, *outsiders):
     """Search for hidden objects without sending the marker, which a response may echo."""
     queries = (MARKER[:-1], f"{MARKER[:-1]}i", "text", "shared", "staging", "a" * 7)
-    for query in (*queries, scenario.SHARED_DIGEST, scenario.SHARED_CVE):
+    for query in (*queries, scenario.SHARED_DIGEST, scenario.SHARED_CVE, scenario.FEED_CVES[0]):
         for url in (f"/search/?q={query}", f"/api/v1/search/?q={query}"):
             assert admin.find_leak("get", url), f"{url} finds a hidden object"
             yield from (outsider.find_leak("get", url) for outsider in outsiders)
@@ -269,7 +273,10 @@ def check_inventory(*outsiders):
     admin = Visitor(factories.admin())
     assert admin.find_leak("get", "/inventory/"), "the overview lists the marker"
     for path in ("/inventory/", "/inventory/export.csv", "/api/v1/inventory/"):
-        for query in (f"vulnerability={scenario.SHARED_CVE}", "package=shared"):
+        for query in (
+            *(f"vulnerability={cve}" for cve in (scenario.SHARED_CVE, *scenario.FEED_CVES)),
+            "package=shared",
+        ):
             assert admin.find_leak("get", f"{path}?{query}"), "the inventory lists the marker"
             yield from (user.find_leak("get", f"{path}?{query}") for user in outsiders)
 

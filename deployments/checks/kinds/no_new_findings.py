@@ -12,6 +12,7 @@ from deployments.checks.base import (
 )
 from deployments.models.target import SHARED_DESTINATION_KIND
 from models_registry.models import Finding
+from models_registry.models.finding import VULNERABILITY_KIND
 from releases.validation.findings import OVERDUE_KINDS
 
 
@@ -26,9 +27,8 @@ class NoNewFindingsCheck(PostDeployCheckKind):
     ) -> ProbeResult:
         """Check for open findings created since the given time."""
         newer = Finding.objects.open().filter(environment=environment, found_at__gte=since)
-        finding = (
-            newer.exclude(kind__in=[SHARED_DESTINATION_KIND, *OVERDUE_KINDS]).order_by("pk").first()
-        )
+        unrelated = [SHARED_DESTINATION_KIND, VULNERABILITY_KIND, *OVERDUE_KINDS]
+        finding = newer.exclude(kind__in=unrelated).order_by("pk").first()
         if finding is not None:
             return ProbeResult(ProbeOutcome.FAILING, finding.sentence)
         return ProbeResult(ProbeOutcome.PASSING, "No findings were opened.")

@@ -3,12 +3,12 @@
 from collections.abc import Collection
 from typing import Final
 
-from integrations.notifications.kind import NotificationType, get_deployer_ids
+from integrations.notifications.kind import FindingNotification, get_deployer_ids
 from integrations.notifications.message import EventContext, Message
 from integrations.outbound.text import build_absolute_url, to_single_line, truncate_text
 
 
-class FindingOpenedNotification(NotificationType):
+class FindingOpenedNotification(FindingNotification):
     """Sent to the users who can deploy to the environment, because they can fix it."""
 
     name = "finding"
@@ -17,6 +17,7 @@ class FindingOpenedNotification(NotificationType):
     events = (
         "deployments.found",
         "deployments.finding_escalated",
+        "deployments.finding_returned",
         "deployments.no_longer_accepted",
     )
     verb = "found"
@@ -24,7 +25,7 @@ class FindingOpenedNotification(NotificationType):
     def get_recipient_ids(self, context: EventContext) -> Collection[int]:
         return get_deployer_ids(context)
 
-    def compose(self, context: EventContext, message_id: str) -> Message:
+    def describe_finding(self, context: EventContext, message_id: str) -> Message:
         """Use the finding's description from the event."""
         project, finding = context.event.project or "", context.data.get("finding")
         description = context.personal_data.get("what") or str(context.data.get("what", ""))

@@ -5,18 +5,22 @@ from typing import Final
 
 from catalog.models import EnvironmentUserObjectPermission
 from deployments.audit_events import DeploymentEvent
-from integrations.notifications.kind import NotificationType
+from integrations.notifications.kind import FindingNotification
 from integrations.notifications.message import EventContext, Message
 from integrations.outbound.text import build_absolute_url, to_single_line, truncate_text
 
 
-class SevereFindingNotification(NotificationType):
+class SevereFindingNotification(FindingNotification):
     """Mandatory for all users who can deploy to the environment."""
 
     name = "found_wrong"
     title = "Critical or high-severity finding"
     position = 86
-    events = (DeploymentEvent.FINDING_OPENED, DeploymentEvent.FINDING_ESCALATED)
+    events = (
+        DeploymentEvent.FINDING_OPENED,
+        DeploymentEvent.FINDING_ESCALATED,
+        DeploymentEvent.FINDING_RETURNED,
+    )
     is_mandatory = True
     needs_action = True
     verb = "found"
@@ -35,7 +39,7 @@ class SevereFindingNotification(NotificationType):
     def _get_environment_id(context: EventContext) -> int:
         return int(context.event.stream.rpartition("/")[2])
 
-    def compose(self, context: EventContext, message_id: str) -> Message:
+    def describe_finding(self, context: EventContext, message_id: str) -> Message:
         """Describe the finding and link to its page."""
         description = str(context.data.get("what", ""))
         return Message(

@@ -23,6 +23,7 @@ from releases.actions.waive import waive_gate
 from releases.evidence.index_backfill import backfill_index
 from releases.models import Evidence, GateResult, IndexedReport, Waiver
 from tests import factories
+from tests.deployments.inventory.feeds import advisory, publish, ship
 from tests.deployments.inventory.reports import LOG4J, LOG4SHELL, deploy, sbom, trivy, upload, vex
 from tests.portal.pages.sample_project import World
 from tests.portal.pages.test_dashboard import get_grid
@@ -38,6 +39,12 @@ TABLES_WITHOUT_TRIGGER = {
     "releases_releaseitem": "immutable",
     "releases_vulnerability": "immutable",
     "releases_reportfinding": "written together with releases_indexedreport",
+    "releases_reportcomponent": "written together with releases_indexedreport",
+    "releases_package": "immutable",
+    **{
+        f"advisories_{name}": "the feeds mark the projects themselves"
+        for name in ("feedsettings", "feed", "advisory", "match", "matchedreport")
+    },
     "catalog_user": "the author of a waiver is not stored",
 }
 
@@ -179,7 +186,9 @@ def test_stored_rows_equal_a_fresh_derivation(world, monkeypatch, seed):
     assert INVENTORY.find_differences() == []
 
 
-def test_every_table_that_the_derivation_reads_has_a_trigger(world):
+def test_every_table_that_the_derivation_reads_has_a_trigger(world, mirror):
+    ship(world, sbom(LOG4J))
+    publish(mirror, advisory())
     version = deploy(world, trivy(LOG4SHELL))
     upload(version, vex(version))
     add_quarantine(version, reason="Leaks data.", by=world.sofia)

@@ -1,0 +1,42 @@
+"""Why the advisory feeds cannot rule out a vulnerability in a running artifact."""
+
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass
+from typing import Final
+
+from common.text_lists import join_first
+from deployments.advisories.coverage import Gap
+from deployments.advisories.states import GapCode
+from deployments.inventory.running import Doubt, RunningArtifact
+from deployments.models.inventory import FeedCoverage
+
+TEMPORARY_GAPS: Final = {GapCode.PENDING: "feed_pending", GapCode.STALE: "feed_stale"}
+"""The gaps that a synchronization closes, with the codes of their doubts."""
+
+
+@dataclass(slots=True, eq=False)
+class StoredArtifact(RunningArtifact):
+    """A running artifact with the coverage that its ``InventoryEntry`` stores."""
+
+    feed_coverage: str = FeedCoverage.OFF
+    feed_doubts: Sequence[Doubt] = ()
+
+
+def rate_coverage(gaps: Collection[Gap], *, lacks_sbom: bool) -> FeedCoverage:
+    """Return the coverage of an artifact whose SBOMs have these gaps, while the feeds are on."""
+    codes = {gap.code for gap in gaps}
+    if lacks_sbom or codes & TEMPORARY_GAPS.keys():
+        return FeedCoverage.UNKNOWN
+    if codes - {GapCode.UNCERTAIN_VERSION}:
+        return FeedCoverage.PARTIAL
+    return FeedCoverage.UNCERTAIN if codes else FeedCoverage.COMPLETE
+
+
+def describe_gaps(gaps: Collection[Gap]) -> list[Doubt]:
+    """Return one doubt for each kind of gap."""
+    doubts = []
+    for code in sorted({gap.code for gap in gaps}):
+        subjects = sorted({gap.subject for gap in gaps if gap.code == code} - {""})
+        message = f"{code.label}: {join_first(subjects)}." if subjects else f"{code.label}."
+        doubts.append(Doubt(TEMPORARY_GAPS.get(code, code.value), message))
+    return doubts
