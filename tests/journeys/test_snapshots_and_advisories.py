@@ -77,7 +77,7 @@ def wait_for_findings(reader, count: int):
         "main a[href^='/findings/']:not([href='/findings/']):not([href*='?'])"
     )
     deadline = time.monotonic() + 90
-    while reader.open("http://localhost:8123/findings/") or links.count() != count:
+    while reader.follow("Open <http://localhost:8123/findings/>.") or links.count() != count:
         assert time.monotonic() < deadline, reader.page.inner_text("main")
         time.sleep(1)
     return links
@@ -103,7 +103,7 @@ def test_change_by_hand_and_new_advisory_are_noticed(reader, mirror):
 
     reader.run("echo hotfix > ~/production/orders.tar.gz\nsh ~/snapshot.sh\nsh ~/snapshot.sh\n")
     assert "Drift detected" in wait_for_findings(reader, 1).inner_text()
-    reader.open("http://localhost:8123/audit/change-report/?tier=production")
+    reader.follow("Open <http://localhost:8123/audit/change-report/?tier=production>.")
     assert reader.page.locator("main [data-code=outside_change]").count() == 1
     reader.run("./deploy.sh\nsh ~/snapshot.sh\n")
     wait_for_findings(reader, 0)
