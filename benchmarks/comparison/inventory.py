@@ -25,7 +25,7 @@ from models_registry.models import Finding
 from releases.models.inventory import INDEX_FORMAT, IndexedReport
 
 _PAGES: Final = {"dashboard": "/dashboard/", **PATHS}
-_SAMPLES: Final = 50
+_SAMPLES: Final = 8
 
 
 def prepare(machine: Machine) -> Callable[[], dict[str, float]]:
@@ -42,7 +42,7 @@ def prepare(machine: Machine) -> Callable[[], dict[str, float]]:
         superuser.execute("VACUUM ANALYZE")
     client = Client(headers={"Host": "127.0.0.1"})
     client.force_login(User.objects.get(username="sofia"))
-    _measure(client, samples=10)
+    _measure(client, samples=6)
     return lambda: _measure(client)
 
 

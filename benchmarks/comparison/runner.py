@@ -17,6 +17,8 @@ from benchmarks.report import Row
 from devkit.launcher.layout import ROOT
 
 _RUNS: Final = 3
+_SHORT_RUNS: Final = {"inventory": 15}
+"""Alternating more often makes other load on the machine affect both versions alike."""
 _WORKLOADS: Final = ("requests", "demo")
 _PACKAGE: Final = "benchmarks/comparison"
 
@@ -43,8 +45,9 @@ def compare_with(
         for measure, _ in sides:
             measure("wait")
         for workload in workloads or _WORKLOADS:
-            for run in range(1, _RUNS + 1):
-                print(f"    {workload}: run {run} of {_RUNS}", flush=True)
+            runs = _SHORT_RUNS.get(workload, _RUNS)
+            for run in range(1, runs + 1):
+                print(f"    {workload}: run {run} of {runs}", flush=True)
                 for measure, costs in sides:
                     for name, seconds in measure(workload).items():
                         costs[name].append(seconds * 1000)

@@ -27,7 +27,10 @@ _PUNCTUATION: Final = str.maketrans(
 _URL: Final = re.compile(r"https?://[^\s,]+")
 _LOOSE_CVE: Final = re.compile(r"(?<![A-Z0-9])CVE[-_: ]*([0-9]{4})[-_ ]+([0-9]+)")
 _KNOWN_ID: Final = re.compile(rf"{VULNERABILITY_ID.pattern}(?![A-Z0-9])")
-_OTHER_ID: Final = re.compile(r"(?!CVE|GHSA)(?:[A-Z]+-)+[0-9][0-9A-Z:-]*|ALAS[0-9]+-[0-9-]+")
+_OTHER_ID: Final = re.compile(
+    r"(?!CVE|GHSA)(?:[A-Z]+-)+[0-9][0-9A-Z:-]*|ALAS[0-9]+-[0-9-]+"
+    r"|BIT-[\w.-]+-[0-9]{4}-[0-9]+|CGA(?:-[0-9A-Z]{4}){3}"
+)
 _PARTIAL_ID: Final = re.compile(r"(?:CVE|GHSA)[-_].*[0-9].*|GHSA-.*|[0-9]{4}[0-9-]*")
 
 _NAME: Final = re.compile(r"@?[\w*][\w.+*/:-]*")

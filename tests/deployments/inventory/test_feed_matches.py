@@ -95,6 +95,14 @@ def test_scan_and_match_are_one_row(world, mirror, find, client, scan, aliases):
     assert [row.name for row in overview.vulnerabilities] == [LOG4SHELL]
 
 
+def test_search_accepts_every_alias(world, mirror, find):
+    aliases = ["BIT-log4j-2021-44228", "CGA-c2jp-5v3q-jfh8", "ALSA-2021:1234", "USN-5192-1"]
+    deploy(world, sbom(LOG4J))
+    publish(mirror, advisory(aliases=aliases))
+
+    assert [find(vulnerability=alias)["count"] for alias in aliases] == [1] * 4
+
+
 def test_vex_for_one_cve_of_a_bundle_leaves_the_other(world, mirror, find):
     version = ship(world, sbom(LOG4J), grype(LOG4SHELL_GHSA, LOG4SHELL, "CVE-2021-45046"))
     upload(version, vex(version))
