@@ -13,7 +13,7 @@ from django.utils import timezone
 from common.db.compiled_query import compiled_query
 from deployments.inventory.feed_matches import FeedMatch
 from models_registry.models import Finding
-from models_registry.models.finding import VULNERABILITY_KIND
+from models_registry.models.finding import VULNERABILITY_KIND, FindingQuerySet
 
 DEFAULT_ACCEPTANCE_PERIOD: Final = timedelta(days=90)
 
@@ -46,7 +46,7 @@ def _load_acceptances(project_ids: list[int], now: datetime) -> QuerySet[Finding
     )
 
 
-def get_same_risks(finding: Finding) -> QuerySet[Finding]:
+def get_same_risks(finding: Finding) -> FindingQuerySet:
     """Return the project's other findings about the same vulnerability and package."""
     return Finding.objects.exclude(pk=finding.pk).filter(
         project=finding.project_id,

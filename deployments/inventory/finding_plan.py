@@ -1,4 +1,4 @@
-"""Compare the vulnerability findings of environments with what runs there."""
+"""Compare the vulnerability findings of environments with their running artifacts."""
 
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence
@@ -35,7 +35,7 @@ class FindingChange(NamedTuple):
 
     Attributes:
         finding: None if it has to be created.
-        urgent: what runs now, if that is known.
+        urgent: the current match, if there is one.
         acceptance: the finding whose accepted risk covers this one.
         reason: why it is resolved.
     """

@@ -179,9 +179,9 @@ class Scenario:
     def populate(self) -> None:
         plant_changes(self.hidden)
         plant_models(self.hidden)
+        plant_advisories(self.hidden, self.neighbor)
         plant_settings(self.hidden)
         plant_integrations(self.hidden)
-        plant_advisories(self.hidden, self.neighbor)
         share(self.hidden, self.neighbor)
         plant_trains(self.hidden, self.neighbor)
         plant_controls(self.hidden, self.neighbor)
@@ -266,7 +266,7 @@ def plant_changes(world):
         name=MARKER,
         artifacts={ARTIFACT: 0},
         reported_at=timezone.now(),
-        reported_by=world.machine.user,
+        reported_by=admin,
     )
     ArtifactRetirement.objects.create(
         environment=world.staging,
@@ -494,7 +494,10 @@ def plant_advisories(hidden, neighbor):
         activate_policy(environment, PolicyVersion.objects.get(policy__name="standard"), by=admin)
         version = world.version(package)
         upload(version, sbom(f"pkg:npm/{package}@1.0.0"))
-        world.deployed(world.request(world.release(version), environment))
+        request = world.request(world.release(version), environment)
+        if world is hidden:  # Its change window is closed.
+            override_restrictions(request.number, reason=TEXT, by=admin)
+        world.deployed(request)
     affected = [feeds.affected("npm", package, "introduced 0") for package in packages]
     with feeds.Mirror() as mirror:
         mirror.publish(*(feeds.record(cve, "npm", "", affected=affected) for cve in FEED_CVES))
