@@ -31,7 +31,6 @@ class Migration(migrations.Migration):
 
     operations = [
         on_change(source="releases_artifactretirement", columns=["artifact_id", "retired_at"]),
-        on_change(source="deployments_snapshotsource", columns=["retired_at"]),
         migrations.RunSQL(
             on_change(
                 source="deployments_target", columns=[*TARGET_COLUMNS, "unregistered_at"]

@@ -5,8 +5,9 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from django.contrib.postgres.expressions import ArraySubquery
-from django.db.models import Exists, OuterRef, QuerySet, Subquery
+from django.db.models import Exists, F, OuterRef, QuerySet, Subquery
 from django.db.models.functions import JSONObject, Now
+from django.db.models.lookups import Exact
 
 from catalog.models import Environment
 from deployments.findings.display import SEVERITY_ORDER
@@ -15,6 +16,7 @@ from deployments.observation.display import NO_WATCHER_MESSAGE, NOT_OBSERVED_YET
 from deployments.observation.location import NOT_WATCHED_MESSAGE, is_observed
 from deployments.observation.polling import explain_stale_reading
 from models_registry.models import Finding
+from models_registry.models.finding import VULNERABILITY_KIND
 from releases.models import Pin
 
 # The newest deployment is never replaced, so this reads only a few rows of a long history.
@@ -35,7 +37,7 @@ _LIVE_STATUS: Final = JSONObject(
     findings=ArraySubquery(
         Finding.objects.unsettled()
         .filter(environment=OuterRef("pk"))
-        .order_by(SEVERITY_ORDER, "-pk")
+        .order_by(Exact(F("kind"), VULNERABILITY_KIND), SEVERITY_ORDER, "-pk")
         .values(
             json=JSONObject(
                 pk="pk",
@@ -66,7 +68,7 @@ class LiveStatus:
     Attributes:
         why_not: the reason why the live state is unknown. Empty if it is known.
         is_watchable: whether the environment has a target that Gatehouse can watch.
-        findings: the open and accepted findings, most severe first.
+        findings: the open and accepted findings, most severe first and vulnerabilities last.
         last_deployment: ``number``, ``state`` and ``reason`` of the last finished deployment.
         pinned_by: the number of the rollback that pinned the environment.
     """

@@ -22,9 +22,9 @@ def end_observation(environment: Environment, *, reason: str) -> None:
     """
     environment.snapshot_sources.active().update(retired_at=timezone.now())
     reported = Target.objects.filter(environment=environment).exclude(reported_until=None)
-    reported.update(reported_until=None, reports_match=False)
+    had_sources = reported.update(reported_until=None, reports_match=False)
     last = Snapshot.objects.filter(environment=environment).first()
-    if last is not None and last.is_known:
+    if last is not None and (last.is_known or had_sources):
         snapshot = Snapshot.objects.create(
             environment=environment, images=last.images, is_known=False, why_not=reason
         )
