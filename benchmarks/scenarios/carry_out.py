@@ -25,12 +25,12 @@ _WARM_UP = 6
 
 def measure(context: BenchmarkContext) -> Iterator[Row]:
     """Approve 20 requests in sequence with an otherwise idle worker."""
-    ground = _set_up(context.machine)
+    ground = start_worker(context.machine)
     count = 20 if context.rounds > 3 else 5  # noqa: PLR2004 -- not a quick run
     for number in range(_WARM_UP):
-        _measure_apply_latency(ground, number)
+        measure_apply_latency(ground, number)
     waits = Measurement(
-        latencies=[_measure_apply_latency(ground, _WARM_UP + index) for index in range(count)]
+        latencies=[measure_apply_latency(ground, _WARM_UP + index) for index in range(count)]
     )
     figures = f"p50 {waits.percentile(50) * 1000:.0f} ms, p95 {waits.percentile(95) * 1000:.0f} ms"
     yield Row(
@@ -39,7 +39,8 @@ def measure(context: BenchmarkContext) -> Iterator[Row]:
     )  # fmt: skip
 
 
-def _set_up(machine: Machine) -> DeploymentScenario:
+def start_worker(machine: Machine) -> DeploymentScenario:
+    """Start a cluster and a worker, and return a project that needs one approval."""
     ground, _ = start_cluster(machine, "security-signs", approvals=_APPROVALS)
     worker = machine.command("worker", free_port())
     machine.spawn("worker", worker, **machine.environment(CARRY_OUT_STEADY_SECONDS="0"))
@@ -47,7 +48,7 @@ def _set_up(machine: Machine) -> DeploymentScenario:
     return ground
 
 
-def _measure_apply_latency(ground: DeploymentScenario, number: int) -> float:
+def measure_apply_latency(ground: DeploymentScenario, number: int) -> float:
     """Return the seconds from the approval event to the apply event, by the database clock."""
     release = create_release(
         ground.project,
