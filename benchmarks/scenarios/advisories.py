@@ -31,11 +31,10 @@ from deployments.advisories.matching import match_pending
 from deployments.advisories.models import Advisory, Feed, FeedSettings, Match
 from deployments.advisories.tracking import match_reports
 from releases.models.inventory import INDEX_FORMAT, ReportComponent
-from tests.deployments.advisories import mirror as mirrors
+from tests.deployments.advisories.mirror import Mirror, build_archive, record
 
 _MAX_REPORTS: Final = 5000
 _DEPLOYMENTS: Final = 10
-_helpers: Any = mirrors  # tests have no types
 
 
 def measure(context: BenchmarkContext) -> Iterator[Row]:
@@ -45,7 +44,7 @@ def measure(context: BenchmarkContext) -> Iterator[Row]:
     with psycopg.connect(machine.postgres.url("postgres", DATABASE)) as superuser:
         run_sql(superuser, "advisories.sql", reports=reports, format=INDEX_FORMAT)
     _execute(machine, "VACUUM ANALYZE")
-    with _helpers.Mirror() as mirror:
+    with Mirror() as mirror:
         _publish(mirror, 40 * reports, changed=0)
         yield from _measure_first_import(machine, mirror)
         _publish(mirror, 40 * reports, changed=reports // 10)
@@ -57,9 +56,9 @@ def _execute(machine: Machine, sql: Any) -> None:
         superuser.execute(sql)
 
 
-def _publish(mirror: Any, count: int, changed: int) -> None:
-    mirror.responses["/npm/all.zip"] = _helpers.build_archive(
-        _helpers.record(
+def _publish(mirror: Mirror, count: int, changed: int) -> None:
+    mirror.responses["/npm/all.zip"] = build_archive(
+        record(
             f"GHSA-{number}", "npm", f"package-{number}", aliases=[f"CVE-2020-{number}"],
             fixed="1.2.0" if number % 40 == 0 and number < 40 * changed else "1.1.0",
             severity="HIGH", summary=f"A flaw in package-{number}", details="Some text. " * 100,
@@ -68,7 +67,7 @@ def _publish(mirror: Any, count: int, changed: int) -> None:
     )  # fmt: skip
 
 
-def _measure_first_import(machine: Machine, mirror: Any) -> Iterator[Row]:
+def _measure_first_import(machine: Machine, mirror: Mirror) -> Iterator[Row]:
     ground, numbers = start_worker(machine), itertools.count()
 
     def deploy() -> float:

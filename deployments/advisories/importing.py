@@ -76,7 +76,7 @@ class FeedImport:
             catalog = as_mapping(orjson.loads(content))
         except ValueError:
             raise FeedError("The catalog is truncated or not JSON.") from None
-        names = [get_text(each, "cveID") for each in iter_objects(catalog.get("vulnerabilities"))]
+        names = [get_text(entry, "cveID") for entry in iter_objects(catalog.get("vulnerabilities"))]
         if isinstance(count := catalog.get("count"), int) and count > len(names):
             raise FeedError(f"The catalog has only {len(names):,} of its {count:,} entries.")
         valid = [match[0] for name in names if (match := CVE.search(name.upper()))]
@@ -128,7 +128,7 @@ class FeedImport:
         for start in range(0, len(removed), RECORDS_PER_BATCH):
             self._replace(removed[start : start + RECORDS_PER_BATCH], {})
         releases = advisories.exclude(releases=[]).values_list("releases", flat=True).distinct()
-        feed.releases = sorted({release for each in releases for release in each})
+        feed.releases = sorted({release for listed in releases for release in listed})
 
     def _mark_partial(self) -> None:
         with self.lease.transaction():

@@ -107,7 +107,7 @@ def _load_groups(keys: Collection[int]) -> Mapping[int, list[Group]]:
         "key", "advisory__name", "advisory__identifiers", "advisory__summary", "entries"
     ):
         candidates[row[0]].append(Candidate(*row[1:]))
-    return {key: group_candidates(each) for key, each in candidates.items()}
+    return {key: group_candidates(rows) for key, rows in candidates.items()}
 
 
 def _add_shared_facts(matches: Collection[_Fields]) -> None:

@@ -51,25 +51,25 @@ def group_candidates(candidates: Sequence[Candidate]) -> list[Group]:
     for candidate in sorted(candidates, key=lambda c: (not c.cves, -len(c.identifiers), c.name)):
         names = (
             candidate.cves
-            or {name for each in candidate.identifiers for name in names_by_id[each]}
+            or {name for alias in candidate.identifiers for name in names_by_id[alias]}
             or {
                 min(
                     candidate.identifiers,
-                    key=lambda each: (each[:4] != "MAL-", each[:5] != "GHSA-", each),
+                    key=lambda alias: (alias[:4] != "MAL-", alias[:5] != "GHSA-", alias),
                 )
             }
         )
         for name in names:
             members[name].append(candidate)
-        for each in set(candidate.identifiers) - candidate.cves:
-            names_by_id[each] |= names
+        for alias in set(candidate.identifiers) - candidate.cves:
+            names_by_id[alias] |= names
     groups = []
     for name, group in members.items():
         aliases = {
-            each
+            alias
             for candidate in group
-            for each in candidate.identifiers
-            if not each.startswith("CVE-") and name in (own_cves.get(each) or {name})
+            for alias in candidate.identifiers
+            if not alias.startswith("CVE-") and name in (own_cves.get(alias) or {name})
         }
         group.sort(key=lambda c: (len(own_cves[c.name.upper()]) > 1, c.name))
         groups.append(Group(name, sorted({name, *aliases}), group))

@@ -38,7 +38,7 @@ def parse_record(content: bytes, feed: str) -> Record | None:
     record = as_mapping(orjson.loads(content))
     name, is_withdrawn = clean_text(get_text(record, "id")), bool(record.get("withdrawn"))
     entries = list(iter_objects(record.get("affected")))
-    feeds = {get_text(each, "package", "ecosystem").partition(":")[0] for each in entries}
+    feeds = {get_text(entry, "package", "ecosystem").partition(":")[0] for entry in entries}
     if not name or (record.get("affected") and not entries):
         raise ValueError(name)
     if feeds and feed not in feeds:
@@ -111,9 +111,9 @@ def _build_entry(record: Facts, affected: Facts, feed: str) -> Entry:
     entry = {
         "versions": " ".join(get_text_list(affected.get("versions"))).replace("\x00", ""),
         "ranges": [
-            _list_events(each)
-            for each in iter_objects(affected.get("ranges"))
-            if each.get("type") != "GIT"
+            _list_events(versions)
+            for versions in iter_objects(affected.get("ranges"))
+            if versions.get("type") != "GIT"
         ],
         "last_known": last and ("last_affected" if last[1] else "limit", last[2]),
         "has_other_numbering": bool(specific.get("custom_ranges")),
@@ -146,4 +146,4 @@ def _iter_general_severities(record: Facts, *affected: Facts) -> Iterator[str | 
 
 def _iter_scores(*owners: Facts) -> Iterator[str]:
     for owner in owners:
-        yield from (get_text(each, "score") for each in iter_objects(owner.get("severity")))
+        yield from (get_text(rating, "score") for rating in iter_objects(owner.get("severity")))

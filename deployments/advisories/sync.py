@@ -39,13 +39,13 @@ def synchronize(lease: FeedLease) -> None:
         match_reports(lease)
         match_pending(lease)
         imports = _start(lease)
-        for each in imports:
+        for job in imports:
             try:
-                each.run()
+                job.run()
             except (FeedError, OutboundRequestError, OSError) as error:
-                each.feed.error = str(error)
+                job.feed.error = str(error)
             else:
-                each.feed.error = ""
+                job.feed.error = ""
             match_pending(lease)
             match_reports(lease)
         if imports:
@@ -78,7 +78,7 @@ def _get_retry_delay(feed: Feed) -> timedelta:
 @transaction.atomic
 def _finish(lease: FeedLease, imports: Sequence[FeedImport]) -> None:
     lease.lock()
-    now, feeds = timezone.now(), [each.feed for each in imports]
+    now, feeds = timezone.now(), [job.feed for job in imports]
     for feed in feeds:
         if feed.error:
             feed.due_at = now + _get_retry_delay(feed)
@@ -96,6 +96,6 @@ def _finish(lease: FeedLease, imports: Sequence[FeedImport]) -> None:
         outcome="failure" if failed else "success",
         feeds=[feed.name for feed in feeds],
         failed=failed,
-        changed=sum(each.changed for each in imports),
+        changed=sum(job.changed for job in imports),
     )
     mark_all_stale()

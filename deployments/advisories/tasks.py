@@ -3,10 +3,10 @@
 import subprocess
 import sys
 from contextlib import suppress
+from pathlib import Path
 from typing import Final
 
 from celery import shared_task
-from django.conf import settings
 
 from catalog.workers.external_calls import run_external_call
 from common.leases import LeaseLost
@@ -16,6 +16,7 @@ from deployments.advisories.models import FeedSettings, TrackedVersion
 from deployments.advisories.sync import find_due_feeds
 from deployments.advisories.tracking import find_unmatched_reports, match_reports
 
+_CODE_ROOT: Final = Path(__file__).resolve().parents[2]
 _MAX_REPORTS_IN_WORKER: Final = 20
 """Matching this many reports takes less time than starting a process."""
 
@@ -38,7 +39,7 @@ def _start_work(_: int) -> None:
                 lease.release()
                 return
         command = [sys.executable, "-m", "django", "sync_advisories", lease.row.lease_holder]
-        subprocess.run(command, cwd=settings.BASE_DIR, stdin=subprocess.DEVNULL, check=True)  # noqa: S603 -- fixed arguments
+        subprocess.run(command, cwd=_CODE_ROOT, stdin=subprocess.DEVNULL, check=True)  # noqa: S603 -- fixed arguments
 
 
 def _is_sync_due() -> bool:

@@ -37,7 +37,9 @@ def record(identifier, ecosystem, name, /, *, introduced="0", fixed=None, severi
 def build_archive(records, **files):
     buffer = io.BytesIO()
     with zipfile.ZipFile(buffer, "w", zipfile.ZIP_DEFLATED) as archive:
-        for name, content in ({each["id"]: json.dumps(each) for each in records} | files).items():
+        for name, content in (
+            {advisory["id"]: json.dumps(advisory) for advisory in records} | files
+        ).items():
             archive.writestr(f"{name}.json", content)
     return buffer.getvalue()
 
@@ -70,7 +72,7 @@ class Mirror(ThreadingHTTPServer):
         self.server_close()
 
     def publish(self, *records):
-        self.records |= {each["id"]: each for each in records}
+        self.records |= {advisory["id"]: advisory for advisory in records}
 
     def withdraw(self, identifier):
         self.records[identifier] = {**self.records[identifier], "withdrawn": "2021-01-01T00:00:00Z"}

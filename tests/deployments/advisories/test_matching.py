@@ -215,9 +215,9 @@ def test_what_may_alert(index, mirror):
 def test_match_closes_and_returns(index, mirror, replacement, reason):
     index("pkg:npm/a@1.0.0")
     original, history = record("GHSA-a", "npm", "a"), []
-    for each in (original, replacement, original):
+    for advisory in (original, replacement, original):
         mirror.records.clear()
-        mirror.publish(each)
+        mirror.publish(advisory)
         mirror.sync()
         history += Match.objects.values_list("status", "reason")
 

@@ -22,7 +22,7 @@ class Command(BaseCommand):
         parser.add_argument("holder", help="the holder of the lease that the worker acquired")
 
     def handle(self, *args: Any, **options: Any) -> None:
-        os.nice(5)
+        os.nice(10)
         if row := FeedSettings.objects.filter(enabled=True, lease_holder=options["holder"]).first():
             with use_request_origin(RequestOrigin("worker")):
                 synchronize(FeedLease(row))
