@@ -2,7 +2,7 @@
 
 from collections.abc import Collection, Mapping
 from datetime import datetime
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from django.contrib.postgres.aggregates import ArrayAgg
 from django.db.models import Case, Count, Exists, Func, OuterRef, Q, QuerySet, When
@@ -11,6 +11,7 @@ from django.utils import timezone
 
 from catalog.models import Environment
 from common.db.arrays import is_in
+from common.db.compiled_query import compiled_values
 from deployments.inventory.table import INVENTORY, is_outdated
 from deployments.models import EnvironmentSummary
 
@@ -52,8 +53,14 @@ def find_problems(project_ids: Collection[int]) -> Problems:
     if totals["stale"]:
         INVENTORY.refresh(totals["stale"])
         totals = environments.aggregate(**aggregates)
-    critical = environments.values(cve=Func("summary__critical", function="unnest")).distinct()
-    return Problems(set(totals["projects"]), totals["unscanned"], critical.count())
+    critical = _load_critical(list(project_ids))
+    return Problems(set(totals["projects"]), totals["unscanned"], len(critical))
+
+
+@compiled_values
+def _load_critical(project_ids: list[int]) -> "QuerySet[Environment, Any]":
+    environments = Environment.objects.in_use().filter(project__in=project_ids).order_by()
+    return environments.values_list(Func("summary__critical", function="unnest")).distinct()
 
 
 def _is_stale(now: datetime | Now) -> Q:

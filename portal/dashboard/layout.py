@@ -6,6 +6,7 @@ Projects name their environments differently, so tiers are the only columns that
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
+from functools import lru_cache
 from itertools import groupby
 from typing import Any, Final
 
@@ -83,7 +84,7 @@ def _build_row(row: Row, columns: Sequence[Column]) -> dict[str, Any]:
     return {
         "slug": project.slug,
         "name": project.name,
-        "url": reverse("portal:project", args=[project.slug]),
+        "url": _get_url("portal:project", project.slug),
         "has_models": project.has_models,
         "tiers": [
             [_build_tile(cell, project.slug) for cell in _get_cells(row, column.tier)]
@@ -106,7 +107,7 @@ def _build_tile(cell: Cell, slug: str) -> dict[str, Any]:
         "id": str(environment.pk),
         "name": environment.name,
         "has_own_name": environment.name != environment.tier,
-        "url": reverse("deployments:environment", args=[slug, environment.name]),
+        "url": _get_url("deployments:environment", slug, environment.name),
         "status": health.status.value,
         "badge": replace(health.badge, tone="neutral") if is_unwatched else health.badge,
         "details": "\n".join(details),
@@ -151,5 +152,10 @@ def _build_pending(cell: Cell) -> dict[str, Any]:
 def _build_promote_url(cell: Cell, slug: str) -> str:
     if cell.promotion is None:
         return ""
-    page = reverse("releases:new-change-request", args=[slug])
+    page = _get_url("releases:new-change-request", slug)
     return f"{page}?release={cell.promotion.release_id}&environment={cell.environment.pk}"
+
+
+@lru_cache(maxsize=8192)
+def _get_url(route: str, *names: str) -> str:
+    return reverse(route, args=names)
