@@ -32,6 +32,8 @@ MAX_URL_LENGTH: Final = 500
 KEV: Final = "KEV"
 """The name of the feed of known exploited vulnerabilities."""
 STALE_AFTER: Final = timedelta(hours=48)
+UNCHANGED_LIMIT: Final = timedelta(days=30)
+"""A feed that does not change for this long comes from a mirror that is no longer updated."""
 
 MATCHES_COMPONENT_SQL: Final = (
     "c.is_canonical AND m.package_id = c.package_id AND m.version = c.version "
@@ -104,7 +106,8 @@ class Feed(models.Model):
     due_at = models.DateTimeField(default=timezone.now)
     synced_at = models.DateTimeField(null=True)
     """When it was last downloaded and matched completely."""
-    first_synced_at = models.DateTimeField(null=True)
+    changed_at = models.DateTimeField(null=True)
+    """When a download last differed from the stored records."""
     is_partial = models.BooleanField(default=False)
     """Whether an import has stored only some of its batches."""
     error = models.TextField(blank=True)
@@ -124,7 +127,11 @@ class Feed(models.Model):
     @property
     def fresh_until(self) -> datetime | None:
         """When it becomes stale without another synchronization."""
-        return self.synced_at + STALE_AFTER if self.synced_at else None
+        if self.synced_at is None:
+            return None
+        return min(
+            self.synced_at + STALE_AFTER, (self.changed_at or self.synced_at) + UNCHANGED_LIMIT
+        )
 
     @property
     def status(self) -> FeedStatus:

@@ -17,7 +17,7 @@ class MatchReason(models.TextChoices):
     UNORDERED_VERSION = "unordered_version", "The version cannot be compared with the advisory"
     OTHER_NUMBERING = "other_numbering", "The advisory uses another version numbering"
     OTHER_STREAM = "other_stream", "The advisory may be about another module stream"
-    WITHDRAWN = "withdrawn", "The advisory was withdrawn"
+    WITHDRAWN = "withdrawn", "The advisory was withdrawn or removed from its feed"
     CORRECTED = "corrected", "The advisory no longer lists this version"
 
 

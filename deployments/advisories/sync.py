@@ -79,12 +79,15 @@ def _get_retry_delay(feed: Feed) -> timedelta:
 def _finish(lease: FeedLease, imports: Sequence[FeedImport]) -> None:
     lease.lock()
     now, feeds = timezone.now(), [job.feed for job in imports]
-    for feed in feeds:
+    for each in imports:
+        feed = each.feed
+        if each.changed or feed.changed_at is None:
+            feed.changed_at = now
         if feed.error:
             feed.due_at = now + _get_retry_delay(feed)
         else:
             feed.due_at, feed.synced_at, feed.failures = now + SYNC_INTERVAL, now, 0
-            feed.first_synced_at, feed.is_partial = feed.first_synced_at or now, False
+            feed.is_partial = False
         feed.save()
     if all(feed.status == FeedStatus.CURRENT for feed in Feed.objects.filter(is_used=True)):
         lease.update(synced_at=now)

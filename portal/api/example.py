@@ -48,6 +48,8 @@ def build_example(schema: Mapping[str, Any], components: Mapping[str, Any], dept
             if depth > _MAX_DEPTH
             else [build_example(schema.get("items", {}), components, depth + 1)]
         )
+    if schema.get("pattern", "").startswith("^sha256:"):
+        return f"sha256:{'0' * 64}"
     value = _EXAMPLES_BY_FORMAT.get(schema.get("format", ""), _EXAMPLES_BY_TYPE.get(kind))
     return value.ljust(schema.get("minLength", 0), "x") if isinstance(value, str) else value
 

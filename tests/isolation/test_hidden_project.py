@@ -56,6 +56,7 @@ MODELS_WITHOUT_MARKER = {
     "deployments.RunningReport": LINKS_ONLY,
     "releases.AutoPromotion": LINKS_ONLY,
     "releases.BaselinePolicy": LINKS_ONLY,
+    "releases.ArtifactRetirement": LINKS_ONLY,
     "releases.ChangeRecord": "read only through its change request, which has the marker",
     "releases.CommitLookup": "a queue of the workers, which is never displayed",
     "releases.RecordCorrection": "read only through its change request, which has the marker",

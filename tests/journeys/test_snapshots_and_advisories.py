@@ -73,13 +73,13 @@ def read_control(reader) -> str:
 
 
 def wait_for_findings(reader, count: int):
-    links = reader.page.locator(
-        "main a[href^='/findings/']:not([href='/findings/']):not([href*='?'])"
-    )
+    links = reader.page.locator("main tbody th a")
     deadline = time.monotonic() + 90
-    while reader.follow("Open <http://localhost:8123/findings/>.") or links.count() != count:
+    reader.follow("Open <http://localhost:8123/findings/>.")
+    while links.count() != count:
         assert time.monotonic() < deadline, reader.page.inner_text("main")
         time.sleep(1)
+        reader.page.reload()
     return links
 
 

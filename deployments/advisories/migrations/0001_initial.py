@@ -32,7 +32,7 @@ class Migration(migrations.Migration):
                 ("is_used", models.BooleanField(default=True)),
                 ("due_at", models.DateTimeField(default=django.utils.timezone.now)),
                 ("synced_at", models.DateTimeField(null=True)),
-                ("first_synced_at", models.DateTimeField(null=True)),
+                ("changed_at", models.DateTimeField(null=True)),
                 ("is_partial", models.BooleanField(default=False)),
                 ("error", models.TextField(blank=True)),
                 ("failures", models.PositiveIntegerField(default=0)),

@@ -6,6 +6,7 @@ from datetime import timedelta
 
 import pytest
 from django.db.models import F
+from django.utils import timezone
 
 from audit.models import Event
 from deployments.advisories.actions import configure_feeds
@@ -141,6 +142,13 @@ def test_daily_sync_and_staleness(report, mirror):
     run_pending()
     assert (sorted(mirror.requests), gaps(report)) == ([KEV, NPM], [])
     assert Event.objects.filter(type="advisory_feeds.synced").count() == 2
+
+
+def test_mirror_that_is_no_longer_updated_becomes_stale(report, mirror):
+    Feed.objects.update(changed_at=timezone.now() - timedelta(days=31))
+    mirror.set_exploited("CVE-2027-1")
+    mirror.sync()
+    assert (matches(), gaps(report)) == ([CVE], ["stale npm"])
 
 
 def test_sweep_matches_a_new_report_without_a_download(report, index, mirror):
