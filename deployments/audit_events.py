@@ -140,6 +140,11 @@ class DeploymentEvent(EventName):
         "deployments.source_changed",
         "{actor} set the interval of the source {source} in {object} to {seconds} seconds.",
     )
+    SOURCE_OVERDUE = (
+        "deployments.source_overdue",
+        "A source of {object} missed its report at {due_at}.",
+        "error",
+    )
     SOURCE_RETIRED = (
         "deployments.source_retired",
         "{actor} retired the source {source} in {object}. {reason}",
@@ -166,6 +171,11 @@ class DeploymentEvent(EventName):
     ACCEPTANCE_APPLIED = (
         "deployments.acceptance_applied",
         "An earlier risk acceptance covers a finding in {object}: {what}",
+    )
+    FINDING_EXPLOITED = (
+        "deployments.finding_exploited",
+        "A vulnerability in {object} is now known to be exploited: {what}",
+        "not_approved",
     )
     FINDING_CLOSED = (
         "deployments.finding_closed",

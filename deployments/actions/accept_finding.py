@@ -10,11 +10,10 @@ from catalog.db.locking import lock_row
 from catalog.db.validation import check_text
 from catalog.errors import InvalidInput, InvalidState
 from catalog.models import Environment, User
-from catalog.permissions import Permission
 from common.governance import Exemption, governed
 from deployments.advisories.stale_marks import mark_projects_stale
 from deployments.audit_events import DeploymentEvent
-from deployments.findings.permissions import require_finding_permission
+from deployments.findings.permissions import get_acceptance_permission, require_finding_permission
 from deployments.inventory.acceptances import DEFAULT_ACCEPTANCE_PERIOD, get_same_risks
 from models_registry.models import Finding, FindingState
 from models_registry.models.finding import VULNERABILITY_KIND
@@ -34,6 +33,7 @@ def accept_finding(
 
     Raises:
         NotPermitted: without ``deploy_to_environment`` in each environment that has the finding.
+            For a vulnerability, ``waive_gate`` is enough.
         InvalidState: the finding is resolved, or is a model registry finding.
         InvalidInput: the reason is empty, or ``until`` is in the past or too far ahead.
     """
@@ -41,7 +41,7 @@ def accept_finding(
         environments = Environment.objects.filter(project=finding.project_id).order_by("pk")
         list(environments.select_for_update(no_key=True))
     environment = lock_row(finding.environment) if finding.environment else None
-    require_finding_permission(finding, Permission.DEPLOY, by)
+    require_finding_permission(finding, get_acceptance_permission(finding, by), by)
     if finding.model_id is not None or environment is None:
         raise InvalidState(
             "Model registry findings cannot be accepted. Resolve the finding with a comment instead."
@@ -71,7 +71,7 @@ def _accept_same_risks(finding: Finding, reason: str, until: datetime, by: User)
     others = get_same_risks(finding)
     others.filter(state=FindingState.SETTLED).update(accepted_until=None)
     for other in others.unsettled().select_related("environment__project"):
-        require_finding_permission(other, Permission.DEPLOY, by)
+        require_finding_permission(other, get_acceptance_permission(other, by), by)
         _accept(other, reason, until, by)
 
 

@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from typing import Final, NamedTuple
 
 from django.db import transaction
+from django.db.models import Max
 from django.utils import timezone
 
 from audit.recording.record import record
@@ -26,19 +27,22 @@ from deployments.models.snapshot_source import (
 from deployments.models.target import find_target
 from deployments.observation.location import accepts_snapshots
 from deployments.sources.attribution import Attribution, ReportedItem
-from deployments.sources.detection import get_source_findings, update_findings
+from deployments.sources.detection import compare_report, get_source_findings, update_findings
 from deployments.sources.live_state import combine_reports
 from deployments.sources.rollouts import find_rollout_digests
 from models_registry.models import FindingState
 
 MAX_SOURCES: Final = 200
+MAX_FIRST_INTERVAL_SECONDS: Final = 24 * 3600
+"""The longest interval that the first source of a protected environment gets without a review."""
 
 
 class RecordedReport(NamedTuple):
     source: SnapshotSource
     why_not: str
     """Why the environment's live state is unknown, if it is."""
-    open_findings: int
+    differences: list[str]
+    """The titles and places of the report's findings, without accepted risks."""
 
 
 @governed(Exemption.RESULTS)
@@ -49,12 +53,15 @@ def report_snapshot(
     source: str,
     items: Sequence[ReportedItem],
     interval_seconds: int = DEFAULT_INTERVAL_SECONDS,
+    dry_run: bool = False,
     by: User,
 ) -> RecordedReport:
     """Store the report, and update the live state and the source's findings.
 
     Args:
-        interval_seconds: applies only to a new source. See ``set_source_interval``.
+        interval_seconds: applies only to a new source, as far as it needs no review. See
+            ``set_source_interval``.
+        dry_run: only return the differences.
 
     Raises:
         NotPermitted: ``by`` may not report for the environment.
@@ -67,7 +74,7 @@ def report_snapshot(
     if target.reported_until and target.reported_until <= timezone.now():
         combine_reports(environment)  # records the gap, in case no worker has
     row = environment.snapshot_sources.active().filter(name=source).first()
-    row = row or _build_source(environment, source, interval_seconds, by)
+    row = row or _build_source(environment, source, interval_seconds)
     row.reported_at, row.reported_by = timezone.now(), by
     rollouts = find_rollout_digests(row)
     approved = get_deployed_state(environment.pk).by_artifact
@@ -75,12 +82,29 @@ def report_snapshot(
         row, items, approved, rollouts, get_allowed_sidecars(target)
     ).build_images()
     row.images = [image.as_json() for image in images]
-    row.save()
-    why_not = combine_reports(environment)
-    update_findings(row, approved, rollouts)
-    return RecordedReport(
-        row, why_not, get_source_findings(row).filter(state=FindingState.OPEN).count()
-    )
+    detected, why_not = compare_report(row, approved, rollouts), ""
+    if not dry_run:
+        if row.pk is None:
+            seconds = row.interval_seconds
+            record(
+                DeploymentEvent.SOURCE_ADDED,
+                subject=environment,
+                by=by,
+                source=source,
+                seconds=seconds,
+            )
+        row.is_confirmed = not by.confirmation_ids
+        row.save()
+        why_not = combine_reports(environment)
+        update_findings(row, approved, detected)
+    accepted = get_source_findings(row).filter(state=FindingState.ACCEPTED)
+    places = set(accepted.values_list("place", flat=True))
+    differences = [
+        f"{kind.title}: {problem.location}"
+        for kind, problem in detected
+        if problem.location not in places
+    ]
+    return RecordedReport(row, why_not, differences)
 
 
 @governed(Safeguard.SYSTEM_ONLY)
@@ -116,7 +140,7 @@ def _get_target(environment: Environment) -> Target:
     return target
 
 
-def _build_source(environment: Environment, name: str, seconds: int, by: User) -> SnapshotSource:
+def _build_source(environment: Environment, name: str, seconds: int) -> SnapshotSource:
     run_validator(SOURCE_NAME_VALIDATOR, "source", name)
     source = SnapshotSource(environment=environment, name=name, interval_seconds=seconds)
     check_fields(source, "interval_seconds")
@@ -124,5 +148,8 @@ def _build_source(environment: Environment, name: str, seconds: int, by: User) -
         raise InvalidState(
             f"{environment.name} already has {MAX_SOURCES} sources. Retire some, or use an existing name."
         )
-    record(DeploymentEvent.SOURCE_ADDED, subject=environment, by=by, source=name, seconds=seconds)
+    if environment.protected:
+        longest = environment.snapshot_sources.aggregate(seconds=Max("interval_seconds"))["seconds"]
+        limit = max(longest, DEFAULT_INTERVAL_SECONDS) if longest else MAX_FIRST_INTERVAL_SECONDS
+        source.interval_seconds = min(seconds, limit)
     return source

@@ -27,7 +27,7 @@ from deployments.live_state.quarantined_environments import get_quarantines_by_e
 from deployments.live_state.rollback import get_active_pin
 from deployments.live_state.verification import DigestVerificationStatus
 from deployments.observation.display import LiveState, compare_with_approved, get_live_states
-from deployments.status.observed_versions import apply_findings
+from deployments.status.observed_versions import apply_doubts, apply_findings
 from deployments.status.unregistered import UNREGISTERED_MESSAGE, may_run_unregistered
 from models_registry.models import DigestProof, ModelVersion
 from models_registry.models.proof import MODEL_KINDS, get_digest_proofs
@@ -145,7 +145,7 @@ class EnvironmentNowSerializer(EnvironmentSerializer):
     )
     lock = LockSerializer(allow_null=True, help_text="The active lock, if any.")
     may_apply_more = serializers.BooleanField(
-        help_text="Whether the release has items that were not applied, and the target has changed since."
+        help_text="Whether the release has retired items, or unapplied ones and a changed target."
     )
     doubts = serializers.ListField(
         child=serializers.CharField(),
@@ -232,6 +232,8 @@ def _serialize_environment(environment: Environment) -> dict[str, Any]:
     pinned = get_active_pin(environment)
     findings = get_unresolved_findings(environment)
     runs = apply_findings(state.runs, ((row.kind, row.facts.get("artifact")) for row in findings))
+    live_state = get_live_states([environment.pk])[environment.pk]
+    runs = apply_doubts(runs, environment, live_state)
     doubts = [unknown.sentence for unknown in state.doubts]
     if may_run_unregistered(environment, [run.since for run in state.applied]):
         doubts.append(UNREGISTERED_MESSAGE)
@@ -240,7 +242,8 @@ def _serialize_environment(environment: Environment) -> dict[str, Any]:
         "release": state.release or None,
         "change_request": state.number,
         "since": state.since,
-        "may_apply_more": any(
+        "may_apply_more": state.is_partly_retired
+        or any(
             may_apply_more(environment.change_requests.get(pk=run.number))
             for run in state.not_applied[:1]
         ),
@@ -257,7 +260,7 @@ def _serialize_environment(environment: Environment) -> dict[str, Any]:
         "doubts": doubts,
         "pinned": PinnedSerializer(pinned).data if pinned else None,
         "findings": FoundSerializer(findings, many=True).data,
-        "observed": serialize_live_state(get_live_states([environment.pk])[environment.pk], state),
+        "observed": serialize_live_state(live_state, state),
     }
 
 

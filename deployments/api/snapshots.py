@@ -98,6 +98,7 @@ class SnapshotReportSerializer(StrictSerializer):
         help_text="The longest time between its reports. Defaults to its current interval, or to 3600.",
     )
     artifacts = serializers.ListField(child=ReportedArtifactSerializer())
+    dry_run = serializers.BooleanField(default=False, help_text="Only return the differences.")
 
     def to_internal_value(self, data: Any) -> Any:
         """Count the items first, because validating them takes much longer."""
@@ -118,8 +119,8 @@ class SnapshotReceiptSerializer(serializers.Serializer[Any]):
     why_not = serializers.CharField(
         help_text="Why the environment's live state is unknown, if it is."
     )
-    open_findings = serializers.IntegerField(
-        help_text="The number of open findings from this source."
+    differences = serializers.ListField(
+        child=serializers.CharField(), help_text="The report's findings, without accepted risks."
     )
 
 
@@ -179,9 +180,8 @@ class SnapshotsView(BaseApiView):
         fields = self.validate_body(SnapshotReportSerializer)
         items = list(map(_build_item, fields.pop("artifacts")))
         report = report_snapshot(environment, items=items, **fields, by=self.caller)
-        if (
-            seconds := fields.get("interval_seconds")
-        ) and seconds != report.source.interval_seconds:
+        seconds = fields.get("interval_seconds", report.source.interval_seconds)
+        if seconds != report.source.interval_seconds and not fields["dry_run"]:
             report = report._replace(
                 source=set_source_interval(report.source, seconds=seconds, by=self.caller)
             )

@@ -254,6 +254,8 @@ class DeployedState:
     """The quarantined digests among the deployed versions and the release."""
     retired: frozenset[int] = frozenset()
     """The IDs of the versions that these deployments included, and that were retired since."""
+    is_partly_retired: bool = False
+    """Whether the latest release has any of them."""
 
     @property
     def by_artifact(self) -> dict[str, DeployedVersion]:
@@ -399,6 +401,11 @@ def _build_state(items: Sequence[_Item]) -> DeployedState:
         not_applied=tuple(not_applied.values()),
         doubts=unknown_states,
         barred=frozenset(digests & _quarantined_digests(succeeded)),
+        is_partly_retired=any(
+            item.kind and not item.artifact
+            for item in succeeded
+            if item.deployment == newest.deployment
+        ),
         retired=frozenset(
             {item.version_id for item in items if item.kind and not item.artifact} - deployed
         ),

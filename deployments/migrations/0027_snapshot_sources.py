@@ -60,6 +60,7 @@ class Migration(migrations.Migration):
                     ),
                 ),
                 ("reported_at", models.DateTimeField()),
+                ("is_confirmed", models.BooleanField(default=True)),
                 ("images", models.JSONField(default=list)),
                 ("artifacts", models.JSONField(default=dict)),
                 ("retired_at", models.DateTimeField(blank=True, null=True)),

@@ -36,6 +36,8 @@ class SnapshotSource(models.Model):
     )
     reported_at = models.DateTimeField()
     reported_by = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
+    is_confirmed = models.BooleanField(default=True)
+    """Whether the credential of the last report was."""
     images = models.JSONField(default=list)
     """The last report, in the format of ``Snapshot.images``."""
     artifacts = models.JSONField(default=dict)

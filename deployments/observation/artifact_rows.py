@@ -42,7 +42,9 @@ def build_artifact_rows(
         matches = [match for match in observed if match.running == version]
         for match in matches:
             status = match.look if is_known else "not_seen"
-            yield ArtifactRow(version, match.image, "drifted" if is_drifted else status)
+            if is_drifted and match.image.workload_kind != ReportedKind.ARTIFACT:
+                status = "drifted"
+            yield ArtifactRow(version, match.image, status)
         if not matches:
             # A check at deployment says nothing about a workload that is not observed now.
             has_workload = version.kind == ArtifactKind.IMAGE or (
@@ -63,5 +65,5 @@ def _get_unmatched_status(match: ImageComparison, drifted: Collection[str]) -> s
     if kind == ReportedKind.SIDECAR:
         return "sidecar"
     if kind == ReportedKind.ARTIFACT and name not in drifted:
-        return "awaiting_snapshot"
+        return "other_version"
     return match.look

@@ -8,6 +8,7 @@ from django.utils import timezone
 
 from deployments.executors.registry import get_executor, get_executors
 from deployments.models import Deployment, Target
+from deployments.models.snapshot_source import SnapshotSource
 
 POLL_INTERVAL: Final = timedelta(minutes=1)
 MAX_READING_AGE: Final = timedelta(minutes=5)
@@ -44,10 +45,16 @@ def find_due_polls() -> list[int]:
 
 
 def find_outdated_reports() -> list[int]:
-    """Return the environments in which a source has become overdue, or a deployment has ended since."""
+    """Return the environments where a source became overdue or untrusted, or a deployment has ended."""
     targets = Target.objects.exclude(reported_until=None).alias(deployed_at=select_deployment_end())
     is_overdue = Q(reported_until__range=(F("polled_at"), timezone.now()))
-    due = targets.filter(is_overdue | Q(polled_at=None) | Q(polled_at__lt=F("deployed_at")))
+    unconfirmed = SnapshotSource.objects.active().filter(
+        is_confirmed=False, environment__protected=True
+    )
+    is_untrusted = Q(reports_match=True, environment__in=unconfirmed.values("environment"))
+    due = targets.filter(
+        is_overdue | is_untrusted | Q(polled_at=None) | Q(polled_at__lt=F("deployed_at"))
+    )
     return list(due.values_list("environment", flat=True))
 
 

@@ -80,7 +80,9 @@ class Attribution:
             if row.workload_kind == ReportedKind.OTHER
         }
         unnamed = [
-            names for item, names in found if not (names or item.repository or item.digest in known)
+            names
+            for item, names in found
+            if not (names or item.repository or item.files or item.digest in known)
         ]
         if len(missing) == len(unnamed) == 1:
             unnamed[0].extend(missing)

@@ -1,7 +1,7 @@
 """Compare a source's report with the approved versions, using the finding kinds that a cluster has."""
 
 from collections import defaultdict
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Final
 
 from django.db.models import Q, QuerySet
@@ -30,20 +30,26 @@ def get_source_findings(source: SnapshotSource) -> QuerySet[Finding]:
     )
 
 
-def update_findings(
+def compare_report(
     source: SnapshotSource,
     approved: Mapping[str, DeployedVersion],
     rollouts: Mapping[str, set[str]],
-) -> None:
-    """Open and resolve the findings of the report that the source has just sent."""
+) -> list[Detection]:
+    """Return the problems in the report that the source has just sent, the most important first."""
     detected = [
         *_detect_unapproved(source, approved, rollouts),
         *_detect_missing(source, approved, rollouts),
     ]
-    detected.sort(key=lambda detection: detection[0].position)
+    return sorted(detected, key=lambda detection: detection[0].position)
+
+
+def update_findings(
+    source: SnapshotSource, approved: Mapping[str, DeployedVersion], detected: Sequence[Detection]
+) -> None:
+    """Open and resolve the source's findings."""
     checked = Q(facts__snapshot_source=source.name)
-    if not source.images:  # the command that lists them may have failed, so this resolves no drift
-        checked &= Q(kind=not_running.KIND.name)
+    if not source.images and source.artifacts.keys() & approved.keys():
+        checked &= Q(kind=not_running.KIND.name)  # the command that lists the items may have failed
     sync_source_findings(source.environment, approved, detected, checked)
 
 
@@ -75,16 +81,23 @@ def _detect_unapproved(
             )
         elif name:
             message = (
-                f"{found}, but {name} was retired from this environment or never deployed to it."
+                f"{found}, but {name} is retired or not deployed here. Stop it, or request it."
             )
             yield (
                 unapproved_image.KIND,
                 DetectedProblem(place, message, {**facts, "approved": ""}, name),
             )
         else:
-            message = (
-                f"{found}, which is neither an artifact of this project nor an allowed sidecar."
-            )
+            advice = "Stop it, or add its repository to the deployment target's allowed sidecars."
+            if subject.startswith(
+                "file:"
+            ):  # a growing log must not open a finding with each report
+                facts = {
+                    "snapshot_source": source.name,
+                    "images": [image.image for image in images],
+                }
+                advice = "Remove it, or leave it out with --exclude."
+            message = f"{found}, which is not an artifact of this project. {advice}"
             yield unbound_workload.KIND, DetectedProblem(place, message, facts)
 
 

@@ -5,8 +5,11 @@ from datetime import datetime
 
 from django.utils import timezone
 
-from catalog.models import Environment
+from audit.entries.timestamps import format_utc
+from audit.recording.record import record
+from catalog.models import Environment, get_system_user
 from common.text_lists import join_first
+from deployments.audit_events import DeploymentEvent
 from deployments.live_state.deployed_versions import DeployedVersion, get_deployed_state
 from deployments.models import Deployment, Target
 from deployments.models.snapshot_source import SnapshotSource
@@ -33,7 +36,15 @@ def combine_reports(environment: Environment) -> str:
     sources = [source for source in active if source.artifacts or not source.is_overdue] or active
     why_not, since = _find_gap(sources, approved)
     images = [image for source in sources for image in get_reported_images(source)]
-    take_snapshot(environment, images, why_not, since=since)
+    if take_snapshot(environment, images, why_not, since=since) and since:
+        record(
+            DeploymentEvent.SOURCE_OVERDUE,
+            subject=environment,
+            by=get_system_user(),
+            outcome="error",
+            why=why_not,
+            due_at=format_utc(since),
+        )
     _verify(approved, deployments, matching)
     target = Target.objects.filter(environment=environment)
     target.update(
@@ -75,13 +86,23 @@ def _update_artifacts(
 def _find_gap(
     sources: Sequence[SnapshotSource], approved: Mapping[str, DeployedVersion]
 ) -> tuple[str, datetime | None]:
-    """Return why a change could go unnoticed, and since when."""
+    """Return why a change could go unnoticed, and when the first overdue report was due."""
     if overdue := [source for source in sources if source.is_overdue]:
         names = join_first([source.name for source in overdue])
         message = f"The snapshot from {names} is overdue. Check the job, or retire the source."
         return message, min(source.due_at for source in overdue)
     if empty := [source.name for source in sources if not source.images]:
-        return f"The last snapshot from {join_first(empty)} was empty.", None
+        return (
+            f"The last snapshot from {join_first(empty)} was empty. Check the job, or retire the source.",
+            None,
+        )
+    if unconfirmed := [
+        row.name for row in sources if row.environment.protected and not row.is_confirmed
+    ]:
+        return (
+            f"The credential of {join_first(unconfirmed)} was not confirmed when it last reported.",
+            None,
+        )
     covered = {name for source in sources for name in source.artifacts}
     if missing := [run.display_name for name, run in approved.items() if name not in covered]:
         return (

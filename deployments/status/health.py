@@ -12,6 +12,7 @@ from typing import Any, Final
 from django.db.models import TextChoices
 from django.template.defaultfilters import pluralize
 from django.urls import reverse
+from django.utils import timezone
 from django.utils.http import urlencode
 
 from catalog.models import Environment
@@ -36,6 +37,10 @@ PROBLEM_SEVERITIES: Final = (Severity.CRITICAL, Severity.HIGH)
 _MAX_NAMED_VULNERABILITIES: Final = 5
 _TONE_ORDER: Final = ("bad", "warn", "neutral")
 _MODEL_FINDING_TITLES: Final = dict(ModelFindingKind.choices)
+_ROLLOUT_MESSAGE: Final = (
+    "The snapshots do not show only the deployed versions yet. A difference that is reported more than "
+    "15 minutes after the deployment is drift. If an artifact was renamed, retire its old name."
+)
 _UNKNOWN_STYLE: Final = StatusStyle("bad", "help-octagon", "Unknown state")
 _UNAPPROVED_STYLE: Final = StatusStyle("neutral", "eye", "Deployed in report-only mode")
 _RESTRICTION_STYLES: Final = {
@@ -242,7 +247,10 @@ def _find_missing_verification(
 ) -> str:
     if state.not_applied:
         return "items_not_applied"
-    if not live.why_not and environment.target.reported_until:
+    reported_until = environment.target.reported_until if live.is_watchable else None
+    if reported_until and reported_until <= timezone.now():
+        return "snapshot_overdue"
+    if reported_until and not live.why_not:
         return (
             "" if environment.target.reports_match and state.all_compared else "awaiting_snapshot"
         )
@@ -280,6 +288,12 @@ def _explain_verification(
         return
     if live.why_not:
         yield Condition("not_observed", get_status_style("not_seen"), live.why_not)
+    elif target.reported_until and not target.reports_match and not live.findings:
+        yield Condition("not_observed", get_status_style("awaiting_snapshot"), _ROLLOUT_MESSAGE)
+    yield from _explain_unverified_items(state)
+
+
+def _explain_unverified_items(state: DeployedState) -> Iterator[Condition]:
     for run in state.items:
         if not run.verification.is_verified:
             message = f"{run.display_name}: {run.verification.reason}"

@@ -3,9 +3,13 @@
 from collections.abc import Iterable
 from dataclasses import replace
 
+from catalog.models import Environment
 from deployments.findings.registry import get_finding_kinds
 from deployments.live_state.deployed_versions import DeployedVersion
 from deployments.live_state.verification import DigestVerificationStatus
+from deployments.observation.display import LiveState
+from deployments.observation.objects import ReportedKind
+from deployments.status.unregistered import may_run_unregistered
 
 
 def apply_findings(
@@ -21,6 +25,27 @@ def apply_findings(
     return [
         replace(run, verified=False, verification=DigestVerificationStatus.DRIFTED)
         if run.artifact in drifted
+        else run
+        for run in runs
+    ]
+
+
+def apply_doubts(
+    runs: Iterable[DeployedVersion], environment: Environment, live_state: LiveState
+) -> list[DeployedVersion]:
+    """Withdraw the verification of versions that no source reports, or that a job may have replaced."""
+    reported = {image.digest for image in live_state.images}
+    had_sources = live_state.is_reported or any(
+        image.workload_kind in set(ReportedKind) for image in live_state.images
+    )
+
+    def is_doubtful(run: DeployedVersion) -> bool:
+        is_missing = had_sources and reported.isdisjoint(run.digests)
+        return is_missing or may_run_unregistered(environment, [run.since])
+
+    return [
+        replace(run, verified=False, verification=DigestVerificationStatus.NOT_COMPARED)
+        if run.verification.is_verified and is_doubtful(run)
         else run
         for run in runs
     ]

@@ -20,6 +20,7 @@ from deployments.findings.comparison import compare_versions
 from deployments.findings.configuration.display import get_diff
 from deployments.findings.display import FindingRow, get_finding_history, with_condition_text
 from deployments.findings.fixes import find_pending_fixes
+from deployments.findings.permissions import get_acceptance_permission
 from deployments.findings.registry import get_finding_kinds
 from deployments.findings.remediation import adopt_live_state, revert_drift
 from deployments.findings.vulnerability_details import describe_vulnerability
@@ -94,10 +95,14 @@ class FindingPage(Page):
                 finding, may_read_log=permissions.has(Permission.VIEW_AUDIT)
             ),
             "pending_fixes": find_pending_fixes(finding),
-            "may_restore": may_submit and kind is not None and kind.can_restore,
+            "may_restore": may_submit
+            and kind is not None
+            and kind.can_restore
+            and self.finding.facts.get("approved") != "",
             "may_adopt": may_submit and kind is not None and kind.can_adopt,
             "may_register": permissions.has(Permission.REGISTER_ARTIFACT),
-            "may_accept": may_deploy and finding.state == FindingState.OPEN,
+            "may_accept": finding.state == FindingState.OPEN
+            and permissions.has(get_acceptance_permission(finding, self.caller), environment.pk),
             "restore_form": ReasonForm(auto_id="id_restore_%s"),
             "adopt_form": ReasonForm(auto_id="id_adopt_%s"),
             "accept_form": self.build_accept_form(),

@@ -1557,11 +1557,11 @@ def compute_folder_digest(files: Mapping[str, Any]) -> str:
     return f"sha256:{hashlib.sha256(text.encode('utf-8', 'surrogateescape')).hexdigest()}"
 
 
-def hash_folder(folder: str) -> dict[str, dict[str, Any]]:
+def hash_folder(folder: str, excluded: Sequence[str] = ()) -> dict[str, dict[str, Any]]:
     """Return the path, size and SHA-256 of each file in the folder, by path."""
     files = {}
     try:
-        for file in iter_folder_files(Path(folder)):
+        for file in iter_folder_files(Path(folder), excluded):
             path = file.relative_to(folder).as_posix()
             if path == _DOWNLOAD_METADATA_FILE or path.startswith(_DOWNLOAD_METADATA_FOLDER):
                 continue
@@ -1578,14 +1578,18 @@ def hash_folder(folder: str) -> dict[str, dict[str, Any]]:
     return files
 
 
-def iter_folder_files(folder: Path, parents: tuple[Path, ...] = ()) -> Iterator[Path]:
+def iter_folder_files(
+    folder: Path, excluded: Sequence[str], parents: tuple[Path, ...] = ()
+) -> Iterator[Path]:
     """Yield the files under a folder. Links are followed, because Hugging Face's cache uses them."""
     if folder.resolve() in parents:
         raise CommandError(EXIT_USAGE, f"{folder} links to a folder that contains it.")
     for name in sorted(os.listdir(folder)):
         entry = folder / name
+        if any(map(entry.match, excluded)):
+            continue
         if entry.is_dir():
-            yield from iter_folder_files(entry, (*parents, folder.resolve()))
+            yield from iter_folder_files(entry, excluded, (*parents, folder.resolve()))
         elif entry.is_file():
             yield entry
         else:
@@ -3078,8 +3082,8 @@ def fingerprint_command(args: argparse.Namespace) -> str:
     return pbkdf2_hmac("sha256", command, args.project.encode(), 100_000, 4).hex()
 
 
-def check_still_deployed(client: ApiClient, request: Mapping[str, Any]) -> None:
-    """Fail if another release has replaced the one of a deployed request."""
+def check_still_deployed(client: ApiClient, request: Mapping[str, Any]) -> bool:
+    """Fail if another release has replaced that of a deployed request. Return False if it was retired."""
     environment = client.get(f"{client.project_path}environments/{request['environment']}/")
     is_running = any(
         row["change_request"] == request["number"] for row in environment["should_run"]
@@ -3090,13 +3094,19 @@ def check_still_deployed(client: ApiClient, request: Mapping[str, Any]) -> None:
             f"CR-{request['number']} was deployed, but {environment['release']} has replaced it. "
             "Submit a rollback to return to it.",
         )
+    return is_running or not environment.get("may_apply_more")
 
 
 def skip_deployed_request(
     client: ApiClient, request: Mapping[str, Any], args: argparse.Namespace
 ) -> int:
     """Succeed without deploying again, unless the environment or the command has changed since."""
-    check_still_deployed(client, request)
+    if not check_still_deployed(client, request):
+        raise CommandError(
+            EXIT_FAILURE,
+            f"CR-{request['number']} was deployed, but its artifacts were retired. To bring them "
+            "back, add --redeploy.",
+        )
     client.console.result["state"] = "deployed"
     query = {"release": request["release"]["version"], "command": fingerprint_command(args)}
     if get_build_status(client, args, **query).get("is_new_command"):
@@ -4401,6 +4411,10 @@ def handle_status(client: ApiClient, args: argparse.Namespace) -> int:
         client.console.item(f"{line} {reasons.get(item['artifact'], '')}".rstrip())
     for warning in current["doubts"]:
         client.console.item(warning)
+    if (observed := current.get("observed") or {}).get("at") and observed["why_not"]:
+        client.console.item(f"The live state is unknown. {observed['why_not']}")
+    if current["release"] and not current["should_run"]:
+        client.console.item("Its artifacts were retired.")
     print_failed_deployment(client, current)
     return EXIT_SUCCESS
 
@@ -5421,6 +5435,18 @@ def add_snapshot_arguments(parser: argparse.ArgumentParser) -> None:
     )
     help_text = "longest time between reports, such as 30m (default: unchanged, at first 1h)"
     parser.add_argument("--interval", type=parse_duration, help=help_text)
+    help_text = "name or path pattern to leave out of folders, such as '*.log'; can be repeated"
+    parser.add_argument(
+        "--exclude",
+        type=require_non_empty,
+        action="append",
+        default=[],
+        help=help_text,
+        metavar="PATTERN",
+    )
+    parser.add_argument(
+        "--dry-run", action="store_true", help="show the differences, and record nothing"
+    )
 
 
 def handle_snapshot(client: ApiClient, args: argparse.Namespace) -> int:
@@ -5432,7 +5458,7 @@ def handle_snapshot(client: ApiClient, args: argparse.Namespace) -> int:
         found = (
             parse_snapshot_input(read_snapshot_input())
             if argument == "-"
-            else describe_running_item(argument)
+            else describe_running_item(argument, args.exclude)
         )
         if not found:
             is_complete = False
@@ -5441,15 +5467,16 @@ def handle_snapshot(client: ApiClient, args: argparse.Namespace) -> int:
     source = args.source or ("ci" if detect_ci().marker or os.environ.get("CI") else gethostname())
     body: dict[str, Any] = {
         "source": source,
+        "dry_run": args.dry_run,
         "artifacts": list({str(item): item for item in items}.values()),
     }
     if args.interval != "":
         body["interval_seconds"] = int(args.interval)
     path = f"{client.project_path}environments/{args.environment}/snapshots/"
     result = console.result = client.post(path, body, key=None)
-    count = len(body["artifacts"])
+    count, verb = len(body["artifacts"]), "Would report" if args.dry_run else "Reported"
     console.info(
-        f"Reported {count} item{'' if count == 1 else 's'} in {args.environment} as {source}."
+        f"{verb} {count} item{'' if count == 1 else 's'} in {args.environment} as {source}."
     )
     if "config_change" in result:
         console.warn(
@@ -5458,13 +5485,12 @@ def handle_snapshot(client: ApiClient, args: argparse.Namespace) -> int:
         )
     if result.get("why_not"):
         console.warn(f"The live state is unknown. {result['why_not']}")
-    if result.get("open_findings"):
-        page = f"{client.url}/{client.project_path}environments/{args.environment}/"
-        console.warn(f"What runs differs from what was approved: {page}")
+    for difference in result.get("differences", ()):
+        console.warn(difference)
     return EXIT_SUCCESS if is_complete else EXIT_FAILURE
 
 
-def describe_running_item(argument: str) -> list[dict[str, Any]]:
+def describe_running_item(argument: str, excluded: list[str]) -> list[dict[str, Any]]:
     """Return the item, or nothing for a missing path or an empty folder: a deleted file is a change."""
     named = None if os.path.lexists(argument) else _NAMED_ITEM.fullmatch(argument)
     text = named[2] if named else argument
@@ -5474,7 +5500,7 @@ def describe_running_item(argument: str) -> list[dict[str, Any]]:
         except OSError as error:
             raise CommandError(EXIT_USAGE, f"Cannot read {text}: {error.strerror}.") from error
     elif os.path.isdir(text):
-        item = describe_running_folder(text)
+        item = describe_running_folder(text, excluded)
     elif ":" in text[2:] and not os.path.isabs(text):
         item = parse_running_image(text)
     else:
@@ -5488,8 +5514,8 @@ def describe_running_file(path: str, digest: str) -> dict[str, Any]:
     return {"digest": digest, "artifact": name if name.isprintable() else "", "uri": uri}
 
 
-def describe_running_folder(folder: str) -> dict[str, Any]:
-    if not (files := hash_folder(folder)):
+def describe_running_folder(folder: str, excluded: list[str]) -> dict[str, Any]:
+    if not (files := hash_folder(folder, excluded)):
         return {}
     listed = [
         describe_running_file(os.path.join(folder, path), f"sha256:{files[path]['sha256']}")

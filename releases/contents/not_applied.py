@@ -4,6 +4,7 @@ from typing import Final
 
 from releases.hooks import STATEMENT_TARGET
 from releases.models import ChangeRequest
+from releases.models.artifact_retirement import ArtifactRetirement
 
 NOT_APPLIED_SQL: Final = """CASE WHEN cardinality(cr.not_applied) > 0 THEN (
     SELECT string_agg(coalesce(nullif(a.registry_name, ''), a.name) || ' ' || v.version, ', ' ORDER BY a.name)
@@ -16,7 +17,13 @@ NOT_APPLIED_SQL: Final = """CASE WHEN cardinality(cr.not_applied) > 0 THEN (
 
 
 def may_apply_more(request: ChangeRequest) -> bool:
-    """Return whether a deployed request left items out, and its target has changed since."""
+    """Return whether a deployed request has a retired item, or left items out and has a changed target."""
+    retirements = ArtifactRetirement.objects.filter(
+        environment=request.environment_id,
+        artifact__in=request.release.artifact_versions.values("artifact"),
+    )
+    if request.deployed_at and retirements.filter(retired_at__gt=request.deployed_at).exists():
+        return True
     if not request.not_applied or request.statement is None:
         return False
     return bool(

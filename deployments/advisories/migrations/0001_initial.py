@@ -202,7 +202,7 @@ class Migration(migrations.Migration):
                             ),
                             ("other_numbering", "The advisory uses another version numbering"),
                             ("other_stream", "The advisory may be about another module stream"),
-                            ("withdrawn", "The advisory was withdrawn"),
+                            ("withdrawn", "The advisory was withdrawn or removed from its feed"),
                             ("corrected", "The advisory no longer lists this version"),
                         ],
                         max_length=20,

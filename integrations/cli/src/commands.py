@@ -292,6 +292,10 @@ def handle_status(client: ApiClient, args: argparse.Namespace) -> int:
         client.console.item(f"{line} {reasons.get(item['artifact'], '')}".rstrip())
     for warning in current["doubts"]:
         client.console.item(warning)
+    if (observed := current.get("observed") or {}).get("at") and observed["why_not"]:
+        client.console.item(f"The live state is unknown. {observed['why_not']}")
+    if current["release"] and not current["should_run"]:
+        client.console.item("Its artifacts were retired.")
     print_failed_deployment(client, current)
     return EXIT_SUCCESS
 

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 from integrations.cli.src.errors import EXIT_USAGE, CommandError
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Iterator, Mapping, Sequence
 
 # What downloaders add: MLflow for a models:/ URI, and huggingface_hub for a local_dir.
 _DOWNLOAD_METADATA_FILE = "registered_model_meta"
@@ -28,11 +28,11 @@ def compute_folder_digest(files: Mapping[str, Any]) -> str:
     return f"sha256:{hashlib.sha256(text.encode('utf-8', 'surrogateescape')).hexdigest()}"
 
 
-def hash_folder(folder: str) -> dict[str, dict[str, Any]]:
+def hash_folder(folder: str, excluded: Sequence[str] = ()) -> dict[str, dict[str, Any]]:
     """Return the path, size and SHA-256 of each file in the folder, by path."""
     files = {}
     try:
-        for file in iter_folder_files(Path(folder)):
+        for file in iter_folder_files(Path(folder), excluded):
             path = file.relative_to(folder).as_posix()
             if path == _DOWNLOAD_METADATA_FILE or path.startswith(_DOWNLOAD_METADATA_FOLDER):
                 continue
@@ -49,14 +49,18 @@ def hash_folder(folder: str) -> dict[str, dict[str, Any]]:
     return files
 
 
-def iter_folder_files(folder: Path, parents: tuple[Path, ...] = ()) -> Iterator[Path]:
+def iter_folder_files(
+    folder: Path, excluded: Sequence[str], parents: tuple[Path, ...] = ()
+) -> Iterator[Path]:
     """Yield the files under a folder. Links are followed, because Hugging Face's cache uses them."""
     if folder.resolve() in parents:
         raise CommandError(EXIT_USAGE, f"{folder} links to a folder that contains it.")
     for name in sorted(os.listdir(folder)):
         entry = folder / name
+        if any(map(entry.match, excluded)):
+            continue
         if entry.is_dir():
-            yield from iter_folder_files(entry, (*parents, folder.resolve()))
+            yield from iter_folder_files(entry, excluded, (*parents, folder.resolve()))
         elif entry.is_file():
             yield entry
         else:

@@ -65,8 +65,8 @@ def fingerprint_command(args: argparse.Namespace) -> str:
     return pbkdf2_hmac("sha256", command, args.project.encode(), 100_000, 4).hex()
 
 
-def check_still_deployed(client: ApiClient, request: Mapping[str, Any]) -> None:
-    """Fail if another release has replaced the one of a deployed request."""
+def check_still_deployed(client: ApiClient, request: Mapping[str, Any]) -> bool:
+    """Fail if another release has replaced that of a deployed request. Return False if it was retired."""
     environment = client.get(f"{client.project_path}environments/{request['environment']}/")
     is_running = any(
         row["change_request"] == request["number"] for row in environment["should_run"]
@@ -77,13 +77,19 @@ def check_still_deployed(client: ApiClient, request: Mapping[str, Any]) -> None:
             f"CR-{request['number']} was deployed, but {environment['release']} has replaced it. "
             "Submit a rollback to return to it.",
         )
+    return is_running or not environment.get("may_apply_more")
 
 
 def skip_deployed_request(
     client: ApiClient, request: Mapping[str, Any], args: argparse.Namespace
 ) -> int:
     """Succeed without deploying again, unless the environment or the command has changed since."""
-    check_still_deployed(client, request)
+    if not check_still_deployed(client, request):
+        raise CommandError(
+            EXIT_FAILURE,
+            f"CR-{request['number']} was deployed, but its artifacts were retired. To bring them "
+            "back, add --redeploy.",
+        )
     client.console.result["state"] = "deployed"
     query = {"release": request["release"]["version"], "command": fingerprint_command(args)}
     if get_build_status(client, args, **query).get("is_new_command"):

@@ -45,6 +45,18 @@ def add_snapshot_arguments(parser: argparse.ArgumentParser) -> None:
     )
     help_text = "longest time between reports, such as 30m (default: unchanged, at first 1h)"
     parser.add_argument("--interval", type=parse_duration, help=help_text)
+    help_text = "name or path pattern to leave out of folders, such as '*.log'; can be repeated"
+    parser.add_argument(
+        "--exclude",
+        type=require_non_empty,
+        action="append",
+        default=[],
+        help=help_text,
+        metavar="PATTERN",
+    )
+    parser.add_argument(
+        "--dry-run", action="store_true", help="show the differences, and record nothing"
+    )
 
 
 def handle_snapshot(client: ApiClient, args: argparse.Namespace) -> int:
@@ -56,7 +68,7 @@ def handle_snapshot(client: ApiClient, args: argparse.Namespace) -> int:
         found = (
             parse_snapshot_input(read_snapshot_input())
             if argument == "-"
-            else describe_running_item(argument)
+            else describe_running_item(argument, args.exclude)
         )
         if not found:
             is_complete = False
@@ -65,15 +77,16 @@ def handle_snapshot(client: ApiClient, args: argparse.Namespace) -> int:
     source = args.source or ("ci" if detect_ci().marker or os.environ.get("CI") else gethostname())
     body: dict[str, Any] = {
         "source": source,
+        "dry_run": args.dry_run,
         "artifacts": list({str(item): item for item in items}.values()),
     }
     if args.interval != "":
         body["interval_seconds"] = int(args.interval)
     path = f"{client.project_path}environments/{args.environment}/snapshots/"
     result = console.result = client.post(path, body, key=None)
-    count = len(body["artifacts"])
+    count, verb = len(body["artifacts"]), "Would report" if args.dry_run else "Reported"
     console.info(
-        f"Reported {count} item{'' if count == 1 else 's'} in {args.environment} as {source}."
+        f"{verb} {count} item{'' if count == 1 else 's'} in {args.environment} as {source}."
     )
     if "config_change" in result:
         console.warn(
@@ -82,13 +95,12 @@ def handle_snapshot(client: ApiClient, args: argparse.Namespace) -> int:
         )
     if result.get("why_not"):
         console.warn(f"The live state is unknown. {result['why_not']}")
-    if result.get("open_findings"):
-        page = f"{client.url}/{client.project_path}environments/{args.environment}/"
-        console.warn(f"What runs differs from what was approved: {page}")
+    for difference in result.get("differences", ()):
+        console.warn(difference)
     return EXIT_SUCCESS if is_complete else EXIT_FAILURE
 
 
-def describe_running_item(argument: str) -> list[dict[str, Any]]:
+def describe_running_item(argument: str, excluded: list[str]) -> list[dict[str, Any]]:
     """Return the item, or nothing for a missing path or an empty folder: a deleted file is a change."""
     named = None if os.path.lexists(argument) else _NAMED_ITEM.fullmatch(argument)
     text = named[2] if named else argument
@@ -98,7 +110,7 @@ def describe_running_item(argument: str) -> list[dict[str, Any]]:
         except OSError as error:
             raise CommandError(EXIT_USAGE, f"Cannot read {text}: {error.strerror}.") from error
     elif os.path.isdir(text):
-        item = describe_running_folder(text)
+        item = describe_running_folder(text, excluded)
     elif ":" in text[2:] and not os.path.isabs(text):
         item = parse_running_image(text)
     else:
@@ -112,8 +124,8 @@ def describe_running_file(path: str, digest: str) -> dict[str, Any]:
     return {"digest": digest, "artifact": name if name.isprintable() else "", "uri": uri}
 
 
-def describe_running_folder(folder: str) -> dict[str, Any]:
-    if not (files := hash_folder(folder)):
+def describe_running_folder(folder: str, excluded: list[str]) -> dict[str, Any]:
+    if not (files := hash_folder(folder, excluded)):
         return {}
     listed = [
         describe_running_file(os.path.join(folder, path), f"sha256:{files[path]['sha256']}")

@@ -3,9 +3,11 @@
 from collections.abc import Collection
 from typing import Final
 
+from catalog.models import EnvironmentUserObjectPermission
 from integrations.notifications.kind import FindingNotification, get_deployer_ids
 from integrations.notifications.message import EventContext, Message
 from integrations.outbound.text import build_absolute_url, to_single_line, truncate_text
+from models_registry.models.finding import VULNERABILITY_KIND
 
 
 class FindingOpenedNotification(FindingNotification):
@@ -18,12 +20,22 @@ class FindingOpenedNotification(FindingNotification):
         "deployments.found",
         "deployments.finding_escalated",
         "deployments.finding_returned",
+        "deployments.finding_exploited",
         "deployments.no_longer_accepted",
     )
     verb = "found"
 
     def get_recipient_ids(self, context: EventContext) -> Collection[int]:
-        return get_deployer_ids(context)
+        """Those who can waive a gate, such as the security team, also learn of vulnerabilities."""
+        recipients = get_deployer_ids(context)
+        if context.data.get("kind") == VULNERABILITY_KIND:
+            grants = EnvironmentUserObjectPermission.objects.with_permission("waive_gate")
+            recipients.update(
+                grants.filter(content_object_id=context.environment_id).values_list(
+                    "user_id", flat=True
+                )
+            )
+        return recipients
 
     def describe_finding(self, context: EventContext, message_id: str) -> Message:
         """Use the finding's description from the event."""

@@ -20,6 +20,7 @@ class SevereFindingNotification(FindingNotification):
         DeploymentEvent.FINDING_OPENED,
         DeploymentEvent.FINDING_ESCALATED,
         DeploymentEvent.FINDING_RETURNED,
+        DeploymentEvent.FINDING_EXPLOITED,
     )
     is_mandatory = True
     needs_action = True

@@ -49,7 +49,7 @@ class EnvironmentsForm(forms.Form):
     reached = forms.ChoiceField(
         label="Deployed by",
         help_text="Your own pipeline, Gatehouse to a connected cluster, or a person. With your pipeline, "
-        "Gatehouse does not watch the destination, so controls about outside changes stay “Not shown”.",
+        "add a snapshot job later, so that Gatehouse detects changes made outside it.",
     )
     report_only = forms.BooleanField(
         label="Start in report-only mode",

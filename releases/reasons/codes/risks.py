@@ -154,6 +154,11 @@ class Risk(ReasonCode):
         "The rollback undoes only a part of a change.",
         *_CHECK_VERSIONS,
     )
+    RETIRED_ARTIFACT = (
+        "retired_artifact",
+        "The change brings back an artifact that was retired from the environment.",
+        *_CHECK_VERSIONS,
+    )
     SKIPPED_VERSIONS = (
         "skipped_versions",
         "The rollback goes back past earlier good versions.",

@@ -43,6 +43,7 @@ from releases.rules.risks.versions import (
     find_partial_rollback,
     find_removed_commits,
     find_removed_quarantines,
+    find_retired_artifacts,
 )
 from releases.rules.vulnerabilities import summarize_vulnerabilities
 
@@ -59,6 +60,7 @@ def find_evaluated_risks(
     return [
         *find_not_applied(context),
         *find_partial_rollback(context),
+        *find_retired_artifacts(context),
         *find_skipped_path_rules(context),
         *earlier,
         *(

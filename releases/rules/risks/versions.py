@@ -37,6 +37,20 @@ def find_partial_rollback(context: ChangeContext) -> Iterator[Reason]:
         yield risk.with_link(url, f"View {environment}").serious()
 
 
+def find_retired_artifacts(context: ChangeContext) -> Iterator[Reason]:
+    """The history is loaded only for content that was deployed once, and is absent now."""
+    for version in (step.to for step in context.steps if not step.present):
+        if any(row.deployed_at for row in context.past.outcomes.of(version)):
+            history = context.past.deployments_of_items
+            if version.artifact_id in history.retired:
+                yield Risk.RETIRED_ARTIFACT(
+                    "This brings back {artifact}, which was retired from {environment} at version {version}.",
+                    artifact=version.artifact.display_name,
+                    environment=context.environment.name,
+                    version=history.current_items[version.artifact_id].label,
+                ).serious()
+
+
 def find_downgrades(context: ChangeContext) -> Iterator[Reason]:
     if changes := _list_undone(context, downgrades=True):
         yield Risk.DOWNGRADE("This is a downgrade: {changes}.", changes=changes).serious()

@@ -5,6 +5,7 @@ from django.apps import apps
 from django.db import connection
 from django.test.utils import CaptureQueriesContext
 
+from audit.models import Event
 from deployments.models import SnapshotSource
 from deployments.runner.deploy import run_deployment
 from deployments.tasks import sweep
@@ -64,7 +65,9 @@ def test_change_by_hand_is_one_finding_and_one_row(team, fields):
     [api] = team.deploy("api")
     team.report(api)
     for _ in range(2):
-        assert team.report({"digest": OTHER_DIGEST, **fields})["open_findings"] == 1
+        assert team.report({"digest": OTHER_DIGEST, **fields})["differences"] == [
+            "Drift detected: web-1/api"
+        ]
 
     assert (team.findings, team.health, team.get()["runs"]) == (DRIFT, "problem", [])
     assert "Reported by" in team.get_page(f"/findings/{Finding.objects.get().pk}/")
@@ -72,6 +75,21 @@ def test_change_by_hand_is_one_finding_and_one_row(team, fields):
     team.report(api)
     assert (team.findings, team.health) == ([], "in_sync")
     assert [row["change_request"] for row in team.get_change_report()["results"]].count(None) == 1
+
+
+def test_dry_run_records_nothing(team):
+    before = Event.objects.count()
+    result = team.report(
+        {"digest": OTHER_DIGEST, "uri": "redis"}, dry_run=True, interval_seconds=604800
+    )
+    assert result["differences"] == ["Unbound workload: web-1/redis"]
+    assert (Event.objects.count(), SnapshotSource.objects.count()) == (before, 0)
+
+
+def test_growing_log_is_one_finding(team):
+    for content in ("one", "two"):
+        team.report({"digest": factories.digest(content), "uri": "file:///srv/app.log"})
+    assert Finding.objects.count() == 1
 
 
 def test_swapped_files_are_drift(team):
@@ -107,6 +125,7 @@ def test_rollout_ends_for_each_source(team):
     assert team.health == "in_sync"
     team.report(old)
     assert team.findings == DRIFT
+    assert "Not running as approved" not in team.get_page()  # web-2 does
 
 
 def test_deployment_in_progress_allows_only_its_digests(team, wait):
@@ -116,7 +135,9 @@ def test_deployment_in_progress_allows_only_its_digests(team, wait):
     run_deployment(request.number, worker="celery@one")
     wait(minutes=30)
     team.report(old, new)
-    assert team.findings == []
+    team.report(old)
+    team.report(new)
+    assert (team.findings, team.get()["runs"]) == ([], [])
     team.report(team.build("ben"))
     assert team.findings == DRIFT
 

@@ -6,6 +6,7 @@ from catalog.errors import NotPermitted
 from catalog.models import ApiToken, ConfigChange
 from deployments.actions.set_target import TargetSpec, set_target
 from deployments.models import Cluster, Snapshot, SnapshotSource
+from deployments.tasks import sweep
 from tests.deployments.sources.team import API, OTHER_DIGEST, PAGE, SnapshotTeam
 from tests.support.api_clients import TokenClient, create_api_client
 
@@ -86,3 +87,25 @@ def test_retiring_source_needs_review(team):
     assert (team.health, team.get()["observed"]["is_known"]) == ("unverified", False)
     team.report(api)
     assert team.health == "in_sync"
+
+
+def test_new_source_does_not_avoid_review_of_interval(team):
+    [api] = team.deploy("api")
+    team.report(api, interval_seconds=604800, status=202)
+    assert team.report(api)["interval_seconds"] == 86400
+    team.report(api, interval_seconds=60)
+    team.report(api, source="web-2", interval_seconds=7200, status=202)
+    assert team.report(api, source="web-2")["interval_seconds"] == 3600
+
+
+def test_unconfirmed_report_stops_counting_with_protection(db):
+    team = SnapshotTeam(protected=False)
+    [api] = team.deploy("api")
+    team.project.environments.filter(name="staging").update(protected=True)
+    team.report(
+        api, client=TokenClient(team.browser(team.max).post(f"{SETTINGS}token/").context["token"])
+    )
+    assert team.health == "in_sync"
+    team.protect()
+    sweep()
+    assert "not confirmed" in team.get()["observed"]["why_not"]

@@ -9,6 +9,7 @@ from audit.models import Event
 from catalog.errors import NotPermitted
 from deployments.live_state.rollback import roll_back
 from deployments.live_state.version_history import spans_in
+from models_registry.models import Finding
 from tests.deployments.sources.team import API, PAGE, SnapshotTeam
 
 
@@ -64,6 +65,15 @@ def test_retired_artifact_that_still_runs_is_drift(team):
     assert team.health == "in_sync"
 
 
+def test_stopping_only_retired_artifact_resolves_its_finding(team):
+    [api] = team.deploy("api")
+    team.retire("api")
+    team.report(api)
+    assert "Revert drift" not in team.get_page(f"/findings/{Finding.objects.get().pk}/")
+    team.report()
+    assert team.findings == []
+
+
 def test_source_of_retired_artifact_may_stop(team, wait):
     api, worker = team.deploy("api", "worker")
     team.report(worker, source="jobs")
@@ -74,6 +84,7 @@ def test_source_of_retired_artifact_may_stop(team, wait):
     assert (team.findings, team.health) == ([], "in_sync")
 
 
+@pytest.mark.reasons("retired_artifact")
 def test_rollback_that_restores_retired_artifact_needs_approval(db):
     team = SnapshotTeam(rollback={"approvals": []})
     team.deploy("api", "worker")
@@ -85,5 +96,6 @@ def test_rollback_that_restores_retired_artifact_needs_approval(db):
 
     assert team.refresh(request).state == "awaiting_approval"
     assert "was retired, and returns at" in team.get_page()
+    assert "This brings back worker" in team.read(request, team.cai)
     team.ship(request)
     assert list_deployed(team) == ["api", "worker"]

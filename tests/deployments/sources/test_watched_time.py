@@ -3,6 +3,7 @@
 import pytest
 from django.utils import timezone
 
+from audit.models import Event
 from catalog.actions.update_environment import update_environment
 from deployments.actions.record_observation_gap import record_observation_gap
 from deployments.actions.report_job_status import report_job_status
@@ -10,6 +11,8 @@ from deployments.actions.set_target import TargetSpec, set_target
 from deployments.actions.start_report_only import start_report_only
 from deployments.models import Snapshot
 from deployments.tasks import sweep
+from integrations.notifications.kinds.snapshot_overdue import KIND as OVERDUE
+from integrations.notifications.message import EventContext
 from tests.assurance.change_report.report import run_check
 from tests.deployments.report_only.team import ReportOnlyTeam
 from tests.deployments.sources.team import PAGE, SnapshotTeam
@@ -35,12 +38,16 @@ def test_slightly_late_reports_leave_no_gap(team, wait):
 @pytest.mark.parametrize("has_workers", [True, False])
 def test_silent_source_leaves_gap(team, wait, has_workers):
     [api] = team.deploy("api")
-    team.report(api)
     team.report(api, source="web-2", interval_seconds=86400)
+    team.report(api)
     wait(hours=3)
     if has_workers:
         sweep()
-        assert "web-1 is overdue" in team.get_page()
+        assert "Snapshot overdue" in team.get_page()
+        context = EventContext(Event.objects.get(type="deployments.source_overdue"))
+        assert team.ann.pk in OVERDUE.get_recipient_ids(context)
+        assert OVERDUE.is_still_relevant(context, team.ann.pk)
+        assert "web-1 is overdue" in OVERDUE.compose(context, "1").text
     assert (team.health, is_watched(), team.get()["observed"]["is_known"]) == (
         "unverified",
         False,

@@ -55,7 +55,7 @@ def test_replaced_and_deleted_file(team, run, tmp_path, argument):
     assert (run(argument), team.health) == ((0, ""), "in_sync")
     assert not IdempotencyKey.objects.exists()
     file.write_text("two")
-    assert "differs from what was approved" in run(argument)[1]
+    assert "Drift detected" in run(argument)[1]
     assert team.findings == [("changed_by_hand", "web-1/app.jar")]
     file.unlink()
     assert run(argument)[0] == 1
@@ -72,6 +72,7 @@ def test_folder_is_one_artifact(team, run, tmp_path, kind):
     team.ship(team.request(version))
     assert (run("www/"), team.health) == ((0, ""), "in_sync")
     (tmp_path / "www/shell.php").write_text("two")
+    assert run("www", "--exclude", "*.php") == (0, "")
     run("www")
     assert team.findings == [("changed_by_hand", "web-1/site")]
 
@@ -91,6 +92,14 @@ def test_formats_of_standard_input(team, run):
         assert (run(stdin=content), team.health) == ((0, ""), "in_sync"), content
     assert "needs a second person" in run(reference, "--interval", "2h")[1]
     assert (run("-")[0], team.health) == (1, "problem")
+
+
+def test_retired_release_is_not_already_deployed(team, run):
+    team.deploy("api")
+    team.retire("api")
+    version, token = team.last_request.release.version, factories.token(team.ci)
+    run("production", "--version", version, command=["request"], token=token)
+    assert team.project.change_requests.filter(state="awaiting_approval").count() == 1
 
 
 def test_tag_is_rejected(run):
