@@ -15,7 +15,6 @@ from catalog.protection.review import require_second_approver, reviewed_action
 from common.governance import Safeguard, governed
 from deployments.actions.report_snapshot import require_reporter
 from deployments.audit_events import DeploymentEvent
-from deployments.findings.kinds import not_running
 from deployments.findings.transitions import close_finding
 from deployments.models.snapshot_source import SnapshotSource
 from deployments.sources.detection import get_source_findings
@@ -75,7 +74,7 @@ def retire_source(source: SnapshotSource, *, reason: str, by: User) -> SnapshotS
     reason = check_reason(reason, required_message="Enter a reason for retiring the source.")
     source = _reload(source, environment)
     findings = get_source_findings(source)
-    changes = findings.exclude(kind=not_running.KIND.name).order_by("pk")
+    changes = findings.exclude(facts__has_key="is_there").order_by("pk")
     _review(
         environment,
         f"Retire the snapshot source {source} in {environment}",

@@ -27,7 +27,12 @@ from deployments.models.snapshot_source import (
 from deployments.models.target import find_target
 from deployments.observation.location import accepts_snapshots
 from deployments.sources.attribution import Attribution, ReportedItem
-from deployments.sources.detection import compare_report, get_source_findings, update_findings
+from deployments.sources.detection import (
+    compare_report,
+    find_allowed_images,
+    get_source_findings,
+    update_findings,
+)
 from deployments.sources.live_state import combine_reports
 from deployments.sources.rollouts import find_rollout_digests
 from models_registry.models import FindingState
@@ -76,13 +81,13 @@ def report_snapshot(
     row = environment.snapshot_sources.active().filter(name=source).first()
     row = row or _build_source(environment, source, interval_seconds)
     row.reported_at, row.reported_by = timezone.now(), by
-    rollouts = find_rollout_digests(row)
+    rollouts, allowed_before = find_rollout_digests(row), find_allowed_images(row)
     approved = get_deployed_state(environment.pk).by_artifact
     images = Attribution(
         row, items, approved, rollouts, get_allowed_sidecars(target)
     ).build_images()
     row.images = [image.as_json() for image in images]
-    detected, why_not = compare_report(row, approved, rollouts), ""
+    detected, why_not = compare_report(row, approved, rollouts, allowed_before), ""
     if not dry_run:
         if row.pk is None:
             seconds = row.interval_seconds

@@ -48,10 +48,10 @@ class RunningVulnerability(NamedTuple):
         return self.first_package != self.last_package
 
     @property
-    def sort_key(self) -> tuple[bool, int, bool, int, int, str]:
-        """Fully suppressed vulnerabilities come last."""
+    def sort_key(self) -> tuple[bool, bool, int, int, int, str]:
+        """Known exploited vulnerabilities come first, and fully suppressed ones last."""
         return (
-            not self.environments, self.rank, not self.is_exploited, -self.production,
+            not self.environments, not self.is_exploited, self.rank, -self.production,
             -self.environments, self.name,
         )  # fmt: skip
 

@@ -14,7 +14,11 @@ from typing import Final, NamedTuple
 from catalog.models import ArtifactKind, Environment
 from catalog.models.quarantine import build_quarantines_sql
 from common.db.raw_sql import fetch_rows
-from deployments.live_state.verification import MODEL_VERIFICATION_SQL, DigestVerificationStatus
+from deployments.live_state.verification import (
+    MODEL_VERIFICATION_SQL,
+    SOURCES_KEY,
+    DigestVerificationStatus,
+)
 
 LEFT_UNKNOWN_STATE_SQL: Final = """(bad.state IN ('failed', 'errored') AND EXISTS (
     SELECT FROM deployments_deploymentstep s
@@ -61,8 +65,8 @@ _CONTENT_DIGESTS_SQL: Final = (
 )
 _EFFECTIVE_ITEMS_SQL: Final = f"""
 SELECT d.id, d.environment_id, d.finished_at, d.change_request_id, r.version, r.id, r.content_digest,
-    EXISTS (
-        SELECT FROM deployments_deploymentstep s
+    (
+        SELECT bool_or(s.record ? '{SOURCES_KEY}') FROM deployments_deploymentstep s
         WHERE s.deployment_id = d.id AND s.verb = 'verify' AND s.state = 'done'
     ),
     EXISTS (
@@ -134,7 +138,8 @@ class _Item(NamedTuple):
     release: str
     release_id: int
     content_digest: str
-    was_verified: bool
+    was_verified_by_sources: bool | None
+    """None if the deployment was not verified at all."""
     was_compared: bool
     """Whether this artifact's workload was compared. Older steps do not record their artifacts."""
     was_skipped: bool
@@ -157,6 +162,10 @@ class _Item(NamedTuple):
     registry_name: str
     report_only: bool
     was_verified_by_job: bool
+
+    @property
+    def was_verified(self) -> bool:
+        return self.was_verified_by_sources is not None
 
     @property
     def was_applied(self) -> bool:
@@ -198,6 +207,8 @@ class DeployedVersion:
     platform_digests: tuple[str, ...] = ()
     registry_name: str = ""
     report_only: bool = False
+    needs_sources: bool = False
+    """Whether only snapshot sources have verified it."""
     deployment_id: int = 0
     since: datetime | None = None
 
@@ -466,6 +477,7 @@ def _latest_versions(
             platform_digests=tuple(item.platform_digests),
             registry_name=item.registry_name,
             report_only=item.report_only,
+            needs_sources=bool(item.was_verified_by_sources),
             deployment_id=item.deployment,
             since=item.finished_at,
         )

@@ -2,6 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Set as AbstractSet
 from typing import Final
 
 from django.db.models import Q, QuerySet
@@ -14,7 +15,7 @@ from deployments.findings.pending import Detection
 from deployments.findings.sync import sync_source_findings
 from deployments.live_state.deployed_versions import DeployedVersion
 from deployments.models.snapshot_source import SnapshotSource
-from deployments.observation.objects import ReportedKind, format_location
+from deployments.observation.objects import ObservedImage, ReportedKind, format_location
 from deployments.sources.attribution import get_reported_images, group_digests
 from models_registry.models import Finding
 
@@ -34,13 +35,28 @@ def compare_report(
     source: SnapshotSource,
     approved: Mapping[str, DeployedVersion],
     rollouts: Mapping[str, set[str]],
+    allowed_before: AbstractSet[ObservedImage],
 ) -> list[Detection]:
-    """Return the problems in the report that the source has just sent, the most important first."""
+    """Return the problems in the report that the source has just sent, the most important first.
+
+    Args:
+        allowed_before: from ``find_allowed_images``, before the report replaced the previous one.
+    """
     detected = [
-        *_detect_unapproved(source, approved, rollouts),
+        *_detect_unapproved(source, approved, rollouts, allowed_before),
         *_detect_missing(source, approved, rollouts),
     ]
     return sorted(detected, key=lambda detection: detection[0].position)
+
+
+def find_allowed_images(source: SnapshotSource) -> set[ObservedImage]:
+    """Return the items of the source's last report that were not a change made outside Gatehouse."""
+    changed = set(
+        get_source_findings(source)
+        .exclude(kind=not_running.KIND.name)
+        .values_list("place", flat=True)
+    )
+    return {image for image in get_reported_images(source) if image.place not in changed}
 
 
 def update_findings(
@@ -69,7 +85,13 @@ def _detect_unapproved(
         subject = images[0].image.partition("@sha256:")[0] or images[0].container
         found = f"The source {source} reports {subject} ({join_first(digests)})"
         facts = {"snapshot_source": source.name, "digests": digests}
-        if run := approved.get(name):
+        if (run := approved.get(name)) and allowed_before >= set(images):
+            message = f"{found}, which a deployment left behind. The approved version is {_describe(run)}."
+            yield (
+                not_running.KIND,
+                DetectedProblem(place, message, {**facts, "approved": run.digest}, name),
+            )
+        elif run:
             message = f"{found}. It was changed outside Gatehouse. The approved version is {_describe(run)}."
             if run.kind == ArtifactKind.IMAGE and not (
                 run.platform_digests or source.artifacts.get(name)

@@ -39,7 +39,7 @@ _TONE_ORDER: Final = ("bad", "warn", "neutral")
 _MODEL_FINDING_TITLES: Final = dict(ModelFindingKind.choices)
 _ROLLOUT_MESSAGE: Final = (
     "The snapshots do not show only the deployed versions yet. A difference that is reported more than "
-    "15 minutes after the deployment is drift. If an artifact was renamed, retire its old name."
+    "15 minutes after the deployment opens a finding. After a rename, retire the old name."
 )
 _UNKNOWN_STYLE: Final = StatusStyle("bad", "help-octagon", "Unknown state")
 _UNAPPROVED_STYLE: Final = StatusStyle("neutral", "eye", "Deployed in report-only mode")
@@ -254,7 +254,7 @@ def _find_missing_verification(
         return (
             "" if environment.target.reports_match and state.all_compared else "awaiting_snapshot"
         )
-    if live.why_not or not state.verified:
+    if live.why_not or not state.verified or any(run.needs_sources for run in state.runs):
         return "not_seen"
     return "" if all(run.verification.is_verified for run in state.items) else "partly_verified"
 

@@ -8,7 +8,6 @@ from deployments.findings.registry import get_finding_kinds
 from deployments.live_state.deployed_versions import DeployedVersion
 from deployments.live_state.verification import DigestVerificationStatus
 from deployments.observation.display import LiveState
-from deployments.observation.objects import ReportedKind
 from deployments.status.unregistered import may_run_unregistered
 
 
@@ -35,12 +34,9 @@ def apply_doubts(
 ) -> list[DeployedVersion]:
     """Withdraw the verification of versions that no source reports, or that a job may have replaced."""
     reported = {image.digest for image in live_state.images}
-    had_sources = live_state.is_reported or any(
-        image.workload_kind in set(ReportedKind) for image in live_state.images
-    )
 
     def is_doubtful(run: DeployedVersion) -> bool:
-        is_missing = had_sources and reported.isdisjoint(run.digests)
+        is_missing = run.needs_sources and reported.isdisjoint(run.digests)
         return is_missing or may_run_unregistered(environment, [run.since])
 
     return [

@@ -110,8 +110,10 @@ def test_previous_digest_is_allowed_only_during_rollout(team, wait):
     team.report(old, new)
     assert (team.findings, team.health) == ([], "unverified")
     wait(minutes=16)
-    team.report(old, new)
-    assert team.findings == DRIFT
+    for _ in range(2):
+        team.report(old, new)
+        assert (team.findings, team.health) == ([("not_running", "web-1/api")], "problem")
+    assert all(row["change_request"] for row in team.get_change_report()["results"])
 
 
 def test_rollout_ends_for_each_source(team):

@@ -4,8 +4,11 @@ import pytest
 
 from catalog.errors import NotPermitted
 from catalog.models import ApiToken, ConfigChange
+from deployments.actions.record_live_state import record_live_state
 from deployments.actions.set_target import TargetSpec, set_target
-from deployments.models import Cluster, Snapshot, SnapshotSource
+from deployments.models import Cluster, Snapshot, SnapshotSource, Target
+from deployments.observation.cache import NamespaceObservation, ObservationResult
+from deployments.runner.watcher import acquire_leadership
 from deployments.tasks import sweep
 from tests.deployments.sources.team import API, OTHER_DIGEST, PAGE, SnapshotTeam
 from tests.support.api_clients import TokenClient, create_api_client
@@ -46,7 +49,7 @@ def test_person_and_build_token_cannot_report(team):
 
 def test_watched_cluster_replaces_sources(db):
     team = SnapshotTeam(protected=False)
-    team.report({"digest": OTHER_DIGEST})
+    team.report(*team.deploy("api"), {"digest": OTHER_DIGEST})
     cluster = Cluster.objects.create(name="main", server="http://127.0.0.1:1")
     set_target(
         team.production,
@@ -55,6 +58,13 @@ def test_watched_cluster_replaces_sources(db):
     )
     assert "watches production itself" in team.report(status=409)["detail"]
     assert (team.findings, team.get(f"{API}snapshot-sources/")["results"]) == ([], [])
+    acquire_leadership("watcher")
+    record_live_state(Target.objects.get(), ObservationResult(NamespaceObservation()))
+    assert (team.get()["observed"]["is_known"], team.health, team.get()["runs"]) == (
+        True,
+        "unverified",
+        [],
+    )
 
 
 def test_only_longer_interval_needs_review(team):
