@@ -89,7 +89,7 @@ def report_snapshot(
     row.images = [image.as_json() for image in images]
     detected, why_not = compare_report(row, approved, rollouts, allowed_before), ""
     if not dry_run:
-        if row.pk is None:
+        if not row.pk:
             seconds = row.interval_seconds
             record(
                 DeploymentEvent.SOURCE_ADDED,

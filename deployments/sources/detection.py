@@ -3,13 +3,13 @@
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from collections.abc import Set as AbstractSet
-from typing import Final
+from typing import Any, Final
 
 from django.db.models import Q, QuerySet
 
 from catalog.models import ArtifactKind
 from common.text_lists import join_first
-from deployments.findings.base import DetectedProblem
+from deployments.findings.base import DetectedProblem, FindingKind
 from deployments.findings.kinds import drift, not_running, unapproved_image, unbound_workload
 from deployments.findings.pending import Detection
 from deployments.findings.sync import sync_source_findings
@@ -73,6 +73,7 @@ def _detect_unapproved(
     source: SnapshotSource,
     approved: Mapping[str, DeployedVersion],
     rollouts: Mapping[str, set[str]],
+    allowed_before: AbstractSet[ObservedImage],
 ) -> Iterator[Detection]:
     groups = defaultdict(list)
     for image in get_reported_images(source):
@@ -80,47 +81,44 @@ def _detect_unapproved(
         expected = {*(approved[name].digests if name in approved else ()), *rollouts.get(name, ())}
         if image.workload_kind != ReportedKind.SIDECAR and image.digest not in expected:
             groups[image.place, name].append(image)
-    for (place, name), images in groups.items():
-        digests = sorted({image.digest for image in images})
-        subject = images[0].image.partition("@sha256:")[0] or images[0].container
-        found = f"The source {source} reports {subject} ({join_first(digests)})"
-        facts = {"snapshot_source": source.name, "digests": digests}
-        if (run := approved.get(name)) and allowed_before >= set(images):
-            message = f"{found}, which a deployment left behind. The approved version is {_describe(run)}."
-            yield (
-                not_running.KIND,
-                DetectedProblem(place, message, {**facts, "approved": run.digest}, name),
-            )
-        elif run:
-            message = f"{found}. It was changed outside Gatehouse. The approved version is {_describe(run)}."
-            if run.kind == ArtifactKind.IMAGE and not (
-                run.platform_digests or source.artifacts.get(name)
-            ):
-                message += _PLATFORM_ADVICE
-            yield (
-                drift.KIND,
-                DetectedProblem(place, message, {**facts, "approved": run.digest}, name),
-            )
-        elif name:
-            message = (
-                f"{found}, but {name} is retired or not deployed here. Stop it, or request it."
-            )
-            yield (
-                unapproved_image.KIND,
-                DetectedProblem(place, message, {**facts, "approved": ""}, name),
-            )
-        else:
-            advice = "Stop it, or add its repository to the deployment target's allowed sidecars."
-            if subject.startswith(
-                "file:"
-            ):  # a growing log must not open a finding with each report
-                facts = {
-                    "snapshot_source": source.name,
-                    "images": [image.image for image in images],
-                }
-                advice = "Remove it, or leave it out with --exclude."
-            message = f"{found}, which is not an artifact of this project. {advice}"
-            yield unbound_workload.KIND, DetectedProblem(place, message, facts)
+    for (_, name), images in groups.items():
+        yield _classify(
+            source, images, name, approved.get(name), is_new=not allowed_before >= set(images)
+        )
+
+
+def _classify(
+    source: SnapshotSource,
+    images: Sequence[ObservedImage],
+    artifact: str,
+    run: DeployedVersion | None,
+    *,
+    is_new: bool,
+) -> Detection:
+    digests = sorted({image.digest for image in images})
+    subject = images[0].image.partition("@sha256:")[0] or images[0].container
+    facts: dict[str, Any] = {"digests": digests}
+    kind: FindingKind = unbound_workload.KIND
+    if run:
+        kind, facts["approved"] = drift.KIND if is_new else not_running.KIND, run.digest
+        cause = "It was changed outside Gatehouse." if is_new else "A deployment left it behind."
+        detail = f"{cause} The approved version is {_describe(run)}."
+        if run.kind == ArtifactKind.IMAGE and not (
+            run.platform_digests or source.artifacts.get(artifact)
+        ):
+            detail += _PLATFORM_ADVICE
+    elif artifact:
+        kind, facts["approved"] = unapproved_image.KIND, ""
+        detail = f"{artifact} is retired or not deployed here. Stop it, or request its deployment."
+    elif subject.startswith("file:"):  # a growing log must not open a finding with each report
+        facts = {"images": [image.image for image in images]}
+        detail = "It is not an artifact of this project. Remove it, or leave it out with --exclude."
+    else:
+        detail = "It is not an artifact of this project. Stop it, or allow it as a sidecar of the target."
+    message = f"The source {source} reports {subject} ({join_first(digests)}). {detail}"
+    return kind, DetectedProblem(
+        images[0].place, message, {"snapshot_source": source.name, **facts}, artifact
+    )
 
 
 def _detect_missing(
