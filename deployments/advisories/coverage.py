@@ -37,10 +37,12 @@ class Coverage(NamedTuple):
 
     Attributes:
         valid_until: when the first of its current feeds becomes stale.
+        feeds: those that its packages need.
     """
 
     gaps: tuple[Gap, ...]
     valid_until: datetime | None = None
+    feeds: frozenset[str] = frozenset()
 
 
 def load_coverage(report_ids: Collection[int]) -> dict[int, Coverage]:
@@ -65,7 +67,11 @@ def load_coverage(report_ids: Collection[int]) -> dict[int, Coverage]:
                 gaps.add(gap)
             if feed.status == FeedStatus.CURRENT and feed.fresh_until:
                 expiries.append(feed.fresh_until)
-        coverage[report.pk] = Coverage(tuple(sorted(gaps)), min(expiries, default=None))
+        coverage[report.pk] = Coverage(
+            tuple(sorted(gaps)),
+            min(expiries, default=None),
+            frozenset(name for name, _ in report.scopes),
+        )
     return coverage
 
 
@@ -74,8 +80,6 @@ def _find_gap(feed: Feed, release: str) -> Gap | None:
         return Gap(GapCode.PENDING, feed.name)
     if feed.status != FeedStatus.CURRENT:
         return Gap(GapCode.STALE, feed.name)
-    if feed.is_partial:
-        return Gap(GapCode.PENDING, feed.name)
     if release and release not in feed.releases:
         return Gap(GapCode.UNSUPPORTED_RELEASE, f"{feed.name} {release}")
     return None

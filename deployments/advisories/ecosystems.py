@@ -67,6 +67,13 @@ def find_scope(ecosystem: str, distribution: str) -> Scope | None:
     return None
 
 
+def list_feeds(ecosystem: str) -> set[str]:
+    """Return the feeds that can cover a package URL type."""
+    if feed := _LANGUAGE_FEEDS.get(ecosystem):
+        return {feed}
+    return {feed for feed, pattern in _DISTRIBUTIONS.items() if pattern.startswith(f"{ecosystem}/")}
+
+
 def parse_osv_ecosystem(text: str) -> Scope | None:
     """Return the scope of a name such as ``Ubuntu:22.04:LTS``, or None for a special variant."""
     feed, _, suffix = text.partition(":")

@@ -138,7 +138,7 @@ class Feed(models.Model):
         """Its status at this moment."""
         if self.error:
             return FeedStatus.FAILED
-        if self.fresh_until is None:
+        if self.fresh_until is None or self.is_partial:
             return FeedStatus.PENDING
         return FeedStatus.CURRENT if self.fresh_until > timezone.now() else FeedStatus.STALE
 

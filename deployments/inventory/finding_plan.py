@@ -10,7 +10,8 @@ from django.db.models import Q
 from catalog.models import Environment, Tier
 from common.db.arrays import is_in
 from deployments.advisories.coverage import Gap
-from deployments.advisories.models import KEV, Advisory, Feed
+from deployments.advisories.ecosystems import list_feeds
+from deployments.advisories.models import Advisory, Feed
 from deployments.advisories.states import GapCode, MatchReason, MatchStatus
 from deployments.inventory.acceptances import FindingIndex
 from deployments.inventory.assessment import build_short_key
@@ -155,6 +156,15 @@ class FindingPlanner:
             return ""
         if matches:
             return f"{MatchReason(matches[0].reason).label}."
+        return self._explain_absence(item, finding)
+
+    def _explain_absence(self, item: RunningArtifact, finding: Finding) -> str:
+        ecosystem = finding.facts["ecosystem"]
+        if self.running.get_feeds(item).isdisjoint(list_feeds(ecosystem)):
+            return (
+                f"The SBOM of {item.artifact} {item.version} lists no {ecosystem} packages at all. "
+                "Check that it is complete."
+            )
         if any(row["version_id"] == item.version_id for row in finding.facts["artifacts"]):
             return f"The current SBOM of {item.artifact} {item.version} lists no affected version."
         request = f" (CR-{item.number})" if item.number else ""
@@ -190,7 +200,10 @@ def _is_about(finding: Finding, match: FeedMatch) -> bool:
 def _concerns(gap: Gap, finding: Finding) -> bool:
     if gap.code in {GapCode.UNSUPPORTED_RELEASE, GapCode.NO_SOURCE_PACKAGES}:
         return finding.facts["ecosystem"] in DISTRIBUTION_TYPES
-    return gap.code in TEMPORARY_GAPS and gap.subject != KEV
+    return gap.code in TEMPORARY_GAPS and gap.subject in {
+        "",
+        *list_feeds(finding.facts["ecosystem"]),
+    }
 
 
 def _load_download_gaps() -> set[Gap]:

@@ -226,7 +226,7 @@ def get_artifacts_in(environments: Sequence[Environment]) -> list[RunningArtifac
         _apply_snapshot(environment, deployed)
         _apply_unregistered(environment, location, deployed)
         running += _apply_drift(location, deployed, drift.get(location.id, ()))
-    _attach_reports(running)
+    attach_reports(running)
     return running
 
 
@@ -310,7 +310,7 @@ def _apply_drift(
     return running
 
 
-def _attach_reports(running: Sequence[RunningArtifact]) -> None:
+def attach_reports(running: Sequence[RunningArtifact]) -> None:
     parameters = {
         "versions": format_ids(item.version_id for item in running),
         "releases": format_ids(item.release_id for item in running),

@@ -61,20 +61,24 @@ class UrgentVulnerability:
     @property
     def description(self) -> str:
         """The finding's text. It omits the approvers, because it enters the audit log."""
-        match, matches = self.match, [row for rows in self.artifacts.values() for row in rows]
-        label = "known exploited" if match.is_exploited else "critical"
-        versions = join_first(sorted({row.version for row in matches}), 3)
         artifacts = [
             f"{item.artifact} {item.version}{f' (CR-{item.number})' if item.number else ''}"
             for item in self.artifacts
         ]
+        environment = next(iter(self.artifacts)).location.name
+        return self.describe(f"{join_first(artifacts, 3)}, running in {environment}")
+
+    def describe(self, place: str) -> str:
+        """Name the vulnerability, the package, where it is, and the fix."""
+        match, matches = self.match, [row for rows in self.artifacts.values() for row in rows]
+        label = "known exploited" if match.is_exploited else "critical"
+        versions = join_first(sorted({row.version for row in matches}), 3)
         advice = "Remove the package." if match.is_malware else "No fix is available."
         if fixes := _describe_fixes(matches):
             advice = f"Fixed in {fixes}."
         return (
             f"{match.name} ({'malware' if match.is_malware else label}) affects "
-            f"{match.source_package} {versions} in {join_first(artifacts, 3)}, running in "
-            f"{next(iter(self.artifacts)).location.name}. {advice}"
+            f"{match.source_package} {versions} in {place}. {advice}"
         )
 
 

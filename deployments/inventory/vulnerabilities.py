@@ -43,6 +43,10 @@ class RunningVulnerabilities:
         """Return what the feeds do not cover in the artifact's SBOMs."""
         return {gap for coverage in self._get_coverage(item) for gap in coverage.gaps}
 
+    def get_feeds(self, item: RunningArtifact) -> set[str]:
+        """Return the feeds of the packages in the artifact's SBOMs."""
+        return {feed for coverage in self._get_coverage(item) for feed in coverage.feeds}
+
     def iter_expiries(self, environment_id: int) -> Iterator[datetime | None]:
         """Yield the times at which the environment's result can change without a write."""
         waivers = self.assessor.waivers.get(environment_id, ())

@@ -101,7 +101,11 @@ class FindingPage(Page):
             and self.finding.facts.get("approved") != "",
             "may_adopt": may_submit and kind is not None and kind.can_adopt,
             "may_register": permissions.has(Permission.REGISTER_ARTIFACT),
-            "may_accept": finding.state == FindingState.OPEN
+            "may_accept": (
+                is_unresolved
+                if finding.kind == VULNERABILITY_KIND
+                else finding.state == FindingState.OPEN
+            )
             and permissions.has(get_acceptance_permission(finding, self.caller), environment.pk),
             "restore_form": ReasonForm(auto_id="id_restore_%s"),
             "adopt_form": ReasonForm(auto_id="id_adopt_%s"),

@@ -105,6 +105,9 @@ class FindingNotification(NotificationType):
             return super().get_message_id(context)
         return f"{context.data.get('batch', {}).get('id', context.event.uid)}.finding"
 
+    def is_urgent_for(self, context: EventContext) -> bool:
+        return context.data.get("kind") == VULNERABILITY_KIND and "severity" in context.data
+
     @abstractmethod
     def describe_finding(self, context: EventContext, message_id: str) -> Message:
         """Build the message about the event's own finding."""

@@ -14,6 +14,7 @@ from catalog.permissions import Permission
 from deployments.forms import ReportResultForm
 from deployments.lifecycle.dispatch_queue import has_waiting_run
 from deployments.lifecycle.job_inputs import get_file_warnings
+from portal.change_requests.advisories import list_urgent_advisories
 from portal.change_requests.contents import build_contents, get_ticket_url
 from portal.change_requests.decision import build_decision_panel
 from portal.change_requests.detail import ChangeRequestDetail
@@ -127,6 +128,7 @@ def _build_status_context(detail: ChangeRequestDetail) -> dict[str, Any]:
     }
     return {
         "notices": render_notices([row for row in notices if row.code not in shown_elsewhere]),
+        "advisories": list_urgent_advisories(detail),
         "steps": build_step_rows(detail),
         "deployment": detail.deployment,
         "open_conditions": [row for row in detail.conditions if row.is_open],

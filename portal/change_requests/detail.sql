@@ -247,6 +247,7 @@ SELECT json_build_object(
         WHERE o.change_request = cr.number AND o.state NOT IN ('set', 'overtaken')
     ),
     'has_conditions', EXISTS (SELECT FROM releases_condition c WHERE c.project_id = cr.project_id),
+    'uses_feeds', EXISTS (SELECT FROM advisories_feedsettings WHERE enabled),
     'permissions', {permissions},
     'last_event', (
         SELECT ae.id FROM audit_event ae WHERE ae.stream = 'change-request/' || cr.number

@@ -96,6 +96,7 @@ class ChangeRequestData:
         overrides: The request's overrides of calendar restrictions.
         has_pending_aliases: Whether the deployment has aliases left to move.
         has_conditions: Whether the project has any conditions, which need another query.
+        uses_feeds: Whether the advisory feeds are on.
         permissions: The viewer's permissions in the project.
         train: The ``id``, ``name`` and ``stage`` of the release train that the request is in.
         last_event: The ID of the latest audit event, or 0.
@@ -132,6 +133,7 @@ class ChangeRequestData:
     overrides: list[Override]
     has_pending_aliases: bool
     has_conditions: bool
+    uses_feeds: bool
     permissions: ProjectPermissions
     train: dict[str, Any] | None
     last_event: int
@@ -202,6 +204,7 @@ def _build_data(data: dict[str, Any], user: User) -> ChangeRequestData:
         ],
         has_pending_aliases=data["has_pending_aliases"],
         has_conditions=data["has_conditions"],
+        uses_feeds=data["uses_feeds"],
         permissions=parse_permissions(data["permissions"], user),
         train=data["train"],
         last_event=data["last_event"] or 0,
