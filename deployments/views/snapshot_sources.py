@@ -69,7 +69,7 @@ class SnapshotSourcesPage(BaseTargetPage):
             f"export GATEHOUSE_URL={settings.PUBLIC_URL.rstrip('/')} GATEHOUSE_PROJECT={self.project.slug}\n"
             "export GATEHOUSE_TOKEN_FILE=~/snapshot-token\n"
             '[ -f gatehouse ] || curl -fsSL "$GATEHOUSE_URL/cli/gatehouse" -o gatehouse\n'
-            f"{command}\n"
+            f'{command} "$@"\n'
         )
 
 

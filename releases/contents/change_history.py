@@ -25,6 +25,7 @@ from releases.contents.past_decisions import (
     find_approved_artifacts,
     find_disputed_artifacts,
     find_repeated_report_only,
+    find_retired_ids,
 )
 from releases.contents.version_changes import VersionChange
 from releases.contents.version_graph import VersionGraph, VersionNode, walk
@@ -111,13 +112,16 @@ def find_change_history(
     disputed = find_disputed_artifacts(
         requests, [step for step in changed if step.to.artifact_id in returning]
     )
+    disputed |= find_retired_ids(
+        environment_id, {step.to.artifact_id for step in changed if not step.present} & approved
+    )
     approved -= disputed
     # An ancestor adds no commit, but can bring back one that approvers saw only together with its revert.
     if (
         older := {step.to.artifact_id for step in changed if step.undone} - approved
     ) and _is_protected(environment_id):
         disputed |= older
-    # Authors do not decide alone on the return of such a version, or of a quarantined or rejected one.
+    # Authors do not decide alone on the return of such a version, or a quarantined, rejected or retired one.
     unapproved = [
         replace(row, commits=row.listed, is_deployed=False)
         if row.is_deployed and row.node.artifact_id in disputed

@@ -1,6 +1,6 @@
 """What people decided earlier about the content that a change requests."""
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from itertools import chain
 
 from django.db.models import Q
@@ -11,6 +11,7 @@ from releases.contents.deployed_versions import DeployedVersion
 from releases.contents.earlier_requests import EarlierRequest, EarlierRequests
 from releases.contents.version_changes import VersionChange
 from releases.models import ReleaseItem
+from releases.models.artifact_retirement import ArtifactRetirement
 
 
 def find_approved_artifacts(requests: EarlierRequests, steps: Sequence[VersionChange]) -> set[int]:
@@ -46,6 +47,16 @@ def find_disputed_artifacts(requests: EarlierRequests, steps: Sequence[VersionCh
         if row.version and row.was_rejected(under_any_name=True)
     )
     return {version.artifact_id for version in versions if version.digest in digests}
+
+
+def find_retired_ids(environment_id: int, artifact_ids: Collection[int]) -> set[int]:
+    """Return those of the artifacts that were ever retired there; no query if none is given."""
+    if not artifact_ids:
+        return set()
+    retirements = ArtifactRetirement.objects.filter(
+        environment=environment_id, artifact__in=artifact_ids
+    )
+    return set(retirements.values_list("artifact", flat=True))
 
 
 def find_repeated_report_only(steps: Sequence[VersionChange]) -> list[DeployedVersion]:

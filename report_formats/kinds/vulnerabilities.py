@@ -203,7 +203,9 @@ class Vulnerabilities(Kind):
             ListedFinding(
                 str(finding.get("id", "")),
                 ListedPackage(
-                    *(str(finding.get(key, "")) for key in ("package", "version", "purl"))
+                    str(finding.get("package", "")),
+                    str(finding.get("version", "")),
+                    str(finding.get("purl", "")),
                 ),
                 str(finding["severity"]),
                 tuple(map(str, as_list(finding.get("aliases")))),

@@ -93,6 +93,7 @@ def handle_snapshot(client: ApiClient, args: argparse.Namespace) -> int:
             "The longer interval needs a second person: "
             f"{client.url}/config-changes/{result['config_change']}/"
         )
+        result.update(client.post(path, {**body, "dry_run": True}, key=None))  # for the differences
     if result.get("why_not"):
         console.warn(f"The live state is unknown. {result['why_not']}")
     for difference in result.get("differences", ()):

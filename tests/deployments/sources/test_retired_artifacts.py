@@ -1,5 +1,7 @@
 """Retiring an artifact from an environment."""
 
+from contextlib import suppress
+
 import pytest
 from django.utils import timezone
 
@@ -10,6 +12,7 @@ from catalog.errors import NotPermitted
 from deployments.live_state.rollback import roll_back
 from deployments.live_state.version_history import spans_in
 from models_registry.models import Finding
+from releases.actions.submit import submit
 from tests.deployments.sources.team import API, PAGE, SnapshotTeam
 
 
@@ -98,4 +101,27 @@ def test_rollback_that_restores_retired_artifact_needs_approval(db):
     assert "was retired, and returns at" in team.get_page()
     assert "This brings back worker" in team.read(request, team.cai)
     team.ship(request)
+    assert list_deployed(team) == ["api", "worker"]
+
+
+@pytest.mark.parametrize("kind", ["promotion", "rollback"])
+def test_author_does_not_bring_artifact_back_alone(db, kind):
+    team = SnapshotTeam(size=2)
+    team.deploy("api")
+    team.retire("api")
+    request = submit(
+        team.last_request.release, team.production, kind=kind, reason="Needed.", by=team.ci
+    )
+    with suppress(NotPermitted):
+        assert team.approve(request, team.ben) == "awaiting_approval"
+    team.ship(request)
+
+
+@pytest.mark.parametrize("requester", ["ann", "ben"])
+def test_team_of_two_can_roll_back_to_retired_artifact(db, requester):
+    team = SnapshotTeam(size=2)
+    team.deploy("api", "worker")
+    team.deploy("api")
+    team.retire("worker")
+    team.ship(roll_back(team.production, reason="Errors.", by=getattr(team, requester)))
     assert list_deployed(team) == ["api", "worker"]
