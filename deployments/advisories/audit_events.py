@@ -7,16 +7,16 @@ class AdvisoryEvent(EventName):
     """Changes to the settings, and one event per synchronization."""
 
     CONFIGURED = (
-        "advisory_feeds.configured",
+        "advisories.configured",
         "{actor} changed the advisory feeds, which are {state}.",
     )
     SYNC_REQUESTED = (
-        "advisory_feeds.sync_requested",
+        "advisories.sync_requested",
         "{actor} requested a sync of the advisory feeds.",
     )
-    SYNCED = "advisory_feeds.synced", "The advisory feeds were synced. Changed records: {changed}."
+    SYNCED = "advisories.synced", "The advisory feeds were synced. Changed records: {changed}."
     SYNC_FAILED = (
-        "advisory_feeds.sync_failed",
+        "advisories.sync_failed",
         "Some advisory feeds could not be synced: {failed}.",
         "failed",
     )

@@ -46,4 +46,4 @@ def test_killed_import_keeps_matches_and_resumes(live_worker, mirror):
 
     assert matches("name", "fixed_in") == [("NEW-1", ""), ("OLD-1", "2.0.0")]
     assert not gaps(report)
-    assert Event.objects.filter(type="advisory_feeds.synced").count() == 2
+    assert Event.objects.filter(type="advisories.synced").count() == 2

@@ -86,7 +86,7 @@ def test_bad_download_keeps_matches_and_gives_no_all_clear(report, mirror, case)
     assert message in Feed.objects.get(name=name).error
     assert (matches("name", "is_exploited"), gaps(report)) == ([(CVE, True)], [f"stale {name}"])
     assert FeedSettings.load().synced_at == synced_at
-    assert Event.objects.filter(type="advisory_feeds.sync_failed").count() == 1
+    assert Event.objects.filter(type="advisories.sync_failed").count() == 1
     mirror.responses.clear()
     run_pending()
     assert gaps(report)
@@ -141,7 +141,7 @@ def test_daily_sync_and_staleness(report, mirror):
     assert gaps(report) == ["stale KEV", "stale npm"]
     run_pending()
     assert (sorted(mirror.requests), gaps(report)) == ([KEV, NPM], [])
-    assert Event.objects.filter(type="advisory_feeds.synced").count() == 2
+    assert Event.objects.filter(type="advisories.synced").count() == 2
 
 
 def test_mirror_that_is_no_longer_updated_becomes_stale(report, mirror):
