@@ -67,7 +67,7 @@ CATEGORIES: Final = {
     "configuration": EventCategory(
         "Configuration",
         "catalog.* deployments.cluster_* deployments.binding_* deployments.target_set secrets.* "
-        "advisory_feeds.* "
+        "advisories.* "
         "forges.* github_app.* notifications.* signals.* monitoring.rule_* admission.mode_set "
         "deployment_gates.*connected releases.calendar_*",
     ),
