@@ -1,11 +1,15 @@
 """A file on a host: its snapshots, a change by hand, and an advisory that is published later."""
 
 import json
+import re
+import threading
 import time
+from functools import partial
+from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
+from zipfile import ZipFile
 
 import pytest
 
-from tests.deployments.advisories.mirror import record
 from tests.journeys.repository import Repository
 from tests.journeys.team import (
     ORDERS,
@@ -25,6 +29,35 @@ DEPLOY = """\
 mkdir -p ~/"${1:-production}"
 cp orders.tar.gz ~/"${1:-production}"
 """
+
+
+@pytest.fixture
+def mirror_url(tmp_path):
+    """Serve the folder, with feeds that do not concern the team."""
+    (tmp_path / "kev.json").write_text(
+        '{"count": 1, "vulnerabilities": [{"cveID": "CVE-1999-0001"}]}'
+    )
+    (tmp_path / "PyPI").mkdir()
+    publish(tmp_path, "CVE-2020-1000", "unrelated")
+    with ThreadingHTTPServer(
+        ("127.0.0.1", 0), partial(SimpleHTTPRequestHandler, directory=tmp_path)
+    ) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        yield f"http://127.0.0.1:{server.server_port}/"
+        server.shutdown()
+
+
+def publish(folder, cve: str, package: str) -> None:
+    """Add a critical advisory that version 5.4 fixes."""
+    ranges = [{"type": "ECOSYSTEM", "events": [{"introduced": "0"}, {"fixed": "5.4"}]}]
+    record = {
+        "id": cve.replace("CVE", "PYSEC"),
+        "aliases": [cve],
+        "affected": [{"package": {"ecosystem": "PyPI", "name": package}, "ranges": ranges}],
+        "database_specific": {"severity": "CRITICAL"},
+    }
+    with ZipFile(folder / "PyPI/all.zip", "a") as archive:
+        archive.writestr(f"{record['id']}.json", json.dumps(record))
 
 
 def release(reader, repository, tag: str, pyyaml: str) -> None:
@@ -84,7 +117,7 @@ def wait_for_findings(reader, count: int):
 
 
 @pytest.mark.timeout(900)
-def test_change_by_hand_and_new_advisory_are_noticed(reader, mirror):
+def test_change_by_hand_and_new_advisory_are_noticed(reader, mirror_url, tmp_path, capsys):
     repository = Repository(reader, "orders", author="alice")
     repository.commit(
         "alice", "Add totals", {"orders.py": ORDERS, "test_orders.py": TESTS, "deploy.sh": DEPLOY}
@@ -109,21 +142,12 @@ def test_change_by_hand_and_new_advisory_are_noticed(reader, mirror):
     wait_for_findings(reader, 0)
 
     reader.follow(f"""
-        Open <http://localhost:8123/advisory-feeds/>, enter `{mirror.osv_url}` in **OSV address**,
-        enter `{mirror.kev_url}` in **KEV address**, check **Match packages against advisories**,
+        Open <http://localhost:8123/advisory-feeds/>, enter `{mirror_url}` in **OSV address**,
+        enter `{mirror_url}kev.json` in **KEV address**, check **Match packages against advisories**,
         and select **Save**. The page shows **PyPI**.
     """)
     reader.page.get_by_text("Syncing").wait_for(state="hidden", timeout=90_000)
-    mirror.publish(
-        record(
-            "GHSA-2222-3333-4444",
-            "PyPI",
-            "pyyaml",
-            fixed="5.4",
-            severity="CRITICAL",
-            aliases=["CVE-2027-1000"],
-        )
-    )
+    publish(tmp_path, "CVE-2027-1000", "pyyaml")
     reader.select("Sync now")
     wait_for_findings(reader, 1).click()
     reader.page.wait_for_url("**/findings/*/")
@@ -134,4 +158,4 @@ def test_change_by_hand_and_new_advisory_are_noticed(reader, mirror):
     reader.run("sh ~/snapshot.sh\n")
     wait_for_findings(reader, 0)
     reader.follow(f"Open <{PRODUCTION}>. It shows **In sync**.")
-    assert set(mirror.requests) == {"/PyPI/all.zip", "/kev.json"}
+    assert set(re.findall(r'"GET (\S+)', capsys.readouterr().err)) == {"/PyPI/all.zip", "/kev.json"}
