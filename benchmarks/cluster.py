@@ -24,14 +24,14 @@ def start_cluster(
     api = SandboxApi(f"http://127.0.0.1:{port}")
     wait_until(lambda: _is_responding(api))
     if Cluster.objects.filter(name="sandbox").update(server=api.url):
-        ground = DeploymentScenario.there()
-        ground.count = Release.objects.count()  # skip the version numbers already used
+        scenario = DeploymentScenario.there()
+        scenario.count = Release.objects.count()  # skip the version numbers already used
     else:
-        ground = DeploymentScenario.make()
-        ground.on_cluster(api.url)
-        ground.bind()  # type: ignore[no-untyped-call]  # tests have no types
-    ground.policy(policy, **rules)
-    return ground, api
+        scenario = DeploymentScenario.make()
+        scenario.on_cluster(api.url)
+        scenario.bind()  # type: ignore[no-untyped-call]  # tests have no types
+    scenario.policy(policy, **rules)
+    return scenario, api
 
 
 def _is_responding(api: SandboxApi) -> bool:

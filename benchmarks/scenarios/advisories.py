@@ -68,10 +68,10 @@ def _publish(mirror: Mirror, count: int, changed: int) -> None:
 
 
 def _measure_first_import(machine: Machine, mirror: Mirror) -> Iterator[Row]:
-    ground, numbers = start_worker(machine), itertools.count()
+    scenario, numbers = start_worker(machine), itertools.count()
 
     def deploy() -> float:
-        return measure_apply_latency(ground, next(numbers))
+        return measure_apply_latency(scenario, next(numbers))
 
     idle = Measurement(latencies=[deploy() for _ in range(2 * _DEPLOYMENTS)][_DEPLOYMENTS:])
     busy, worker, finished = Measurement(), machine.pids["worker"], Event()

@@ -25,12 +25,12 @@ _WARM_UP = 6
 
 def measure(context: BenchmarkContext) -> Iterator[Row]:
     """Approve 20 requests in sequence with an otherwise idle worker."""
-    ground = start_worker(context.machine)
+    scenario = start_worker(context.machine)
     count = 20 if context.rounds > 3 else 5  # noqa: PLR2004 -- not a quick run
     for number in range(_WARM_UP):
-        measure_apply_latency(ground, number)
+        measure_apply_latency(scenario, number)
     waits = Measurement(
-        latencies=[measure_apply_latency(ground, _WARM_UP + index) for index in range(count)]
+        latencies=[measure_apply_latency(scenario, _WARM_UP + index) for index in range(count)]
     )
     figures = f"p50 {waits.percentile(50) * 1000:.0f} ms, p95 {waits.percentile(95) * 1000:.0f} ms"
     yield Row(
@@ -41,22 +41,22 @@ def measure(context: BenchmarkContext) -> Iterator[Row]:
 
 def start_worker(machine: Machine) -> DeploymentScenario:
     """Start a cluster and a worker, and return a project that needs one approval."""
-    ground, _ = start_cluster(machine, "security-signs", approvals=_APPROVALS)
+    scenario, _ = start_cluster(machine, "security-signs", approvals=_APPROVALS)
     worker = machine.command("worker", free_port())
     machine.spawn("worker", worker, **machine.environment(CARRY_OUT_STEADY_SECONDS="0"))
     wait_until(lambda: bool(app.control.ping(timeout=0.5)))
-    return ground
+    return scenario
 
 
-def measure_apply_latency(ground: DeploymentScenario, number: int) -> float:
+def measure_apply_latency(scenario: DeploymentScenario, number: int) -> float:
     """Return the seconds from the approval event to the apply event, by the database clock."""
     release = create_release(
-        ground.project,
+        scenario.project,
         version=f"bench.{number}",
-        artifact_versions=[ground.version().pk],  # type: ignore[no-untyped-call]  # untyped outside
+        artifact_versions=[scenario.version().pk],  # type: ignore[no-untyped-call]  # untyped outside
         by=factories.admin(),
     )
-    request = submit(release, ground.staging, reason="measured", by=factories.person("priya"))
+    request = submit(release, scenario.staging, reason="measured", by=factories.person("priya"))
     wait_until(
         lambda: ChangeRequest.objects.filter(pk=request.pk).exclude(state="checking").exists()
     )

@@ -28,9 +28,9 @@ _CHANGES = 20
 def measure(context: BenchmarkContext) -> Iterator[Row]:
     """Add a variable to one workload after another, and wait for each finding."""
     count = 1000 if context.rounds > 3 else 40  # noqa: PLR2004 -- not a quick run
-    ground, api = start_cluster(context.machine, "configured")
-    version = ground.version()  # type: ignore[no-untyped-call]  # tests have no types
-    deployment = run(ground.request(version))
+    scenario, api = start_cluster(context.machine, "configured")
+    version = scenario.version()  # type: ignore[no-untyped-call]  # tests have no types
+    deployment = run(scenario.request(version))
     assert deployment is not None, "the request was not deployed"
     assert deployment.state == "succeeded", deployment.reason
     watcher = context.machine.spawn(
@@ -44,7 +44,10 @@ def measure(context: BenchmarkContext) -> Iterator[Row]:
         list(threads.map(lambda name: _create_workload(api, name, image), names[1:]))
     bindings = WorkloadBinding.objects.bulk_create(
         WorkloadBinding(
-            target=ground.staging.target, artifact=version.artifact, workload=name, container="app"
+            target=scenario.staging.target,
+            artifact=version.artifact,
+            workload=name,
+            container="app",
         )
         for name in names
     )
@@ -53,7 +56,7 @@ def measure(context: BenchmarkContext) -> Iterator[Row]:
         wait_until(lambda: _count_objects(baselines.get()) > count)
         wait_until(lambda: all(api.workload(name).ready_replicas == _PODS for name in names))
         wait_until(
-            lambda: len(Snapshot.objects.filter(environment=ground.staging)[0].images) > count
+            lambda: len(Snapshot.objects.filter(environment=scenario.staging)[0].images) > count
         )
         waits = Measurement(latencies=[_measure_latency(api, name) for name in names[:_CHANGES]])
         extra_memory = get_memory_mb(watcher.pid) - idle

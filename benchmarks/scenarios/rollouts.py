@@ -28,20 +28,20 @@ def measure(context: BenchmarkContext) -> Iterator[Row]:
     """Roll back environments one at a time, first with idle workers and then during slow rollouts."""
     rollouts, samples = (50, 10) if context.rounds > 3 else (10, 2)  # noqa: PLR2004 -- not a quick run
     machine = context.machine
-    ground, api = start_cluster(machine, "slow-rollouts")
-    slow = add_cluster_environments(ground, api, rollouts, "slow")
-    healthy = add_cluster_environments(ground, api, 2 * samples, "healthy")
+    scenario, api = start_cluster(machine, "slow-rollouts")
+    slow = add_cluster_environments(scenario, api, rollouts, "slow")
+    healthy = add_cluster_environments(scenario, api, 2 * samples, "healthy")
     variables = machine.environment(CARRY_OUT_STEADY_SECONDS="0")
     machine.spawn("worker", machine.command("worker", free_port()), **variables)
     machine.spawn("watcher", [sys.executable, "manage.py", "watcher"], **variables)
     wait_until(lambda: app.control.ping(timeout=0.5) and Watcher.objects.exists())
     for _ in range(2):
-        _await_deployed(_submit(_release(ground), healthy))
+        _await_deployed(_submit(_release(scenario), healthy))
 
     idle = Measurement(
         latencies=[_rollback_latency(environment) for environment in healthy[:samples]]
     )
-    broken = _release(ground)
+    broken = _release(scenario)
     api.fault("never_ready", digest=broken.artifact_versions.get().digest)
     in_progress = Deployment.objects.filter(
         change_request__in=_submit(broken, slow), steps__verb="roll_out", steps__state="running"
@@ -57,8 +57,8 @@ def measure(context: BenchmarkContext) -> Iterator[Row]:
     )  # fmt: skip
 
 
-def _release(ground: DeploymentScenario) -> Release:
-    return ground.sealed(ground.version())  # type: ignore[no-untyped-call]  # tests have no types
+def _release(scenario: DeploymentScenario) -> Release:
+    return scenario.sealed(scenario.version())  # type: ignore[no-untyped-call]  # tests have no types
 
 
 def _submit(release: Release, environments: list[Environment]) -> list[int]:

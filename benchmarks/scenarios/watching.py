@@ -29,7 +29,7 @@ _IMAGE = "registry.example.com/other@sha256:"
 def measure(context: BenchmarkContext) -> Iterator[Row]:
     """Repeatedly change one workload outside Gatehouse and wait for each drift finding."""
     workloads = 1000 if context.rounds > 3 else 100  # noqa: PLR2004 -- not a quick run
-    ground, api = _set_up(context.machine)
+    scenario, api = _set_up(context.machine)
     watcher = context.machine.spawn(
         "watcher", [sys.executable, "manage.py", "watcher"], **context.machine.environment()
     )
@@ -60,15 +60,15 @@ def measure(context: BenchmarkContext) -> Iterator[Row]:
         str(written), written,
         at_most=0,
     )  # fmt: skip
-    assert ground.staging.pk
+    assert scenario.staging.pk
 
 
 def _set_up(machine: Machine) -> tuple[DeploymentScenario, SandboxApi]:
-    ground, api = start_cluster(machine, "watched")
-    deployment = run(ground.request(ground.version()))  # type: ignore[no-untyped-call]  # tests have no types
+    scenario, api = start_cluster(machine, "watched")
+    deployment = run(scenario.request(scenario.version()))  # type: ignore[no-untyped-call]  # tests have no types
     assert deployment is not None, "the request was not deployed"
     assert deployment.state == "succeeded", deployment.reason
-    return ground, api
+    return scenario, api
 
 
 def _create_other_workload(api: SandboxApi, number: int) -> None:

@@ -22,7 +22,7 @@ SECONDS = 120
 class Application:
     """It has the name of the namespace that it deploys to."""
 
-    ground: DeploymentScenario
+    scenario: DeploymentScenario
     cluster: Cluster
     forge: FakeForge
     kubectl: Callable[..., Any]
@@ -45,7 +45,7 @@ class Application:
         self.wait_for_phase("Succeeded")
         watch = {"cluster": self.cluster, "namespace": self.name, "reconciler": "argocd"}
         name = f"{NAMESPACE}/{self.name}"
-        use_repository(self.ground, self.forge.url, reconciler_name=name, **watch, **target)
+        use_repository(self.scenario, self.forge.url, reconciler_name=name, **watch, **target)
 
     def read(self) -> dict[str, Any]:
         arguments = ("get", "application", "-n", NAMESPACE, self.name, "-o", "json")

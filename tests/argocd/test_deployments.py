@@ -52,16 +52,16 @@ def app(kept_ground, real_cluster, kubectl, namespace, tmp_path):
 
 
 def deploy(app, **options):
-    version = app.ground.version()
-    deployment = finish(app.ground.request(version, **options))
+    version = app.scenario.version()
+    deployment = finish(app.scenario.request(version, **options))
     assert deployment.state == "succeeded", deployment.reason
     assert app.read_workload().endswith(f"@{version.digest}")
     return version
 
 
 def roll_back_to(app, version):
-    rollback = roll_back(app.ground.staging, reason="Errors.", by=factories.person("priya"))
-    deployment = finish(app.ground.complete_dry_run(rollback.number))
+    rollback = roll_back(app.scenario.staging, reason="Errors.", by=factories.person("priya"))
+    deployment = finish(app.scenario.complete_dry_run(rollback.number))
     assert deployment.state == "succeeded", deployment.reason
     assert app.read_workload().endswith(f"@{version.digest}")
 
@@ -96,7 +96,7 @@ def test_helm_values_are_deployed_as_shown_and_rolled_back(app):
     app.forge.repository.commit(files)
     app.create(CHART, HELM)
     first = deploy(app)
-    request = app.ground.request(values={"replicas": 3})
+    request = app.scenario.request(values={"replicas": 3})
     shown = [item["name"] for item in request.diffs.get().content["objects"]]
     assert finish(request).state == "succeeded"
     assert shown == [item["name"] for item in app.read()["status"]["resources"]]
@@ -129,7 +129,7 @@ def test_hook_runs_with_the_new_image(app):
 @pytest.mark.parametrize(("phase", "outcome"), [("PreSync", "failed"), ("PostSync", "hook_failed")])
 def test_failed_hook_is_reverted(app, phase, outcome):
     before = create_chart_with_hook(app, phase, retry={"limit": 0})
-    request = app.ground.request(values=CRASHES)
+    request = app.scenario.request(values=CRASHES)
     turn(request)
     app.wait_for_phase("Failed")
     app.check_simulation(before, outcome)
@@ -147,7 +147,7 @@ def test_verdict_shows_the_error_while_argo_cd_retries(app):
     before = create_chart_with_hook(
         app, "PreSync", retry={"limit": 5, "backoff": {"duration": "1h", "maxDuration": "1h"}}
     )
-    request = app.ground.request(values=CRASHES)
+    request = app.scenario.request(values=CRASHES)
     turn(request)
     app.wait_for_operation(lambda operation: operation.get("retryCount"))
     app.check_simulation(before, "retrying")
@@ -166,8 +166,8 @@ def test_verdict_shows_the_error_while_argo_cd_retries(app):
 
 def test_self_healing_does_not_hide_the_sync(app):
     app.create({}, PLAIN, automated={"selfHeal": True})
-    before, version = app.read(), app.ground.version()
-    request = app.ground.request(version)
+    before, version = app.read(), app.scenario.version()
+    request = app.scenario.request(version)
     assert turn(request).state == "running"
     app.wait_for_phase("Succeeded")
     app.kubectl("set", "image", "-n", app.name, "deployment/api", f"app={IMAGE}:manual")

@@ -26,9 +26,11 @@ def workload(kind="Deployment", template=None, **spec):
 
 
 class WatchedNamespace:
-    def __init__(self, ground, cluster, namespace, kubectl):
-        self.ground, self.namespace, self._kubectl = ground, namespace, kubectl
-        ground.set_executor("kubernetes", cluster=cluster, namespace=namespace, timeout_seconds=60)
+    def __init__(self, scenario, cluster, namespace, kubectl):
+        self.scenario, self.namespace, self._kubectl = scenario, namespace, kubectl
+        scenario.set_executor(
+            "kubernetes", cluster=cluster, namespace=namespace, timeout_seconds=60
+        )
         intervals = WatchIntervals(watch=1, initial_retry=0.1, max_retry=0.2)
         self.watcher = WatcherProcess(intervals=intervals)
 
@@ -43,7 +45,7 @@ class WatchedNamespace:
         return json.loads(self.kubectl("get", name, "-o", "json"))
 
     def deploy(self, version=None):
-        deployment = run(self.ground.request(version or self.ground.version()))
+        deployment = run(self.scenario.request(version or self.scenario.version()))
         assert deployment.state == "succeeded", deployment.reason
         return deployment
 

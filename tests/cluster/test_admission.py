@@ -52,7 +52,7 @@ TAGGED, IDLE, ROGUE = (
 class Site:
     """An environment with a namespace of its own. A worker runs only inside these methods."""
 
-    ground: DeploymentScenario
+    scenario: DeploymentScenario
     namespace: str
     cluster: object
     run_kubectl: object
@@ -69,12 +69,12 @@ class Site:
         return Enforcement.objects.get()
 
     def set_target(self, executor, **more):
-        return self.ground.set_executor(
+        return self.scenario.set_executor(
             executor, cluster=self.cluster, namespace=self.namespace, **more
         )
 
     def set_mode(self, mode):
-        set_enforcement(self.ground.staging, mode=mode, by=self.ground.oskar)
+        set_enforcement(self.scenario.staging, mode=mode, by=self.scenario.oskar)
 
     def check_until(self, state):
         def has_state():
@@ -100,11 +100,11 @@ class Site:
         return request.state
 
     def import_live_state(self):
-        staging = self.ground.staging
+        staging = self.scenario.staging
         request_connection_test(staging, by=factories.admin())
         run_pending_test(staging.target.pk)
         request = import_live_state(staging, reason="Baseline.", by=factories.admin())
-        assert self.deploy(self.ground.complete_dry_run(request.number)) == "deployed"
+        assert self.deploy(self.scenario.complete_dry_run(request.number)) == "deployed"
 
     def enforce(self):
         self.import_live_state()
@@ -112,7 +112,7 @@ class Site:
         self.check_until("enforced")
 
     def version(self):
-        return self.ground.version("api", uri=REPOSITORY)
+        return self.scenario.version("api", uri=REPOSITORY)
 
     def admits(self, *arguments, **options):
         result = self.kubectl(*arguments, check=False, **options)
@@ -207,7 +207,7 @@ def test_cluster_rejects_unapproved_images_and_replaces_approved_pods(site):
     assert Event.objects.filter(type="admission.allowlist_tampered").count() == 2
     assert not BreakGlass.objects.exists()
 
-    retire_environment(site.ground.staging, reason="Unused.", by=site.ground.oskar)
+    retire_environment(site.scenario.staging, reason="Unused.", by=site.scenario.oskar)
     site.check_until("off")
     wait_for(lambda: site.may_set(ROGUE))
     assert not Enforcement.objects.managed().exists()
@@ -216,19 +216,19 @@ def test_cluster_rejects_unapproved_images_and_replaces_approved_pods(site):
 @pytest.mark.reasons("allowlist_unavailable")
 def test_pipeline_is_admitted_from_clearance_until_it_fails(site):
     site.enforce()
-    ground, version = site.ground, site.version()
-    ci = create_api_client(factories.service_account(ground.project).user)
+    scenario, version = site.scenario, site.version()
+    ci = create_api_client(factories.service_account(scenario.project).user)
     url = "/api/v1/projects/payments/environments/staging/gate/"
-    request = ground.request(version)
+    request = scenario.request(version)
 
     def ask():
         return ci.post(url, {"run": "7", "change_request": request.label})
 
-    lock_environment(ground.staging, reason="Audit.", by=factories.person("priya"))
+    lock_environment(scenario.staging, reason="Audit.", by=factories.person("priya"))
     assert "Audit." in ask().text
     site.check_until("enforced")
     assert not site.may_set(reference(version))
-    unlock_environment(ground.staging, by=factories.person("priya"))
+    unlock_environment(scenario.staging, by=factories.person("priya"))
     assert "Waiting for the cluster's allowlist" in ask().text
     site.check_until("enforced")
     assert "may be deployed now" in ask().text
@@ -248,18 +248,19 @@ def test_pipeline_is_admitted_from_clearance_until_it_fails(site):
     site.kubectl("delete", "rolebinding", "admission")
     site.check_until("unknown")
     assert (
-        "allowlist cannot be updated" in check_clearance(ground.request(site.version())).reasons[0]
+        "allowlist cannot be updated"
+        in check_clearance(scenario.request(site.version())).reasons[0]
     )
 
 
 def test_direct_deployment_rollback_and_quarantine(site):
-    ground = site.ground
+    scenario = site.scenario
     account = f"--serviceaccount={site.namespace}:gatehouse"
     site.kubectl("create", "rolebinding", "edit", "--clusterrole=edit", account)
     site.set_target("kubernetes")
     site.enforce()
     first, second = site.version(), site.version()
-    assert site.deploy(ground.request(first)) == "deployed"
+    assert site.deploy(scenario.request(first)) == "deployed"
     site.check_until("enforced")
     assert not site.admits("rollout", "undo", "deployment/api")
 
@@ -268,7 +269,7 @@ def test_direct_deployment_rollback_and_quarantine(site):
     site.check_until("enforced")
     assert (site.may_set(reference(first)), site.may_run(reference(first))) == (False, True)
 
-    failing = ground.request(second)
+    failing = scenario.request(second)
     site.deploy(
         failing, until=lambda: failing.deployments.filter(steps__verb="apply", steps__state="done")
     )
@@ -276,8 +277,8 @@ def test_direct_deployment_rollback_and_quarantine(site):
     assert site.deploy(failing) == "failed"
     assert failing.deployments.get().steps.get(verb="put_back").state == "done"
 
-    back = roll_back(ground.staging, reason="Both leak.", by=factories.person("priya"))
-    assert site.deploy(ground.complete_dry_run(back.number)) == "deployed"
+    back = roll_back(scenario.staging, reason="Both leak.", by=factories.person("priya"))
+    assert site.deploy(scenario.complete_dry_run(back.number)) == "deployed"
     site.check_until("enforced")
     assert not site.may_set(reference(first))
 
@@ -285,12 +286,12 @@ def test_direct_deployment_rollback_and_quarantine(site):
 @pytest.mark.reasons("overdue_break_glass_review")
 def test_break_glass_opens_a_finding_and_a_review(site):
     site.enforce()
-    ground = site.ground
+    scenario = site.scenario
 
     def review(by):
         pk = BreakGlass.objects.earliest("pk").pk
         review_break_glass(
-            ground.staging,
+            scenario.staging,
             break_glass=pk,
             bypassed_by="root",
             outcome="accepted",
@@ -309,7 +310,7 @@ def test_break_glass_opens_a_finding_and_a_review(site):
     assert site.findings("break_glass").count() == 1
 
     BreakGlass.objects.update(review_due_at=timezone.now() - timedelta(seconds=1))
-    request = ground.request(site.version())
+    request = scenario.request(site.version())
     assert "break-glass in this environment is overdue" in check_clearance(request).reasons[0]
     with pytest.raises(NotPermitted):
         review(factories.admin())
@@ -338,9 +339,9 @@ def test_gitops_commit_and_its_third_party_image_are_admitted(site, tmp_path):
         container = f"      containers:\n        - {{name: cache, image: '{cache}:7'}}\n"
         forge.repository.replace("plain/api.yaml", "      containers:\n", container)
         watch = {"cluster": site.cluster, "namespace": site.namespace}
-        use_repository(site.ground, forge.url, third_party_images=f"{cache}:*", **watch)
-        version, before = site.ground.version(uri=IMAGE), forge.repository.tip()
-        request = site.ground.request(version)
+        use_repository(site.scenario, forge.url, third_party_images=f"{cache}:*", **watch)
+        version, before = site.scenario.version(uri=IMAGE), forge.repository.tip()
+        request = site.scenario.request(version)
         site.check_until("enforced")
         assert not site.may_set(f"{IMAGE}@{version.digest}")
         site.deploy(request, until=lambda: forge.repository.tip() != before)

@@ -125,13 +125,13 @@ def test_missing_crd_affects_only_labeled_namespaces(plane):
 def test_outdated_policies_are_reported_until_they_are_applied_again(
     plane, kept_ground, settings, tmp_path, client
 ):
-    ground, settings.KUBERNETES_CREDENTIALS_DIR = kept_ground, tmp_path
+    scenario, settings.KUBERNETES_CREDENTIALS_DIR = kept_ground, tmp_path
     shutil.copy(plane.server.kubeconfig, tmp_path / "kubeconfig")
     cluster = Cluster.objects.create(name="real", credentials="kubeconfig")
-    ground.set_executor("pipeline", cluster=cluster, namespace="shop")
-    set_enforcement(ground.staging, mode="warn", by=ground.oskar)
+    scenario.set_executor("pipeline", cluster=cluster, namespace="shop")
+    set_enforcement(scenario.staging, mode="warn", by=scenario.oskar)
     client.force_login(factories.admin())
-    names = [ground.project.slug, "staging"]
+    names = [scenario.project.slug, "staging"]
     urls = [reverse(f"deployments:{page}", args=names) for page in ("environment", "enforcement")]
     urls.append(reverse("portal:system"))
 

@@ -171,7 +171,7 @@ def test_role_without_config_maps_names_the_unavailable_check(place, settings, c
     kubeconfig = yaml.safe_load(path.read_text())
     kubeconfig["users"][0]["user"] = {"token": place.kubectl("create", "token", "default").strip()}
     path.write_text(yaml.safe_dump(kubeconfig))
-    client.force_login(place.ground.oskar)
+    client.force_login(place.scenario.oskar)
 
     assert place.observe() == []
     assert "Changes to ConfigMaps are not detected" in client.get(PAGE).text

@@ -72,7 +72,7 @@ def set_up_kubernetes(service, fixture):
 
 def set_up_helm(service, fixture):
     helm = fixture("shop")
-    helm.ground = service.scenario
+    helm.scenario = service.scenario
     variable = 'env: [{name: PROMPT_URI, value: "{{ .Values.prompt }}"}, '
     template = FILES["templates/app.yaml"].replace("env: [", variable)
     helm.archive.write_bytes(package_chart("shop", FILES | {"templates/app.yaml": template}))

@@ -44,14 +44,14 @@ def place(kept_ground, real_cluster, namespace, kubectl):
 
 def test_idle_cron_job_is_healthy(place):
     place.kubectl("create", "cronjob", "api", f"--image={OLD_IMAGE}", "--schedule=0 3 29 2 *")
-    place.ground.bind(workload_kind="CronJob", container="api", adopt=True)
+    place.scenario.bind(workload_kind="CronJob", container="api", adopt=True)
     place.deploy()
     assert place.observe() == []
 
 
 def test_zero_replicas_are_healthy_only_with_an_autoscaler(place):
     place.create(workload(replicas=0), KEDA_AUTOSCALER)
-    place.ground.bind(adopt=True)
+    place.scenario.bind(adopt=True)
     place.deploy()
     assert place.get("deployment/api")["spec"]["replicas"] == 0
     assert place.observe() == []
@@ -67,9 +67,9 @@ def test_zero_replicas_are_healthy_only_with_an_autoscaler(place):
 )
 def test_update_strategy_is_explained_before_approval(place, client, strategy, expected):
     place.create(workload("StatefulSet", updateStrategy=strategy))
-    place.ground.bind(workload_kind="StatefulSet", adopt=True)
-    request = place.ground.asked()
-    client.force_login(place.ground.oskar)
+    place.scenario.bind(workload_kind="StatefulSet", adopt=True)
+    request = place.scenario.asked()
+    client.force_login(place.scenario.oskar)
     page = client.get(f"/change-requests/{request.number}/").text
     assert expected in page
     assert "The deployment waits until someone" in page
@@ -110,8 +110,8 @@ def report_healthy(place, revision, generation):
 def test_rollout_with_workload_ref_is_deployed_through_its_deployment(place):
     place.create(workload(replicas=0), ROLLOUT)
     report_healthy(place, "old", 1)
-    place.ground.bind(workload_kind="Rollout", workload="canary", adopt=True)
-    version = place.ground.version()
+    place.scenario.bind(workload_kind="Rollout", workload="canary", adopt=True)
+    version = place.scenario.version()
     with ThreadPoolExecutor(1) as threads:
         controller = threads.submit(reconcile_rollout, place)
         try:
@@ -123,11 +123,11 @@ def test_rollout_with_workload_ref_is_deployed_through_its_deployment(place):
     assert place.observe() == []
     place.kubectl("set", "env", "deployment/api", "DEBUG=1")
     assert place.finding(kind="configuration_drift").place == "Rollout canary"
-    cluster = get_cluster_client(place.ground.staging.target)
+    cluster = get_cluster_client(place.scenario.staging.target)
     assert not cluster.rollout(Workload(place.namespace, "canary", WorkloadKind.ROLLOUT)).done
 
 
 def test_binding_the_referenced_deployment_names_the_rollout(place):
     place.create(workload(template=pod_template(), replicas=0), ROLLOUT)
-    place.ground.bind(adopt=True)
-    assert "Bind the artifact to that Rollout" in " ".join(place.ground.asked().blocking)
+    place.scenario.bind(adopt=True)
+    assert "Bind the artifact to that Rollout" in " ".join(place.scenario.asked().blocking)

@@ -112,7 +112,7 @@ def find_findings():
 def test_import_then_upgrade_and_roll_back(
     kept_ground, read_only_cluster, namespace, kubectl, helm_upgrade
 ):
-    ground, priya = kept_ground, factories.person("priya")
+    scenario, priya = kept_ground, factories.person("priya")
 
     def list_objects():
         path = "jsonpath={range .items[*]}{.metadata.uid} {.metadata.generation} {end}"
@@ -126,17 +126,17 @@ def test_import_then_upgrade_and_roll_back(
         assert deployment.state == "succeeded", deployment.reason
 
     helm_upgrade()
-    target = ground.set_executor("manual", cluster=read_only_cluster, namespace=namespace)
+    target = scenario.set_executor("manual", cluster=read_only_cluster, namespace=namespace)
     assert len(find_findings()) == 3
     before = list_objects()
-    request = submit_import(ground, target)
+    request = submit_import(scenario, target)
     assert run(request).state == "succeeded", request.blocking
     assert target.bindings.count() == 4
     assert find_findings() == []
     assert list_objects() == before
 
-    version = ground.version("app-1", "2.0")
-    deploy(ground.request(version), f"@{version.digest}")
+    version = scenario.version("app-1", "2.0")
+    deploy(scenario.request(version), f"@{version.digest}")
     assert find_findings() == []
-    deploy(roll_back(ground.staging, reason="it fails", by=priya), ":1.0")
+    deploy(roll_back(scenario.staging, reason="it fails", by=priya), ":1.0")
     assert find_findings() == []

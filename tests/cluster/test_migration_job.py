@@ -24,7 +24,7 @@ drill = pytest.mark.skipif("GATEHOUSE_TORTURE" not in os.environ, reason="runs i
 
 
 @pytest.fixture
-def ground(kept_ground, real_cluster, kubectl, namespace, tmp_path):
+def scenario(kept_ground, real_cluster, kubectl, namespace, tmp_path):
     rules = [*read_role_rules("kubernetes.md"), JOB_RULE]
     use_account(kubectl, tmp_path / "kubeconfig", namespace, rules)
     kept_ground.set_executor(
@@ -58,10 +58,10 @@ def create_workload(kubectl, namespace, **pod):
 
 
 @pytest.mark.no_rerun
-def test_job_runs_once_before_the_rollout(ground, kubectl, namespace, read):
+def test_job_runs_once_before_the_rollout(scenario, kubectl, namespace, read):
     create_workload(kubectl, namespace)
-    version = ground.version()
-    request = ground.request(version)
+    version = scenario.version()
+    request = scenario.request(version)
     assert "a Job will run ./migrate up" in request.dry_run["sentence"]
     assert not read("jobs")["items"]
 
@@ -86,16 +86,16 @@ def test_job_runs_once_before_the_rollout(ground, kubectl, namespace, read):
     assert not {"args", "readinessProbe"} & set(container)
     assert "app" not in template["metadata"]["labels"]
     expected = {("Job", job["metadata"]["name"], container["image"])}
-    assert get_deployment_jobs(ground.staging.pk) == expected
-    assert not get_deployment_jobs(ground.production.pk)
+    assert get_deployment_jobs(scenario.staging.pk) == expected
+    assert not get_deployment_jobs(scenario.production.pk)
 
 
 @pytest.mark.parametrize(
     "ending", ["failed", pytest.param("deleted", marks=[pytest.mark.drill, drill])]
 )
-def test_job_that_does_not_complete_stops_the_rollout(ground, kubectl, namespace, read, ending):
+def test_job_that_does_not_complete_stops_the_rollout(scenario, kubectl, namespace, read, ending):
     create_workload(kubectl, namespace, schedulingGates=[{"name": "example.com/hold"}])
-    request = ground.request()
+    request = scenario.request()
     run_deployment(request.number, worker="first")
     (pod,) = wait_for(lambda: read("pods", "-ljob-name")["items"])
     if ending == "failed":
@@ -116,27 +116,27 @@ def test_job_that_does_not_complete_stops_the_rollout(ground, kubectl, namespace
 
 @pytest.mark.drill
 @drill
-def test_rollback_runs_no_job(ground, read):
-    first = ground.request()
-    assert run(first).state == run(ground.request()).state == "succeeded"
-    rollback = ground.asked(release=first.release, kind=ChangeKind.ROLLBACK)
+def test_rollback_runs_no_job(scenario, read):
+    first = scenario.request()
+    assert run(first).state == run(scenario.request()).state == "succeeded"
+    rollback = scenario.asked(release=first.release, kind=ChangeKind.ROLLBACK)
     assert run(rollback).state == "succeeded"
     assert len(read("jobs")["items"]) == 2
 
 
 @pytest.mark.drill
 @drill
-def test_job_is_not_reported_but_a_copy_is(ground, real_cluster, namespace, kubectl, request):
-    watched = WatchedNamespace(ground, real_cluster, namespace, kubectl)
+def test_job_is_not_reported_but_a_copy_is(scenario, real_cluster, namespace, kubectl, request):
+    watched = WatchedNamespace(scenario, real_cluster, namespace, kubectl)
     request.addfinalizer(watched.watcher.stop_watches)
-    ground.set_executor(
+    scenario.set_executor(
         "kubernetes", cluster=real_cluster, namespace=namespace, migration=MIGRATION
     )
     watched.deploy()
     assert watched.observe() == []
 
     # The Job's image is not the deployed one while the deployment stays in this step.
-    change = ground.request()
+    change = scenario.request()
     run_deployment(change.number, worker="first")
     name, image = DeploymentStep.objects.get(verb="migrate", state="running").record["jobs"][0][1:]
     watched.kubectl("wait", "--for=condition=Complete", f"job/{name}")

@@ -6,12 +6,12 @@ SAVED_SCENARIOS = {"kept_deployed_image", "kept_deployed_bundle", "kept_failed_r
 
 
 @pytest.fixture
-def ground(kept_ground):
+def scenario(kept_ground):
     return kept_ground
 
 
 @pytest.fixture
-def shared_ground(transactional_db, kept_ground):
+def shared_scenario(transactional_db, kept_ground):
     """The scenario with real commits, so that threads and workers see each other's changes."""
     return kept_ground
 
@@ -41,11 +41,11 @@ def api(sandbox_cluster):
 
 
 @pytest.fixture
-def payments(ground, api):
+def payments(scenario, api):
     """The scenario with staging on the sandbox cluster and payments-api bound to the workload api."""
-    ground.on_cluster(api.url)
-    ground.bind()
-    return ground
+    scenario.on_cluster(api.url)
+    scenario.bind()
+    return scenario
 
 
 @cached_fixture

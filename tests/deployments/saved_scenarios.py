@@ -24,55 +24,55 @@ class SavedScenario:
     def resume(self, url: str) -> DeploymentScenario:
         """Continue on a cluster that has loaded ``cluster_state``."""
         Cluster.objects.update(server=url)
-        ground = DeploymentScenario.there()
-        ground.count = self.count
-        return ground
+        scenario = DeploymentScenario.there()
+        scenario.count = self.count
+        return scenario
 
 
 def saved(prepare):
     """Run the function with staging on a new cluster and payments-api bound, and save the result."""
 
-    def save(ground) -> SavedScenario:
+    def save(scenario) -> SavedScenario:
         with TemporaryDirectory() as directory:
             state = Path(directory, "cluster.json")
             cluster = ForkedSandbox.start(Path(directory, "cluster.log"), state)
             try:
                 api = SandboxApi(cluster.url)
                 api.namespace()
-                ground.on_cluster(api.url)
-                ground.bind()
-                result = prepare(ground, api)
+                scenario.on_cluster(api.url)
+                scenario.bind()
+                result = prepare(scenario, api)
             finally:
                 cluster.stop()
-            return SavedScenario(ground.count, state.read_bytes(), result)
+            return SavedScenario(scenario.count, state.read_bytes(), result)
 
     return save
 
 
 @saved
-def save_deployed_image(ground, _api):
-    version = ground.version(uri="oci://registry.example.com/payments-api")
-    change_request = ground.request(version)
+def save_deployed_image(scenario, _api):
+    version = scenario.version(uri="oci://registry.example.com/payments-api")
+    change_request = scenario.request(version)
     deployment = run(change_request)
     assert (change_request.state, deployment.state) == ("deployed", "succeeded"), deployment.reason
     return version
 
 
 @saved
-def save_deployed_bundle(ground, _api):
-    ground.bind_model()
-    return deploy_bundle(ground)
+def save_deployed_bundle(scenario, _api):
+    scenario.bind_model()
+    return deploy_bundle(scenario)
 
 
 @saved
 @override_settings(CARRY_OUT_PATIENCE_SECONDS=SHORT_GRACE_PERIOD_SECONDS)
-def save_failed_rollback(ground, api):
+def save_failed_rollback(scenario, api):
     """Deploy a bundle, then one whose model fails and whose image the cluster refuses to roll back."""
-    ground.bind_model()
-    image, model = deploy_bundle(ground)
-    bad = ground.model()
+    scenario.bind_model()
+    image, model = deploy_bundle(scenario)
+    bad = scenario.model()
     api.fault("model_load", address=bad.uri)
-    change_request = ground.request(ground.version(), bad)
+    change_request = scenario.request(scenario.version(), bad)
     restore = ContainerWorkloadDeployer.restore
 
     def refused(*args):
@@ -85,10 +85,10 @@ def save_failed_rollback(ground, api):
     return image, model, change_request.number
 
 
-def deploy_bundle(ground):
+def deploy_bundle(scenario):
     """Deploy a new image and a new model together."""
-    image, model = ground.version(), ground.model()
-    change_request = ground.request(image, model)
+    image, model = scenario.version(), scenario.model()
+    change_request = scenario.request(image, model)
     deployment = run(change_request)
     assert change_request.state == "deployed", deployment.reason
     return image, model

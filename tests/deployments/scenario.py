@@ -54,9 +54,9 @@ class DeploymentScenario:
     @classmethod
     def make(cls) -> "DeploymentScenario":
         project = factories.staffed_project("payments")
-        ground = cls(project, *project.environments.order_by("position"))
-        ground.policy("nobody-signs")
-        return ground
+        scenario = cls(project, *project.environments.order_by("position"))
+        scenario.policy("nobody-signs")
+        return scenario
 
     @classmethod
     def there(cls) -> "DeploymentScenario":

@@ -53,13 +53,13 @@ def installation(transactional_db, tmp_path, settings, monkeypatch):
 
 class Installation:
     def __init__(self, signing):
-        self.signing, self.ground = signing, DeploymentScenario.make()
-        for environment in (self.ground.staging, self.ground.production):
-            self.ground.set_executor("manual", environment)
+        self.signing, self.scenario = signing, DeploymentScenario.make()
+        for environment in (self.scenario.staging, self.scenario.production):
+            self.scenario.set_executor("manual", environment)
 
     def deployed(self, **options):
         """Deploy a change request and return it."""
-        change_request = self.ground.request(**options)
+        change_request = self.scenario.request(**options)
         deployment = run(change_request)
         submit_manual_result(deployment.pk, result="succeeded", by=factories.admin())
         change_request.refresh_from_db()
@@ -68,7 +68,7 @@ class Installation:
     def schedule(self, **options):
         """Schedule a change request to start in an hour."""
         soon = timezone.now() + timedelta(hours=1)
-        change_request = self.ground.asked(not_before=soon, **options)
+        change_request = self.scenario.asked(not_before=soon, **options)
         assert change_request.state == "scheduled"
         return change_request
 
@@ -114,7 +114,7 @@ def test_writes_are_blocked_until_log_is_recovered(installation):
     with pytest.raises(
         RestoredFromBackup, match=r"lacks the latest \d+ audit log entries\. .* recover_log"
     ):
-        installation.ground.asked()
+        installation.scenario.asked()
     assert Event.objects.count() == events
 
 
@@ -125,17 +125,17 @@ def test_recovery_advances_ids_past_those_in_log(installation, way):
     lost_deployment = Deployment.objects.latest("pk")
     installation.restore()
     installation.recover(way)
-    new = installation.ground.asked()
+    new = installation.scenario.asked()
     assert (new.number, new.release_id) == (lost.number + 1, lost.release_id + 1)
     assert Event.objects.filter(stream=new.audit_stream).earliest("pk").type == "releases.submitted"
     confirm_live_state(by=factories.admin())
-    assert run(installation.ground.request()).pk > lost_deployment.pk
+    assert run(installation.scenario.request()).pk > lost_deployment.pk
 
 
 def test_scheduled_request_does_not_replace_newer_lost_deployment(installation, monkeypatch):
     older, elsewhere = (
         installation.schedule(),
-        installation.schedule(environment=installation.ground.production),
+        installation.schedule(environment=installation.scenario.production),
     )
     installation.backup()
     installation.deployed()
@@ -150,10 +150,10 @@ def test_scheduled_request_does_not_replace_newer_lost_deployment(installation, 
 
 
 def test_deployment_in_progress_at_backup_is_not_resumed(installation):
-    started = installation.ground.request()
+    started = installation.scenario.request()
     work = claim_deployment(started.number, worker="celery@one")
     installation.backup()
-    installation.deployed(environment=installation.ground.production)
+    installation.deployed(environment=installation.scenario.production)
     installation.restore()
     installation.recover()
     expire_lease(work.deployment)

@@ -5,11 +5,11 @@ import random
 import pytest
 
 from catalog.errors import InvalidState
-from tests.releases.history.conftest import deploy, ground
+from tests.releases.history.conftest import deploy, scenario
 from tests.releases.history.test_composed_rollbacks import quarantine
 from tests.releases.history.test_rollbacks import rollback
 
-__all__ = ["deploy", "ground"]
+__all__ = ["deploy", "scenario"]
 
 ARTIFACTS = ("api", "worker", "fraud")
 THROUGH_PINS = {"kind": "emergency", "incident": "INC-1"}
@@ -20,10 +20,10 @@ def read_versions(request):
 
 
 @pytest.mark.parametrize("seed", range(4))
-def test_each_rollback_restores_the_state_before_the_last_change(ground, deploy, seed):
+def test_each_rollback_restores_the_state_before_the_last_change(scenario, deploy, seed):
     def release(names, **fields):
         versions = [
-            ground.model(name) if name == "fraud" else ground.version(name) for name in names
+            scenario.model(name) if name == "fraud" else scenario.version(name) for name in names
         ]
         return read_versions(deploy(*versions, **THROUGH_PINS, **fields))
 
@@ -31,7 +31,7 @@ def test_each_rollback_restores_the_state_before_the_last_change(ground, deploy,
         running = states.pop()
         if choices.random() < 0.3:
             quarantine(next(row for name, row in running.items() if row != states[-1][name]))
-        assert running | read_versions(deploy(request=rollback(ground))) == states[-1]
+        assert running | read_versions(deploy(request=rollback(scenario))) == states[-1]
 
     choices, states = random.Random(seed), [release(ARTIFACTS)]
     for action in choices.choices(["deploy", "fail", "roll back"], [4, 1, 2], k=10):
@@ -45,4 +45,4 @@ def test_each_rollback_restores_the_state_before_the_last_change(ground, deploy,
     while len(states) > 1:
         roll_back()
     with pytest.raises(InvalidState, match="no earlier verified release"):
-        rollback(ground)
+        rollback(scenario)

@@ -30,7 +30,7 @@ def test_deploy_restore_and_roll_back(team):
     [finding] = team.poll()
     turn(revert_drift(finding, **by))
     assert (team.champion, team.poll()) == (2, [])
-    turn(roll_back(team.ground.production, **by))
+    turn(roll_back(team.scenario.production, **by))
     assert (team.champion, team.poll(), team.health) == (1, [], "in_sync")
     assert team.tags(2)["gatehouse.production.decision"].startswith("rolled back by CR-")
     assert team.write_statuses() == ["deployed (production)", "rolled back (production)", None]
@@ -63,7 +63,7 @@ def test_version_without_a_model_at_its_run_path_gets_no_alias(team, anna):
     )
     team.lab.sync()
     team.deploy(saved)
-    request = team.ground.asked(team.version(empty), environment=team.ground.production)
+    request = team.scenario.asked(team.version(empty), environment=team.scenario.production)
     assert (request.state, "MLflow cannot load" in request.blocking[0]) == ("blocked", True)
     ModelVersion.objects.update(digest_sentence="")  # as imported by 0.4.0
     assert "MLflow cannot load" in turn(team.request(empty)).reason

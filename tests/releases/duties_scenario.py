@@ -17,17 +17,21 @@ from tests.releases.scenario import SECURITY, junit
 class Production:
     """Priya manages releases, Sofia approves for security, Oskar administers, and CI builds."""
 
-    def __init__(self, ground, *, protect=True, **policy):
-        self.ground, self.project, self.environment = ground, ground.project, ground.production
+    def __init__(self, scenario, *, protect=True, **policy):
+        self.scenario, self.project, self.environment = (
+            scenario,
+            scenario.project,
+            scenario.production,
+        )
         self.ci = factories.service_account(self.project, "pipeline").user
-        ground.set_executor("manual", self.environment)
+        scenario.set_executor("manual", self.environment)
         defaults = {
             "approvals": [SECURITY],
             "standard": {"largest_jump": "patch"},
             "rollback": {"approvals": []},
         }
         policy = {name: value for name, value in (defaults | policy).items() if value is not None}
-        ground.policy("governed", **policy)
+        scenario.policy("governed", **policy)
         if protect:
             self.protect()
 
@@ -41,10 +45,12 @@ class Production:
 
     def version(self, **fields):
         authors = [{"email": self.tom.email}]
-        return self.ground.version(**{"by": self.ci, "authors": authors} | fields)
+        return self.scenario.version(**{"by": self.ci, "authors": authors} | fields)
 
     def model(self, **fields):
-        return self.ground.model(**{"by": self.ci, "authors": [{"email": self.tom.email}]} | fields)
+        return self.scenario.model(
+            **{"by": self.ci, "authors": [{"email": self.tom.email}]} | fields
+        )
 
     def upload(self, version, *, failed=0, by=None):
         stream = io.BytesIO(junit(failed=failed))
@@ -58,13 +64,13 @@ class Production:
 
     def submit(self, version=None, *, release=None, by=None, **fields):
         release = release or self.release(version or self.version())
-        return self.ground.asked(
+        return self.scenario.asked(
             release=release, environment=self.environment, by=by or self.ci, **fields
         )
 
     def refresh(self, request):
         reevaluate(request.number, by=self.ci)
-        return self.ground.complete_dry_run(request.number)
+        return self.scenario.complete_dry_run(request.number)
 
     def approve(self, request, by=None):
         digest = ChangeRequest.objects.get(pk=request.pk).statement.digest

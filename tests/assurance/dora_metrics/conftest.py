@@ -2,6 +2,6 @@
 
 from tests.deployments.conftest import (
     api,  # noqa: F401 -- fixture
-    ground,  # noqa: F401 -- fixture
     payments,  # noqa: F401 -- fixture
+    scenario,  # noqa: F401 -- fixture
 )

@@ -52,31 +52,31 @@ _RUN = {
 
 class Bank(AliasScenario):
     @classmethod
-    def create(cls, ground):
+    def create(cls, scenario):
         for name, role in (("viktor", "validator"), ("dana", "data-scientist")):
-            factories.member(name, ground.project, role)
+            factories.member(name, scenario.project, role)
         with temporary_mlflow() as (server, writer):
-            registry = RegistryScenario.make(server.url, ground.project)
+            registry = RegistryScenario.make(server.url, scenario.project)
             writer.model(NAME)
             register_trained_version(writer, NAME, **_RUN)
             register_trained_version(writer, NAME)
             registry.sync()
-            ground.set_executor("alias", ground.production)
-            return cls(ground, registry.save(server), None, NAME)
+            scenario.set_executor("alias", scenario.production)
+            return cls(scenario, registry.save(server), None, NAME)
 
     @property
     def project(self):
-        return self.ground.project
+        return self.scenario.project
 
     @property
     def record(self):
         return InventoryModel.objects.get(artifact=self.version(1).artifact)
 
     def submit(self, number=1):
-        return self.ground.asked(self.version(number), environment=self.ground.production)
+        return self.scenario.asked(self.version(number), environment=self.scenario.production)
 
     def require(self, expression, **gate):
-        self.ground.policy("gated", gates=[{"name": "rule", "expression": expression, **gate}])
+        self.scenario.policy("gated", gates=[{"name": "rule", "expression": expression, **gate}])
 
     def review_card(self, **options):
         ines = person("ines")
@@ -91,7 +91,7 @@ class Bank(AliasScenario):
 
     def deploy_governed(self):
         """Deploy version 1 to staging, and then to protected production under the model preset."""
-        ground = self.ground
+        scenario = self.scenario
         link_trainer("tom")
         save(self.project, NAME, owner=person("ines"), purpose="Scores loan applications.")
         self.review_card()
@@ -115,21 +115,21 @@ class Bank(AliasScenario):
             minimum=0.8,
             max_silence_hours=24,
         )
-        create_rule(ground.production, rule, by=factories.admin())
-        ground.set_executor("alias", ground.staging)
-        release = ground.sealed(self.version(1))
-        turn(ground.request(release=release))
+        create_rule(scenario.production, rule, by=factories.admin())
+        scenario.set_executor("alias", scenario.staging)
+        release = scenario.sealed(self.version(1))
+        turn(scenario.request(release=release))
         preset = json.loads(
             (settings.BASE_DIR / "releases/policy_presets/eu-ai-act.json").read_text()
         )
-        ground.policy("models", ground.production, **preset["document"])
-        Environment.objects.filter(pk=ground.production.pk).update(protected=True)
+        scenario.policy("models", scenario.production, **preset["document"])
+        Environment.objects.filter(pk=scenario.production.pk).update(protected=True)
         request = submit(
-            release, ground.production, reason="The spring release.", by=person("priya")
+            release, scenario.production, reason="The spring release.", by=person("priya")
         )
         refresh_due_metrics(self.version(1).model_version.model.registry_id)
         reevaluate(request.number, by=get_system_user())
-        request = ground.complete_dry_run(request.number)
+        request = scenario.complete_dry_run(request.number)
         assert request.state == "awaiting_approval", request.blocking
         for name in ("dana", "viktor", "rashid"):
             approve(request.number, statement_digest=request.statement.digest, by=person(name))

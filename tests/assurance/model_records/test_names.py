@@ -142,7 +142,7 @@ def test_merge_keeps_a_rejection_and_both_owners(bank):
 def test_upgrade_keeps_pending_approvals(bank):
     forget_registry_name(bank)
     validate(bank.record, by=person("viktor"))
-    bank.ground.policy(
+    bank.scenario.policy(
         "two",
         gates=[{"name": "rule", "expression": "validation.current && item.risk_tier == 'high'"}],
         approvals=[{"name": "review", "roles": ["risk", "security"], "required": 2}],
@@ -166,7 +166,7 @@ def test_csv_import_updates_the_record_by_either_name(bank):
 @pytest.mark.reasons("artifact_not_covered")
 def test_rename_does_not_make_a_standard_change(bank):
     bank.deploy(1)
-    bank.ground.policy(
+    bank.scenario.policy(
         "standard",
         gates=[{"name": "rule", "expression": "item.kind == 'model'"}],
         approvals=[{"name": "review", "roles": ["risk"], "required": 1}],

@@ -100,9 +100,9 @@ def test_record_is_complete_isolated_and_verifiable(bank, ledger, tmp_path, sett
 @pytest.mark.django_db(transaction=True)
 def test_full_mode_proves_the_list_of_changes(bank, ledger, tmp_path, settings):
     own = bank.submit().number
-    other = bank.ground.asked(factories.version(bank.project, "other")).number
+    other = bank.scenario.asked(factories.version(bank.project, "other")).number
     copy = factories.version(bank.project, "copy", kind="model", digest=bank.version(2).digest)
-    bank.ground.asked(copy)
+    bank.scenario.asked(copy)
     pack = ledger.pack(factories.admin(), project="payments", model=NAME, mode=PackMode.FULL)
     folder = extract_pack(read_pack_zip(pack), tmp_path / "pack")
     status, output = run_verifier(folder)
@@ -173,9 +173,10 @@ def test_erasure_removes_the_pack_and_the_next_one_has_no_name(bank, ledger, era
 @pytest.mark.django_db(transaction=True)
 def test_version_that_the_target_left_out_is_not_applied(bank, ledger, tmp_path):
     with FakeForge(tmp_path) as forge:
-        use_repository(bank.ground, forge.url)
+        use_repository(bank.scenario, forge.url)
         assert (
-            turn(bank.ground.request(bank.ground.version(), bank.version(1))).state == "succeeded"
+            turn(bank.scenario.request(bank.scenario.version(), bank.version(1))).state
+            == "succeeded"
         )
 
     _, folder = export(ledger, tmp_path)

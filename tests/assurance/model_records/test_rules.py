@@ -74,7 +74,7 @@ def test_gate_badge_and_control_agree_on_validated(bank, case):
     elif case == "expired":
         Validation.objects.update(expires_on=in_days(-1))
     elif case == "copy rejected":
-        copy = bank.ground.model("copy", digest=version.digest)
+        copy = bank.scenario.model("copy", digest=version.digest)
         validate(copy.artifact.inventory_model, by=viktor, outcome="rejected")
     bank.deploy(1)
     link_trainer("viktor" if case == "trainer" else "dana")

@@ -53,9 +53,9 @@ def test_pack_verifies_with_change_blocked_after_approval(world, ledger, tmp_pat
 
 def test_pack_verifies_with_change_waiting_for_new_target(world, ledger, tmp_path):
     request = world.request()
-    ground = DeploymentScenario.there()
-    ground.on_cluster("http://127.0.0.1:9")
-    ground.bind()
+    scenario = DeploymentScenario.there()
+    scenario.on_cluster("http://127.0.0.1:9")
+    scenario.bind()
     reevaluate(request.number, by=get_system_user())
     request.refresh_from_db()
     assert request.state == "checking"

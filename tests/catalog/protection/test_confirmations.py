@@ -38,10 +38,10 @@ GITHUB = "https://token.actions.githubusercontent.com"
 IDS = {"repository_id": "777", "repository_owner_id": "4242"}
 
 
-def build(ground, **policy):
+def build(scenario, **policy):
     """Oskar administers the project and can also approve for security."""
-    factories.member("oskar", ground.project, "security")
-    site = Production(ground, protect=False, **policy)
+    factories.member("oskar", scenario.project, "security")
+    site = Production(scenario, protect=False, **policy)
     site.api = create_api_client(site.oskar)
     return site
 
@@ -263,8 +263,8 @@ def test_delegate_of_delegate_cannot_review_proposal(site):
     approve_config_change(change, by=site.rashid)
 
 
-def deploy_twice(ground, **policy):
-    site = build(ground, **policy)
+def deploy_twice(scenario, **policy):
+    site = build(scenario, **policy)
     site.protect()
     for _ in range(2):
         site.latest = site.version()
@@ -301,7 +301,7 @@ def test_alert_source_is_no_way_around_permission_to_roll_back(kept_ground, conf
 
 
 def test_alert_source_that_opens_no_requests_is_confirmed(site):
-    assert Monitor(site.ground, reaction="finding").source.is_confirmed
+    assert Monitor(site.scenario, reaction="finding").source.is_confirmed
 
 
 @pytest.mark.parametrize("cause", ["rule", "threshold", "report"])

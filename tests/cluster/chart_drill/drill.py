@@ -42,11 +42,11 @@ class Drill:
     replaced: ArtifactVersion | None = None
 
     def import_release(self) -> str:
-        ground, plain = self.shop.ground, self.plain
+        scenario, plain = self.shop.scenario, self.plain
         self.original = plain.read_installed()
         self.varying = set(find_differences(self.original, plain.render_upgrade(plain.values)))
-        ground.policy("one-approval", approvals=ONE_APPROVAL)
-        get_registry().configure(ground.project)
+        scenario.policy("one-approval", approvals=ONE_APPROVAL)
+        get_registry().configure(scenario.project)
         name, version = plain.metadata["name"], str(plain.metadata["version"]).replace("+", "_")
         pushed = get_registry().push_chart(unique_path(name), plain.archive.read_bytes(), version)
         self.fields = {"helm_release": RELEASE, "chart_source": pushed.uri}
@@ -54,7 +54,7 @@ class Drill:
         while True:
             run_pending_test(self.shop.set_target(self.cluster, **self.fields).pk)
             try:
-                request = import_live_state(ground.staging, reason="Adopt", by=factories.admin())
+                request = import_live_state(scenario.staging, reason="Adopt", by=factories.admin())
                 break
             except ImportRefused as refusal:
                 advice = self._follow_advice(str(refusal))
@@ -67,16 +67,16 @@ class Drill:
         return f"ok after {', '.join(followed)}" if followed else "ok"
 
     def change_image(self) -> str:
-        ground, versions = self.shop.ground, list(self.imported.artifact_versions.all())
+        scenario, versions = self.shop.scenario, list(self.imported.artifact_versions.all())
         old = max(
             (version for version in versions if version.artifact.kind == "image"),
             key=lambda v: SequenceMatcher(None, v.artifact.name, self.plain.chart.name).ratio(),
         )
         uri = f"{get_repository(old.uri)}:{_raise_version(get_tag(old.uri))}"
         self.replaced, digest = old, parse_image_reference(uri).digest
-        new = ground.version(old.artifact.name, get_tag(uri), uri=uri, digest=digest)
-        self.upgraded = ground.sealed(new, *(version for version in versions if version != old))
-        request = ground.asked(release=self.upgraded)
+        new = scenario.version(old.artifact.name, get_tag(uri), uri=uri, digest=digest)
+        self.upgraded = scenario.sealed(new, *(version for version in versions if version != old))
+        request = scenario.asked(release=self.upgraded)
         warnings = " ".join(request.notices)
         self._deploy(request)
 
@@ -93,13 +93,13 @@ class Drill:
 
     def change_values(self) -> str:
         values, expected = self.plain.choose_new_values(self.varying)
-        self._deploy(self.shop.ground.asked(release=self.upgraded, values=values))
+        self._deploy(self.shop.scenario.asked(release=self.upgraded, values=values))
         self._compare(expected)
         return "ok"
 
     def roll_back(self) -> str:
         """Expect what ``helm rollback`` to the first revision installs, apart from one digest."""
-        staging, by = self.shop.ground.staging, factories.person("priya")
+        staging, by = self.shop.scenario.staging, factories.person("priya")
         self._deploy(roll_back(staging, release=self.imported, reason="Drill", by=by))
         self._compare(self.original, without=self.replaced)
         return "ok"
@@ -121,7 +121,7 @@ class Drill:
                     get_repository(image).split("/")[-1],
                     parse_image_reference(image).digest,
                 )
-                self.shop.ground.version(name, uri=image, digest=digest)
+                self.shop.scenario.version(name, uri=image, digest=digest)
             done.append("registering idle images")
         return done
 

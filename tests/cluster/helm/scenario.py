@@ -86,7 +86,7 @@ def config_map(name, value="x", **metadata):
 
 @dataclass
 class HelmScenario:
-    ground: DeploymentScenario
+    scenario: DeploymentScenario
     namespace: str
     home: Path
 
@@ -98,20 +98,20 @@ class HelmScenario:
 
     @cached_property
     def pushed(self):
-        get_registry().configure(self.ground.project)
+        get_registry().configure(self.scenario.project)
         return get_registry().push_chart(unique_path("shop"), self.archive.read_bytes())
 
     @cached_property
     def release(self):
         """A release with the chart and one image."""
         fields = {"kind": "chart", "uri": self.pushed.uri, "digest": self.pushed.digest}
-        return self.ground.sealed(
-            self.ground.version("shop-chart", **fields), self.ground.version()
+        return self.scenario.sealed(
+            self.scenario.version("shop-chart", **fields), self.scenario.version()
         )
 
     def set_target(self, cluster, **fields):
         fields = {"namespace": self.namespace, "helm_release": "shop", **fields}
-        return self.ground.set_executor("helm", cluster=cluster, **fields)
+        return self.scenario.set_executor("helm", cluster=cluster, **fields)
 
     def helm(self, *arguments) -> str:
         """Run Helm as the team does, with the administrator's credentials."""
@@ -136,7 +136,7 @@ class HelmScenario:
         command += ["-n", self.namespace, "rollout", "status", "deployment/api", "--timeout=60s"]
         subprocess.run(command, capture_output=True, check=True)
         run_pending_test(self.set_target(cluster, chart_source=self.pushed.uri).pk)
-        request = import_live_state(self.ground.staging, reason="Adopt", by=factories.admin())
+        request = import_live_state(self.scenario.staging, reason="Adopt", by=factories.admin())
         deployment = run(self.approve(request))
         assert deployment.state == "succeeded", deployment.reason
         return request
@@ -145,7 +145,7 @@ class HelmScenario:
         return [row["status"] for row in json.loads(self.helm("history", "shop", "-ojson"))]
 
     def ask(self, release=None, **values):
-        return self.ground.asked(release=release or self.release, values=values)
+        return self.scenario.asked(release=release or self.release, values=values)
 
     def approve(self, request):
         """Complete the dry run, and approve the request if it needs that."""

@@ -17,7 +17,7 @@ def test_objects_are_checked_before_approval(shop, kubectl, read):
         ({"extra": cluster_wide}, "priorityclasses.scheduling.k8s.io cluster-wide"),
         ({"pod": {"hostNetwork": True}}, "would violate PodSecurity"),
     ]:
-        release = shop.ground.sealed(*shop.release.artifact_versions.all(), shop.ground.model())
+        release = shop.scenario.sealed(*shop.release.artifact_versions.all(), shop.scenario.model())
         request = shop.ask(release, **values)
         assert request.state == "blocked"
         assert message in request.dry_run["sentence"]

@@ -46,9 +46,9 @@ def observe_drift():
 
 @pytest.mark.usefixtures("documented_roles")
 def test_import_then_change_values_and_roll_back(shop, real_cluster, kubectl, read, greeting):
-    shop.ground.policy("one-approval", approvals=ONE_APPROVAL)
+    shop.scenario.policy("one-approval", approvals=ONE_APPROVAL)
     shop.install("--set=greeting=installed")
-    staging = shop.ground.staging
+    staging = shop.scenario.staging
     wait_for(lambda: read("deployment", "api")["status"].get("availableReplicas"))
     run_pending_test(shop.set_target(real_cluster, chart_source=shop.pushed.uri).pk)
 
@@ -87,14 +87,14 @@ def test_first_installation_runs_its_hook(shop, read):
 
     assert deployment.state == "succeeded", deployment.reason
     assert read("job", "migrate")["status"]["succeeded"] == 1
-    state = get_deployed_state(shop.ground.staging.pk)
+    state = get_deployed_state(shop.scenario.staging.pk)
     assert {run.artifact: run.verified for run in state.runs} == {
         "payments-api": True,
         "shop-chart": True,
     }
     image = read("deployment", "api")["spec"]["template"]["spec"]["containers"][0]["image"]
     assert image.endswith(f"@{state.by_artifact['payments-api'].digest}")
-    assert get_deployment_jobs(shop.ground.staging.pk) == {("Job", "migrate", image)}
+    assert get_deployment_jobs(shop.scenario.staging.pk) == {("Job", "migrate", image)}
 
 
 @drill
@@ -201,7 +201,7 @@ def test_chart_from_a_chart_repository(shop, greeting):
     with ThreadingHTTPServer(("127.0.0.1", 0), handler) as server:
         threading.Thread(target=server.serve_forever, daemon=True).start()
         uri = f"http://127.0.0.1:{server.server_port}"
-        chart = shop.ground.version("shop", kind="chart", uri=uri, digest=digest)
-        deployment = shop.deploy(shop.ground.sealed(chart, shop.ground.version()))
+        chart = shop.scenario.version("shop", kind="chart", uri=uri, digest=digest)
+        deployment = shop.deploy(shop.scenario.sealed(chart, shop.scenario.version()))
         server.shutdown()
     assert (deployment.state, greeting()) == ("succeeded", "hello"), deployment.reason

@@ -23,7 +23,7 @@ pytestmark = requires_registry
 def test_hook_and_rollback_are_admitted_and_open_no_finding(
     shop, real_cluster, kubectl, read, request
 ):
-    staging = shop.ground.staging
+    staging = shop.scenario.staging
     watcher = WatcherProcess(intervals=WatchIntervals(watch=1))
     request.addfinalizer(watcher.stop_watches)
 
@@ -46,7 +46,7 @@ def test_hook_and_rollback_are_admitted_and_open_no_finding(
     shop.install()
     wait_for(lambda: read("deployment", "api")["status"].get("availableReplicas"))
     run_pending_test(shop.set_target(real_cluster, chart_source=shop.pushed.uri).pk)
-    set_enforcement(staging, mode="warn", by=shop.ground.oskar)
+    set_enforcement(staging, mode="warn", by=shop.scenario.oskar)
     commands = {name: text.split()[1:] for name, text in get_commands(check()).items()}
     kubectl("apply", "-f-", stdin=build_download(staging).content.decode())
     request.addfinalizer(lambda: kubectl(*commands["remove"]))
@@ -54,12 +54,14 @@ def test_hook_and_rollback_are_admitted_and_open_no_finding(
     kubectl(*commands["enable"])
     imported = import_live_state(staging, reason="Adopt the shop", by=factories.admin())
     assert deploy(shop.approve(imported)).state == "succeeded"
-    set_enforcement(staging, mode="enforce", by=shop.ground.oskar)
+    set_enforcement(staging, mode="enforce", by=shop.scenario.oskar)
     wait_for(lambda: get_status(check()).state == "enforced")
     chart = imported.release.artifact_versions.get(artifact__kind="chart")
 
     def ask(**values):
-        return shop.approve(shop.ask(shop.ground.sealed(chart, shop.ground.version()), **values))
+        return shop.approve(
+            shop.ask(shop.scenario.sealed(chart, shop.scenario.version()), **values)
+        )
 
     failed = deploy(ask(pod={"nodeSelector": {"no": "node"}}, deadline=1))
     assert "The previous version was restored." in failed.reason

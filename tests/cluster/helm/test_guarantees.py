@@ -29,7 +29,7 @@ def test_g1_freeze_after_the_claim_stops_helm(shop, read):
     period = {
         "starts_at": now,
         "ends_at": now + timedelta(hours=1),
-        "projects": [shop.ground.project],
+        "projects": [shop.scenario.project],
     }
     create_calendar_period(
         "freeze", name="Audit", reason="Year end", **period, by=factories.person("priya")
@@ -43,13 +43,13 @@ def test_g1_freeze_after_the_claim_stops_helm(shop, read):
 
 @drill
 def test_g1_approval_covers_the_starting_state(shop, greeting):
-    shop.ground.policy("one-approval", approvals=ONE_APPROVAL)
+    shop.scenario.policy("one-approval", approvals=ONE_APPROVAL)
     shop.install()
     request = shop.approve(shop.ask(greeting="approved"))
     shop.install("--set=greeting=hotfix")
 
     assert run(request) is None
-    assert shop.ground.complete_dry_run(request.number).state == "awaiting_approval"
+    assert shop.scenario.complete_dry_run(request.number).state == "awaiting_approval"
     assert greeting() == "hotfix"
 
 
@@ -85,7 +85,7 @@ def test_g7_state_is_unknown_after_a_concurrent_upgrade(shop, greeting):
 
     assert deployment.state == "failed"
     assert "could not be rolled back: Someone else" in deployment.reason
-    assert get_deployed_state(shop.ground.staging.pk).doubts
+    assert get_deployed_state(shop.scenario.staging.pk).doubts
     assert greeting() == "hotfix"
 
 
@@ -103,17 +103,17 @@ def test_g8_errors_do_not_quote_values(shop):
 
 
 def test_g4_approval_free_paths_change_only_the_image(shop):
-    ground = shop.ground
+    scenario = shop.scenario
     factories.person("wanda")  # the author of every version
     shop.deploy()
     chart = shop.release.artifact_versions.get(artifact__kind="chart")
     paths = {"standard": {"largest_jump": "patch"}, "rollback": {"approvals": []}}
-    ground.policy("free", approvals=ONE_APPROVAL, **paths)
-    assert run(ground.request(chart, ground.version())).state == "succeeded"
+    scenario.policy("free", approvals=ONE_APPROVAL, **paths)
+    assert run(scenario.request(chart, scenario.version())).state == "succeeded"
     shop.install("--reuse-values", "--set=greeting=hotfix")
 
-    patch = ground.asked(chart, ground.version())
+    patch = scenario.asked(chart, scenario.version())
 
     assert patch.state == "awaiting_approval"
     assert "more than its images: ConfigMap/settings:data.greeting" in " ".join(patch.notices)
-    assert ground.asked(release=shop.release, kind="rollback").state == "queued"
+    assert scenario.asked(release=shop.release, kind="rollback").state == "queued"

@@ -112,7 +112,7 @@ def test_rollback_to_the_installation_can_be_imported(shop, read_source):
 
 
 def test_images_of_hooks_and_tests_do_not_block_the_next_request(shop, real_cluster):
-    digest, environment = factories.digest("cleanup"), shop.ground.staging
+    digest, environment = factories.digest("cleanup"), shop.scenario.staging
     hooks = (
         pod("pinned", f"example.com/cleanup:1@{digest}", "pre-delete"),
         pod("tagged", "example.com/backup:1", "pre-delete"),

@@ -57,7 +57,7 @@ def test_generated_password_survives_import_upgrade_and_rollback(shop, real_clus
     deployment = run(request)
     assert (deployment.state, password()) == ("succeeded", generated), deployment.reason
 
-    rollback = roll_back(shop.ground.staging, reason="Undo", by=factories.person("priya"))
+    rollback = roll_back(shop.scenario.staging, reason="Undo", by=factories.person("priya"))
     deployment = run(shop.approve(rollback))
     assert (deployment.state, password()) == ("succeeded", generated), deployment.reason
 
@@ -88,7 +88,7 @@ def test_unapproved_chart_sees_placeholders_and_only_its_own_objects(shop, kubec
     assert b64encode(password().encode()).decode() not in listed
     assert (data["y"].startswith("placeholder"), data["z"]) == (True, "1")
 
-    release = shop.ground.sealed(*shop.release.artifact_versions.all(), shop.ground.model())
+    release = shop.scenario.sealed(*shop.release.artifact_versions.all(), shop.scenario.model())
     failing = shop.ask(release, extra=f"{{{{ fail {PASSWORD} }}}}")
     assert "placeholder" in failing.dry_run["sentence"]
 

@@ -20,7 +20,7 @@ BINDING = {"model_values": {"fraud": "greeting"}}
 @pytest.fixture
 def chart(shop, real_cluster):
     shop.set_target(real_cluster, **BINDING)
-    deploy(shop.ground.request(release=shop.release))
+    deploy(shop.scenario.request(release=shop.release))
     return shop.release.artifact_versions.get(artifact__kind="chart")
 
 
@@ -31,12 +31,12 @@ def deploy(request):
 
 
 def release_model(shop, number):
-    return release_version(shop.ground.model("fraud", str(number)), by=factories.admin())
+    return release_version(shop.scenario.model("fraud", str(number)), by=factories.admin())
 
 
 @pytest.mark.reasons("outdated_additions")
 def test_waiting_model_never_undoes_an_image(shop, chart, greeting, read, client):
-    scenario, first = shop.ground, release_model(shop, 1)
+    scenario, first = shop.scenario, release_model(shop, 1)
     for content in (first, [first.artifact_versions.get().pk]):
         assert (
             simulate_change_request(content, scenario.staging, by=factories.admin()).blocking == []
@@ -73,7 +73,7 @@ def test_waiting_model_never_undoes_an_image(shop, chart, greeting, read, client
 
 @pytest.mark.parametrize("label", ["9.0.0", "0.0.1"])
 def test_image_that_the_client_added_never_undoes_another_silently(shop, chart, read, label):
-    scenario = shop.ground
+    scenario = shop.scenario
     image = scenario.version(version=label)
     ahead = scenario.asked(chart, image, kind="emergency", incident="INC-1")
     waiting = scenario.request(*shop.release.artifact_versions.all(), scenario.model("fraud", "1"))
@@ -84,7 +84,7 @@ def test_image_that_the_client_added_never_undoes_another_silently(shop, chart, 
 
 
 def test_promotion_keeps_the_images_of_the_next_environment(shop, chart, real_cluster, kubectl):
-    scenario, namespace = shop.ground, f"{shop.namespace}-live"
+    scenario, namespace = shop.scenario, f"{shop.namespace}-live"
     production, image = {"environment": scenario.production}, scenario.version()
     kubectl("create", "namespace", namespace)
     shop.set_target(real_cluster, namespace=namespace, **production, **BINDING)

@@ -35,10 +35,10 @@ def shops(shop, real_cluster, kubectl):
         name = f"{shop.namespace}-{index}"
         kubectl("create", "namespace", name)
         environment = create_environment(
-            shop.ground.project, name=f"region-{index}", tier="staging", by=factories.admin()
+            shop.scenario.project, name=f"region-{index}", tier="staging", by=factories.admin()
         )
-        shop.ground.policy(f"policy-{index}", only=environment, approvals=ONE_APPROVAL)
-        other = replace(shop, ground=replace(shop.ground, staging=environment), namespace=name)
+        shop.scenario.policy(f"policy-{index}", only=environment, approvals=ONE_APPROVAL)
+        other = replace(shop, scenario=replace(shop.scenario, staging=environment), namespace=name)
         other.set_target(real_cluster)
         other.release = release
         shops.append(other)

@@ -27,19 +27,19 @@ from tests.deployments.scenario import run
 from tests.support.fake_forge import FakeForge
 
 
-def test_manual_deployment_is_admitted_only_while_it_is_cleared(ground):
-    ground.set_executor("manual")
-    version = ground.version()
-    deployment = run(ground.request(version))
-    assert [image.version for image in find_approved_images(ground.staging, deployment)] == [
+def test_manual_deployment_is_admitted_only_while_it_is_cleared(scenario):
+    scenario.set_executor("manual")
+    version = scenario.version()
+    deployment = run(scenario.request(version))
+    assert [image.version for image in find_approved_images(scenario.staging, deployment)] == [
         version
     ]
-    lock_environment(ground.staging, reason="Audit.", by=factories.admin())
-    assert find_approved_images(ground.staging, deployment) == []
+    lock_environment(scenario.staging, reason="Audit.", by=factories.admin())
+    assert find_approved_images(scenario.staging, deployment) == []
 
 
-def test_third_party_reference_does_not_undo_a_quarantine(ground):
-    version = ground.version()
+def test_third_party_reference_does_not_undo_a_quarantine(scenario):
+    version = scenario.version()
     quarantined = ApprovedImage(version, 1, may_be_set=False)
     entries = build_entries([quarantined], {}, {f"mirror/api@{version.digest}": 2, "redis:7": 2})
     assert entries == {
@@ -87,10 +87,10 @@ def test_official_image_matches_in_every_spelling(listed, image, is_allowed):
     assert is_in_repositories(image, [listed]) == is_allowed
 
 
-def test_manifests_that_would_be_rejected_are_reported_before_approval(ground):
-    ground.set_executor("manual")
-    version = ground.version()
-    request = ground.request(version)
+def test_manifests_that_would_be_rejected_are_reported_before_approval(scenario):
+    scenario.set_executor("manual")
+    version = scenario.version()
+    request = scenario.request(version)
 
     def find_problems(image, **metadata):
         pod = {
@@ -102,7 +102,7 @@ def test_manifests_that_would_be_rejected_are_reported_before_approval(ground):
 
     assert find_problems("api:2") == []
     Enforcement.objects.create(
-        environment=ground.staging,
+        environment=scenario.staging,
         namespace="payments",
         mode="enforce",
         probe="rejected",
@@ -114,26 +114,26 @@ def test_manifests_that_would_be_rejected_are_reported_before_approval(ground):
     assert find_problems("api:2", annotations={"helm.sh/hook": "test"}) == []
 
 
-def test_third_party_images_are_admitted_once_the_deployment_starts(ground):
-    ground.set_executor("manual")
-    request = ground.request()
-    assert find_third_party_images(ground.staging) == {}
+def test_third_party_images_are_admitted_once_the_deployment_starts(scenario):
+    scenario.set_executor("manual")
+    request = scenario.request()
+    assert find_third_party_images(scenario.staging) == {}
     run(request)
     request.dry_run = {"diff": {"third_party_images": ["redis:7"]}}
     request.save(update_fields=["dry_run"])
-    assert find_third_party_images(ground.staging) == {"redis:7": request.number}
+    assert find_third_party_images(scenario.staging) == {"redis:7": request.number}
 
 
-def test_pull_request_is_admitted_only_while_it_is_cleared(ground, tmp_path):
+def test_pull_request_is_admitted_only_while_it_is_cleared(scenario, tmp_path):
     with FakeForge(tmp_path) as forge:
-        use_repository(ground, forge.url, pull_requests="github")
-        request = ground.request()
+        use_repository(scenario, forge.url, pull_requests="github")
+        request = scenario.request()
         deployment = turn(request)
-        [image] = find_approved_images(ground.staging, deployment)
-        period = freeze(ground)
-        assert find_approved_images(ground.staging, deployment) == []
+        [image] = find_approved_images(scenario.staging, deployment)
+        period = freeze(scenario)
+        assert find_approved_images(scenario.staging, deployment) == []
         row = Enforcement.objects.create(
-            environment=ground.staging,
+            environment=scenario.staging,
             cluster=Cluster.objects.create(name="enforcing"),
             namespace="payments",
             mode="enforce",

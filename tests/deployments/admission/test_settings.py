@@ -27,15 +27,15 @@ URL = f"/api/v1{PAGE}"
 
 
 @pytest.fixture
-def owner(ground):
-    return create_api_client(ground.oskar)
+def owner(scenario):
+    return create_api_client(scenario.oskar)
 
 
 def get_mode(owner):
     return owner.get(URL).json()["mode"]
 
 
-def test_mode_needs_a_namespace(ground, owner):
+def test_mode_needs_a_namespace(scenario, owner):
     assert owner.get(URL).json()["status"] == "off"
     assert owner.put(URL, {"mode": "off"}).status_code == 200
     assert owner.put(URL, {"mode": "audit"}).status_code == 400
@@ -110,8 +110,8 @@ def test_cluster_without_the_policy_delays_a_deployment_for_one_attempt(payments
         ({"mode": "warn"}, "pending"),
     ],
 )
-def test_enforced_needs_a_recent_rejected_probe(ground, fields, state):
-    target = ground.set_executor("manual")
+def test_enforced_needs_a_recent_rejected_probe(scenario, fields, state):
+    target = scenario.set_executor("manual")
     values = {
         "mode": "enforce",
         "allowlist": {"mode": "enforce", "revision": "r"},

@@ -23,7 +23,7 @@ def receiver(server, settings, tmp_path):  # noqa: F811 -- a fixture
     return server
 
 
-def probe(ground, api, receiver, **options):
+def probe(scenario, api, receiver, **options):
     config = {
         "kind": "prometheus",
         "address": receiver.url,
@@ -32,7 +32,7 @@ def probe(ground, api, receiver, **options):
         "secret": "metrics",
         **options,
     }
-    target = ground.on_cluster(api.url, checks=[config])
+    target = scenario.on_cluster(api.url, checks=[config])
     return get_check_kinds()["prometheus"].probe(config, target.environment, SINCE)
 
 
@@ -52,48 +52,50 @@ def test_deployment_sends_the_token_and_headers(payments, api, receiver):
     assert TOKEN not in str(list(deployment.steps.values()))
 
 
-def test_username_selects_basic_authentication(ground, api, receiver):
+def test_username_selects_basic_authentication(scenario, api, receiver):
     receiver.answers = [(200, {}, VECTOR)]
-    assert probe(ground, api, receiver, username="42").outcome == "holds"
+    assert probe(scenario, api, receiver, username="42").outcome == "holds"
     expected = base64.b64encode(f"42:{TOKEN}".encode()).decode()
     assert get_headers(receiver)["authorization"] == f"Basic {expected}"
 
 
-def test_project_secret_is_sent_and_counts_as_used_by_the_environment(ground, api, receiver):
+def test_project_secret_is_sent_and_counts_as_used_by_the_environment(scenario, api, receiver):
     receiver.answers = [(200, {}, VECTOR)]
     set_secret(
-        ground.project,
+        scenario.project,
         name="stored",
         value="stored-token",
         hosts=["127.0.0.1"],
         by=factories.admin(),
     )
-    assert probe(ground, api, receiver, secret="stored").outcome == "holds"
+    assert probe(scenario, api, receiver, secret="stored").outcome == "holds"
     assert get_headers(receiver)["authorization"] == "Bearer stored-token"
-    (use,) = find_secret_uses(ground.project)["stored"]
+    (use,) = find_secret_uses(scenario.project)["stored"]
     assert [environment.name for environment in use.environments] == ["staging"]
 
 
-def test_quoted_secret_is_not_displayed(ground, api, receiver):
+def test_quoted_secret_is_not_displayed(scenario, api, receiver):
     receiver.answers = [(401, {}, f"Unknown token {TOKEN}".encode())]
-    assert probe(ground, api, receiver).message == "Prometheus returned HTTP 401: Unknown token ***"
+    assert (
+        probe(scenario, api, receiver).message == "Prometheus returned HTTP 401: Unknown token ***"
+    )
 
 
-def test_secret_that_occurs_in_the_result_does_not_change_it(ground, api, receiver, tmp_path):
+def test_secret_that_occurs_in_the_result_does_not_change_it(scenario, api, receiver, tmp_path):
     (tmp_path / "metrics").write_text("1")
     receiver.answers = [(200, {}, VECTOR)]
-    assert probe(ground, api, receiver).message == "The value is 1."
+    assert probe(scenario, api, receiver).message == "The value is 1."
 
 
-def test_missing_secret_is_inconclusive(ground, api, receiver):
-    result = probe(ground, api, receiver, secret="absent")
+def test_missing_secret_is_inconclusive(scenario, api, receiver):
+    result = probe(scenario, api, receiver, secret="absent")
     assert (result.outcome, receiver.received) == ("inconclusive", [])
     assert "absent" in result.message
 
 
-def test_secret_is_not_sent_to_another_host(ground, api, receiver, settings):
+def test_secret_is_not_sent_to_another_host(scenario, api, receiver, settings):
     settings.OUTGOING_ALLOWED_HOSTS = ["127.0.0.1", "localhost"]
-    target = ground.on_cluster(api.url, checks=[http_check(receiver, secret="metrics")])
+    target = scenario.on_cluster(api.url, checks=[http_check(receiver, secret="metrics")])
     moved = http_check(
         receiver, secret="metrics", address=receiver.url.replace("127.0.0.1", "localhost")
     )

@@ -111,9 +111,9 @@ def test_prometheus_error_is_inconclusive(server):
         ({"kind": "quiet", "minutes": 30}, "Set a longer timeout"),
     ],
 )
-def test_invalid_check_is_rejected(ground, api, check, message):
+def test_invalid_check_is_rejected(scenario, api, check, message):
     with pytest.raises(InvalidInput) as error:
-        ground.on_cluster(api.url, checks=[check])
+        scenario.on_cluster(api.url, checks=[check])
     assert message in error.value.message
 
 

@@ -18,15 +18,15 @@ from tests.deployments.scenario import get_step_states, run
 
 
 @pytest.fixture
-def deployment(ground):
-    ground.set_executor("manual", timeout_seconds=7200)
-    return run(ground.request())
+def deployment(scenario):
+    scenario.set_executor("manual", timeout_seconds=7200)
+    return run(scenario.request())
 
 
 @pytest.fixture
-def omar(ground):
+def omar(scenario):
     """The operator."""
-    return factories.member("omar", ground.project, "operator")
+    return factories.member("omar", scenario.project, "operator")
 
 
 def test_manual_deployment_waits_for_result(deployment):
@@ -35,9 +35,9 @@ def test_manual_deployment_waits_for_result(deployment):
 
 
 @pytest.mark.parametrize("given", [{}, {"timeout_seconds": 600}], ids=["default", "legacy default"])
-def test_default_timeout_is_seven_days(given, ground):
-    ground.set_executor("manual", **given)
-    deployment = run(ground.request())
+def test_default_timeout_is_seven_days(given, scenario):
+    scenario.set_executor("manual", **given)
+    deployment = run(scenario.request())
     assert deployment.give_up_at - deployment.started_at > timedelta(days=6.9)
     Deployment.objects.filter(pk=deployment.pk).update(give_up_at=timezone.now())
     sweep()
@@ -76,8 +76,8 @@ def test_reporting_requires_deploy_permission(deployment, username):
         submit_manual_result(deployment.pk, result="succeeded", by=factories.person(username))
 
 
-def test_service_account_cannot_report_result(ground, deployment):
-    service_account = factories.service_account(ground.project, role="operator").user
+def test_service_account_cannot_report_result(scenario, deployment):
+    service_account = factories.service_account(scenario.project, role="operator").user
     with pytest.raises(NotPermitted, match="Only a user"):
         submit_manual_result(deployment.pk, result="succeeded", by=service_account)
 
@@ -104,7 +104,7 @@ def test_cluster_deployment_rejects_manual_result(payments, omar):
         submit_manual_result(deployment.pk, result="succeeded", by=omar)
 
 
-def test_unknown_deployment_is_not_found(ground, omar):
+def test_unknown_deployment_is_not_found(scenario, omar):
     with pytest.raises(NotFound):
         submit_manual_result(4711, result="succeeded", by=omar)
 

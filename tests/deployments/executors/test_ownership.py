@@ -31,7 +31,7 @@ def test_owner(metadata, expected):
 
 
 @pytest.fixture
-def target(ground, api):
+def target(scenario, api):
     api.kubectl_apply("api", "registry.example.com/payments-api:0.9")
     call(
         "PATCH",
@@ -39,27 +39,27 @@ def target(ground, api):
         json={"metadata": ARGO_CD},
         headers={"content-type": "application/merge-patch+json"},
     ).raise_for_status()
-    return ground.on_cluster(api.url)
+    return scenario.on_cluster(api.url)
 
 
-def test_approvers_are_warned(ground, target):
-    ground.policy(
+def test_approvers_are_warned(scenario, target):
+    scenario.policy(
         "security", approvals=[{"name": "security", "roles": ["security"], "required": 1}]
     )
-    ground.bind(adopt=True)
-    request = ground.asked()
+    scenario.bind(adopt=True)
+    request = scenario.asked()
     assert request.state == "awaiting_approval"
     assert WARNING in request.notices
 
 
-def test_conflict_names_the_owner(ground, target):
-    ground.bind()
-    assert WARNING in " ".join(ground.asked().blocking)
+def test_conflict_names_the_owner(scenario, target):
+    scenario.bind()
+    assert WARNING in " ".join(scenario.asked().blocking)
 
 
-def test_setup_proposes_the_matching_executor(ground, target, client):
+def test_setup_proposes_the_matching_executor(scenario, target, client):
     run_pending_test(target.pk)
-    client.force_login(ground.oskar)
+    client.force_login(scenario.oskar)
     page = client.get(reverse("deployments:target-tested", args=["payments", "staging"]))
     assert WARNING in page.content.decode()
     assert "Change executor" in page.content.decode()

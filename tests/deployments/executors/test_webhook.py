@@ -30,12 +30,12 @@ def receiver():
 
 
 @pytest.fixture
-def payments(ground, receiver, settings, tmp_path):
+def payments(scenario, receiver, settings, tmp_path):
     settings.WEBHOOK_SECRETS_DIR = str(tmp_path)
     encoded = base64.b64encode(SECRET).decode()
     (tmp_path / "payments").write_text(f"whsec_{encoded}\n")
-    ground.set_executor("webhook", webhook_url=receiver.url, webhook_secret="payments")
-    return ground
+    scenario.set_executor("webhook", webhook_url=receiver.url, webhook_secret="payments")
+    return scenario
 
 
 def last_payload(receiver) -> dict:
@@ -105,7 +105,7 @@ def test_failure_report_fails_deployment_with_reason(payments, receiver):
     assert "disk full" in deployment.reason
 
 
-def test_report_can_arrive_before_call_returns(shared_ground, settings, tmp_path):
+def test_report_can_arrive_before_call_returns(shared_scenario, settings, tmp_path):
     from django.db import connection  # noqa: PLC0415 -- closes the receiver thread's own connection
 
     (tmp_path / "payments").write_text("secret")
@@ -118,8 +118,8 @@ def test_report_can_arrive_before_call_returns(shared_ground, settings, tmp_path
         connection.close()
 
     receiver.on_request.append(report_immediately)
-    shared_ground.set_executor("webhook", webhook_url=receiver.url, webhook_secret="payments")
-    change_request = shared_ground.request()
+    shared_scenario.set_executor("webhook", webhook_url=receiver.url, webhook_secret="payments")
+    change_request = shared_scenario.request()
     deployment = run(change_request)
     receiver.stop()
     assert (change_request.state, deployment.state) == ("deployed", "succeeded")

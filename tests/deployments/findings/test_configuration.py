@@ -78,37 +78,37 @@ def test_earlier_deployment_gets_an_assumed_baseline(payments, api, observe):
     assert get_status(payments.staging).recorded_at > status.recorded_at
 
 
-def test_deployed_security_context_is_not_drift(ground, api, observe):
-    ground.on_cluster(api.url)
-    binding = ground.bind()
-    run(ground.request())
+def test_deployed_security_context_is_not_drift(scenario, api, observe):
+    scenario.on_cluster(api.url)
+    binding = scenario.bind()
+    run(scenario.request())
     assert observe() == []
     binding.security_context = {"runAsNonRoot": True}
     binding.save()
-    request = ground.request()
+    request = scenario.request()
     assert run(request).state == "succeeded"
     assert observe() == []
-    assert get_status(ground.staging).change_request == request.number
+    assert get_status(scenario.staging).change_request == request.number
 
 
-def test_import_approves_drift_within_the_selector(ground, api, observe):
+def test_import_approves_drift_within_the_selector(scenario, api, observe):
     start(api, "web", labels={"team": "a"})
     start(api, "other", labels={"team": "b"})
-    target = watch(ground, api, selector="team=a")
-    assert run(submit_import(ground, target)).state == "succeeded"
+    target = watch(scenario, api, selector="team=a")
+    assert run(submit_import(scenario, target)).state == "succeeded"
     assert observe() == []
     set_variable(api, "hotfix", "web")
     assert observe() == [("configuration_drift", "Deployment web")]
     wait_for(lambda: not api.running("web").old)
-    assert run(submit_import(ground, target)).state == "succeeded"
+    assert run(submit_import(scenario, target)).state == "succeeded"
     assert observe() == []
 
 
-def test_change_right_after_an_import_is_drift(ground, api, observe):
+def test_change_right_after_an_import_is_drift(scenario, api, observe):
     start(api, "web")
     set_variable(api, "imported", "web")
     wait_for(lambda: not api.running("web").old)
-    assert run(submit_import(ground, watch(ground, api))).state == "succeeded"
+    assert run(submit_import(scenario, watch(scenario, api))).state == "succeeded"
     set_variable(api, "unapproved", "web")
     assert observe() == [("configuration_drift", "Deployment web")]
     assert not DeploymentStep.objects.filter(record__has_key=CONFIGURATION_KEY).exists()
@@ -116,9 +116,9 @@ def test_change_right_after_an_import_is_drift(ground, api, observe):
     assert observe() == []
 
 
-def test_change_while_an_import_is_open_fails_it(ground, api):
+def test_change_while_an_import_is_open_fails_it(scenario, api):
     start(api, "web")
-    request = submit_import(ground, watch(ground, api))
+    request = submit_import(scenario, watch(scenario, api))
     set_variable(api, "unapproved", "web")
     deployment = run(request)
     assert deployment.state == "failed"
@@ -180,11 +180,11 @@ def test_change_is_attributed_by_time_and_manager(executor, by, minute, expected
 
 
 @pytest.mark.parametrize("mode", ["Standard", "Knative"])
-def test_model_scaled_to_zero_is_deployable_and_healthy(ground, api, observe, mode):
-    ground.on_cluster(api.url)
-    ground.bind_model(replicas=0, serving_mode=mode)
+def test_model_scaled_to_zero_is_deployable_and_healthy(scenario, api, observe, mode):
+    scenario.on_cluster(api.url)
+    scenario.bind_model(replicas=0, serving_mode=mode)
     for _ in range(2):
-        deployment = run(ground.request(ground.model()))
+        deployment = run(scenario.request(scenario.model()))
         assert deployment.state == "succeeded", deployment.reason
         assert api.serves() == set()
         assert observe() == []

@@ -39,13 +39,13 @@ DRIFTED_IMAGE = f"registry.example.com/payments-api@{OTHER}"
 class SimulatedWatcher:
     """Feeds simulated watcher observations of staging into the live state."""
 
-    def __init__(self, ground):
-        self.ground = ground
+    def __init__(self, scenario):
+        self.scenario = scenario
         self.waiting, self.after_deployment = ProblemGracePeriodTracker(), None
 
     @property
     def target(self):
-        return self.ground.staging.target
+        return self.scenario.staging.target
 
     def see(self, *images, specified=None, later=0, short=False, replicas=True, workloads=True):
         """Record these images as running in api/app and return the unresolved findings.
@@ -112,7 +112,7 @@ def test_drift_is_detected_before_first_pod_starts(place, version):
     assert place.see(image(version.digest)) == []
     finding.refresh_from_db()
     assert (finding.state, finding.comment) == ("settled", "The problem is no longer detected.")
-    events = Event.objects.filter(stream=place.ground.staging.audit_stream).order_by("id")
+    events = Event.objects.filter(stream=place.scenario.staging.audit_stream).order_by("id")
     types = [event.type for event in events if "found" in event.type or "finding" in event.type]
     assert types == ["deployments.found", "deployments.finding_closed"]
 
@@ -210,10 +210,10 @@ def test_unbound_container_opens_finding_unless_allowed_sidecar(place, version):
         ("unbound", "Deployment cache"),
         ("unbound", "api/istio-proxy"),
     }
-    place.ground.on_cluster(
+    place.scenario.on_cluster(
         place.target.cluster.server, sidecars="mirror.example.com/istio/proxyv2, example.com/other"
     )
-    place.ground.staging.refresh_from_db()
+    place.scenario.staging.refresh_from_db()
     assert [finding.place for finding in place.see(image(version.digest), proxy, unbound)] == [
         "Deployment cache"
     ]
@@ -249,14 +249,14 @@ def test_degraded_workload_opens_finding_after_a_minute(place, version):
 
 
 def test_no_findings_open_during_deployment(place, version):
-    request = place.ground.request(place.ground.version())
+    request = place.scenario.request(place.scenario.version())
     assert claim_deployment(request.number, worker="one")
     assert place.see(image(version.digest), specified=drifted_spec()) == []
 
 
 def test_image_that_the_running_deployment_does_not_explain_is_reported(place, version):
-    new = place.ground.version()
-    assert claim_deployment(place.ground.request(new).number, worker="one")
+    new = place.scenario.version()
+    assert claim_deployment(place.scenario.request(new).number, worker="one")
     for later in (0, 60):
         assert place.see(image(version.digest), image(new.digest), later=later) == []
     assert place.see(image(OTHER)) == []
@@ -325,9 +325,9 @@ def test_adopt_live_state_submits_request_for_running_image(place, version):
 
 
 def test_adopting_for_a_helm_target_keeps_the_chart(place, version):
-    ground = place.ground
-    chart = ground.version("shop-chart", kind="chart", uri="oci://registry.example.com/shop")
-    assert run(ground.request(ground.version(), chart)).state == "succeeded"
+    scenario = place.scenario
+    chart = scenario.version("shop-chart", kind="chart", uri="oci://registry.example.com/shop")
+    assert run(scenario.request(scenario.version(), chart)).state == "succeeded"
     (finding,) = place.see(image(OTHER), specified=drifted_spec())
     Target.objects.update(executor="helm")
     request = adopt_live_state(finding, reason="It mends the outage.", by=factories.admin())
@@ -353,7 +353,7 @@ def test_findings_api_lists_and_filters_by_visibility_and_kind(place, version):
 
 def test_adopt_form_warns_user_who_cannot_register_images(place, version, client):
     (finding,) = place.see(image(version.digest), specified=drifted_spec())
-    factories.member("olga", place.ground.project, "operator")
+    factories.member("olga", place.scenario.project, "operator")
     pages = []
     for username in ("olga", "priya"):
         client.force_login(factories.person(username))
@@ -385,7 +385,7 @@ def test_deployer_can_assign_an_unresolved_finding_to_themselves(place, version,
     (finding,) = place.see(image(version.digest), specified=drifted_spec())
     url, olga = (
         f"/findings/{finding.pk}/",
-        factories.member("olga", place.ground.project, "operator"),
+        factories.member("olga", place.scenario.project, "operator"),
     )
     client.force_login(factories.person("vera"))
     assert "Assign to me" not in client.get(url).text

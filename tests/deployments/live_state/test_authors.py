@@ -29,7 +29,7 @@ BLOCK = {"unknown_authors": "block"}
 
 
 @cached_fixture
-def scenario(kept_ground):
+def governed(kept_ground):
     """Manual environments that need one engineer's approval. ``dana`` and ``tom`` are developers."""
     factories.member("omar", kept_ground.project, "operator")
     factories.member("dana", kept_ground.project, "developer")
@@ -51,8 +51,8 @@ def approve_as(request, name):
     return request
 
 
-def deploy(ground, version, environment=None):
-    request = approve_as(ground.asked(version, environment=environment), "sofia")
+def deploy(scenario, version, environment=None):
+    request = approve_as(scenario.asked(version, environment=environment), "sofia")
     submit_manual_result(
         run(request).pk, result="succeeded", comment="done", by=factories.person("omar")
     )
@@ -61,11 +61,11 @@ def deploy(ground, version, environment=None):
 
 @pytest.mark.reasons("manual_version")
 def test_author_of_skipped_version_cannot_approve(
-    scenario,
+    governed,
 ):
-    deploy(scenario, scenario.version(version="1.0"), scenario.production)
-    deploy(scenario, scenario.version(version="1.1", authors=authors_named("dana")))
-    request = scenario.asked(scenario.version(version="1.2"), environment=scenario.production)
+    deploy(governed, governed.version(version="1.0"), governed.production)
+    deploy(governed, governed.version(version="1.1", authors=authors_named("dana")))
+    request = governed.asked(governed.version(version="1.2"), environment=governed.production)
     with pytest.raises(
         SelfApproval,
         match=r"authored a commit in payments-api 1\.1 \(an included earlier version\)",
@@ -74,61 +74,61 @@ def test_author_of_skipped_version_cannot_approve(
     assert approve_as(request, "tom").state == "queued"
 
 
-def test_author_of_already_deployed_version_can_approve(scenario):
+def test_author_of_already_deployed_version_can_approve(governed):
     deploy(
-        scenario,
-        scenario.version(version="1.0", authors=authors_named("dana")),
-        scenario.production,
+        governed,
+        governed.version(version="1.0", authors=authors_named("dana")),
+        governed.production,
     )
-    request = scenario.asked(scenario.version(version="1.1"), environment=scenario.production)
+    request = governed.asked(governed.version(version="1.1"), environment=governed.production)
     assert approve_as(request, "dana").state == "queued"
 
 
-def test_all_earlier_authors_are_excluded_in_empty_environment(scenario):
-    deploy(scenario, scenario.version(version="1.0", authors=authors_named("dana")))
-    request = scenario.asked(scenario.version(version="1.1"), environment=scenario.production)
+def test_all_earlier_authors_are_excluded_in_empty_environment(governed):
+    deploy(governed, governed.version(version="1.0", authors=authors_named("dana")))
+    request = governed.asked(governed.version(version="1.1"), environment=governed.production)
     with pytest.raises(SelfApproval):
         approve_as(request, "dana")
 
 
-def test_author_of_rolled_back_version_cannot_approve(scenario):
-    old = deploy(scenario, scenario.version(version="1.0"))
-    deploy(scenario, scenario.version(version="1.1", authors=authors_named("dana")))
-    deploy(scenario, old)
+def test_author_of_rolled_back_version_cannot_approve(governed):
+    old = deploy(governed, governed.version(version="1.0"))
+    deploy(governed, governed.version(version="1.1", authors=authors_named("dana")))
+    deploy(governed, old)
     with pytest.raises(SelfApproval):
-        approve_as(scenario.asked(scenario.version(version="1.2")), "dana")
+        approve_as(governed.asked(governed.version(version="1.2")), "dana")
 
 
-def test_hotfix_from_older_branch_does_not_hide_skipped_authors(scenario):
+def test_hotfix_from_older_branch_does_not_hide_skipped_authors(governed):
     """Hotfix 1.2 branches from 1.0. Version 1.1 was skipped and is included in 1.3."""
     commits = {
         name: f"{number}" * 40 for number, name in enumerate(("1.0", "1.1", "1.2", "1.3"), start=1)
     }
-    deploy(scenario, scenario.version(version="1.0", commit=commits["1.0"]), scenario.production)
-    scenario.version(
+    deploy(governed, governed.version(version="1.0", commit=commits["1.0"]), governed.production)
+    governed.version(
         version="1.1",
         commit=commits["1.1"],
         authors_since=commits["1.0"],
         authors=authors_named("dana"),
     )
-    hotfix = scenario.version(version="1.2", commit=commits["1.2"], authors_since=commits["1.0"])
-    deploy(scenario, hotfix, scenario.production)
-    last = scenario.version(version="1.3", commit=commits["1.3"], authors_since=commits["1.1"])
+    hotfix = governed.version(version="1.2", commit=commits["1.2"], authors_since=commits["1.0"])
+    deploy(governed, hotfix, governed.production)
+    last = governed.version(version="1.3", commit=commits["1.3"], authors_since=commits["1.1"])
     with pytest.raises(SelfApproval, match=r"payments-api 1\.1 \(an included earlier version\)"):
-        approve_as(scenario.asked(last, environment=scenario.production), "dana")
+        approve_as(governed.asked(last, environment=governed.production), "dana")
 
 
-def test_author_of_skipped_model_can_approve_next_model(scenario):
-    scenario.model(authors=authors_named("dana"), by=factories.person("tom"))
-    request = scenario.asked(scenario.model())
+def test_author_of_skipped_model_can_approve_next_model(governed):
+    governed.model(authors=authors_named("dana"), by=factories.person("tom"))
+    request = governed.asked(governed.model())
     assert approve_as(request, "dana").state == "queued"
 
 
-def test_skipped_version_without_authors_blocks_request(scenario):
-    scenario.policy("strict", approvals=[ENGINEERING], separation_of_duties=BLOCK)
+def test_skipped_version_without_authors_blocks_request(governed):
+    governed.policy("strict", approvals=[ENGINEERING], separation_of_duties=BLOCK)
     factories.person("wanda")
-    scenario.version(version="1.1", authors=[])
-    request = scenario.asked(scenario.version(version="1.2"))
+    governed.version(version="1.1", authors=[])
+    request = governed.asked(governed.version(version="1.2"))
     assert request.state == "blocked"
     assert "payments-api 1.1 (an included earlier version) lists no author" in request.blocking[0]
 
@@ -144,27 +144,27 @@ def test_skipped_version_without_authors_blocks_request(scenario):
         {"name": "Dana", "email": "77-DanaDoe@users.noreply.gitlab.com"},
     ],
 )
-def test_author_is_matched_in_git_and_noreply_formats(scenario, author):
+def test_author_is_matched_in_git_and_noreply_formats(governed, author):
     add_identity(factories.person("dana"), kind="scm_login", value="DanaDoe", by=factories.admin())
     with pytest.raises(SelfApproval):
-        approve_as(scenario.asked(scenario.version(authors=[author])), "dana")
+        approve_as(governed.asked(governed.version(authors=[author])), "dana")
 
 
 @pytest.mark.reasons("only_bots")
-def test_bot_email_can_belong_to_service_account(scenario):
-    scenario.policy("strict", approvals=[ENGINEERING], separation_of_duties=BLOCK)
-    version = scenario.version(authors=[{"name": "GitHub", "email": "noreply@github.com"}])
-    request = scenario.asked(version)
+def test_bot_email_can_belong_to_service_account(governed):
+    governed.policy("strict", approvals=[ENGINEERING], separation_of_duties=BLOCK)
+    version = governed.version(authors=[{"name": "GitHub", "email": "noreply@github.com"}])
+    request = governed.asked(version)
     assert "noreply@github.com" in request.blocking[0]
-    service_account = factories.service_account(scenario.project, "merges").user
+    service_account = factories.service_account(governed.project, "merges").user
     add_identity(service_account, kind="email", value="noreply@github.com", by=factories.admin())
     assert reevaluate(request.number, by=request.requested_by).state == "awaiting_approval"
 
 
-def test_adding_authors_is_audited_and_excludes_them_from_approving(scenario):
-    scenario.policy("strict", approvals=[ENGINEERING], separation_of_duties=BLOCK)
-    version = scenario.version(authors=[])
-    request = scenario.asked(version)
+def test_adding_authors_is_audited_and_excludes_them_from_approving(governed):
+    governed.policy("strict", approvals=[ENGINEERING], separation_of_duties=BLOCK)
+    version = governed.version(authors=[])
+    request = governed.asked(version)
     assert request.state == "blocked"
     priya = factories.person("priya")
     add_authors(version, authors=authors_named("dana"), by=priya)
@@ -180,13 +180,13 @@ def test_adding_authors_is_audited_and_excludes_them_from_approving(scenario):
     assert event.sentence == f"Priya Raman added authors to {version}: Dana dana@example.com."
 
 
-def test_authors_since_covers_all_skipped_versions(scenario):
+def test_authors_since_covers_all_skipped_versions(governed):
     """Authors of skipped versions do not have to be added one version at a time."""
-    scenario.policy("strict", approvals=[ENGINEERING], separation_of_duties=BLOCK)
+    governed.policy("strict", approvals=[ENGINEERING], separation_of_duties=BLOCK)
     factories.person("wanda")
     for _ in range(3):
-        scenario.version(authors=[])
-    request = scenario.asked(last := scenario.version())
+        governed.version(authors=[])
+    request = governed.asked(last := governed.version())
     assert request.state == "blocked"
     add_authors(
         last, authors=authors_named("dana"), authors_since=NULL_COMMIT, by=factories.person("priya")
@@ -194,26 +194,26 @@ def test_authors_since_covers_all_skipped_versions(scenario):
     assert reevaluate(request.number, by=request.requested_by).state == "awaiting_approval"
 
 
-def test_adding_authors_requires_permission_and_new_author(scenario):
-    version = scenario.version(authors=authors_named("dana"))
+def test_adding_authors_requires_permission_and_new_author(governed):
+    version = governed.version(authors=authors_named("dana"))
     with pytest.raises(NotPermitted):
         add_authors(version, authors=authors_named("tom"), by=factories.person("vera"))
     with pytest.raises(InvalidInput, match="already lists all of these authors"):
         add_authors(version, authors=authors_named("dana"), by=factories.person("priya"))
 
 
-def test_registering_again_with_new_authors_explains_how_to_add_them(scenario):
-    version = scenario.version(version="1.1", authors=authors_named("dana", "tom"))
-    assert scenario.version(version="1.1", authors=authors_named("tom")) == version
+def test_registering_again_with_new_authors_explains_how_to_add_them(governed):
+    version = governed.version(version="1.1", authors=authors_named("dana", "tom"))
+    assert governed.version(version="1.1", authors=authors_named("tom")) == version
     with pytest.raises(Conflict, match="Add them on the version's page"):
-        scenario.version(version="1.1", authors=authors_named("dana", "sofia"))
+        governed.version(version="1.1", authors=authors_named("dana", "sofia"))
 
 
-def test_approvals_on_legacy_statement_stay_valid(scenario):
+def test_approvals_on_legacy_statement_stay_valid(governed):
     """Old statements do not record deployed versions, but new approvals follow the current rules."""
-    scenario.policy("two", approvals=[{**ENGINEERING, "required": 2}])
-    skipped = scenario.version(version="1.1")
-    request = scenario.asked(scenario.version(version="1.2"))
+    governed.policy("two", approvals=[{**ENGINEERING, "required": 2}])
+    skipped = governed.version(version="1.1")
+    request = governed.asked(governed.version(version="1.2"))
     approve_as(request, "dana")
     document = {k: v for k, v in request.statement.document.items() if k != "running"}
     Statement.objects.filter(pk=request.statement_id).update(
@@ -226,13 +226,13 @@ def test_approvals_on_legacy_statement_stay_valid(scenario):
         approve_as(request, "tom")
 
 
-def test_query_count_is_independent_of_skipped_versions(scenario):
-    request = scenario.asked(scenario.version())
+def test_query_count_is_independent_of_skipped_versions(governed):
+    request = governed.asked(governed.version())
     counts = []
     for _ in range(2):
         for _ in range(4):
-            scenario.version(authors=authors_named("dana", "tom"))
-        request = scenario.asked(scenario.version(), environment=scenario.production)
+            governed.version(authors=authors_named("dana", "tom"))
+        request = governed.asked(governed.version(), environment=governed.production)
         with CaptureQueriesContext(connection) as queries:
             reevaluate(request.number, by=request.requested_by)
         counts.append(len(queries))

@@ -18,20 +18,20 @@ from tests.deployments.scenario import NO_APPROVALS_POLICY, run
 
 
 @pytest.fixture
-def soaking(ground):
+def soaking(scenario):
     """Production requires 24 hours of soak time in staging."""
-    factories.member("omar", ground.project, "operator")
-    ground.set_executor("manual")
+    factories.member("omar", scenario.project, "operator")
+    scenario.set_executor("manual")
     admin = factories.admin()
     document = {**NO_APPROVALS_POLICY, "requires": {"verified_in": ["staging"], "soak_hours": 24}}
     draft = save_policy_version(create_policy(name="soak", by=admin), document=document, by=admin)
-    activate_policy(ground.production, publish_policy(draft, by=admin), by=admin)
-    return ground
+    activate_policy(scenario.production, publish_policy(draft, by=admin), by=admin)
+    return scenario
 
 
-def deploy_to_staging(ground, hours_ago, release=None, *versions, **options):
+def deploy_to_staging(scenario, hours_ago, release=None, *versions, **options):
     """Deploy to staging, backdated by the given number of hours."""
-    request = ground.asked(*versions, release=release, **options)
+    request = scenario.asked(*versions, release=release, **options)
     submit_manual_result(
         run(request).pk, result="succeeded", comment="done", by=factories.person("omar")
     )
@@ -41,8 +41,8 @@ def deploy_to_staging(ground, hours_ago, release=None, *versions, **options):
     return request.release
 
 
-def gate(ground, release):
-    request = ground.asked(release=release, environment=ground.production)
+def gate(scenario, release):
+    request = scenario.asked(release=release, environment=scenario.production)
     return request.gate_results.get(name="verified in staging")
 
 

@@ -24,7 +24,7 @@ SECURITY = {"name": "security", "title": "Security", "roles": ["security"], "req
 
 
 @cached_fixture
-def scenario(kept_ground):
+def governed(kept_ground):
     """Manual staging where every change needs Sofia's approval."""
     factories.member("omar", kept_ground.project, "operator")
     kept_ground.set_executor("manual")
@@ -48,18 +48,18 @@ def complete_deployment(request, result="succeeded"):
     return request
 
 
-def deploy(ground, *versions, **options):
+def deploy(scenario, *versions, **options):
     """Submit, approve and deploy a change request."""
-    return complete_deployment(approve_request(ground.asked(*versions, **options)))
+    return complete_deployment(approve_request(scenario.asked(*versions, **options)))
 
 
 def tonight():
     return timezone.now() + timedelta(hours=8)
 
 
-def schedule_for_tonight(ground, *versions, **options):
+def schedule_for_tonight(scenario, *versions, **options):
     """Submit and approve a request scheduled for tonight, so that others deploy first."""
-    request = approve_request(ground.asked(*versions, not_before=tonight(), **options))
+    request = approve_request(scenario.asked(*versions, not_before=tonight(), **options))
     assert request.state == "scheduled"
     return request
 
@@ -72,11 +72,11 @@ def count_valid_approvals(request):
     return request.approvals.filter(voided_at=None).count()
 
 
-def test_hotfix_invalidates_approval_of_older_scheduled_release(scenario, monkeypatch):
-    deploy(scenario, scenario.version(version="1.1"))
-    release = schedule_for_tonight(scenario, scenario.version(version="1.2"))
+def test_hotfix_invalidates_approval_of_older_scheduled_release(governed, monkeypatch):
+    deploy(governed, governed.version(version="1.1"))
+    release = schedule_for_tonight(governed, governed.version(version="1.2"))
 
-    deploy(scenario, scenario.version(version="1.3"))
+    deploy(governed, governed.version(version="1.3"))
     at_night = release.not_before + timedelta(minutes=1)
     monkeypatch.setattr(timezone, "now", lambda: at_night)
     assert reevaluated(release).state == "awaiting_approval"
@@ -88,85 +88,85 @@ def test_hotfix_invalidates_approval_of_older_scheduled_release(scenario, monkey
     assert complete_deployment(release).state == "deployed"
 
 
-def test_worker_does_not_start_request_that_became_downgrade(scenario):
+def test_worker_does_not_start_request_that_became_downgrade(governed):
     """The next queued request is reevaluated when it is claimed, without waiting for a sweep."""
-    older, newer = scenario.version(version="1.2"), scenario.version(version="1.3")
-    first, second = approve_request(scenario.asked(newer)), approve_request(scenario.asked(older))
+    older, newer = governed.version(version="1.2"), governed.version(version="1.3")
+    first, second = approve_request(governed.asked(newer)), approve_request(governed.asked(older))
     assert second.state == "queued"
     complete_deployment(first)
     assert run(second) is None
     assert second.state == "awaiting_approval"
 
 
-def test_approvals_stay_valid_when_intermediate_version_is_deployed(scenario):
-    deploy(scenario, scenario.version(version="1.0"))
-    between, last = scenario.version(version="1.1"), scenario.version(version="1.2")
-    first, second = approve_request(scenario.asked(between)), approve_request(scenario.asked(last))
+def test_approvals_stay_valid_when_intermediate_version_is_deployed(governed):
+    deploy(governed, governed.version(version="1.0"))
+    between, last = governed.version(version="1.1"), governed.version(version="1.2")
+    first, second = approve_request(governed.asked(between)), approve_request(governed.asked(last))
     complete_deployment(first)
     assert reevaluated(second).state == "queued"
     assert count_valid_approvals(second) == 1
     assert complete_deployment(second).state == "deployed"
 
 
-def test_first_deployment_stays_approved_when_older_version_deploys_first(scenario):
-    older, newer = scenario.version(), scenario.version()
-    second = schedule_for_tonight(scenario, newer)
+def test_first_deployment_stays_approved_when_older_version_deploys_first(governed):
+    older, newer = governed.version(), governed.version()
+    second = schedule_for_tonight(governed, newer)
     assert second.statement.document["running"] == []
-    deploy(scenario, older)
+    deploy(governed, older)
     assert reevaluated(second).state == "scheduled"
 
 
 @pytest.mark.reasons("pinned")
-def test_rollback_invalidates_approvals_of_scheduled_request(scenario):
-    first = deploy(scenario, scenario.version(version="1.0"))
-    deploy(scenario, scenario.version(version="1.1"))
-    waiting = schedule_for_tonight(scenario, scenario.version(version="1.2"))
-    deploy(scenario, release=first.release, kind="rollback")
+def test_rollback_invalidates_approvals_of_scheduled_request(governed):
+    first = deploy(governed, governed.version(version="1.0"))
+    deploy(governed, governed.version(version="1.1"))
+    waiting = schedule_for_tonight(governed, governed.version(version="1.2"))
+    deploy(governed, release=first.release, kind="rollback")
     assert reevaluated(waiting).state == "awaiting_approval"
     assert count_valid_approvals(waiting) == 0
 
 
-def test_approval_is_invalidated_when_unchanged_artifact_would_be_downgraded(scenario):
-    web, api = scenario.version("payments-web"), scenario.version("payments-api")
-    deploy(scenario, web, api)
-    bundle = schedule_for_tonight(scenario, web, scenario.version("payments-api"))
-    deploy(scenario, scenario.version("payments-web"))
+def test_approval_is_invalidated_when_unchanged_artifact_would_be_downgraded(governed):
+    web, api = governed.version("payments-web"), governed.version("payments-api")
+    deploy(governed, web, api)
+    bundle = schedule_for_tonight(governed, web, governed.version("payments-api"))
+    deploy(governed, governed.version("payments-web"))
     assert reevaluated(bundle).state == "awaiting_approval"
 
 
-def test_changes_to_other_artifacts_keep_approval(scenario):
-    deploy(scenario, scenario.version("payments-web"))
-    waiting = schedule_for_tonight(scenario, scenario.version("payments-api"))
-    deploy(scenario, scenario.version("payments-web"))
+def test_changes_to_other_artifacts_keep_approval(governed):
+    deploy(governed, governed.version("payments-web"))
+    waiting = schedule_for_tonight(governed, governed.version("payments-api"))
+    deploy(governed, governed.version("payments-web"))
     assert reevaluated(waiting).state == "scheduled"
 
 
 @pytest.mark.reasons("skipped_versions")
-def test_newer_deployment_invalidates_rollback_approval(scenario):
-    first = deploy(scenario, scenario.version())
-    deploy(scenario, scenario.version())
-    rollback = schedule_for_tonight(scenario, release=first.release, kind="rollback")
-    deploy(scenario, scenario.version())
+def test_newer_deployment_invalidates_rollback_approval(governed):
+    first = deploy(governed, governed.version())
+    deploy(governed, governed.version())
+    rollback = schedule_for_tonight(governed, release=first.release, kind="rollback")
+    deploy(governed, governed.version())
     assert reevaluated(rollback).state == "awaiting_approval"
 
 
-def test_statement_loaded_before_hotfix_cannot_be_approved(scenario):
-    deploy(scenario, scenario.version())
-    release = scenario.asked(scenario.version())
+def test_statement_loaded_before_hotfix_cannot_be_approved(governed):
+    deploy(governed, governed.version())
+    release = governed.asked(governed.version())
     digest = release.statement.digest
-    deploy(scenario, scenario.version("payments-api", version="hotfix"))
+    deploy(governed, governed.version("payments-api", version="hotfix"))
     with pytest.raises(StaleStatement, match=r"now payments-api hotfix"):
         approve(release.number, statement_digest=digest, by=factories.person("sofia"))
 
 
 @pytest.mark.reasons("unreviewed_downgrade")
-def test_older_release_without_approval_rules_is_blocked_until_resubmitted(ground):
-    factories.member("omar", ground.project, "operator")
-    ground.set_executor("manual")
-    older = ground.version(version="1.2")
-    late = ground.asked(older, not_before=tonight())
+def test_older_release_without_approval_rules_is_blocked_until_resubmitted(scenario):
+    factories.member("omar", scenario.project, "operator")
+    scenario.set_executor("manual")
+    older = scenario.version(version="1.2")
+    late = scenario.asked(older, not_before=tonight())
     assert late.state == "scheduled"
-    complete_deployment(ground.request(ground.version(version="1.3")))
+    complete_deployment(scenario.request(scenario.version(version="1.3")))
     late = reevaluated(late)
     assert late.state == "blocked"
     assert (
@@ -175,29 +175,29 @@ def test_older_release_without_approval_rules_is_blocked_until_resubmitted(groun
     )
 
     withdraw(late.number, by=late.requested_by)
-    assert ground.asked(release=late.release).state == "queued"
+    assert scenario.asked(release=late.release).state == "queued"
 
 
-def test_legacy_statement_is_valid_until_newer_version_is_deployed(scenario):
+def test_legacy_statement_is_valid_until_newer_version_is_deployed(governed):
     """Old statements do not record deployed versions, which alone does not invalidate approvals."""
-    deploy(scenario, scenario.version())
-    request = scenario.asked(scenario.version(), not_before=tonight())
+    deploy(governed, governed.version())
+    request = governed.asked(governed.version(), not_before=tonight())
     document = {k: v for k, v in request.statement.document.items() if k != "running"}
     Statement.objects.filter(pk=request.statement_id).update(
         document=document, digest=compute_statement_digest(document)
     )
     assert approve_request(request).state == "scheduled"
     assert reevaluated(request).state == "scheduled"
-    deploy(scenario, scenario.version(version="hotfix"))
+    deploy(governed, governed.version(version="hotfix"))
     assert reevaluated(request).state == "awaiting_approval"
     assert "now payments-api hotfix" in request.approvals.get().void_reason
 
 
 @pytest.mark.reasons("downgrade")
-def test_promotion_of_older_version_is_marked_as_downgrade(scenario):
-    older = scenario.version(version="1.2")
-    deploy(scenario, scenario.version(version="1.3"))
-    request = scenario.asked(older)
+def test_promotion_of_older_version_is_marked_as_downgrade(governed):
+    older = governed.version(version="1.2")
+    deploy(governed, governed.version(version="1.3"))
+    request = governed.asked(older)
     assert request.kind == "promotion"
     assert request.goes_back
     assert request.notices == ["This is a downgrade: payments-api 1.3 → 1.2."]
@@ -211,9 +211,9 @@ def test_promotion_of_older_version_is_marked_as_downgrade(scenario):
     assert Event.objects.filter(type="releases.found_older").count() == 1
 
 
-def test_unconfirmed_newer_deployment_invalidates_approval(scenario):
-    waiting = schedule_for_tonight(scenario, scenario.version(version="1.2"))
-    hotfix = approve_request(scenario.asked(scenario.version(version="1.3")))
+def test_unconfirmed_newer_deployment_invalidates_approval(governed):
+    waiting = schedule_for_tonight(governed, governed.version(version="1.2"))
+    hotfix = approve_request(governed.asked(governed.version(version="1.3")))
     deployment = run(hotfix)
     Deployment.objects.filter(pk=deployment.pk).update(give_up_at=timezone.now())
     time_out_deployment(deployment.pk)
@@ -222,10 +222,10 @@ def test_unconfirmed_newer_deployment_invalidates_approval(scenario):
 
 
 @pytest.mark.reasons("built_later")
-def test_hotfix_built_later_on_older_branch_invalidates_approval(scenario):
-    deploy(scenario, scenario.version(version="1.1"))
-    release = schedule_for_tonight(scenario, scenario.version(version="1.2"))
-    deploy(scenario, scenario.version(version="1.1.1"))
+def test_hotfix_built_later_on_older_branch_invalidates_approval(governed):
+    deploy(governed, governed.version(version="1.1"))
+    release = schedule_for_tonight(governed, governed.version(version="1.2"))
+    deploy(governed, governed.version(version="1.1.1"))
     release = reevaluated(release)
     assert release.state == "awaiting_approval"
     assert not release.goes_back
@@ -234,21 +234,21 @@ def test_hotfix_built_later_on_older_branch_invalidates_approval(scenario):
     assert notice.endswith("payments-api 1.1.1 → 1.2.")
 
 
-def test_lower_version_is_downgrade_even_if_built_later(scenario):
-    deploy(scenario, scenario.version(version="1.10"))
-    assert scenario.asked(scenario.version(version="1.9.4")).goes_back
-    assert not scenario.asked(scenario.version(version="1.11")).goes_back
+def test_lower_version_is_downgrade_even_if_built_later(governed):
+    deploy(governed, governed.version(version="1.10"))
+    assert governed.asked(governed.version(version="1.9.4")).goes_back
+    assert not governed.asked(governed.version(version="1.11")).goes_back
 
 
-def test_later_date_is_no_downgrade(scenario):
-    deploy(scenario, scenario.version(version="v2026-9-02"))
-    request = scenario.asked(scenario.version(version="v2026-12-18"))
+def test_later_date_is_no_downgrade(governed):
+    deploy(governed, governed.version(version="v2026-9-02"))
+    request = governed.asked(governed.version(version="v2026-12-18"))
     assert not request.goes_back and "downgrade" not in str(request.risks)
 
 
-def test_unordered_labels_invalidate_an_approval_but_claim_no_downgrade(scenario):
-    request = schedule_for_tonight(scenario, scenario.version(version="9c13f2a"))
-    deploy(scenario, scenario.version(version="3f2a9c1"))
+def test_unordered_labels_invalidate_an_approval_but_claim_no_downgrade(governed):
+    request = schedule_for_tonight(governed, governed.version(version="9c13f2a"))
+    deploy(governed, governed.version(version="3f2a9c1"))
     request = reevaluated(request)
     assert (request.state, request.goes_back) == ("awaiting_approval", False)
     assert request.running[0]["is_assumed_newer"]

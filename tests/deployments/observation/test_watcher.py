@@ -117,12 +117,12 @@ def test_watcher_relists_after_history_is_compacted(payments, api, watcher):
     wait_for_state(watcher, payments.staging, lambda state: digests(state) == {"2"})
 
 
-def test_model_is_observed_by_digest(ground, api, watcher):
-    ground.on_cluster(api.url)
-    ground.bind_model()
-    version = ground.model()
-    assert run(ground.request(version)).state == "succeeded"
-    state = wait_for_state(watcher, ground.staging, lambda state: state.images)
+def test_model_is_observed_by_digest(scenario, api, watcher):
+    scenario.on_cluster(api.url)
+    scenario.bind_model()
+    version = scenario.model()
+    assert run(scenario.request(version)).state == "succeeded"
+    state = wait_for_state(watcher, scenario.staging, lambda state: state.images)
     assert [(image.place, image.digest) for image in state.images] == [
         ("InferenceService fraud", version.digest)
     ]

@@ -17,7 +17,7 @@ def _renderers(monkeypatch):
 
 
 @pytest.fixture
-def shop(ground, _renderers, monkeypatch, tmp_path):
+def shop(scenario, _renderers, monkeypatch, tmp_path):
     """Staging with an executor that renders a chart. Each change needs one approval."""
     from deployments import executors  # noqa: PLC0415 -- needs Django
     from deployments.executors.registry import get_executors  # noqa: PLC0415 -- needs Django
@@ -27,5 +27,5 @@ def shop(ground, _renderers, monkeypatch, tmp_path):
     monkeypatch.setattr(executors, "__path__", [*executors.__path__, str(folder)])
     monkeypatch.setenv("CHARTED_DIRECTORY", str(tmp_path))
     get_executors.cache_clear()
-    yield Shop(ground, tmp_path)
+    yield Shop(scenario, tmp_path)
     get_executors.cache_clear()

@@ -35,13 +35,13 @@ metadata: {name: cache}
 
 
 class Shop:
-    def __init__(self, ground, directory):
-        self.ground, self.directory = ground, directory
+    def __init__(self, scenario, directory):
+        self.scenario, self.directory = scenario, directory
         self.set_chart()
         self.applied = []
-        ground.set_executor("charted")
-        ground.policy("one-approval", approvals=ONE_APPROVAL)
-        self.release = ground.sealed(ground.version())
+        scenario.set_executor("charted")
+        scenario.policy("one-approval", approvals=ONE_APPROVAL)
+        self.release = scenario.sealed(scenario.version())
 
     def set_chart(self, template=TEMPLATE):
         archive = package_chart("shop", {"templates/all.yaml": template})
@@ -62,7 +62,7 @@ class Shop:
         ]
 
     def ask(self, release=None, **fields):
-        return self.ground.asked(release=release or self.release, **fields)
+        return self.scenario.asked(release=release or self.release, **fields)
 
     def approve(self, request):
         digest = request.statement.digest

@@ -44,7 +44,7 @@ def get_diff(request, username="tom"):
 
 def repeat_dry_run(shop, request):
     ChangeRequest.objects.filter(pk=request.pk).update(dry_run_due_at=timezone.now())
-    return shop.ground.complete_dry_run(request.number)
+    return shop.scenario.complete_dry_run(request.number)
 
 
 @pytest.mark.reasons("deleted_objects", "helm_values")
@@ -66,7 +66,7 @@ def test_values_change_is_approved_by_its_diff(shop, client):
     page_url = f"/change-requests/{request.label}/"
     version = client.get(page_url).context["version"]
 
-    request = shop.ground.complete_dry_run(request.number)
+    request = shop.scenario.complete_dry_run(request.number)
 
     worst = api.get(f"/api/v1/change-requests/{request.number}/").json()["risks"][0]
     assert (worst["code"], worst["severity"]) == ("helm_values", "serious")
@@ -120,8 +120,8 @@ def test_diff_is_hidden_outside_its_project(shop, client):
 
 
 def test_diff_is_absent_for_other_targets(shop):
-    shop.ground.set_executor("manual", shop.ground.production)
-    other = shop.ask(environment=shop.ground.production, values={"replicas": 2})
+    shop.scenario.set_executor("manual", shop.scenario.production)
+    other = shop.ask(environment=shop.scenario.production, values={"replicas": 2})
     assert get_diff(other).status_code == 404
     assert "does not use Helm values" in other.blocking[0]
 
@@ -135,7 +135,7 @@ def test_different_render_at_start_needs_approval_again(shop):
 
     assert (request.state, shop.applied) == ("checking", [])
     assert request.approvals.get().void_reason == "the manifest diff changed"
-    shop.finish(shop.ground.complete_dry_run(request.number))
+    shop.finish(shop.scenario.complete_dry_run(request.number))
     assert shop.replicas == 9
 
 
@@ -160,12 +160,12 @@ def test_different_render_after_start_is_not_applied(shop):
 
 
 def test_other_deployment_outdates_diff_and_its_values_carry_over(shop):
-    waiting = shop.ask(shop.ground.sealed(shop.ground.version()))
+    waiting = shop.ask(shop.scenario.sealed(shop.scenario.version()))
     shop.deploy(values={"replicas": 4})
     reevaluate(waiting.number, why="a deployment ended", by=get_system_user())
     waiting.refresh_from_db()
     assert waiting.state == "checking"
-    shop.finish(shop.ground.complete_dry_run(waiting.number))
+    shop.finish(shop.scenario.complete_dry_run(waiting.number))
     assert shop.replicas == 4
 
 
@@ -181,14 +181,14 @@ def test_unstable_field_blocks_until_target_lists_it(shop):
     shop.set_chart(RANDOM)
     request = shop.ask()
     assert "differ in Secret/tls:stringData.key" in request.blocking[0]
-    shop.ground.set_executor("charted", unstable_fields="Secret/tls:stringData.*")
+    shop.scenario.set_executor("charted", unstable_fields="Secret/tls:stringData.*")
     reevaluate(request.number, why="the target changed", by=get_system_user())
-    shop.finish(shop.ground.complete_dry_run(request.number))
+    shop.finish(shop.scenario.complete_dry_run(request.number))
 
 
 def test_secret_in_an_unstable_field_can_be_rotated(shop):
     shop.set_chart(RANDOM.replace("randAlphaNum 20", ".Values.key | default (randAlphaNum 20)"))
-    shop.ground.set_executor("charted", unstable_fields="Secret/tls:stringData.*")
+    shop.scenario.set_executor("charted", unstable_fields="Secret/tls:stringData.*")
     shop.deploy()
     for values in ({"key": "first-key"}, {"key": "second-key"}, {}):
         request = shop.ask(values=values)
@@ -202,7 +202,7 @@ def test_secret_in_an_unstable_field_can_be_rotated(shop):
 
 def test_value_in_a_salted_hash_is_not_called_ignored(shop):
     shop.set_chart(RANDOM.replace("randAlphaNum 20", "print .Values.key (randAlpha 9) | sha1sum"))
-    shop.ground.set_executor("charted", unstable_fields="Secret/tls:stringData.*")
+    shop.scenario.set_executor("charted", unstable_fields="Secret/tls:stringData.*")
     shop.deploy()
     request = shop.ask(values={"key": "first-key"})
     assert request.state == "awaiting_approval"
@@ -229,7 +229,7 @@ def test_diff_that_an_upgrade_changes_needs_approval_again_and_says_why(shop):
 
     assert run(request) is None
 
-    request = shop.ground.complete_dry_run(request.number)
+    request = shop.scenario.complete_dry_run(request.number)
     assert request.state == "awaiting_approval"
     assert "earlier version of Gatehouse, which pinned images" in " ".join(request.notices)
 
@@ -257,9 +257,9 @@ def test_hook_image_must_be_allowed(shop):
     shop.set_chart(TEMPLATE + HOOK)
     request = shop.ask()
     assert "not in the release: busybox:1.37." in request.blocking[0]
-    shop.ground.set_executor("charted", third_party_images="docker.io/library/busybox:1.*")
+    shop.scenario.set_executor("charted", third_party_images="docker.io/library/busybox:1.*")
     reevaluate(request.number, why="the target changed", by=get_system_user())
-    request = shop.ground.complete_dry_run(request.number)
+    request = shop.scenario.complete_dry_run(request.number)
     assert request.state == "awaiting_approval"
     risks = {entry["kind"]: entry["risks"] for entry in get_diff(request).json()["objects"]}
     assert risks["Job"] == ["hook"]
@@ -267,7 +267,7 @@ def test_hook_image_must_be_allowed(shop):
 
 def test_pattern_with_a_tag_is_explained_for_a_digest(shop):
     shop.set_chart(TEMPLATE + HOOK.replace("1.37", f"1.37@sha256:{'a' * 64}"))
-    shop.ground.set_executor("charted", third_party_images="docker.io/library/busybox:*")
+    shop.scenario.set_executor("charted", third_party_images="docker.io/library/busybox:*")
     assert "Use docker.io/library/busybox or docker.io/library/busybox@*" in shop.ask().blocking[0]
 
 
@@ -277,11 +277,11 @@ def test_gate_reads_diff_and_waiver_covers_only_that_diff(shop):
         "evidence": "manifest_diff",
         "expression": "size(evidence.hooks) == 0",
     }
-    shop.ground.policy("gated", approvals=ONE_APPROVAL, gates=[gate])
-    shop.ground.set_executor("charted", third_party_images="busybox:1.37")
-    pending = submit(shop.release, shop.ground.staging, reason="x", by=factories.person("priya"))
+    shop.scenario.policy("gated", approvals=ONE_APPROVAL, gates=[gate])
+    shop.scenario.set_executor("charted", third_party_images="busybox:1.37")
+    pending = submit(shop.release, shop.scenario.staging, reason="x", by=factories.person("priya"))
     assert pending.state == "checking"
-    assert shop.ground.complete_dry_run(pending.number).state == "awaiting_approval"
+    assert shop.scenario.complete_dry_run(pending.number).state == "awaiting_approval"
     shop.set_chart(TEMPLATE + HOOK)
     assert repeat_dry_run(shop, pending).state == "blocked"
     until = timezone.now() + timedelta(days=1)

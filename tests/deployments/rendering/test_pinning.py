@@ -215,14 +215,14 @@ def test_running_image_is_left_alone_unless_its_tag_has_moved(shop):
     repository, _, tag = version.uri.partition("@")[0].partition(":")
     default = {"repository": repository, "tag": tag or version.version}
     chart = load_chart({"image": default}, pod())
-    target, before = Target.objects.get(environment=shop.ground.staging), chart.render({})
+    target, before = Target.objects.get(environment=shop.scenario.staging), chart.render({})
     assert pin(chart, [version], target=target, before=before)[0] == {}
 
     pinned, _ = pin(chart, [version], target=target, before=[])
     assert pinned["image"]["tag"].endswith(version.digest)
     assert pin(chart, [version], target=target, before=chart.render(pinned))[0] == pinned
 
-    Finding.objects.create(environment=shop.ground.staging, kind="moved_tag")
+    Finding.objects.create(environment=shop.scenario.staging, kind="moved_tag")
     assert pin(chart, [version], target=target, before=before)[0] == pinned
 
 

@@ -13,8 +13,10 @@ from tests.deployments.rendering.shop import ONE_APPROVAL, TEMPLATE
 
 
 def rolled_back(shop, **options):
-    request = roll_back(shop.ground.staging, reason="bad", by=factories.person("priya"), **options)
-    return shop.finish(shop.ground.complete_dry_run(request.number))
+    request = roll_back(
+        shop.scenario.staging, reason="bad", by=factories.person("priya"), **options
+    )
+    return shop.finish(shop.scenario.complete_dry_run(request.number))
 
 
 def test_values_only_change_is_rolled_back_once(shop):
@@ -34,7 +36,7 @@ def test_values_only_change_is_rolled_back_once(shop):
 
 def test_rollback_restores_values_of_earlier_release(shop):
     first = shop.deploy(values={"replicas": 2})
-    shop.deploy(shop.ground.sealed(shop.ground.version()), values={"replicas": 7})
+    shop.deploy(shop.scenario.sealed(shop.scenario.version()), values={"replicas": 7})
     rollback = rolled_back(shop)
     assert (rollback.release, rollback.helm_values, shop.replicas) == (
         first.release,
@@ -46,9 +48,11 @@ def test_rollback_restores_values_of_earlier_release(shop):
 def test_standard_change_cannot_change_values(shop, client):
     factories.person("wanda")  # the author of every version
     shop.deploy(values={"replicas": 2})
-    shop.ground.policy("standard", approvals=ONE_APPROVAL, standard={"risk_tiers": ["high"]})
-    same = shop.ask(shop.ground.sealed(shop.ground.version()), values="replicas: 2  # as before")
-    other = shop.ask(shop.ground.sealed(shop.ground.version()), values={"replicas": 3})
+    shop.scenario.policy("standard", approvals=ONE_APPROVAL, standard={"risk_tiers": ["high"]})
+    same = shop.ask(
+        shop.scenario.sealed(shop.scenario.version()), values="replicas: 2  # as before"
+    )
+    other = shop.ask(shop.scenario.sealed(shop.scenario.version()), values={"replicas": 3})
     assert (same.state, other.state) == ("queued", "awaiting_approval")
     assert "This change needs approval. It changes the Helm values." in other.notices
     client.force_login(factories.admin())
@@ -59,16 +63,16 @@ def test_standard_change_cannot_change_values(shop, client):
 
 def test_values_stay_in_their_environment(shop):
     shop.deploy(values={"replicas": 2})
-    promoted = submit(shop.release, shop.ground.production, reason="x", by=factories.admin())
+    promoted = submit(shop.release, shop.scenario.production, reason="x", by=factories.admin())
     assert effective_values(promoted) == {}
 
 
 def test_open_request_with_other_values_is_not_reused(shop):
     options = {"reason": "x", "by": factories.person("priya")}
-    first = submit(shop.release, shop.ground.staging, values={"a": 1}, **options)
+    first = submit(shop.release, shop.scenario.staging, values={"a": 1}, **options)
     for values, extra in (({"a": 1}, {"change_request": first.number}), ({"a": 2}, {})):
         with pytest.raises(AlreadyExists) as raised:
-            submit(shop.release, shop.ground.staging, values=values, **options)
+            submit(shop.release, shop.scenario.staging, values=values, **options)
         assert raised.value.extra == extra
 
 
@@ -84,7 +88,7 @@ def test_deployed_values_are_not_requested_again(shop):
 def test_form_reuses_values_without_showing_them(shop, client):
     client.force_login(factories.admin())
     url = "/projects/payments/change-requests/new/"
-    staging, production = shop.ground.staging.pk, shop.ground.production.pk
+    staging, production = shop.scenario.staging.pk, shop.scenario.production.pk
     form = {"release": shop.release.pk, "environment": staging, "kind": "promotion", "reason": "x"}
     assert (
         "not valid YAML: line 2" in client.post(url, form | {"values": "a: [\n"}).content.decode()
@@ -96,7 +100,7 @@ def test_form_reuses_values_without_showing_them(shop, client):
     assert f"reuse the values of {first.label}" in page
     assert "hunter-two" not in page
     again = form | {
-        "release": shop.ground.sealed(shop.ground.version()).pk,
+        "release": shop.scenario.sealed(shop.scenario.version()).pk,
         "values_from": first.number,
     }
     assert client.post(url, again | {"environment": production}).status_code == 422
@@ -106,8 +110,8 @@ def test_form_reuses_values_without_showing_them(shop, client):
 
 
 def test_form_does_not_reuse_values_that_the_target_cannot_use(shop, client):
-    shop.ground.set_executor("manual", shop.ground.production)
-    blocked = shop.ask(environment=shop.ground.production, values={"replicas": 2})
+    shop.scenario.set_executor("manual", shop.scenario.production)
+    blocked = shop.ask(environment=shop.scenario.production, values={"replicas": 2})
     client.force_login(factories.admin())
     page = client.get(f"/projects/payments/change-requests/new/?again={blocked.number}")
     assert page.context["form"]["values_from"].value() is None
@@ -164,12 +168,12 @@ def test_values_file_is_read_as_it_was_saved(tmp_path, encoding, newline):
 def test_standard_change_waits_for_its_diff_and_is_judged_on_it(shop):
     factories.person("wanda")  # the author of every version
     shop.deploy()
-    shop.ground.policy("standard", approvals=ONE_APPROVAL, standard={"risk_tiers": ["high"]})
+    shop.scenario.policy("standard", approvals=ONE_APPROVAL, standard={"risk_tiers": ["high"]})
     shop.set_chart(TEMPLATE.replace("name: cache", "name: public"))
-    release = shop.ground.sealed(shop.ground.version())
-    request = submit(release, shop.ground.staging, reason="x", by=factories.person("priya"))
+    release = shop.scenario.sealed(shop.scenario.version())
+    request = submit(release, shop.scenario.staging, reason="x", by=factories.person("priya"))
     assert request.state == "checking"
-    request = shop.ground.complete_dry_run(request.number)
+    request = shop.scenario.complete_dry_run(request.number)
     assert request.state == "awaiting_approval"
     assert "It changes more than its images: Service/cache:apiVersion" in " ".join(request.notices)
 
@@ -177,8 +181,8 @@ def test_standard_change_waits_for_its_diff_and_is_judged_on_it(shop):
 def test_side_effect_is_a_risk_without_an_approval_free_path(shop):
     shop.deploy()
     shop.set_chart(TEMPLATE.replace("name: cache", "name: public"))
-    release = shop.ground.sealed(shop.ground.version())
-    request = submit(release, shop.ground.staging, by=factories.person("priya"))
-    worst = shop.ground.complete_dry_run(request.number).risks[0]
+    release = shop.scenario.sealed(shop.scenario.version())
+    request = submit(release, shop.scenario.staging, by=factories.person("priya"))
+    worst = shop.scenario.complete_dry_run(request.number).risks[0]
     assert (worst["code"], worst["severity"]) == ("side_effect", "serious")
     assert "Service/cache" in worst["message"]

@@ -20,12 +20,12 @@ __all__ = ["server"]
 
 def protect(shop, policy):
     """Deploy commit 1, activate the policy and return the CI account."""
-    ci = factories.service_account(shop.ground.project).user
-    version = shop.ground.version(**source(1), by=ci)
+    ci = factories.service_account(shop.scenario.project).user
+    version = shop.scenario.version(**source(1), by=ci)
     upload(version, junit(), kind="junit", by=ci)
-    shop.release = shop.ground.sealed(version)
+    shop.release = shop.scenario.sealed(version)
     shop.deploy(values={"replicas": 1})
-    shop.ground.policy("team", **POLICIES[policy])
+    shop.scenario.policy("team", **POLICIES[policy])
     Environment.objects.update(protected=True)
     return ci
 
@@ -71,7 +71,7 @@ def test_incomplete_history_has_an_unknown_author(shop, fields):
 
 @pytest.mark.slow
 def test_cli_sends_every_commit_since_the_deployed_values(shop, server, tmp_path):
-    repository = Repository(tmp_path / "checkout", server.url, shop.ground)
+    repository = Repository(tmp_path / "checkout", server.url, shop.scenario)
 
     def send():
         repository.run(
@@ -79,7 +79,7 @@ def test_cli_sends_every_commit_since_the_deployed_values(shop, server, tmp_path
         )
         request = ChangeRequest.objects.first()
         history = ChangeContext(request).values_history
-        shop.finish(shop.ground.complete_dry_run(request.number))
+        shop.finish(shop.scenario.complete_dry_run(request.number))
         return {row.author["name"]: row.commits for row in history.credits}, bool(history.gap)
 
     repository.commit("old")

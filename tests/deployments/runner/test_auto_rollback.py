@@ -34,12 +34,12 @@ def health():
     receiver.stop()
 
 
-def enable_auto_rollback(ground: DeploymentScenario, api, health) -> DeploymentScenario:
+def enable_auto_rollback(scenario: DeploymentScenario, api, health) -> DeploymentScenario:
     """Give staging a health check and a policy with automatic rollback."""
     check = {"kind": "http", "address": health.url, "name": "Health", "minutes": 0}
-    ground.on_cluster(api.url, checks=[check])
-    ground.policy("by-itself", rollback=AUTO_ROLLBACK)
-    return ground
+    scenario.on_cluster(api.url, checks=[check])
+    scenario.policy("by-itself", rollback=AUTO_ROLLBACK)
+    return scenario
 
 
 @pytest.fixture

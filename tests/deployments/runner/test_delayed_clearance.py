@@ -11,17 +11,17 @@ from tests.deployments.webhook_receiver import Receiver
 pytestmark = pytest.mark.core
 
 
-def start_freeze(ground):
-    details = {"name": "Incident", "reason": "Stop.", "projects": [ground.project]}
+def start_freeze(scenario):
+    details = {"name": "Incident", "reason": "Stop.", "projects": [scenario.project]}
     create_calendar_period("freeze", **details, under_way="finish", by=factories.person("priya"))
 
 
 @pytest.fixture
-def receiver(ground, settings, tmp_path):
+def receiver(scenario, settings, tmp_path):
     receiver = Receiver()
     settings.WEBHOOK_SECRETS_DIR = str(tmp_path)
     (tmp_path / "payments").write_text("0123456789abcdef0123456789abcdef")
-    ground.set_executor("webhook", webhook_url=receiver.url, webhook_secret="payments")
+    scenario.set_executor("webhook", webhook_url=receiver.url, webhook_secret="payments")
     yield receiver
     receiver.stop()
 
@@ -49,21 +49,21 @@ def test_delayed_rollback_is_still_cleared(payments, api):
     assert deployment.state == "succeeded", deployment.reason
 
 
-def test_webhook_that_was_never_reached_fails_during_a_freeze(ground, receiver):
-    change_request = ground.request()
+def test_webhook_that_was_never_reached_fails_during_a_freeze(scenario, receiver):
+    change_request = scenario.request()
     receiver.stop()
     assert run(change_request).tries == 1
-    start_freeze(ground)
+    start_freeze(scenario)
     deployment = run(change_request)
     assert deployment.state == "failed"
     assert "Incident" in deployment.reason
 
 
-def test_webhook_that_may_have_been_reached_is_not_called_again_during_a_freeze(ground, receiver):
-    change_request = ground.request()
+def test_webhook_that_may_have_been_reached_is_not_called_again_during_a_freeze(scenario, receiver):
+    change_request = scenario.request()
     receiver.answers = [(503, {}, b""), (202, {}, b"")]
     assert run(change_request).tries == 1
-    start_freeze(ground)
+    start_freeze(scenario)
     deployment = run(change_request)
     assert (deployment.state, len(receiver.received)) == ("errored", 1)
     assert "An earlier call may have reached the executor" in deployment.reason

@@ -46,14 +46,14 @@ def test_workload_is_annotated_with_change_request(payments, api):
     assert annotations["gatehouse.dev/digest"] == change_request.release.content_digest
 
 
-def test_missing_workload_is_created_with_binding_replicas(ground, api):
-    ground.on_cluster(api.url)
-    ground.bind(replicas=3)
-    first = ground.request()
+def test_missing_workload_is_created_with_binding_replicas(scenario, api):
+    scenario.on_cluster(api.url)
+    scenario.bind(replicas=3)
+    first = scenario.request()
     run(first)
     assert first.state == "deployed"
     assert api.workload().replicas == 3
-    second = ground.request()
+    second = scenario.request()
     run(second)
     assert second.state == "deployed"
     assert api.workload().replicas == 3
@@ -80,12 +80,12 @@ def test_workloads_outside_release_are_unchanged(payments, api):
     assert api.digests("api") == {backend.digest}
 
 
-def test_only_image_of_adopted_workload_is_changed(ground, api):
+def test_only_image_of_adopted_workload_is_changed(scenario, api):
     api.kubectl_apply("api", "registry.example.com/payments-api:old", replicas=2)
-    ground.on_cluster(api.url)
-    ground.bind(adopt=True)
-    version = ground.version()
-    change_request = ground.request(version)
+    scenario.on_cluster(api.url)
+    scenario.bind(adopt=True)
+    version = scenario.version()
+    change_request = scenario.request(version)
     deployment = run(change_request)
     assert change_request.state == "deployed", deployment.reason
     assert api.workload().replicas == 2

@@ -16,25 +16,25 @@ from tests.support.wait import wait_for
 STATEFUL_SET = Workload(NAMESPACE, "api", WorkloadKind.STATEFUL_SET)
 
 
-def deploy_good_release(ground, api, kind):
-    ground.on_cluster(api.url)
+def deploy_good_release(scenario, api, kind):
+    scenario.on_cluster(api.url)
     if kind == "InferenceService":
-        ground.bind_model()
-        version = ground.model()
+        scenario.bind_model()
+        version = scenario.model()
     else:
-        ground.bind(workload_kind=kind, adopt=True)
+        scenario.bind(workload_kind=kind, adopt=True)
         if kind != "Deployment":
             create_workload(api, kind)
-        version = ground.version()
-    deployment = run(ground.request(version))
+        version = scenario.version()
+    deployment = run(scenario.request(version))
     assert deployment.state == "succeeded", deployment.reason
     return version
 
 
-def request_crashing_release(ground, api):
-    version = ground.version()
+def request_crashing_release(scenario, api):
+    version = scenario.version()
     api.fault("crash_loop", digest=version.digest)
-    return ground.request(version)
+    return scenario.request(version)
 
 
 def stateful_pods(api):
@@ -48,68 +48,68 @@ def deleted_pods():
 
 
 @pytest.mark.usefixtures("short_grace_period")
-def test_stateful_set_rollback_deletes_the_crashing_pod(ground, api):
-    good = deploy_good_release(ground, api, "StatefulSet")
-    deployment = run(request_crashing_release(ground, api))
+def test_stateful_set_rollback_deletes_the_crashing_pod(scenario, api):
+    good = deploy_good_release(scenario, api, "StatefulSet")
+    deployment = run(request_crashing_release(scenario, api))
     assert deployment.reason.endswith("The previous version was restored.")
     assert stateful_pods(api) == {"api-0": (good.digest, True), "api-1": (good.digest, True)}
     assert deleted_pods() == ["api-1"]
-    assert run(ground.request(ground.version())).state == "succeeded"
+    assert run(scenario.request(scenario.version())).state == "succeeded"
 
 
 @pytest.mark.usefixtures("short_grace_period")
-def test_stateful_set_rollback_reports_the_command_when_deletion_is_denied(ground, api):
-    deploy_good_release(ground, api, "StatefulSet")
+def test_stateful_set_rollback_reports_the_command_when_deletion_is_denied(scenario, api):
+    deploy_good_release(scenario, api, "StatefulSet")
     api.fault("error", status=403, method="DELETE")
-    deployment = run(request_crashing_release(ground, api))
+    deployment = run(request_crashing_release(scenario, api))
     assert deployment.state == "failed"
     assert "api could not be rolled back" in deployment.reason
     assert "kubectl delete pod api-1 --namespace payments" in deployment.reason
     assert not Event.objects.filter(type="deployments.put_back").exists()
-    assert get_deployed_state(ground.staging.pk).doubts
+    assert get_deployed_state(scenario.staging.pk).doubts
 
 
 @pytest.mark.usefixtures("short_grace_period")
-def test_rollback_request_replaces_stateful_set_pods_that_crashed_after_deployment(ground, api):
-    good = deploy_good_release(ground, api, "StatefulSet")
+def test_rollback_request_replaces_stateful_set_pods_that_crashed_after_deployment(scenario, api):
+    good = deploy_good_release(scenario, api, "StatefulSet")
     good_release = good.releases.get()
-    bad = ground.version()
-    assert run(ground.request(bad)).state == "succeeded"
+    bad = scenario.version()
+    assert run(scenario.request(bad)).state == "succeeded"
     api.fault("crash_loop", digest=bad.digest)
     call("DELETE", f"{api.url}/api/v1/namespaces/{NAMESPACE}/pods/api-0").raise_for_status()
     wait_for(lambda: api.port.rollout(STATEFUL_SET).problems)
-    deployment = run(ground.request(release=good_release, kind=ChangeKind.ROLLBACK))
+    deployment = run(scenario.request(release=good_release, kind=ChangeKind.ROLLBACK))
     assert deployment.state == "succeeded", deployment.reason
     assert stateful_pods(api) == {"api-0": (good.digest, True), "api-1": (good.digest, True)}
     assert deleted_pods() == ["api-0"]
 
 
 @pytest.mark.usefixtures("short_grace_period")
-def test_previous_version_that_no_longer_starts_is_not_rolled_back(ground, api, monkeypatch):
+def test_previous_version_that_no_longer_starts_is_not_rolled_back(scenario, api, monkeypatch):
     monkeypatch.setattr(timeouts, "MAX_ROLLBACK_SECONDS", 6)
-    good = deploy_good_release(ground, api, "DaemonSet")
-    change_request = request_crashing_release(ground, api)
+    good = deploy_good_release(scenario, api, "DaemonSet")
+    change_request = request_crashing_release(scenario, api)
     # The node no longer has the previous image, and the registry has lost it.
     api.fault("image_pull", digest=good.digest, message="manifest unknown")
     deployment = run(change_request)
     assert "api could not be rolled back" in deployment.reason
     assert "manifest unknown" in deployment.reason
-    assert get_deployed_state(ground.staging.pk).doubts
+    assert get_deployed_state(scenario.staging.pk).doubts
 
 
 @pytest.mark.parametrize(
     "kind", ["Deployment", "StatefulSet", "DaemonSet", "Rollout", "InferenceService"]
 )
 @pytest.mark.usefixtures("short_grace_period")
-def test_rollback_that_times_out_is_not_reported_as_done(ground, api, monkeypatch, kind):
-    deploy_good_release(ground, api, kind)
-    version = ground.model() if kind == "InferenceService" else ground.version()
+def test_rollback_that_times_out_is_not_reported_as_done(scenario, api, monkeypatch, kind):
+    deploy_good_release(scenario, api, kind)
+    version = scenario.model() if kind == "InferenceService" else scenario.version()
     api.fault("never_ready", digest=version.digest)
     api.fault("model_load", address=version.uri)
-    change_request = ground.request(version)
+    change_request = scenario.request(version)
     run_deployment(change_request.number, worker="celery@one")
     workload = Workload(
-        NAMESPACE, ground.staging.target.bindings.get().workload, WorkloadKind(kind)
+        NAMESPACE, scenario.staging.target.bindings.get().workload, WorkloadKind(kind)
     )
     if kind == "InferenceService":
         wait_for(lambda: version.uri in str(api.port.get_backends(workload)))
@@ -124,4 +124,4 @@ def test_rollback_that_times_out_is_not_reported_as_done(ground, api, monkeypatc
     assert "was restored" not in deployment.reason
     assert "was rolled back" not in deployment.reason
     assert deployment.steps.get(verb="put_back").state == "failed"
-    assert get_deployed_state(ground.staging.pk).doubts
+    assert get_deployed_state(scenario.staging.pk).doubts

@@ -11,9 +11,9 @@ from deployments.runner.deploy import run_deployment
 from tests.deployments.scenario import expire_lease, get_step_states, run
 
 
-def deploy_good_version(ground):
-    version = ground.version()
-    change_request = ground.request(version)
+def deploy_good_version(scenario):
+    version = scenario.version()
+    change_request = scenario.request(version)
     run(change_request)
     assert change_request.state == "deployed"
     return version
@@ -80,11 +80,11 @@ def test_created_deployment_sets_min_ready_seconds(payments, api, settings):
     assert api.spec()["minReadySeconds"] == 1
 
 
-def test_pod_security_violation_blocks_request_before_approval(ground, api):
+def test_pod_security_violation_blocks_request_before_approval(scenario, api):
     api.namespace(labels={"pod-security.kubernetes.io/enforce": "restricted"})
-    ground.on_cluster(api.url)
-    ground.bind()
-    change_request = ground.asked()
+    scenario.on_cluster(api.url)
+    scenario.bind()
+    change_request = scenario.asked()
     assert change_request.state == "blocked"
     assert "Pod Security standard restricted:latest" in change_request.blocking[0]
 
@@ -107,11 +107,11 @@ RESTRICTED = {
 }
 
 
-def test_binding_security_context_satisfies_pod_security(ground, api):
+def test_binding_security_context_satisfies_pod_security(scenario, api):
     api.namespace(labels={"pod-security.kubernetes.io/enforce": "restricted"})
-    ground.on_cluster(api.url)
-    ground.bind(security_context=RESTRICTED)
-    change_request = ground.request()
+    scenario.on_cluster(api.url)
+    scenario.bind(security_context=RESTRICTED)
+    change_request = scenario.request()
     assert (
         change_request.statement.document["target"]["bindings"][0]["security_context"] == RESTRICTED
     )
@@ -186,23 +186,23 @@ def test_workload_created_by_failed_deployment_is_scaled_to_zero(payments, api):
 
 
 @pytest.mark.usefixtures("short_grace_period")
-def test_tagged_image_from_before_adoption_is_restored_by_tag(ground, api):
+def test_tagged_image_from_before_adoption_is_restored_by_tag(scenario, api):
     api.kubectl_apply("api", "registry.example.com/payments-api:old")
-    ground.on_cluster(api.url)
-    ground.bind(adopt=True)
-    bad = ground.version()
+    scenario.on_cluster(api.url)
+    scenario.bind(adopt=True)
+    bad = scenario.version()
     api.fault("crash_loop", digest=bad.digest)
-    change_request = ground.request(bad)
+    change_request = scenario.request(bad)
     deployment = run(change_request)
     assert change_request.state == "failed"
     assert api.workload().images["app"] == "registry.example.com/payments-api:old"
     assert "payments-api:old" in deployment.steps.get(verb="put_back").sentence
 
 
-def test_field_of_another_manager_is_not_taken_without_adopt(ground, api):
-    ground.on_cluster(api.url)
-    ground.bind()
-    change_request = ground.request()
+def test_field_of_another_manager_is_not_taken_without_adopt(scenario, api):
+    scenario.on_cluster(api.url)
+    scenario.bind()
+    change_request = scenario.request()
     api.kubectl_apply("api", "registry.example.com/payments-api:old", manager="helm")
     deployment = run(change_request)
     assert change_request.state == "failed"
@@ -251,10 +251,10 @@ def test_image_without_uri_blocks_request(payments):
     assert "without an image URI" in change_request.blocking[0]
 
 
-def test_unknown_container_is_named_in_error(ground, api):
-    ground.on_cluster(api.url)
-    ground.bind(container="sidecar", adopt=True)
-    change_request = ground.request()
+def test_unknown_container_is_named_in_error(scenario, api):
+    scenario.on_cluster(api.url)
+    scenario.bind(container="sidecar", adopt=True)
+    change_request = scenario.request()
     api.kubectl_apply("api", "registry.example.com/payments-api:old")
     deployment = run(change_request)
     assert change_request.state == "failed"
@@ -264,18 +264,18 @@ def test_unknown_container_is_named_in_error(ground, api):
     )
 
 
-def test_environment_without_target_fails_with_instructions(ground):
-    change_request = ground.request()
+def test_environment_without_target_fails_with_instructions(scenario):
+    change_request = scenario.request()
     deployment = run(change_request)
     assert change_request.state == "failed"
     assert "has no deployment target. Configure one" in deployment.reason
 
 
-def test_deleted_namespace_fails_deployment(ground, api):
-    ground.on_cluster(api.url, namespace="nowhere")
-    ground.bind()
+def test_deleted_namespace_fails_deployment(scenario, api):
+    scenario.on_cluster(api.url, namespace="nowhere")
+    scenario.bind()
     api.namespace("nowhere")
-    change_request = ground.request()
+    change_request = scenario.request()
     api.delete_namespace("nowhere")
     deployment = run(change_request)
     assert change_request.state == "failed"

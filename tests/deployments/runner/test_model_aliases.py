@@ -42,19 +42,21 @@ def anna(standin):
 
 
 @pytest.fixture
-def serving(live_worker, shared_ground, api, standin, anna):
+def serving(live_worker, shared_scenario, api, standin, anna):
     """Staging serves the first imported version, and the MLflow alias points to it."""
-    ground = shared_ground
+    scenario = shared_scenario
     anna.version(MODEL, source="s3://models/fraud/1", run_id=anna.run())
-    create_registry(ground.project, "main", RegistrySpec(tracking_url=standin.url), by=ground.oskar)
+    create_registry(
+        scenario.project, "main", RegistrySpec(tracking_url=standin.url), by=scenario.oskar
+    )
     first = wait_for_import(1)
-    ground.on_cluster(api.url)
-    ground.bind_model(artifact=first.artifact.name)
-    wait_until_deployed(ground.request(first))
+    scenario.on_cluster(api.url)
+    scenario.bind_model(artifact=first.artifact.name)
+    wait_until_deployed(scenario.request(first))
     wait_for(lambda: mlflow_aliases(standin) == {"staging": 1})
     sweep_until(lambda: ModelVersion.objects.get().aliases == ["staging"])
     assert not Finding.objects.exists()
-    return ground
+    return scenario
 
 
 def wait_for_import(number):

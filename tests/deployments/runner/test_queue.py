@@ -31,10 +31,10 @@ from tests.support.broker import capture_tasks, get_keys
 
 
 @pytest.fixture
-def manual(ground):
+def manual(scenario):
     """Manual staging, where a deployment occupies the environment until the test ends it."""
-    ground.set_executor("manual")
-    return ground
+    scenario.set_executor("manual")
+    return scenario
 
 
 def run_concurrently(*calls):
@@ -81,18 +81,18 @@ def test_oldest_request_is_deployed_first(manual):
     assert get_keys(tasks, DEPLOY_TASK) == [first.number]
 
 
-def test_success_enqueues_next_request(ground, api):
-    ground.on_cluster(api.url)
-    ground.bind()
-    first, second = ground.request(), ground.request()
+def test_success_enqueues_next_request(scenario, api):
+    scenario.on_cluster(api.url)
+    scenario.bind()
+    first, second = scenario.request(), scenario.request()
     with capture_tasks(scheduled=False) as tasks:
         run(first)
     assert first.state == "deployed"
     assert get_keys(tasks, DEPLOY_TASK) == [second.number]
 
 
-def test_failure_enqueues_next_request(ground):
-    first, second = ground.request(), ground.request()
+def test_failure_enqueues_next_request(scenario):
+    first, second = scenario.request(), scenario.request()
     with capture_tasks(scheduled=False) as tasks:
         run(first)
     assert first.state == "failed"
@@ -133,8 +133,8 @@ def test_unknown_request_number_is_ignored(db):
     run_deployment(4711, worker="celery@one")
 
 
-def test_finished_request_is_not_started_again(ground):
-    change_request = ground.request()
+def test_finished_request_is_not_started_again(scenario):
+    change_request = scenario.request()
     run(change_request)
     run(change_request)
     assert Deployment.objects.count() == 1
@@ -255,13 +255,13 @@ def test_database_outage_leaves_lease_to_expire(payments, api, monkeypatch):
     assert run(change_request, "celery@two").state == "succeeded"
 
 
-def test_concurrent_workers_deploy_request_once(shared_ground, sandbox_cluster):
+def test_concurrent_workers_deploy_request_once(shared_scenario, sandbox_cluster):
     api = SandboxApi(sandbox_cluster.url)
     api.namespace()
-    shared_ground.on_cluster(api.url)
-    shared_ground.bind()
-    version = shared_ground.version()
-    change_request = shared_ground.request(version)
+    shared_scenario.on_cluster(api.url)
+    shared_scenario.bind()
+    version = shared_scenario.version()
+    change_request = shared_scenario.request(version)
     run_concurrently(
         *(
             lambda name=name: deploy_and_wait(change_request.number, worker=name)
@@ -278,9 +278,9 @@ def test_concurrent_workers_deploy_request_once(shared_ground, sandbox_cluster):
     assert api.digests() == {version.digest}
 
 
-def test_only_one_worker_takes_over_expired_lease(shared_ground):
-    shared_ground.set_executor("manual")
-    change_request = shared_ground.request()
+def test_only_one_worker_takes_over_expired_lease(shared_scenario):
+    shared_scenario.set_executor("manual")
+    change_request = shared_scenario.request()
     work = claim_deployment(change_request.number, worker="celery@dead")
     expire_lease(work.deployment)
     claims = []
@@ -294,18 +294,18 @@ def test_only_one_worker_takes_over_expired_lease(shared_ground):
     assert Event.objects.filter(type="deployments.taken_over").count() == 1
 
 
-def test_concurrent_requests_for_one_environment_are_serialized(shared_ground):
-    shared_ground.set_executor("manual")
-    numbers = [shared_ground.request().number for _ in range(3)]
+def test_concurrent_requests_for_one_environment_are_serialized(shared_scenario):
+    shared_scenario.set_executor("manual")
+    numbers = [shared_scenario.request().number for _ in range(3)]
     run_concurrently(*(lambda n=n: run_deployment(n, worker=f"celery@{n}") for n in numbers))
     states = list(ChangeRequest.objects.filter(pk__in=numbers).values_list("state", flat=True))
     assert sorted(states) == ["deploying", "queued", "queued"]
     assert ChangeRequest.objects.get(state="deploying").number == min(numbers)
 
 
-def test_either_deploy_or_withdraw_wins_race(shared_ground):
-    shared_ground.set_executor("manual")
-    change_request = shared_ground.request()
+def test_either_deploy_or_withdraw_wins_race(shared_scenario):
+    shared_scenario.set_executor("manual")
+    change_request = shared_scenario.request()
     errors = []
 
     def try_withdraw():
@@ -323,9 +323,9 @@ def test_either_deploy_or_withdraw_wins_race(shared_ground):
     assert bool(errors) == started
 
 
-def test_database_rejects_finishing_deployment_without_audit_event(shared_ground):
-    shared_ground.set_executor("manual")
-    change_request = shared_ground.request()
+def test_database_rejects_finishing_deployment_without_audit_event(shared_scenario):
+    shared_scenario.set_executor("manual")
+    change_request = shared_scenario.request()
     run(change_request)
     with pytest.raises(IntegrityError, match="left no audit event"):
         Deployment.objects.update(state="succeeded", finished_at=timezone.now())

@@ -12,11 +12,11 @@ from tests.support.database import name, server
 
 
 @pytest.fixture
-def manual(shared_ground):
-    shared_ground.set_executor("manual")
+def manual(shared_scenario):
+    shared_scenario.set_executor("manual")
     with connection.cursor() as cursor:
         cursor.execute("SET lock_timeout = '300ms'")
-    yield shared_ground
+    yield shared_scenario
     connection.close()
 
 

@@ -83,13 +83,13 @@ def test_watch_event_resumes_a_deployment_before_its_timer(suspended, api):
     assert run(suspended).state == "succeeded"
 
 
-def test_poll_interval_grows_with_the_wait_and_the_number_of_deployments(ground):
+def test_poll_interval_grows_with_the_wait_and_the_number_of_deployments(scenario):
     intervals = [poll_interval(timedelta(seconds=waited)).total_seconds() for waited in (0, 6, 600)]
     assert intervals == [0.2, 2, 5]
-    release = ground.sealed(ground.version())
-    for environment in add_environments(ground, 3):
+    release = scenario.sealed(scenario.version())
+    for environment in add_environments(scenario, 3):
         claim_deployment(
-            ground.request(release=release, environment=environment).number, worker="celery@one"
+            scenario.request(release=release, environment=environment).number, worker="celery@one"
         )
     assert poll_interval(timedelta(0)).total_seconds() == 0.3
 
@@ -99,17 +99,17 @@ def test_retry_backoff_is_capped_after_many_attempts(settings):
     assert get_retry_delay(60) == MAX_RETRY_DELAY
 
 
-def deploy_healthy_release(ground):
-    change_request = ground.request()
+def deploy_healthy_release(scenario):
+    change_request = scenario.request()
     deployed = ChangeRequest.objects.filter(pk=change_request.pk, state="deployed")
     wait_for(deployed.exists, 120)
 
 
 @pytest.fixture
-def staging(live_worker, shared_ground, api):
-    shared_ground.on_cluster(api.url)
-    shared_ground.bind()
-    return shared_ground
+def staging(live_worker, shared_scenario, api):
+    shared_scenario.on_cluster(api.url)
+    shared_scenario.bind()
+    return shared_scenario
 
 
 @pytest.mark.slow

@@ -19,10 +19,10 @@ pytestmark = pytest.mark.slow
 
 
 @pytest.fixture
-def payments(shared_ground, api):
-    shared_ground.on_cluster(api.url)
-    shared_ground.bind()
-    return shared_ground
+def payments(shared_scenario, api):
+    shared_scenario.on_cluster(api.url)
+    shared_scenario.bind()
+    return shared_scenario
 
 
 def state_of(change_request) -> str:
@@ -106,14 +106,14 @@ def test_deployment_resumes_when_worker_is_killed_after_apply(live_worker, payme
 
 
 @pytest.fixture
-def bundled(live_worker, shared_ground, api):
+def bundled(live_worker, shared_scenario, api):
     """A deployed image and model. New models go through two canary steps."""
-    shared_ground.on_cluster(api.url)
-    shared_ground.bind()
-    shared_ground.bind_model(canary_percents=[10, 50], canary_hold_seconds=2)
-    first = shared_ground.request(shared_ground.version(), shared_ground.model())
+    shared_scenario.on_cluster(api.url)
+    shared_scenario.bind()
+    shared_scenario.bind_model(canary_percents=[10, 50], canary_hold_seconds=2)
+    first = shared_scenario.request(shared_scenario.version(), shared_scenario.model())
     sweep_until(first, "deployed")
-    return shared_ground
+    return shared_scenario
 
 
 def assert_completed_once(change_request) -> list[str]:

@@ -34,13 +34,13 @@ def names(rows):
 
 
 @pytest.fixture
-def html(client, ground):
+def html(client, scenario):
     client.force_login(factories.person("audrey"))
     return lambda path, **params: client.get(path, params).content.decode()
 
 
-def deploy(ground, *versions):
-    request = ground.request(*versions)
+def deploy(scenario, *versions):
+    request = scenario.request(*versions)
     deployment = run(request)
     assert deployment.state == "succeeded", deployment.reason
     return request
@@ -110,14 +110,14 @@ def test_observation_of_a_target_that_was_switched_before_the_upgrade_is_not_cur
 
 
 @pytest.fixture
-def serving(ground, api):
+def serving(scenario, api):
     """Deploy a model, and let the watcher see it at an address."""
-    ground.on_cluster(api.url)
-    ground.bind_model()
+    scenario.on_cluster(api.url)
+    scenario.bind_model()
     acquire_leadership("a watcher")
 
     def serve(model, address=""):
-        deploy(ground, model)
+        deploy(scenario, model)
         observed = ObservedImage(
             "InferenceService", "fraud", "", address or model.uri, model.digest
         )
@@ -140,9 +140,9 @@ def serving(ground, api):
     ],
 )
 def test_claimed_model_digest_is_verified_only_by_a_pinned_address(
-    ground, serving, html, uri, status
+    scenario, serving, html, uri, status
 ):
-    serving(ground.model(uri=uri, digest=DIGEST))
+    serving(scenario.model(uri=uri, digest=DIGEST))
     is_verified, environment = status != "digest_unverified", read()
     assert environment["verification"][0]["status"] == status
     assert bool(environment["runs"]) == is_verified
@@ -151,13 +151,13 @@ def test_claimed_model_digest_is_verified_only_by_a_pinned_address(
     assert (past["verified"] is not None) == is_verified
 
 
-def test_model_whose_files_were_read_is_verified(ground, serving, html):
-    model = ground.model()
+def test_model_whose_files_were_read_is_verified(scenario, serving, html):
+    model = scenario.model()
     serving(mark_imported(model, download_uri=model.uri))
     assert read()["verification"][0]["status"] == "compared"
     assert "In sync" in html(STAGING)
 
 
-def test_approved_digest_annotation_on_another_address_is_not_approved(ground, serving):
-    serving(ground.model(uri=f"hf://acme/fraud:{'c' * 40}"), address="hf://someone/else")
+def test_approved_digest_annotation_on_another_address_is_not_approved(scenario, serving):
+    serving(scenario.model(uri=f"hf://acme/fraud:{'c' * 40}"), address="hf://someone/else")
     assert read()["observed"]["images"][0]["approved_by"] is None

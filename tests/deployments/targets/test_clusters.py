@@ -31,10 +31,10 @@ OTHER_URL = f"http://localhost:{CLOSED_PORT}"
 
 
 @pytest.fixture
-def cluster(ground):
+def cluster(scenario):
     """A cluster that staging watches. Nothing connects to it."""
     cluster = create_cluster("east", server=CLOSED_URL, credentials="east", by=factories.admin())
-    ground.set_executor("manual", cluster=cluster, namespace="payments")
+    scenario.set_executor("manual", cluster=cluster, namespace="payments")
     return cluster
 
 
@@ -47,14 +47,14 @@ def add_lending(cluster, namespace="lending", **fields):
 @pytest.mark.parametrize(
     "change", [{"server": OTHER_URL}, {"credentials": "west"}], ids=["url", "file"]
 )
-def test_repointing_needs_a_second_person_and_voids_approvals(ground, cluster, change):
-    ground.policy(
+def test_repointing_needs_a_second_person_and_voids_approvals(scenario, cluster, change):
+    scenario.policy(
         "one-approval",
         approvals=[{"name": "peer", "title": "Peer", "roles": ["security"], "required": 1}],
     )
-    request = ground.asked()
+    request = scenario.asked()
     approve(request.number, statement_digest=request.statement.digest, by=factories.person("sofia"))
-    Environment.objects.filter(pk=ground.staging.pk).update(protected=True)
+    Environment.objects.filter(pk=scenario.staging.pk).update(protected=True)
     admin = create_api_client(factories.admin())
 
     response = admin.patch("/api/v1/clusters/east/", change, format="json")
@@ -76,8 +76,8 @@ def test_repointing_needs_a_second_person_and_voids_approvals(ground, cluster, c
     assert len(filter_by_credentials(Target.objects.all())) == 1
 
 
-def test_a_proposal_does_not_cover_an_environment_that_was_protected_later(ground, cluster):
-    Environment.objects.filter(pk=ground.staging.pk).update(protected=True)
+def test_a_proposal_does_not_cover_an_environment_that_was_protected_later(scenario, cluster):
+    Environment.objects.filter(pk=scenario.staging.pk).update(protected=True)
     change = proposed(lambda: update_cluster(cluster, server=OTHER_URL, by=factories.admin()))
     Environment.objects.filter(target=add_lending(cluster)).update(protected=True)
     User.objects.filter(username="tom").update(is_superuser=True)
@@ -86,45 +86,45 @@ def test_a_proposal_does_not_cover_an_environment_that_was_protected_later(groun
         approve_config_change(change, by=factories.person("tom"))
 
 
-def test_a_cluster_is_not_repointed_during_a_deployment(ground, cluster):
-    claim_deployment(ground.request().number, worker="one")
+def test_a_cluster_is_not_repointed_during_a_deployment(scenario, cluster):
+    claim_deployment(scenario.request().number, worker="one")
 
     with pytest.raises(DeploymentInProgress):
         update_cluster(cluster, server=OTHER_URL, by=factories.admin())
 
 
-def test_new_credentials_are_limited_to_the_projects_that_had_the_old_ones(ground, cluster):
+def test_new_credentials_are_limited_to_the_projects_that_had_the_old_ones(scenario, cluster):
     admin = factories.admin()
     add_lending(cluster)
     shared = SecretBinding.objects.get(name="east")
     create_secret_binding(
-        name="east", source="kubernetes", project=ground.project, host="127.0.0.1", by=admin
+        name="east", source="kubernetes", project=scenario.project, host="127.0.0.1", by=admin
     )
     revoke_secret_binding(shared.pk, by=admin)
 
     update_cluster(cluster, credentials="west", by=admin)
 
     allowed = filter_by_credentials(Target.objects.all())
-    assert [target.environment for target in allowed] == [ground.staging]
+    assert [target.environment for target in allowed] == [scenario.staging]
     with pytest.raises(InvalidInput, match="reserved for the project"):
         update_cluster(cluster, credentials="lending.kubeconfig", by=admin)
 
 
-def test_sharing_a_namespace(ground, cluster):
+def test_sharing_a_namespace(scenario, cluster):
     admin = factories.admin()
     Environment.objects.update(protected=True)
     proposed(lambda: update_cluster(cluster, shared_namespaces=["payments"], by=admin))
     Environment.objects.update(protected=False)
     cluster = update_cluster(cluster, shared_namespaces=["payments"], by=admin)
     assert Target.objects.get().revision == 1
-    ground.set_executor("manual", cluster=cluster, namespace="payments", selector="team=pay")
+    scenario.set_executor("manual", cluster=cluster, namespace="payments", selector="team=pay")
     add_lending(cluster, "payments", selector="team=lend")
 
     with pytest.raises(Conflict, match="lending, payments share the namespace"):
         update_cluster(cluster, shared_namespaces=[], by=admin)
 
 
-def test_clusters_are_managed_on_their_pages(ground, cluster):
+def test_clusters_are_managed_on_their_pages(scenario, cluster):
     browser = Client()
     browser.force_login(factories.admin(), backend="django.contrib.auth.backends.ModelBackend")
 
@@ -142,9 +142,9 @@ def test_clusters_are_managed_on_their_pages(ground, cluster):
     assert RECONCILIATION_CHECKS[0].compare().ok
 
 
-def test_only_administrators_see_the_pages(ground, cluster):
+def test_only_administrators_see_the_pages(scenario, cluster):
     browser = Client()
-    browser.force_login(ground.oskar, backend="django.contrib.auth.backends.ModelBackend")
+    browser.force_login(scenario.oskar, backend="django.contrib.auth.backends.ModelBackend")
 
     for path in ("/clusters/", "/clusters/east/", "/clusters/east/remove/"):
         assert browser.post(path, {"name": "west"}).status_code == 403

@@ -22,55 +22,55 @@ def run_connection_test(environment):
     return TargetTest.objects.get(target=target)
 
 
-def test_existing_namespace_is_ready_and_lists_bindable_workloads(ground, api, client):
-    ground.on_cluster(api.url)
+def test_existing_namespace_is_ready_and_lists_bindable_workloads(scenario, api, client):
+    scenario.on_cluster(api.url)
     api.kubectl_apply("api", "registry.example/payments-api:1")
-    ground.version()
-    outcome = run_connection_test(ground.staging)
+    scenario.version()
+    outcome = run_connection_test(scenario.staging)
     assert outcome.result == "ready"
     assert [workload["name"] for workload in outcome.workloads] == ["api"]
-    client.force_login(ground.oskar)
+    client.force_login(scenario.oskar)
     page = client.get(reverse("deployments:target-settings", args=["payments", "staging"]))
     [offered] = page.context["bindable"]
     form = client.get(offered["url"]).context["form"]
     assert form["workload"].value() == "api"
     assert form["container"].value() == offered["container"]
-    ground.bind(container=offered["container"])
+    scenario.bind(container=offered["container"])
     page = client.get(reverse("deployments:target-settings", args=["payments", "staging"]))
     assert page.context["bindable"] == []
 
 
-def test_missing_namespace_is_reported(ground, api):
-    ground.on_cluster(api.url, namespace="nowhere")
-    outcome = run_connection_test(ground.staging)
+def test_missing_namespace_is_reported(scenario, api):
+    scenario.on_cluster(api.url, namespace="nowhere")
+    outcome = run_connection_test(scenario.staging)
     assert outcome.result == "refused"
     assert outcome.sentence.startswith("Namespace nowhere does not exist")
 
 
-def test_missing_namespace_is_created_on_request(ground, api):
-    ground.on_cluster(api.url, namespace="nowhere")
-    request_connection_test(ground.staging, prepare=True, by=ground.oskar)
-    outcome = run_connection_test(ground.staging)
+def test_missing_namespace_is_created_on_request(scenario, api):
+    scenario.on_cluster(api.url, namespace="nowhere")
+    request_connection_test(scenario.staging, prepare=True, by=scenario.oskar)
+    outcome = run_connection_test(scenario.staging)
     assert (outcome.result, "nowhere was created" in outcome.sentence) == ("ready", True)
-    request_connection_test(ground.staging, by=ground.oskar)
-    assert "nowhere exists" in run_connection_test(ground.staging).sentence
+    request_connection_test(scenario.staging, by=scenario.oskar)
+    assert "nowhere exists" in run_connection_test(scenario.staging).sentence
 
 
-def test_unavailable_cluster_is_not_reported_as_rejection(ground, api):
-    ground.on_cluster(api.url)
+def test_unavailable_cluster_is_not_reported_as_rejection(scenario, api):
+    scenario.on_cluster(api.url)
     api.fault("error", status=503)
-    assert run_connection_test(ground.staging).result == "no_answer"
+    assert run_connection_test(scenario.staging).result == "no_answer"
 
 
-def test_connection_test_requires_manage_permission_and_target(ground):
+def test_connection_test_requires_manage_permission_and_target(scenario):
     with pytest.raises(NotPermitted):
-        request_connection_test(ground.staging, by=factories.person("tom"))
+        request_connection_test(scenario.staging, by=factories.person("tom"))
     with pytest.raises(InvalidTarget):
-        request_connection_test(ground.staging, by=ground.oskar)
+        request_connection_test(scenario.staging, by=scenario.oskar)
 
 
-def test_sweep_requeues_lost_connection_test(ground, api):
-    ground.on_cluster(api.url)
+def test_sweep_requeues_lost_connection_test(scenario, api):
+    scenario.on_cluster(api.url)
     pending = TargetTest.objects.get()
     TargetTest.objects.update(asked_at=pending.asked_at - PENDING_TIMEOUT)
     with capture_tasks() as sent:
@@ -81,10 +81,10 @@ def test_sweep_requeues_lost_connection_test(ground, api):
 @pytest.mark.browser
 @pytest.mark.slow
 def test_target_page_reports_missing_namespace_and_retests(
-    shared_ground, api, page, live_server, client
+    shared_scenario, api, page, live_server, client
 ):
-    shared_ground.cluster(api.url)
-    client.force_login(shared_ground.oskar)
+    shared_scenario.cluster(api.url)
+    client.force_login(shared_scenario.oskar)
     cookie = client.cookies["sessionid"].value
     page.context.add_cookies([{"name": "sessionid", "value": cookie, "url": live_server.url}])
 
@@ -100,12 +100,12 @@ def test_target_page_reports_missing_namespace_and_retests(
     page.get_by_role("button", name="Save target").click()
 
     expect(page.get_by_text("Testing connection…")).to_be_visible()
-    run_connection_test(shared_ground.staging)
+    run_connection_test(shared_scenario.staging)
     expect(page.get_by_text("Namespace nowhere does not exist")).to_be_visible()
     assert axe_violations(page) == []
 
     api.namespace("nowhere")
     page.get_by_role("button", name="Test connection").click()
     expect(page.get_by_text("Testing connection…")).to_be_visible()
-    run_connection_test(shared_ground.staging)
+    run_connection_test(shared_scenario.staging)
     expect(page.get_by_text("Connected to Kubernetes")).to_be_visible()

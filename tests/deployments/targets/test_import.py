@@ -39,14 +39,14 @@ PAGE = "/projects/payments/environments/staging/import/"
 
 
 @pytest.fixture
-def target(ground, api):
+def target(scenario, api):
     start(api, "web")
-    return watch(ground, api)
+    return watch(scenario, api)
 
 
-def require_gates(ground, approvals=SECURITY):
+def require_gates(scenario, approvals=SECURITY):
     duties = {"unknown_authors": "block"}
-    ground.policy("strict", gates=[TESTS_GATE], approvals=approvals, separation_of_duties=duties)
+    scenario.policy("strict", gates=[TESTS_GATE], approvals=approvals, separation_of_duties=duties)
 
 
 def approve_and_run(request):
@@ -59,66 +59,66 @@ def outcomes(request):
 
 
 @pytest.mark.parametrize("executor", ["kubernetes", "pipeline"])
-def test_import_binds_after_approval_and_changes_nothing(ground, api, executor):
-    require_gates(ground)
-    Environment.objects.filter(pk=ground.production.pk).update(auto_promote=True)
+def test_import_binds_after_approval_and_changes_nothing(scenario, api, executor):
+    require_gates(scenario)
+    Environment.objects.filter(pk=scenario.production.pk).update(auto_promote=True)
     digest = start(api, "web")
     start(api, "worker", f"{REGISTRY}/web:1.0")
     start(api, "legacy", f"{REGISTRY}/web:0.9")
-    target, before = watch(ground, api, executor), api.workload("web")
-    request = submit_import(ground, target)
+    target, before = watch(scenario, api, executor), api.workload("web")
+    request = submit_import(scenario, target)
     assert request.state == "awaiting_approval", request.blocking
     assert outcomes(request) == {"tests": "warn", "known authors": "warn"}
     assert digest in str(request.statement.document["imported"]["containers"])
     assert not target.bindings.exists()
-    assert not is_imported(ground.staging)
+    assert not is_imported(scenario.staging)
 
     approve(request.number, statement_digest=request.statement.digest, by=factories.person("sofia"))
     assert list(find_unclaimed_requests()) == [request.number]
-    gate_request = GateRequest(environment=ground.staging, asked_for=request.number)
+    gate_request = GateRequest(environment=scenario.staging, asked_for=request.number)
     assert match_gate_request(gate_request).approved is False
     assert run(request).state == "succeeded"
     bound = dict(target.bindings.values_list("workload", "artifact__name"))
     assert bound["web"] == bound["worker"] != bound["legacy"]
-    assert get_deployed_state(ground.staging.pk).all_compared
+    assert get_deployed_state(scenario.staging.pk).all_compared
     assert api.workload("web") == before
-    assert is_imported(ground.staging)
+    assert is_imported(scenario.staging)
     assert not AutoPromotion.objects.exists()
-    watch(ground, api, executor, selector="team=a")
-    assert not is_imported(ground.staging)
+    watch(scenario, api, executor, selector="team=a")
+    assert not is_imported(scenario.staging)
 
 
-def test_import_is_rollback_target_despite_missing_reports(ground, api):
+def test_import_is_rollback_target_despite_missing_reports(scenario, api):
     digest = start(api, "web")
-    require_gates(ground)
-    approve_and_run(submit_import(ground, watch(ground, api, "kubernetes")))
-    version = ground.version("web", "2.0")
-    assert ground.asked(version).state == "blocked"
-    ground.policy("lenient")
-    assert run(ground.request(version)).state == "succeeded"
-    ground.policy("strict-again", gates=[TESTS_GATE], approvals=SECURITY)
-    request = roll_back(ground.staging, reason="it fails", by=factories.person("priya"))
-    assert approve_and_run(ground.complete_dry_run(request.number)).state == "succeeded"
+    require_gates(scenario)
+    approve_and_run(submit_import(scenario, watch(scenario, api, "kubernetes")))
+    version = scenario.version("web", "2.0")
+    assert scenario.asked(version).state == "blocked"
+    scenario.policy("lenient")
+    assert run(scenario.request(version)).state == "succeeded"
+    scenario.policy("strict-again", gates=[TESTS_GATE], approvals=SECURITY)
+    request = roll_back(scenario.staging, reason="it fails", by=factories.person("priya"))
+    assert approve_and_run(scenario.complete_dry_run(request.number)).state == "succeeded"
     assert api.digests("web") == {digest}
 
 
-def test_changed_digest_fails_approved_import(ground, api, target):
-    require_gates(ground)
-    request = submit_import(ground, target)
+def test_changed_digest_fails_approved_import(scenario, api, target):
+    require_gates(scenario)
+    request = submit_import(scenario, target)
     start(api, "web", f"{REGISTRY}/web:1.1")
     deployment = approve_and_run(request)
     assert deployment.state == "failed"
     assert "web/app is set to registry.example.com/web:1.1" in deployment.reason
     assert not deployment.is_to_take_back
     assert not target.bindings.exists()
-    assert not get_deployed_state(ground.staging.pk).doubts
+    assert not get_deployed_state(scenario.staging.pk).doubts
 
 
-def test_second_import_exempts_only_unchanged_content(ground, api, target):
-    require_gates(ground)
-    approve_and_run(submit_import(ground, target))
+def test_second_import_exempts_only_unchanged_content(scenario, api, target):
+    require_gates(scenario)
+    approve_and_run(submit_import(scenario, target))
     start(api, "smuggled")
-    request = submit_import(ground, target)
+    request = submit_import(scenario, target)
     results = request.gate_results.filter(name="tests")
     assert dict(results.values_list("item__artifact_version__artifact__name", "outcome")) == {
         "web": "warn",
@@ -127,57 +127,57 @@ def test_second_import_exempts_only_unchanged_content(ground, api, target):
     assert request.state == "blocked"
 
 
-def test_artifact_that_gatehouse_deployed_is_not_exempt(ground, api, target):
-    version = ground.version("web")
+def test_artifact_that_gatehouse_deployed_is_not_exempt(scenario, api, target):
+    version = scenario.version("web")
     start(api, "web", f"{REGISTRY}/web@{version.digest}")
-    deployment = run(ground.request(version))
+    deployment = run(scenario.request(version))
     submit_manual_result(deployment.pk, result="succeeded", by=factories.person("priya"))
     assert run(deployment.change_request).state == "succeeded"
-    require_gates(ground)
+    require_gates(scenario)
     start(api, "web", f"{REGISTRY}/web:hotfix")
-    assert outcomes(submit_import(ground, target)) == {
+    assert outcomes(submit_import(scenario, target)) == {
         "tests": "inconclusive",
         "known authors": "fail",
     }
 
 
-def test_existing_report_is_evaluated(ground, api, target):
-    require_gates(ground)
-    version = ground.version("storefront", digest=api.digests("web").pop())
+def test_existing_report_is_evaluated(scenario, api, target):
+    require_gates(scenario)
+    version = scenario.version("storefront", digest=api.digests("web").pop())
     add_evidence(version, kind="junit", stream=BytesIO(junit(failed=1)), by=factories.admin())
-    request = submit_import(ground, target)
+    request = submit_import(scenario, target)
     assert (request.state, outcomes(request)["tests"]) == ("blocked", "fail")
 
 
-def test_missing_report_blocks_if_nobody_approves(ground, target):
-    require_gates(ground, approvals=[])
-    assert outcomes(submit_import(ground, target)) == {
+def test_missing_report_blocks_if_nobody_approves(scenario, target):
+    require_gates(scenario, approvals=[])
+    assert outcomes(submit_import(scenario, target)) == {
         "tests": "inconclusive",
         "known authors": "warn",
     }
 
 
-def test_baseline_gate_is_not_exempt(ground, target):
+def test_baseline_gate_is_not_exempt(scenario, target):
     admin, document = factories.admin(), {**NO_APPROVALS_POLICY, "gates": [TESTS_GATE]}
     draft = save_policy_version(
         create_policy(name="company", by=admin), document=document, by=admin
     )
     activate_baseline(publish_policy(draft, by=admin), by=admin)
-    require_gates(ground)
-    assert sorted(outcomes(submit_import(ground, target)).values()) == [
+    require_gates(scenario)
+    assert sorted(outcomes(submit_import(scenario, target)).values()) == [
         "inconclusive",
         "warn",
         "warn",
     ]
 
 
-def test_only_first_import_allows_sidecars(ground, target):
+def test_only_first_import_allows_sidecars(scenario, target):
     def import_with_sidecar(repository):
         test = read(target)
         test.inventory["sidecars"] = {repository: [factories.digest(repository)]}
         test.save()
-        request = import_live_state(ground.staging, reason="mesh", by=factories.person("priya"))
-        assert run(ground.complete_dry_run(request.number)).state == "succeeded"
+        request = import_live_state(scenario.staging, reason="mesh", by=factories.person("priya"))
+        assert run(scenario.complete_dry_run(request.number)).state == "succeeded"
         target.refresh_from_db()
         return target.options["sidecars"]
 
@@ -186,62 +186,62 @@ def test_only_first_import_allows_sidecars(ground, target):
 
 
 @pytest.mark.reasons("import_without_approver")
-def test_protected_environment_needs_approval_rule(ground, target):
-    Environment.objects.filter(pk=ground.staging.pk).update(protected=True)
-    assert "an import needs an approval" in submit_import(ground, target).blocking[0]
+def test_protected_environment_needs_approval_rule(scenario, target):
+    Environment.objects.filter(pk=scenario.staging.pk).update(protected=True)
+    assert "an import needs an approval" in submit_import(scenario, target).blocking[0]
 
 
-def test_quarantined_content_cannot_be_imported(ground, api, target):
-    version = ground.version("storefront", digest=api.digests("web").pop())
+def test_quarantined_content_cannot_be_imported(scenario, api, target):
+    version = scenario.version("storefront", digest=api.digests("web").pop())
     add_quarantine(version, reason="backdoor", by=factories.admin())
     with pytest.raises(DomainError, match="quarantined"):
-        submit_import(ground, target)
+        submit_import(scenario, target)
 
 
-def test_import_is_refused_with_reason(ground, api):
+def test_import_is_refused_with_reason(scenario, api):
     priya = factories.person("priya")
     with pytest.raises(ImportRefused, match="is not watched"):
-        request_inventory(ground.staging, by=priya)
-    target = watch(ground, api)
+        request_inventory(scenario.staging, by=priya)
+    target = watch(scenario, api)
     with pytest.raises(NotPermitted):
-        import_live_state(ground.staging, reason="onboarding", by=factories.person("sofia"))
+        import_live_state(scenario.staging, reason="onboarding", by=factories.person("sofia"))
     with pytest.raises(LiveStateNotRead):
-        import_live_state(ground.staging, reason="onboarding", by=priya)
+        import_live_state(scenario.staging, reason="onboarding", by=priya)
     with pytest.raises(ImportRefused, match="runs nothing"):
-        submit_import(ground, target)
+        submit_import(scenario, target)
     start(api, "web")
-    submit_import(ground, target)
+    submit_import(scenario, target)
     with pytest.raises(AlreadyExists, match="already imports"):
-        submit_import(ground, target)
+        submit_import(scenario, target)
 
 
-def test_refusal_is_not_repeated_after_its_cause_is_fixed(ground, api):
-    target, priya = watch(ground, api), factories.person("priya")
+def test_refusal_is_not_repeated_after_its_cause_is_fixed(scenario, api):
+    target, priya = watch(scenario, api), factories.person("priya")
     with pytest.raises(ImportRefused, match="runs nothing"):
-        submit_import(ground, target)
+        submit_import(scenario, target)
     start(api, "web")
 
-    run_pending_test(request_inventory(ground.staging, by=priya).pk)
+    run_pending_test(request_inventory(scenario.staging, by=priya).pk)
 
-    assert import_live_state(ground.staging, reason="onboarding", by=priya).imported
+    assert import_live_state(scenario.staging, reason="onboarding", by=priya).imported
 
 
-def test_import_is_refused_if_another_environment_covers_workloads(ground, api, target):
-    watch(ground, api, environment=ground.production)
+def test_import_is_refused_if_another_environment_covers_workloads(scenario, api, target):
+    watch(scenario, api, environment=scenario.production)
     with pytest.raises(ImportRefused, match="production can cover the same workloads"):
-        submit_import(ground, target)
+        submit_import(scenario, target)
 
 
-def test_api_returns_change_request(ground, target):
+def test_api_returns_change_request(scenario, target):
     read(target)
     client = create_api_client(factories.person("priya"))
     response = client.post(f"/api/v1{PAGE}", {"reason": "onboarding"}, format="json")
     assert response.status_code == 201, response.content
-    assert response.json()["number"] == ground.staging.change_requests.get().number
+    assert response.json()["number"] == scenario.staging.change_requests.get().number
 
 
-def test_page_submits_only_what_it_showed(ground, api, target):
-    require_gates(ground)
+def test_page_submits_only_what_it_showed(scenario, api, target):
+    require_gates(scenario)
     client = Client()
     client.force_login(factories.person("priya"))
     assert "Reading the live state" in client.post(f"{PAGE}read/", follow=True).text
@@ -269,9 +269,9 @@ def test_refusal_shows_when_the_live_state_was_read(target, client):
 
 
 @shows_responsibility("import_live_state")
-def test_the_importer_cannot_approve(ground, api):
-    target = watch(ground, api)
+def test_the_importer_cannot_approve(scenario, api):
+    target = watch(scenario, api)
     start(api, "web")
-    request = submit_import(ground, target)
+    request = submit_import(scenario, target)
     assert request.requested_by.is_person
     assert is_excluded(request.requested_by, request)

@@ -21,8 +21,8 @@ ADDRESS = "http://127.0.0.1:1"
 
 
 @pytest.fixture
-def cluster(ground):
-    return ground.cluster(ADDRESS)
+def cluster(scenario):
+    return scenario.cluster(ADDRESS)
 
 
 def invalid_fields(caught) -> set[str]:
@@ -32,9 +32,9 @@ def invalid_fields(caught) -> set[str]:
 # Clusters
 
 
-def test_only_administrators_can_add_clusters(ground):
+def test_only_administrators_can_add_clusters(scenario):
     with pytest.raises(NotPermitted):
-        create_cluster("mine", server=ADDRESS, by=ground.oskar)
+        create_cluster("mine", server=ADDRESS, by=scenario.oskar)
     assert create_cluster("mine", server=ADDRESS, by=factories.admin()).name == "mine"
 
 
@@ -64,12 +64,14 @@ def test_invalid_cluster_field_is_rejected(db, field, value):
 # Targets
 
 
-def test_setting_target_increments_revision_and_records_event(ground, cluster):
-    first = ground.set_executor("manual")
-    second = ground.on_cluster(ADDRESS)
+def test_setting_target_increments_revision_and_records_event(scenario, cluster):
+    first = scenario.set_executor("manual")
+    second = scenario.on_cluster(ADDRESS)
     assert (first.revision, second.revision) == (1, 2)
     assert Target.objects.count() == 1
-    events = Event.objects.filter(type="deployments.target_set", stream=ground.staging.audit_stream)
+    events = Event.objects.filter(
+        type="deployments.target_set", stream=scenario.staging.audit_stream
+    )
     assert [e.facts["data"]["what"] for e in events.order_by("stream_seq")] == [
         "manual deployment",
         "namespace payments in cluster sandbox",
@@ -77,9 +79,9 @@ def test_setting_target_increments_revision_and_records_event(ground, cluster):
 
 
 @pytest.mark.parametrize("username", ["priya", "tom", "vera", "olga"])
-def test_setting_target_requires_manage_permission(ground, username):
+def test_setting_target_requires_manage_permission(scenario, username):
     with pytest.raises(NotPermitted):
-        set_target(ground.staging, TargetSpec(executor="manual"), by=factories.person(username))
+        set_target(scenario.staging, TargetSpec(executor="manual"), by=factories.person(username))
 
 
 @pytest.mark.parametrize(
@@ -119,99 +121,99 @@ def test_setting_target_requires_manage_permission(ground, username):
         ("timeout_seconds", {"executor": "kubernetes", "timeout_seconds": 86_400}),
     ],
 )
-def test_invalid_target_field_is_rejected(ground, cluster, field, spec):
+def test_invalid_target_field_is_rejected(scenario, cluster, field, spec):
     if spec["executor"] == "kubernetes" and field != "cluster":
         spec = {"cluster": cluster, "namespace": "payments", **spec}
     with pytest.raises(InvalidInput) as caught:
-        set_target(ground.staging, TargetSpec(**spec), by=ground.oskar)
+        set_target(scenario.staging, TargetSpec(**spec), by=scenario.oskar)
     assert invalid_fields(caught) == {field}
     assert not Target.objects.exists()
 
 
-def test_namespace_of_another_project_is_rejected(ground, cluster):
-    ground.on_cluster(ADDRESS)
+def test_namespace_of_another_project_is_rejected(scenario, cluster):
+    scenario.on_cluster(ADDRESS)
     other = factories.project("credit-scoring")
     spec = TargetSpec(executor="kubernetes", cluster=cluster, namespace="payments")
     with pytest.raises(InvalidTarget, match="used by another project"):
         set_target(other.environments.first(), spec, by=factories.admin())
 
 
-def test_environments_of_one_project_can_share_namespace(ground, cluster):
-    ground.on_cluster(ADDRESS)
-    assert ground.on_cluster(ADDRESS, ground.production)
+def test_environments_of_one_project_can_share_namespace(scenario, cluster):
+    scenario.on_cluster(ADDRESS)
+    assert scenario.on_cluster(ADDRESS, scenario.production)
 
 
-def test_target_drops_fields_of_other_executors(ground, cluster):
-    ground.on_cluster(ADDRESS)
-    target = ground.set_executor("manual", cluster=cluster, namespace="payments", webhook_url="x")
+def test_target_drops_fields_of_other_executors(scenario, cluster):
+    scenario.on_cluster(ADDRESS)
+    target = scenario.set_executor("manual", cluster=cluster, namespace="payments", webhook_url="x")
     assert (target.cluster, target.namespace, target.webhook_url) == (cluster, "payments", "")
-    target = ground.set_executor("manual")
+    target = scenario.set_executor("manual")
     assert (target.cluster, target.namespace) == (None, "")
 
 
-def test_target_cannot_change_during_deployment(ground):
-    ground.set_executor("manual")
-    change_request = ground.request()
+def test_target_cannot_change_during_deployment(scenario):
+    scenario.set_executor("manual")
+    change_request = scenario.request()
     run(change_request)
     with pytest.raises(DeploymentInProgress, match=change_request.label):
-        ground.set_executor("manual", timeout_seconds=900)
+        scenario.set_executor("manual", timeout_seconds=900)
     with pytest.raises(DeploymentInProgress):
-        ground.bind()
+        scenario.bind()
 
 
 # Bindings
 
 
-def test_binding_changes_increment_revision_and_record_events(ground, cluster):
-    ground.on_cluster(ADDRESS)
-    binding = ground.bind()
+def test_binding_changes_increment_revision_and_record_events(scenario, cluster):
+    scenario.on_cluster(ADDRESS)
+    binding = scenario.bind()
     assert Target.objects.get().revision == 2
-    remove_binding(ground.staging, binding.pk, by=ground.oskar)
+    remove_binding(scenario.staging, binding.pk, by=scenario.oskar)
     assert Target.objects.get().revision == 3
-    stream = Event.objects.filter(stream=ground.staging.audit_stream).order_by("stream_seq")
+    stream = Event.objects.filter(stream=scenario.staging.audit_stream).order_by("stream_seq")
     types = [event.type for event in stream]
     assert types[-2:] == ["deployments.binding_added", "deployments.binding_removed"]
 
 
-def test_container_can_have_only_one_binding(ground, cluster):
-    ground.on_cluster(ADDRESS)
-    ground.bind()
+def test_container_can_have_only_one_binding(scenario, cluster):
+    scenario.on_cluster(ADDRESS)
+    scenario.bind()
     with pytest.raises(AlreadyExists):
-        ground.bind("payments-web")
+        scenario.bind("payments-web")
 
 
-def test_artifact_can_be_bound_to_several_containers(ground, cluster):
-    ground.on_cluster(ADDRESS)
-    ground.bind(workload="api")
-    ground.bind(workload="worker")
+def test_artifact_can_be_bound_to_several_containers(scenario, cluster):
+    scenario.on_cluster(ADDRESS)
+    scenario.bind(workload="api")
+    scenario.bind(workload="worker")
     assert Target.objects.get().bindings.count() == 2
 
 
-def test_container_accepts_only_images(ground, cluster):
-    ground.on_cluster(ADDRESS)
-    model = ground.version("fraud-model", kind="model").artifact
+def test_container_accepts_only_images(scenario, cluster):
+    scenario.on_cluster(ADDRESS)
+    model = scenario.version("fraud-model", kind="model").artifact
     with pytest.raises(InvalidTarget, match=r"Cannot bind fraud-model .* runs an image"):
         add_binding(
-            ground.staging, model, BindingSpec(workload="api", container="app"), by=ground.oskar
+            scenario.staging, model, BindingSpec(workload="api", container="app"), by=scenario.oskar
         )
 
 
-def test_inference_service_accepts_only_one_model(ground, cluster):
-    ground.on_cluster(ADDRESS)
-    image = ground.version().artifact
+def test_inference_service_accepts_only_one_model(scenario, cluster):
+    scenario.on_cluster(ADDRESS)
+    image = scenario.version().artifact
     spec = BindingSpec(workload="fraud", workload_kind="InferenceService")
     with pytest.raises(InvalidTarget, match="an InferenceService serves a model"):
-        add_binding(ground.staging, image, spec, by=ground.oskar)
-    ground.bind_model()
+        add_binding(scenario.staging, image, spec, by=scenario.oskar)
+    scenario.bind_model()
     with pytest.raises(AlreadyExists):
-        ground.bind_model("other-model")
+        scenario.bind_model("other-model")
 
 
-def test_workloads_of_different_kinds_cannot_share_name(ground, cluster):
-    ground.on_cluster(ADDRESS)
-    ground.bind(workload="fraud")
+def test_workloads_of_different_kinds_cannot_share_name(scenario, cluster):
+    scenario.on_cluster(ADDRESS)
+    scenario.bind(workload="fraud")
     with pytest.raises(InvalidTarget, match="another kind named fraud"):
-        ground.bind_model(workload="fraud")
+        scenario.bind_model(workload="fraud")
 
 
 @pytest.mark.parametrize(
@@ -237,24 +239,24 @@ def test_workloads_of_different_kinds_cannot_share_name(ground, cluster):
     ],
     ids=lambda value: str(value)[:20],
 )
-def test_invalid_model_binding_field_is_rejected(ground, cluster, field, value):
-    ground.on_cluster(ADDRESS)
+def test_invalid_model_binding_field_is_rejected(scenario, cluster, field, value):
+    scenario.on_cluster(ADDRESS)
     with pytest.raises(InvalidInput) as caught:
-        ground.bind_model(**{field: value})
+        scenario.bind_model(**{field: value})
     assert invalid_fields(caught) == {field}
 
 
-def test_canary_longer_than_timeout_is_rejected(ground, cluster):
-    ground.on_cluster(ADDRESS, timeout_seconds=100)
+def test_canary_longer_than_timeout_is_rejected(scenario, cluster):
+    scenario.on_cluster(ADDRESS, timeout_seconds=100)
     with pytest.raises(InvalidTarget, match="canary steps take 120 seconds") as caught:
-        ground.bind_model(canary_percents=[10, 50], canary_hold_seconds=60)
+        scenario.bind_model(canary_percents=[10, 50], canary_hold_seconds=60)
     assert invalid_fields(caught) == {"canary_hold_seconds"}
 
 
-def test_approval_statement_includes_canary_settings(ground, cluster):
-    ground.on_cluster(ADDRESS)
-    ground.bind_model(canary_percents=[10, 50], canary_hold_seconds=30, runtime="kserve-mlserver")
-    (binding,) = get_statement_target(ground.staging)["bindings"]
+def test_approval_statement_includes_canary_settings(scenario, cluster):
+    scenario.on_cluster(ADDRESS)
+    scenario.bind_model(canary_percents=[10, 50], canary_hold_seconds=30, runtime="kserve-mlserver")
+    (binding,) = get_statement_target(scenario.staging)["bindings"]
     assert binding == {
         "artifact": "fraud-model",
         "kind": "InferenceService",
@@ -270,12 +272,15 @@ def test_approval_statement_includes_canary_settings(ground, cluster):
     assert canonical_bytes(binding)
 
 
-def test_artifact_of_another_project_is_rejected(ground, cluster):
-    ground.on_cluster(ADDRESS)
+def test_artifact_of_another_project_is_rejected(scenario, cluster):
+    scenario.on_cluster(ADDRESS)
     foreign = factories.version(factories.project("credit-scoring"), "api").artifact
     with pytest.raises(InvalidTarget, match="does not belong to this project"):
         add_binding(
-            ground.staging, foreign, BindingSpec(workload="api", container="app"), by=ground.oskar
+            scenario.staging,
+            foreign,
+            BindingSpec(workload="api", container="app"),
+            by=scenario.oskar,
         )
 
 
@@ -295,52 +300,52 @@ def test_artifact_of_another_project_is_rejected(ground, cluster):
         ("replicas", True),
     ],
 )
-def test_invalid_binding_field_is_rejected(ground, cluster, field, value):
-    ground.on_cluster(ADDRESS)
+def test_invalid_binding_field_is_rejected(scenario, cluster, field, value):
+    scenario.on_cluster(ADDRESS)
     with pytest.raises(InvalidInput) as caught:
-        ground.bind(**{field: value})
+        scenario.bind(**{field: value})
     assert invalid_fields(caught) == {field}
 
 
-def test_binding_requires_target(ground):
+def test_binding_requires_target(scenario):
     with pytest.raises(InvalidTarget, match="no deployment target"):
-        ground.bind()
+        scenario.bind()
 
 
-def test_changing_bindings_requires_manage_permission(ground, cluster):
-    ground.on_cluster(ADDRESS)
-    binding = ground.bind()
+def test_changing_bindings_requires_manage_permission(scenario, cluster):
+    scenario.on_cluster(ADDRESS)
+    binding = scenario.bind()
     tom = factories.person("tom")
     with pytest.raises(NotPermitted):
-        remove_binding(ground.staging, binding.pk, by=tom)
+        remove_binding(scenario.staging, binding.pk, by=tom)
     spec = BindingSpec(workload="web", container="app")
     with pytest.raises(NotPermitted):
-        add_binding(ground.staging, binding.artifact, spec, by=tom)
+        add_binding(scenario.staging, binding.artifact, spec, by=tom)
 
 
-def test_binding_of_another_environment_is_not_found(ground, cluster):
-    ground.on_cluster(ADDRESS)
-    ground.on_cluster(ADDRESS, ground.production)
-    binding = ground.bind(environment=ground.production)
+def test_binding_of_another_environment_is_not_found(scenario, cluster):
+    scenario.on_cluster(ADDRESS)
+    scenario.on_cluster(ADDRESS, scenario.production)
+    binding = scenario.bind(environment=scenario.production)
     with pytest.raises(NotFound):
-        remove_binding(ground.staging, binding.pk, by=ground.oskar)
+        remove_binding(scenario.staging, binding.pk, by=scenario.oskar)
 
 
 # Approval statements
 
 
-def test_each_target_configuration_has_distinct_canonical_document(ground, cluster):
-    documents = [get_statement_target(ground.staging)]
-    ground.set_executor("manual")
-    documents.append(get_statement_target(ground.staging))
-    ground.set_executor(
+def test_each_target_configuration_has_distinct_canonical_document(scenario, cluster):
+    documents = [get_statement_target(scenario.staging)]
+    scenario.set_executor("manual")
+    documents.append(get_statement_target(scenario.staging))
+    scenario.set_executor(
         "webhook", webhook_url="https://example.com/x", webhook_secret="payments.deploy"
     )
-    documents.append(get_statement_target(ground.staging))
-    ground.on_cluster(ADDRESS)
-    documents.append(get_statement_target(ground.staging))
-    ground.bind(replicas=3)
-    documents.append(get_statement_target(ground.staging))
+    documents.append(get_statement_target(scenario.staging))
+    scenario.on_cluster(ADDRESS)
+    documents.append(get_statement_target(scenario.staging))
+    scenario.bind(replicas=3)
+    documents.append(get_statement_target(scenario.staging))
     assert [document["executor"] for document in documents] == [
         "none",
         "manual",
@@ -361,17 +366,17 @@ def test_each_target_configuration_has_distinct_canonical_document(ground, clust
     ]
 
 
-def test_changing_target_enqueues_reevaluation(ground):
+def test_changing_target_enqueues_reevaluation(scenario):
     with capture_tasks() as tasks:
-        ground.set_executor("manual")
-    assert tasks == [("releases.reevaluate_environment", ground.staging.pk)]
+        scenario.set_executor("manual")
+    assert tasks == [("releases.reevaluate_environment", scenario.staging.pk)]
 
 
-def test_changing_target_changes_approval_statement(shared_ground: DeploymentScenario):
-    shared_ground.set_executor("manual")
-    change_request = shared_ground.request()
+def test_changing_target_changes_approval_statement(shared_scenario: DeploymentScenario):
+    shared_scenario.set_executor("manual")
+    change_request = shared_scenario.request()
     old_digest = change_request.statement.digest
-    shared_ground.set_executor("manual", timeout_seconds=900)
-    reevaluate_environment(shared_ground.staging.pk)
+    shared_scenario.set_executor("manual", timeout_seconds=900)
+    reevaluate_environment(shared_scenario.staging.pk)
     change_request.refresh_from_db()
     assert change_request.statement.digest != old_digest

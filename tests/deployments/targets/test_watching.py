@@ -30,11 +30,11 @@ def take_turn(deployment, **changes):
     return Deployment.objects.get(pk=deployment.pk)
 
 
-def test_reported_success_is_verified_and_binds_workloads(ground, api):
-    target = watch(ground, api)
-    version, notes = ground.version(), ground.version("notes", kind="file")
+def test_reported_success_is_verified_and_binds_workloads(scenario, api):
+    target = watch(scenario, api)
+    version, notes = scenario.version(), scenario.version("notes", kind="file")
     start(api, "api", f"{REGISTRY}/payments-api:old")
-    deployment = run(ground.request(version, notes))
+    deployment = run(scenario.request(version, notes))
     report_success(deployment)
     with pytest.raises(NotAwaitingResult, match="already reported"):
         report_success(deployment)
@@ -46,16 +46,16 @@ def test_reported_success_is_verified_and_binds_workloads(ground, api):
     assert run(deployment.change_request).state == "succeeded"
     assert [binding.place for binding in target.bindings.all()] == ["api/app"]
     assert Target.objects.get(pk=target.pk).revision == target.revision
-    runs = get_deployed_state(ground.staging.pk).by_artifact
+    runs = get_deployed_state(scenario.staging.pk).by_artifact
     assert {name: run.verification for name, run in runs.items()} == {
         "payments-api": "compared",
         "notes": "not_compared",
     }
 
 
-def test_reported_success_fails_if_release_never_runs(ground, api):
-    target = watch(ground, api)
-    deployment = run(ground.request())
+def test_reported_success_fails_if_release_never_runs(scenario, api):
+    target = watch(scenario, api)
+    deployment = run(scenario.request())
     report_success(deployment)
     deployment = take_turn(deployment, give_up_at=timezone.now())
     assert get_step_states(deployment) == [("attest", "done"), ("verify", "failed")]
@@ -64,31 +64,35 @@ def test_reported_success_fails_if_release_never_runs(ground, api):
     assert not target.bindings.exists()
 
 
-def test_job_may_repeat_its_report_during_verification(ground, api):
-    watch(ground, api)
-    deployment = run(ground.request())
+def test_job_may_repeat_its_report_during_verification(scenario, api):
+    watch(scenario, api)
+    deployment = run(scenario.request())
     store_claim(deployment, "token", None, by=deployment.change_request.requested_by)
     for status in ("succeeded", "succeeded", "running"):
         response = report_job_status(deployment.pk, "token", status=status)
         assert (response.state, response.should_stop) == ("running", False)
 
 
-def test_watch_is_in_statement_only_if_set(ground, api):
-    ground.set_executor("manual")
-    assert set(get_statement_target(ground.staging)) == {"executor", "revision", "timeout_seconds"}
-    watch(ground, api, selector="team=a")
-    signed = get_statement_target(ground.staging)
+def test_watch_is_in_statement_only_if_set(scenario, api):
+    scenario.set_executor("manual")
+    assert set(get_statement_target(scenario.staging)) == {
+        "executor",
+        "revision",
+        "timeout_seconds",
+    }
+    watch(scenario, api, selector="team=a")
+    signed = get_statement_target(scenario.staging)
     assert (signed["namespace"], signed["selector"]) == (NAMESPACE, "team=a")
 
 
 @pytest.mark.parametrize(
     "change", [{"cluster": None, "namespace": ""}, {"selector": "team=a"}], ids=["remove", "narrow"]
 )
-def test_changing_protected_watch_needs_second_person(ground, api, change):
-    target = watch(ground, api)
-    Environment.objects.filter(pk=ground.staging.pk).update(protected=True)
+def test_changing_protected_watch_needs_second_person(scenario, api, change):
+    target = watch(scenario, api)
+    Environment.objects.filter(pk=scenario.staging.pk).update(protected=True)
     with pytest.raises(ApprovalRequired):
-        ground.set_executor(
+        scenario.set_executor(
             "manual", **{"cluster": target.cluster, "namespace": NAMESPACE, **change}
         )
     assert Target.objects.get(pk=target.pk).revision == target.revision
@@ -105,15 +109,15 @@ def test_changing_protected_watch_needs_second_person(ground, api, change):
         ({"selector": "team=a,team=b"}, "listed twice"),
     ],
 )
-def test_invalid_watch_is_rejected(ground, fields, message):
+def test_invalid_watch_is_rejected(scenario, fields, message):
     cluster = Cluster.objects.create(name="sandbox")
     with pytest.raises(InvalidInput) as refused:
-        ground.set_executor("manual", **{"cluster": cluster, "namespace": NAMESPACE, **fields})
+        scenario.set_executor("manual", **{"cluster": cluster, "namespace": NAMESPACE, **fields})
     assert message in str(refused.value.fields)
 
 
-def test_projects_share_namespace_only_if_allowed_and_disjoint(ground, api):
-    cluster = watch(ground, api).cluster
+def test_projects_share_namespace_only_if_allowed_and_disjoint(scenario, api):
+    cluster = watch(scenario, api).cluster
     other = factories.project("billing").environments.first()
 
     def join(selector):
@@ -127,23 +131,23 @@ def test_projects_share_namespace_only_if_allowed_and_disjoint(ground, api):
     Cluster.objects.update(shared_namespaces=[NAMESPACE])
     with pytest.raises(InvalidInput, match="could match another project"):
         join("team=b")  # payments still covers the whole namespace
-    watch(ground, api, selector="team=a")
+    watch(scenario, api, selector="team=a")
     for overlapping in ("team=a", "tier=web", "team=a,tier=web"):
         with pytest.raises(InvalidInput, match="could match another project"):
             join(overlapping)
     join("team=b")
     with pytest.raises(InvalidInput, match="Enter a label selector"):
-        watch(ground, api)
+        watch(scenario, api)
 
 
-def test_selector_hides_and_protects_other_workloads(ground, api):
+def test_selector_hides_and_protects_other_workloads(scenario, api):
     start(api, "ours", labels={"team": "a"})
     start(api, "theirs", labels={"team": "b"})
-    target = watch(ground, api, "kubernetes", selector="team=a")
+    target = watch(scenario, api, "kubernetes", selector="team=a")
     test = read(target)
     assert [workload["name"] for workload in test.workloads] == ["ours"]
-    assert "theirs" not in str(test.inventory) + str(submit_import(ground, target).imported)
-    ground.bind(workload="theirs")
-    request = ground.asked()
+    assert "theirs" not in str(test.inventory) + str(submit_import(scenario, target).imported)
+    scenario.bind(workload="theirs")
+    request = scenario.asked()
     assert request.state == "blocked"
     assert "matches the target's label selector" in request.blocking[0]

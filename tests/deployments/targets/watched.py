@@ -37,9 +37,9 @@ def start(api, name, image=None, labels=None):
     return digest
 
 
-def watch(ground, api, executor="manual", **fields):
-    cluster = ground.cluster(api.url)
-    return ground.set_executor(executor, cluster=cluster, namespace=NAMESPACE, **fields)
+def watch(scenario, api, executor="manual", **fields):
+    cluster = scenario.cluster(api.url)
+    return scenario.set_executor(executor, cluster=cluster, namespace=NAMESPACE, **fields)
 
 
 def read(target):
@@ -49,10 +49,10 @@ def read(target):
     return TargetTest.objects.get(target=target)
 
 
-def submit_import(ground, target):
+def submit_import(scenario, target):
     """Import the live state and return the request after its dry run."""
     read(target)
     request = import_live_state(
         target.environment, reason="onboarding", by=factories.person("priya")
     )
-    return ground.complete_dry_run(request.number)
+    return scenario.complete_dry_run(request.number)

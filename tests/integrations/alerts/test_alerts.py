@@ -32,22 +32,22 @@ LABELS = {"alertname": "Errors", "severity": "critical", "gatehouse_environment"
 
 
 @pytest.fixture
-def ground(kept_ground):
+def scenario(kept_ground):
     return kept_ground
 
 
 @pytest.fixture
-def monitor(ground):
-    return Monitor(ground)
+def monitor(scenario):
+    return Monitor(scenario)
 
 
 class Monitor:
     """Posts alerts as Alertmanager does."""
 
-    def __init__(self, ground: DeploymentScenario, **fields):
+    def __init__(self, scenario: DeploymentScenario, **fields):
         fields = {"name": "prometheus", "kind": "alertmanager", **fields}
         self.source, self.token = create_alert_source(
-            **fields, project=ground.project, by=factories.person("oskar")
+            **fields, project=scenario.project, by=factories.person("oskar")
         )
 
     def post(self, body, token="", **headers):
@@ -74,11 +74,11 @@ def alert(fingerprint="f1", status="firing", started=None, **labels):
     }
 
 
-def test_alert_opens_finding_and_resolving_it_closes_finding(ground, monitor):
+def test_alert_opens_finding_and_resolving_it_closes_finding(scenario, monitor):
     response = monitor.says(alert())
     assert (response.status_code, response.json()) == (202, {"taken": 1})
     finding = Finding.objects.get()
-    assert (finding.environment, finding.severity) == (ground.staging, "critical")
+    assert (finding.environment, finding.severity) == (scenario.staging, "critical")
     assert "5 % of the requests fail." in finding.sentence
     monitor.says(alert(status="resolved"))
     finding.refresh_from_db()
@@ -94,8 +94,8 @@ def test_repeated_alert_is_deduplicated(monitor):
     assert Signal.objects.count() == Finding.objects.count() == 1
 
 
-def test_recurring_alert_reads_only_its_latest_row(ground):
-    monitor = Monitor(ground, kind="mapping", mapping={"key": "id", "state": "status"})
+def test_recurring_alert_reads_only_its_latest_row(scenario):
+    monitor = Monitor(scenario, kind="mapping", mapping={"key": "id", "state": "status"})
     read = []
 
     def count(execute, sql, params, many, context):
@@ -126,13 +126,13 @@ def test_alert_for_unknown_environment_is_stored_without_finding(monitor):
     assert not Finding.objects.exists()
 
 
-def test_alert_is_matched_to_environment_by_namespace(ground, monitor):
-    ground.on_cluster(CLOSED_URL)
+def test_alert_is_matched_to_environment_by_namespace(scenario, monitor):
+    scenario.on_cluster(CLOSED_URL)
     monitor.says(alert(gatehouse_environment="", namespace="payments"))
-    assert Signal.objects.get().environment == ground.staging
+    assert Signal.objects.get().environment == scenario.staging
 
 
-def test_source_cannot_alert_on_another_project(ground, monitor):
+def test_source_cannot_alert_on_another_project(scenario, monitor):
     factories.project("lending")
     monitor.says(alert(gatehouse_project="lending"))
     assert Signal.objects.get().environment is None
@@ -156,10 +156,10 @@ def test_source_requires_its_own_active_token(monitor):
     assert monitor.says(alert()).status_code == 403
 
 
-def test_creating_source_requires_permission_and_valid_fields(ground, monitor):
+def test_creating_source_requires_permission_and_valid_fields(scenario, monitor):
     fields = {"name": "other", "kind": "grafana"}
     with pytest.raises(NotPermitted):
-        create_alert_source(**fields, project=ground.project, by=factories.person("vera"))
+        create_alert_source(**fields, project=scenario.project, by=factories.person("vera"))
     with pytest.raises(NotPermitted):
         create_alert_source(**fields, by=factories.person("oskar"))
     admin = factories.admin()
@@ -171,8 +171,8 @@ def test_creating_source_requires_permission_and_valid_fields(ground, monitor):
     assert SignalSource.objects.count() == 1
 
 
-def test_rollback_reaction_does_nothing_without_earlier_release(ground):
-    monitor = Monitor(ground, reaction="rollback")
+def test_rollback_reaction_does_nothing_without_earlier_release(scenario):
+    monitor = Monitor(scenario, reaction="rollback")
     monitor.says(alert())
     signal = Signal.objects.get()
     react_to_alert(signal.pk)
@@ -181,40 +181,40 @@ def test_rollback_reaction_does_nothing_without_earlier_release(ground):
     assert not ChangeRequest.objects.exists()
 
 
-def test_rollback_reaction_goes_back_only_one_release(ground):
-    ground.set_executor("manual")
-    priya, versions = factories.person("priya"), [ground.version() for _ in range(3)]
+def test_rollback_reaction_goes_back_only_one_release(scenario):
+    scenario.set_executor("manual")
+    priya, versions = factories.person("priya"), [scenario.version() for _ in range(3)]
 
     def deploy(request):
         submit_manual_result(run(request).pk, result="succeeded", comment="done", by=priya)
 
     for version in versions:
-        deploy(ground.request(version))
-    monitor = Monitor(ground, reaction="rollback")
+        deploy(scenario.request(version))
+    monitor = Monitor(scenario, reaction="rollback")
     monitor.says(alert(started=timezone.now()))
     react_to_alert(Signal.objects.get().pk)
     rollback = ChangeRequest.objects.get(kind="rollback")
-    deploy(ground.complete_dry_run(rollback.number))
+    deploy(scenario.complete_dry_run(rollback.number))
     monitor.says(alert("f2", started=timezone.now(), alertname="Latency"))
     react_to_alert(Signal.objects.first().pk)
     assert f"CR-{rollback.number} was already a rollback" in Signal.objects.first().consequence
     assert ChangeRequest.objects.filter(kind="rollback").count() == 1
 
 
-def test_alert_on_deployed_model_requests_retraining(ground):
-    ground.set_executor("manual")
-    priya, admin, version = factories.person("priya"), factories.admin(), ground.model()
+def test_alert_on_deployed_model_requests_retraining(scenario):
+    scenario.set_executor("manual")
+    priya, admin, version = factories.person("priya"), factories.admin(), scenario.model()
     submit_manual_result(
-        run(ground.request(version)).pk, result="succeeded", comment="done", by=priya
+        run(scenario.request(version)).pk, result="succeeded", comment="done", by=priya
     )
     spec = RegistrySpec(tracking_url="https://mlflow.example.com")
-    registry = create_registry(ground.project, "mlflow", spec, by=admin)
+    registry = create_registry(scenario.project, "mlflow", spec, by=admin)
     model = RegisteredModel.objects.create(
         registry=registry, artifact=version.artifact, name=version.artifact.name, fingerprint="0"
     )
     tool = TriggerSpec(kind="webhook", address="https://train.example.com/", secret="payments.key")
-    create_trigger(ground.project, None, tool, by=admin)
-    Monitor(ground, reaction="retraining").says(alert(started=timezone.now(), alertname="Drift"))
+    create_trigger(scenario.project, None, tool, by=admin)
+    Monitor(scenario, reaction="retraining").says(alert(started=timezone.now(), alertname="Drift"))
     react_to_alert(Signal.objects.get().pk)
     assert "Retraining requested for" in Signal.objects.get().consequence
     request = RetrainingRequest.objects.get()
@@ -283,8 +283,8 @@ def test_wandb_sample_payload_is_parsed():
             parse("wandb", body)
 
 
-def test_wandb_signature_is_verified_in_every_encoding(ground):
-    monitor = Monitor(ground, name="wandb", kind="wandb")
+def test_wandb_signature_is_verified_in_every_encoding(scenario):
+    monitor = Monitor(scenario, name="wandb", kind="wandb")
     body = {"event": "RUN_METRIC", "project": "credit/scoring"}
     code = hmac.digest(monitor.token.encode(), json.dumps(body).encode(), "sha256")
     for expected in (base64.b64encode(code).decode(), code.hex(), f"sha256={code.hex()}", ""):
@@ -303,13 +303,13 @@ def test_generic_payload_is_parsed_by_mapping():
         parse("mapping", {"monitors": [{}]}, **mapping)
 
 
-def test_page_creates_source_and_shows_token(ground):
+def test_page_creates_source_and_shows_token(scenario):
     browser = Client()
     browser.force_login(factories.person("oskar"))
     assert browser.get("/signals/new/mapping/").status_code == 200
     form = {
         "name": "arize",
-        "project": ground.project.pk,
+        "project": scenario.project.pk,
         "reaction": "finding",
         "mapping_key": "monitor.id",
         "mapping_state": "monitor.status",

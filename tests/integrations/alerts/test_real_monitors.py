@@ -156,13 +156,13 @@ def test_prometheus_check_reads_long_responses(
 
 
 def test_alertmanager_delivers_alerts_with_documented_config(transactional_db, monitors):
-    ground = DeploymentScenario.make()
+    scenario = DeploymentScenario.make()
     address = f"{EXAMPLE}/api/v1/signals/prometheus/"
     assert get_source_types()["alertmanager"].sample.replace("{address}", address) in MANUAL
     _, token = create_alert_source(
         name="prometheus",
         kind="alertmanager",
-        project=ground.project,
+        project=scenario.project,
         by=factories.person("oskar"),
     )
     monitors.token.write_text(token)
@@ -187,7 +187,7 @@ def test_alertmanager_delivers_alerts_with_documented_config(transactional_db, m
     post_alert()
     wait_for(lambda: count_notifications() >= 2)  # firing alerts are repeated
     signal = Signal.objects.get()
-    assert (signal.environment, signal.title) == (ground.staging, "5 % of the requests fail.")
+    assert (signal.environment, signal.title) == (scenario.staging, "5 % of the requests fail.")
     post_alert(endsAt=datetime.now(UTC).isoformat())
     wait_for(lambda: Signal.objects.get().state == "closed")
     assert Finding.objects.get().state == "settled"

@@ -20,24 +20,24 @@ def get_items(version):
 
 
 @pytest.fixture
-def ground(run, world):
+def scenario(run, world):
     environments = [world.project.environments.get(name=name) for name in ("staging", "production")]
-    ground = DeploymentScenario(world.project, *environments)
-    ground.policy("open", gates=[], approvals=[])
-    ground.set_executor("manual")
-    return ground
+    scenario = DeploymentScenario(world.project, *environments)
+    scenario.policy("open", gates=[], approvals=[])
+    scenario.set_executor("manual")
+    return scenario
 
 
-def deploy_shop(ground):
-    chart = ground.version("shop-chart", "3", kind="chart", uri="oci://registry.example.com/shop")
-    api = ground.version("imported-api", "1", uri=API.partition("@")[0])
-    worker = ground.version("worker", "2", uri="registry.example.com/worker")
-    deployment = deploy(ground.request(chart, api, worker))
+def deploy_shop(scenario):
+    chart = scenario.version("shop-chart", "3", kind="chart", uri="oci://registry.example.com/shop")
+    api = scenario.version("imported-api", "1", uri=API.partition("@")[0])
+    worker = scenario.version("worker", "2", uri="registry.example.com/worker")
+    deployment = deploy(scenario.request(chart, api, worker))
     submit_manual_result(deployment.pk, result="succeeded", by=factories.person("priya"))
 
 
-def test_helm_release_keeps_the_deployed_chart_and_other_images(run, ground):
-    deploy_shop(ground)
+def test_helm_release_keeps_the_deployed_chart_and_other_images(run, scenario):
+    deploy_shop(scenario)
     Target.objects.update(executor="helm", options={"helm_release": "shop"})
 
     first, again = (run("ship", "staging", "--artifact", API) for _ in range(2))
@@ -49,12 +49,12 @@ def test_helm_release_keeps_the_deployed_chart_and_other_images(run, ground):
 
 @requires_registry
 @pytest.mark.parametrize(("name", "artifact"), [("shop", "shop-chart"), ("store", "store")])
-def test_new_chart_replaces_the_deployed_one_and_keeps_the_images(run, ground, name, artifact):
-    deploy_shop(ground)
-    ground.version("shop", "1", uri="registry.example.com/shop")
+def test_new_chart_replaces_the_deployed_one_and_keeps_the_images(run, scenario, name, artifact):
+    deploy_shop(scenario)
+    scenario.version("shop", "1", uri="registry.example.com/shop")
     Target.objects.update(executor="helm", options={"helm_release": "shop"})
     registry = get_registry()
-    registry.configure(ground.project)
+    registry.configure(scenario.project)
     chart = registry.push_chart(unique_path(name), package_chart(name, {})).uri + ":1.0.0"
 
     first, again = (run("ship", "staging", "--artifact", chart) for _ in range(2))
@@ -64,9 +64,9 @@ def test_new_chart_replaces_the_deployed_one_and_keeps_the_images(run, ground, n
     assert again.returncode == first.returncode
 
 
-def test_attempt_without_a_chart_does_not_use_up_the_version(run, ground):
+def test_attempt_without_a_chart_does_not_use_up_the_version(run, scenario):
     Target.objects.update(executor="helm", options={"helm_release": "shop"})
-    ground.version("shop-chart", "3", kind="chart", uri="oci://registry.example.com/shop")
+    scenario.version("shop-chart", "3", kind="chart", uri="oci://registry.example.com/shop")
 
     refused = run("ship", "staging", "--artifact", API)
     assert (refused.returncode, "No release was created" in refused.stderr) == (1, True)
@@ -74,8 +74,8 @@ def test_attempt_without_a_chart_does_not_use_up_the_version(run, ground):
     assert get_items("1.4.2") == {"payments-api 1.4.2", "shop-chart 3"}
 
 
-def test_other_targets_reuse_only_what_is_named(run, ground):
-    deploy_shop(ground)
+def test_other_targets_reuse_only_what_is_named(run, scenario):
+    deploy_shop(scenario)
 
     unknown = run("ship", "staging", "--artifact", API, "--reuse", "web")
     assert (unknown.returncode, "not deployed to staging" in unknown.stderr) == (2, True)

@@ -52,18 +52,18 @@ def pass_time(hours):
 
 @dataclass
 class MonitoredSite:
-    ground: DeploymentScenario
+    scenario: DeploymentScenario
     version: Any = None
 
     def deploy(self, version, **fields):
-        request = finish(self.ground.request(version, **fields))
+        request = finish(self.scenario.request(version, **fields))
         self.version = version
         run_workers()
         return request
 
     def add_rule(self, environment=None, **changes):
         spec = RuleSpec(**FLOOR | changes)
-        rule = create_rule(environment or self.ground.staging, spec, by=self.ground.oskar)
+        rule = create_rule(environment or self.scenario.staging, spec, by=self.scenario.oskar)
         run_workers()
         return rule
 

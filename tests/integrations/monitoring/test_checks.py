@@ -79,13 +79,13 @@ def test_evidently_values(site):
 
 
 def test_only_reports_since_the_deployment_with_the_name_count(site):
-    rule, candidate = site.add_rule(report="staging"), site.ground.model("credit")
+    rule, candidate = site.add_rule(report="staging"), site.scenario.model("credit")
     site.report({"auc": 0.1}, name="production")
     site.report({"auc": 0.2}, name="staging", version=candidate)
     assert get_status(rule) == "waiting"
     site.deploy(candidate)
     assert (get_status(rule), open_findings()) == ("waiting", [])
-    assert get_status(site.add_rule(site.ground.production)) == "not_deployed"
+    assert get_status(site.add_rule(site.scenario.production)) == "not_deployed"
 
 
 def test_silence_opens_a_finding_until_a_report_arrives(site):
@@ -116,7 +116,7 @@ def test_expired_acceptance_reopens_the_finding(site):
 
 def test_no_finding_opens_while_the_replacement_is_deployed(site):
     site.add_rule()
-    request = site.ground.request(site.ground.model("credit"))
+    request = site.scenario.request(site.scenario.model("credit"))
     run(request)
     site.report({"auc": 0.51})
     finish(request)
@@ -126,7 +126,7 @@ def test_no_finding_opens_while_the_replacement_is_deployed(site):
 
 def test_breach_can_roll_back(site):
     good = site.version
-    site.deploy(site.ground.model("credit"))
+    site.deploy(site.scenario.model("credit"))
     site.add_rule(reaction="rollback")
     site.report({"auc": 0.51})
     rollback = ChangeRequest.objects.get(kind="rollback")
@@ -140,4 +140,4 @@ def test_finding_does_not_make_a_redeployment_a_rollback(site):
     site.add_rule()
     site.report({"auc": 0.51})
     with pytest.raises(InvalidInput, match="already deployed"):
-        site.ground.asked(release=ChangeRequest.objects.get().release, kind="rollback")
+        site.scenario.asked(release=ChangeRequest.objects.get().release, kind="rollback")

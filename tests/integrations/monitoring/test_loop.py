@@ -37,10 +37,10 @@ class Loop(MonitoredSite):
         return ChangeRequest.objects.exclude(state="deployed").first()
 
     def require_approval(self):
-        self.ground.policy("one-approval", approvals=[ENGINEERING])
+        self.scenario.policy("one-approval", approvals=[ENGINEERING])
 
     def protect(self):
-        update_environment(self.ground.staging, protected=True, by=factories.admin())
+        update_environment(self.scenario.staging, protected=True, by=factories.admin())
 
 
 @pytest.fixture
@@ -72,7 +72,7 @@ def test_drift_report_leads_to_a_deployed_model(loop, client):
     assert finding.sentence in client.get(f"/models/{loop.bench.model.pk}/", follow=True).text
     with pytest.raises(SelfApproval):
         approve_as(request, "tom")
-    assert is_excluded(loop.ground.oskar, request)
+    assert is_excluded(loop.scenario.oskar, request)
     approve_as(request, "priya")
     finish(request)
     run_workers()

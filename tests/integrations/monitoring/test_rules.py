@@ -26,11 +26,11 @@ API = f"/api/v1/{RULES}"
 
 
 def protect(site):
-    update_environment(site.ground.staging, protected=True, by=factories.admin())
+    update_environment(site.scenario.staging, protected=True, by=factories.admin())
 
 
 def test_api(site):
-    api = create_api_client(site.ground.oskar)
+    api = create_api_client(site.scenario.oskar)
     created = api.post(API, FLOOR)
     assert (created.status_code, created.json()["status"]) == (201, "pending")
     assert api.post(API, FLOOR).status_code == 409
@@ -46,8 +46,8 @@ def test_api(site):
 
 
 def test_invalid_settings_name_the_field(site):
-    api = create_api_client(site.ground.oskar)
-    site.ground.version("web")
+    api = create_api_client(site.scenario.oskar)
+    site.scenario.version("web")
     for field, changes in [
         ("name", {"name": "Not a slug"}),
         ("artifact", {"artifact": "nothing"}),
@@ -89,7 +89,7 @@ def test_weakening(field, value, is_weaker):
 
 def test_protected_environment_needs_a_second_person(site):
     protect(site)
-    rule, oskar, admin = site.add_rule(), site.ground.oskar, factories.admin()
+    rule, oskar, admin = site.add_rule(), site.scenario.oskar, factories.admin()
     site.report({"auc": 0.51})
     update_rule(rule, RuleSpec(**FLOOR | {"minimum": 0.8}), by=oskar)
     looser = RuleSpec(**FLOOR | {"minimum": 0.6})
@@ -105,7 +105,7 @@ def test_protected_environment_needs_a_second_person(site):
 
 
 def test_pages(site, client):
-    client.force_login(site.ground.oskar)
+    client.force_login(site.scenario.oskar)
     form = FLOOR | {"evidence": "metrics", "severity": "high", "reaction": "finding"}
     assert client.post(f"/{RULES}new/", form | {"maximum": 0.1}).status_code == 422
     assert client.post(f"/{RULES}new/", form).status_code == 302
@@ -116,13 +116,13 @@ def test_pages(site, client):
     assert 'value="0.8"' in client.get(url).text
     client.force_login(factories.person("tom"))
     assert [client.post(path, form).status_code for path in (url, f"{url}remove/")] == [403, 403]
-    client.force_login(site.ground.oskar)
+    client.force_login(site.scenario.oskar)
     assert "No monitoring rules" in client.post(f"{url}remove/", follow=True).text
 
 
 def test_query_counts_are_constant(site, client):
-    client.force_login(site.ground.oskar)
-    api = create_api_client(site.ground.oskar)
+    client.force_login(site.scenario.oskar)
+    api = create_api_client(site.scenario.oskar)
 
     def count_queries():
         with CaptureQueriesContext(connection) as queries:
@@ -164,8 +164,8 @@ def test_compliance_checks(site):
         results = run_checks(checks, ControlScope(projects=projects), whole=True)
         return [(results[check.name].cases, results[check.name].exceptions) for check in checks]
 
-    production = site.ground.production
-    site.ground.set_executor("manual", production)
+    production = site.scenario.production
+    site.scenario.set_executor("manual", production)
     site.deploy(site.version, environment=production)
     assert count_exceptions() == [(1, 1), (0, 0)]
     site.add_rule(production, max_silence_hours=24)

@@ -8,5 +8,5 @@ def project(kept_ground):
 
 
 @pytest.fixture
-def ground(kept_ground):
+def scenario(kept_ground):
     return kept_ground

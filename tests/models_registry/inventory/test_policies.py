@@ -27,8 +27,8 @@ RISK = {"name": "risk", "roles": ["risk"], "required": 1, "model_risk_tiers": ["
 
 
 @pytest.fixture(autouse=True)
-def _target(ground):
-    ground.set_executor("manual")
+def _target(scenario):
+    scenario.set_executor("manual")
 
 
 def refreshed(request):
@@ -42,10 +42,10 @@ def rule_names(request):
 
 
 def test_raised_tier_adds_a_rule_and_invalidates_approvals(
-    ground, project, django_capture_on_commit_callbacks
+    scenario, project, django_capture_on_commit_callbacks
 ):
-    ground.policy("tiered", approvals=[SECURITY, RISK])
-    request = ground.asked(ground.model())
+    scenario.policy("tiered", approvals=[SECURITY, RISK])
+    request = scenario.asked(scenario.model())
     assert rule_names(request) == ["security"]
     approve_as(request, person("sofia"))
     with django_capture_on_commit_callbacks() as tasks:
@@ -56,12 +56,12 @@ def test_raised_tier_adds_a_rule_and_invalidates_approvals(
     assert refreshed(request).state == "awaiting_approval"
     assert rule_names(request) == ["security", "risk"]
     assert request.approvals.get().voided_at
-    assert rule_names(ground.asked(ground.version())) == ["security"]
+    assert rule_names(scenario.asked(scenario.version())) == ["security"]
 
 
-def test_tier_change_keeps_approvals_if_the_policy_ignores_tiers(ground, project):
-    ground.policy("plain", approvals=[SECURITY])
-    request = ground.asked(ground.model())
+def test_tier_change_keeps_approvals_if_the_policy_ignores_tiers(scenario, project):
+    scenario.policy("plain", approvals=[SECURITY])
+    request = scenario.asked(scenario.model())
     approve_as(request, person("sofia"))
     save(project, risk_tier="critical")
     assert "model_risk_tiers" not in refreshed(request).statement.document
@@ -77,53 +77,53 @@ def test_tier_change_keeps_approvals_if_the_policy_ignores_tiers(ground, project
     ids=["expression", "applies_to"],
 )
 @pytest.mark.reasons("lowered_tier")
-def test_gate_depends_on_the_tier(ground, project, gate):
+def test_gate_depends_on_the_tier(scenario, project, gate):
     gates = [{"name": "tier", **gate}]
-    ground.policy("tiered", gates=gates, approvals=[SECURITY])
-    request = ground.asked(ground.model(), ground.version())
+    scenario.policy("tiered", gates=gates, approvals=[SECURITY])
+    request = scenario.asked(scenario.model(), scenario.version())
     assert request.state == "awaiting_approval"
     save(project, risk_tier="critical")
     policy = Policy.from_document({**NO_APPROVALS_POLICY, "gates": gates})
-    assert len(replay_policy(policy, ground.staging).blocked) == 1
+    assert len(replay_policy(policy, scenario.staging).blocked) == 1
     assert refreshed(request).state == "blocked"
     approved(lambda: save(project, risk_tier="high"), by=person("oskar"))
     assert refreshed(request).state == "awaiting_approval"
 
 
-def test_baseline_rule_holds_and_only_a_policy_author_releases_it(ground, project):
+def test_baseline_rule_holds_and_only_a_policy_author_releases_it(scenario, project):
     admin = factories.admin()
     document = {**NO_APPROVALS_POLICY, "approvals": [RISK]}
     draft = save_policy_version(create_policy(name="base", by=admin), document=document, by=admin)
     activate_baseline(publish_policy(draft, by=admin), by=admin)
-    ground.policy("own", approvals=[{**RISK, "model_risk_tiers": ["low"]}])
-    version = ground.model()
+    scenario.policy("own", approvals=[{**RISK, "model_risk_tiers": ["low"]}])
+    version = scenario.model()
     save(project, risk_tier="critical")
-    assert rule_names(ground.asked(version)) == ["base/risk"]
+    assert rule_names(scenario.asked(version)) == ["base/risk"]
     change = proposed(lambda: save(project, risk_tier="high"))
     with pytest.raises(NotPermitted, match="edit_policies"):
         approve_config_change(change, by=person("oskar"))
 
 
 @pytest.mark.reasons("model_retired")
-def test_retired_model_cannot_be_promoted_under_any_name(ground, project):
-    ground.policy("plain", approvals=[SECURITY])
-    version = ground.model()
-    request = ground.asked(version)
+def test_retired_model_cannot_be_promoted_under_any_name(scenario, project):
+    scenario.policy("plain", approvals=[SECURITY])
+    version = scenario.model()
+    request = scenario.asked(version)
     save(project, lifecycle="retired")
-    copy = ground.model("renamed", digest=version.digest)
-    for blocked in (refreshed(request), ground.asked(copy)):
+    copy = scenario.model("renamed", digest=version.digest)
+    for blocked in (refreshed(request), scenario.asked(copy)):
         assert blocked.state == "blocked"
         assert "the model fraud-model is retired" in " ".join(blocked.blocking)
 
 
 def test_deployed_retired_model_is_reported_until_reinstated(
-    ground, project, sandbox_cluster, client
+    scenario, project, sandbox_cluster, client
 ):
     SandboxApi(sandbox_cluster.url).namespace()
-    ground.on_cluster(sandbox_cluster.url)
-    ground.bind_model()
-    version = ground.model()
-    assert run(ground.request(version)).state == "succeeded"
+    scenario.on_cluster(sandbox_cluster.url)
+    scenario.bind_model()
+    version = scenario.model()
+    assert run(scenario.request(version)).state == "succeeded"
     record = save(project, lifecycle="retired", owner=person("tom"))
     recheck_project(project.pk)
     recheck_project(project.pk)
@@ -132,7 +132,7 @@ def test_deployed_retired_model_is_reported_until_reinstated(
     client.force_login(person("vera"))
     assert "Retired, but still deployed" in client.get(record.get_absolute_url()).text
     assert client.get(f"/findings/{finding.pk}/").status_code == 200
-    assert "retired" not in " ".join(ground.asked(version, ground.version()).blocking)
+    assert "retired" not in " ".join(scenario.asked(version, scenario.version()).blocking)
 
     approved(lambda: save(project, lifecycle="deprecated"), by=person("rashid"))
     recheck_project(project.pk)

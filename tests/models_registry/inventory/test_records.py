@@ -28,10 +28,10 @@ def tiers():
     return dict(InventoryModel.objects.values_list("name", "risk_tier"))
 
 
-def test_new_models_get_a_record_with_the_project_tier(ground, project):
-    ground.model(), ground.model(), ground.version()
-    declare_artifact(project, name="churn", kind="model", by=ground.oskar)
-    update_project(project, risk_tier="low", by=ground.oskar)
+def test_new_models_get_a_record_with_the_project_tier(scenario, project):
+    scenario.model(), scenario.model(), scenario.version()
+    declare_artifact(project, name="churn", kind="model", by=scenario.oskar)
+    update_project(project, risk_tier="low", by=scenario.oskar)
     assert tiers() == {"fraud-model": "high", "churn": "high"}
 
 
@@ -48,15 +48,15 @@ def test_model_recreated_in_the_registry_keeps_its_tier_and_retirement(lab, anna
     assert (record.risk_tier, record.lifecycle) == ("critical", "retired")
 
 
-def test_record_entered_before_its_model_cannot_undercut_the_project(ground, project):
+def test_record_entered_before_its_model_cannot_undercut_the_project(scenario, project):
     record = save(project, risk_tier="low")
-    version = ground.model()
+    version = scenario.model()
     record.refresh_from_db()
     assert (record.artifact, record.risk_tier) == (version.artifact, "high")
 
 
-def test_same_files_under_another_name_keep_the_tier(ground, project):
-    version = ground.model()
+def test_same_files_under_another_name_keep_the_tier(scenario, project):
+    version = scenario.model()
     save(project, risk_tier="critical")
     copy = factories.version(project, "other", digest=version.digest, kind="file")
     elsewhere = factories.version(factories.project("lending"), digest=version.digest)
@@ -107,8 +107,8 @@ def test_reinstating_needs_a_second_person(project):
     assert InventoryModel.objects.get().retired_at is None
 
 
-def test_database_rejects_an_unaudited_tier_change(ground):
-    ground.model()
+def test_database_rejects_an_unaudited_tier_change(scenario):
+    scenario.model()
     with pytest.raises(IntegrityError, match="no audit event"), transaction.atomic():  # noqa: PT012 -- fails at the check
         InventoryModel.objects.update(risk_tier="low")
         connection.check_constraints()
@@ -140,7 +140,7 @@ def test_owner_is_a_member_and_not_the_validator(project):
         save(project, risk_tier="low", owner=person("tom"), validator=person("tom"))
 
 
-def test_api_adds_lists_and_updates(ground):
+def test_api_adds_lists_and_updates(scenario):
     api = create_api_client(person("ines"))
     body = {"project": "payments", "name": "Bureau", "owner": "tom", "risk_tier": "low"}
     created = api.post(URL, body | {"purpose": "Ask Tom"}, format="json")
@@ -149,7 +149,7 @@ def test_api_adds_lists_and_updates(ground):
     event = Event.objects.get(type="model_inventory.added")
     assert "Tom" not in str(event.facts)
 
-    ground.model()
+    scenario.model()
     synced = body | {"name": "fraud-model", "dependencies": ["Bureau"]}
     assert api.post(URL, synced, format="json").status_code == 202
     record = api.post(URL, synced | {"risk_tier": "critical"}, format="json").json()

@@ -4,21 +4,21 @@ from tests.support.cached_fixtures import cached_fixture
 
 
 @cached_fixture
-def ground(kept_ground):
+def scenario(kept_ground):
     """Staging is deployed manually and needs no approvals."""
     kept_ground.set_executor("manual")
     return kept_ground
 
 
 @pytest.fixture
-def deploy(ground):
+def deploy(scenario):
     """Deploy versions, a release or an existing change request to staging."""
     from deployments.actions.submit_manual_result import submit_manual_result  # noqa: PLC0415 -- needs Django
     from tests import factories  # noqa: PLC0415 -- needs Django
     from tests.deployments.scenario import run  # noqa: PLC0415 -- needs Django
 
     def _deploy(*versions, request=None, result="succeeded", **fields):
-        request = request or ground.request(*versions, **fields)
+        request = request or scenario.request(*versions, **fields)
         submit_manual_result(
             run(request).pk, result=result, comment="done", by=factories.person("priya")
         )

@@ -39,8 +39,8 @@ def rollbacks():
 
 
 @pytest.fixture
-def monitor(ground):
-    return Monitor(ground, reaction="rollback")
+def monitor(scenario):
+    return Monitor(scenario, reaction="rollback")
 
 
 def test_alert_from_before_the_hotfix_rolls_nothing_back(deploy, monitor):
@@ -55,11 +55,11 @@ def test_alert_from_before_the_hotfix_rolls_nothing_back(deploy, monitor):
 
 @pytest.mark.parametrize("result", ["succeeded", "failed"])
 def test_alert_during_a_deployment_is_not_blamed_on_the_previous_release(
-    ground, deploy, monitor, result
+    scenario, deploy, monitor, result
 ):
     deploy()
     deploy()
-    request = ground.request()
+    request = scenario.request()
     run(request)
     signal = fire(monitor)
     assert f"Waiting for the deployment of {request.label}" in signal.consequence
@@ -70,22 +70,22 @@ def test_alert_during_a_deployment_is_not_blamed_on_the_previous_release(
     assert signal.consequence.startswith("No automatic reaction")
 
 
-def test_rollback_applies_to_the_named_artifact_only(ground, deploy, monitor):
+def test_rollback_applies_to_the_named_artifact_only(scenario, deploy, monitor):
     good = deploy()
-    deploy(ground.version("worker"))
+    deploy(scenario.version("worker"))
     deploy()
     started = timezone.now()
-    deploy(ground.version("worker"))
+    deploy(scenario.version("worker"))
     assert "gatehouse_artifact=web" in fire(monitor, gatehouse_artifact="web").consequence
     assert rollbacks() == []
     signal = fire(monitor, "f2", started, gatehouse_artifact="payments-api")
     assert signal.change_request.release == good.release
 
 
-def test_rollback_does_not_undo_an_unrelated_deployment(ground, deploy, monitor):
-    deploy(ground.version(), ground.version("worker"))
+def test_rollback_does_not_undo_an_unrelated_deployment(scenario, deploy, monitor):
+    deploy(scenario.version(), scenario.version("worker"))
     deploy()
-    deploy(ground.version("worker"))
+    deploy(scenario.version("worker"))
     assert (
         "no earlier healthy release" in fire(monitor, gatehouse_artifact="payments-api").consequence
     )
@@ -104,9 +104,9 @@ def test_rollback_is_withdrawn_when_its_last_alert_ends(deploy, monitor):
     assert f"{rollback.label} was withdrawn" in second.consequence
 
 
-def test_started_or_manual_rollback_outlives_the_alert(ground, deploy, monitor):
+def test_started_or_manual_rollback_outlives_the_alert(scenario, deploy, monitor):
     good, _ = deploy(), deploy()
-    manual = ground.request(release=good.release, kind="rollback")
+    manual = scenario.request(release=good.release, kind="rollback")
     resolve(monitor, fire(monitor))
     deploy(request=manual, result="failed")
     signal = fire(monitor, "f2")
@@ -115,43 +115,43 @@ def test_started_or_manual_rollback_outlives_the_alert(ground, deploy, monitor):
     assert [request.state for request in rollbacks()] == ["deploying", "failed"]
 
 
-def test_waiting_rollback_is_superseded_by_a_hotfix(ground, deploy, monitor):
+def test_waiting_rollback_is_superseded_by_a_hotfix(scenario, deploy, monitor):
     deploy()
     deploy()
-    ground.policy("on-call", rollback={"approvals": [SECURITY]})
+    scenario.policy("on-call", rollback={"approvals": [SECURITY]})
     rollback = fire(monitor).change_request
     deploy()
     assert reevaluate(rollback.number, by=get_system_user()).state == "superseded"
 
 
 @pytest.fixture
-def trainer(ground, deploy):
+def trainer(scenario, deploy):
     """The registered model ``credit`` is deployed, and alerts request its retraining."""
-    admin, credit = factories.admin(), ground.model("credit")
+    admin, credit = factories.admin(), scenario.model("credit")
     deploy(credit)
     spec = RegistrySpec(tracking_url="https://mlflow.example.com")
-    registry = create_registry(ground.project, "mlflow", spec, by=admin)
+    registry = create_registry(scenario.project, "mlflow", spec, by=admin)
     RegisteredModel.objects.create(
         registry=registry, artifact=credit.artifact, name="credit", fingerprint="0"
     )
     tool = TriggerSpec(kind="webhook", address="https://train.example.com/", secret="payments.key")
-    create_trigger(ground.project, None, tool, by=admin)
-    return Monitor(ground, reaction="retraining")
+    create_trigger(scenario.project, None, tool, by=admin)
+    return Monitor(scenario, reaction="retraining")
 
 
-def test_alert_about_another_model_retrains_nothing(ground, deploy, trainer):
+def test_alert_about_another_model_retrains_nothing(scenario, deploy, trainer):
     fire(trainer, gatehouse_artifact="fraud")
     fire(trainer, "f2", model_name="fraud")
-    deploy(ground.model("fraud"))
+    deploy(scenario.model("fraud"))
     fire(trainer, "f3", gatehouse_artifact="fraud")
     assert "2 models are deployed" in fire(trainer, "f4").consequence
     assert not RetrainingRequest.objects.exists()
     assert fire(trainer, "f5", model_name="credit").retraining.model.name == "credit"
 
 
-def test_alert_about_a_replaced_model_version_retrains_nothing(ground, deploy, trainer):
+def test_alert_about_a_replaced_model_version_retrains_nothing(scenario, deploy, trainer):
     started = timezone.now()
-    deploy(ground.model("credit"))
+    deploy(scenario.model("credit"))
     assert fire(trainer, started=started).retraining is None
 
 
@@ -164,10 +164,10 @@ def test_retraining_is_withdrawn_if_the_alert_ends_before_the_call(trainer, call
     assert RetrainingRequest.objects.get().state == state
 
 
-def test_waiting_retraining_is_withdrawn_when_the_model_is_replaced(ground, deploy, trainer):
+def test_waiting_retraining_is_withdrawn_when_the_model_is_replaced(scenario, deploy, trainer):
     fire(trainer)
     sweep()
     assert RetrainingRequest.objects.get().state == "requested"
-    deploy(ground.model("credit"))
+    deploy(scenario.model("credit"))
     sweep()
     assert RetrainingRequest.objects.get().state == "withdrawn"

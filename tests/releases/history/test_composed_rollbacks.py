@@ -58,44 +58,46 @@ def list_quarantined():
 
 
 @pytest.fixture
-def past(ground, deploy):
+def past(scenario, deploy):
     return SimpleNamespace(
-        pair=deploy(ground.model(version="6"), ground.version(version="1.0.0")),
-        image=deploy(ground.version(version="1.1.0")),
-        bad=deploy(ground.model(version="7"), ground.version(version="1.3.0")),
+        pair=deploy(scenario.model(version="6"), scenario.version(version="1.0.0")),
+        image=deploy(scenario.version(version="1.1.0")),
+        bad=deploy(scenario.model(version="7"), scenario.version(version="1.3.0")),
     )
 
 
-def test_rollback_restores_the_versions_that_last_ran_together(ground, deploy, past):
-    request = rollback(ground)
+def test_rollback_restores_the_versions_that_last_ran_together(scenario, deploy, past):
+    request = rollback(scenario)
     assert contents(request) == {"6", "1.1.0"}
     with pytest.raises(AlreadyExists):
-        rollback(ground)
+        rollback(scenario)
     deploy(request=request)
     past.bad.refresh_from_db()
     assert past.bad.state == "rolled_back"
-    assert rollback(ground).release == past.pair.release
+    assert rollback(scenario).release == past.pair.release
 
 
-def test_dialog_lists_each_item_and_creates_no_release(ground, deploy, past, client):
-    deploy(ground.version(version="1.4.0"))
+def test_dialog_lists_each_item_and_creates_no_release(scenario, deploy, past, client):
+    deploy(scenario.version(version="1.4.0"))
     deploy(
-        ground.model(version="8"), ground.version(version="1.5.0"), ground.version("worker", "9")
+        scenario.model(version="8"),
+        scenario.version(version="1.5.0"),
+        scenario.version("worker", "9"),
     )
     client.force_login(factories.person("priya"))
     page = client.get(PAGE).text
     for text in ("8 → 7", "1.5.0 → 1.4.0", "stays at 9 (no earlier version", "Partly roll back to"):
         assert text in page
     with pytest.raises(NotPermitted):
-        roll_back(ground.staging, reason="It fails.", by=factories.person("vera"))
+        roll_back(scenario.staging, reason="It fails.", by=factories.person("vera"))
     assert not Release.objects.exclude(composed_for=None).exists()
     assert client.post(f"{PAGE}rollback/", {"reason": "It fails."}).status_code == 302
-    request = ground.staging.change_requests.latest("number")
+    request = scenario.staging.change_requests.latest("number")
     assert "worker stays at 9" in str(request.risks)
     assert contents(request) == {"7", "1.4.0"}
 
 
-def test_dialog_submits_only_what_it_showed(ground, past, client):
+def test_dialog_submits_only_what_it_showed(scenario, past, client):
     def submit(page):
         shown = re.search(r'name="shown" value="([^"]+)"', page.text)[1]
         return client.post(f"{PAGE}rollback/", {"reason": "It fails.", "shown": shown})
@@ -106,69 +108,71 @@ def test_dialog_submits_only_what_it_showed(ground, past, client):
     refused = submit(page)
     assert (refused.status_code, "versions to restore have changed" in refused.text) == (409, True)
     assert submit(refused).status_code == 302
-    assert ground.staging.change_requests.get(kind="rollback").release == past.pair.release
+    assert scenario.staging.change_requests.get(kind="rollback").release == past.pair.release
 
 
-def test_copy_of_a_composed_release_is_never_a_rollback(ground, deploy, past):
-    request = rollback(ground)
-    copy = ground.sealed(*request.release.artifact_versions.all())
+def test_copy_of_a_composed_release_is_never_a_rollback(scenario, deploy, past):
+    request = rollback(scenario)
+    copy = scenario.sealed(*request.release.artifact_versions.all())
     with pytest.raises(InvalidInput, match="never was"):
-        ground.asked(release=copy, kind="rollback")
+        scenario.asked(release=copy, kind="rollback")
     deploy(request=request)
     deploy(kind="emergency", incident="INC-1")
     with pytest.raises(InvalidInput, match="never was"):
-        ground.asked(release=copy, kind="rollback")
-    assert rollback(ground).release == request.release
+        scenario.asked(release=copy, kind="rollback")
+    assert rollback(scenario).release == request.release
 
 
 @pytest.mark.reasons("composed_release")
-def test_composed_release_only_restores_its_own_environment(ground, deploy, past):
-    release = deploy(request=rollback(ground), result="failed").release
-    assert "Submit it as a rollback" in ground.asked(release=release).blocking[0]
-    elsewhere = {"release": release, "environment": ground.production}
+def test_composed_release_only_restores_its_own_environment(scenario, deploy, past):
+    release = deploy(request=rollback(scenario), result="failed").release
+    assert "Submit it as a rollback" in scenario.asked(release=release).blocking[0]
+    elsewhere = {"release": release, "environment": scenario.production}
     with pytest.raises(InvalidInput, match="never was"):
-        ground.asked(**elsewhere, kind="rollback")
-    assert "another environment" in ground.asked(**elsewhere).blocking[0]
+        scenario.asked(**elsewhere, kind="rollback")
+    assert "another environment" in scenario.asked(**elsewhere).blocking[0]
 
 
-def test_quarantine_of_a_source_blocks_the_rollback_and_the_next_one_skips_it(ground, past, client):
-    request = rollback(ground)
+def test_quarantine_of_a_source_blocks_the_rollback_and_the_next_one_skips_it(
+    scenario, past, client
+):
+    request = rollback(scenario)
     quarantine(past.image.release)
     assert f"Release {past.image.release} is quarantined" in refresh(request).blocking[0]
     assert list_quarantined() == {past.image.release, request.release}
     client.force_login(factories.person("priya"))
     assert "payments-api 1.1.0, because of a quarantine" in client.get(PAGE).text
-    further = rollback(ground)
+    further = rollback(scenario)
     assert further.release == past.pair.release
     assert "goes back past payments-api 1.1.0." in str(further.risks)
     assert "goes back past" not in str(request.risks)
 
 
-def test_quarantine_of_a_version_that_is_left_out_does_not_count(ground, past):
+def test_quarantine_of_a_version_that_is_left_out_does_not_count(scenario, past):
     quarantine(past.pair.release.artifact_versions.get(version="1.0.0"))
-    request = rollback(ground)
+    request = rollback(scenario)
     assert (request.state, contents(request)) == ("queued", {"6", "1.1.0"})
 
 
 @pytest.mark.parametrize("scope", [{}, {"per_release": True}])
-def test_reports_of_a_source_cover_only_its_items(ground, past, scope):
-    ground.policy(
+def test_reports_of_a_source_cover_only_its_items(scenario, past, scope):
+    scenario.policy(
         "tested", gates=[{**TESTS_PASS, "applies_to": {"kinds": ["image", "model"]}, **scope}]
     )
     upload(past.image.release)
-    request = rollback(ground)
+    request = rollback(scenario)
     assert len(request.blocking) == 1
     upload(past.pair.release)
     assert refresh(request).state == "queued"
-    upload(ground.sealed(*past.image.release.artifact_versions.all()), failed=1)
+    upload(scenario.sealed(*past.image.release.artifact_versions.all()), failed=1)
     assert refresh(request).state == "blocked"
 
 
 @pytest.mark.parametrize("scope", [{}, {"per_release": True}])
-def test_waiver_of_a_source_covers_only_its_items(ground, deploy, scope):
-    worker = deploy(ground.version("worker"))
-    ground.policy("tested", gates=[TESTS_PASS | scope])
-    waived, tomorrow = ground.asked(), timezone.now() + timedelta(days=1)
+def test_waiver_of_a_source_covers_only_its_items(scenario, deploy, scope):
+    worker = deploy(scenario.version("worker"))
+    scenario.policy("tested", gates=[TESTS_PASS | scope])
+    waived, tomorrow = scenario.asked(), timezone.now() + timedelta(days=1)
     waive_gate(
         waived.number,
         gate="tests",
@@ -177,40 +181,40 @@ def test_waiver_of_a_source_covers_only_its_items(ground, deploy, scope):
         by=factories.person("sofia"),
     )
     deploy(request=waived)
-    bad = ground.sealed(ground.version(), ground.version("worker"))
+    bad = scenario.sealed(scenario.version(), scenario.version("worker"))
     upload(bad)
     deploy(release=bad)
-    request = rollback(ground)
+    request = rollback(scenario)
     assert len(request.blocking) == 1
     upload(worker.release)
     assert refresh(request).state == "queued"
 
 
-def test_each_source_must_have_met_the_prerequisites(ground, deploy):
+def test_each_source_must_have_met_the_prerequisites(scenario, deploy):
     def promote(*versions):
-        return deploy(release=deploy(*versions).release, environment=ground.production)
+        return deploy(release=deploy(*versions).release, environment=scenario.production)
 
-    ground.set_executor("manual", ground.production)
-    unstaged = deploy(ground.model(), environment=ground.production)
-    ground.policy("staged", only=ground.production, requires={"verified_in": ["staging"]})
-    promote(ground.version())
-    promote(ground.version(), ground.model())
-    request = roll_back(ground.production, reason="It fails.", by=factories.person("priya"))
+    scenario.set_executor("manual", scenario.production)
+    unstaged = deploy(scenario.model(), environment=scenario.production)
+    scenario.policy("staged", only=scenario.production, requires={"verified_in": ["staging"]})
+    promote(scenario.version())
+    promote(scenario.version(), scenario.model())
+    request = roll_back(scenario.production, reason="It fails.", by=factories.person("priya"))
     assert f"Release {unstaged.release} has not been deployed to staging" in request.blocking[0]
     deploy(release=unstaged.release)
     assert refresh(request).state == "queued"
-    assert [row.number for row in replay(ground.production).open] == [request.number]
+    assert [row.number for row in replay(scenario.production).open] == [request.number]
 
 
-def test_approved_state_is_composed_after_a_failed_deployment(ground, deploy, past):
-    deploy(ground.version(version="1.4.0"))
-    deploy(ground.model(), result="failed")
-    plan = find_approved_release(ground.staging, {"fraud-model"})
+def test_approved_state_is_composed_after_a_failed_deployment(scenario, deploy, past):
+    deploy(scenario.version(version="1.4.0"))
+    deploy(scenario.model(), result="failed")
+    plan = find_approved_release(scenario.staging, {"fraud-model"})
     assert contents(deploy(release=plan, kind="rollback", keep_values=True)) == {"7", "1.4.0"}
-    deploy(ground.model(), result="failed")
+    deploy(scenario.model(), result="failed")
     quarantine(past.bad.release)
     with pytest.raises(Quarantined):
-        ground.asked(release=plan, kind="rollback")
+        scenario.asked(release=plan, kind="rollback")
 
 
 def test_team_of_two_rolls_back_releases_that_each_of_them_created(db):
@@ -226,21 +230,21 @@ def test_team_of_two_rolls_back_releases_that_each_of_them_created(db):
     team.ship(request)
 
 
-def test_named_release_is_restored_alone_with_a_risk(ground, past):
-    partial, whole = rollback(ground, release=past.image.release), rollback(ground)
+def test_named_release_is_restored_alone_with_a_risk(scenario, past):
+    partial, whole = rollback(scenario, release=past.image.release), rollback(scenario)
     assert contents(partial) == {"1.1.0"}
     assert "keeps fraud-model 7" in str(partial.risks)
     assert "partial_rollback" not in str(whole.risks)
 
 
-def test_alert_about_the_model_restores_the_pair_once(ground, past):
-    monitor = Monitor(ground, reaction="rollback")
+def test_alert_about_the_model_restores_the_pair_once(scenario, past):
+    monitor = Monitor(scenario, reaction="rollback")
     first, second = (fire(monitor, key, gatehouse_artifact="fraud-model") for key in "ab")
     assert first.change_request == second.change_request
     assert contents(first.change_request) == {"6", "1.1.0"}
 
 
 @pytest.mark.reasons("never_approved")
-def test_report_only_source_needs_an_approver(ground, past):
-    ground.staging.change_requests.filter(pk=past.image.pk).update(report_only=True)
-    assert rollback(ground).state == "awaiting_approval"
+def test_report_only_source_needs_an_approver(scenario, past):
+    scenario.staging.change_requests.filter(pk=past.image.pk).update(report_only=True)
+    assert rollback(scenario).state == "awaiting_approval"

@@ -27,19 +27,19 @@ FREE_PATHS = {
 FROM_CI = {**TESTS_PASS, "require_ci": True}
 
 
-def relabel(ground, version, label, artifact="", **fields):
+def relabel(scenario, version, label, artifact="", **fields):
     same = {"kind": version.artifact.kind, "digest": version.digest, "uri": version.uri}
     same["commit"] = version.commit
-    return ground.version(artifact or version.artifact.name, label, **same | fields)
+    return scenario.version(artifact or version.artifact.name, label, **same | fields)
 
 
-def model(ground, label):
-    return ground.version("fraud", label, kind="model", uri=f"s3://models/{label}/")
+def model(scenario, label):
+    return scenario.version("fraud", label, kind="model", uri=f"s3://models/{label}/")
 
 
-def hosted(ground, artifact, label, provider="acme", **settings):
+def hosted(scenario, artifact, label, provider="acme", **settings):
     definition = {"provider": provider, "model_id": "large-2", "settings": settings}
-    return ground.version(artifact, label, kind="hosted_model", digest="", definition=definition)
+    return scenario.version(artifact, label, kind="hosted_model", digest="", definition=definition)
 
 
 def refuse(request):
@@ -54,8 +54,8 @@ def needs_approval(request, reason):
 
 
 @pytest.fixture
-def upload(ground):
-    ci = factories.service_account(ground.project).user
+def upload(scenario):
+    ci = factories.service_account(scenario.project).user
 
     def _upload(subject, name, failed=0, by=ci):
         stream = io.BytesIO(junit(failed=failed))
@@ -64,81 +64,83 @@ def upload(ground):
     return _upload
 
 
-def test_model_at_another_uri_has_no_approval_free_path(ground, deploy):
-    old, running = model(ground, "1.0.0"), model(ground, "1.0.1")
+def test_model_at_another_uri_has_no_approval_free_path(scenario, deploy):
+    old, running = model(scenario, "1.0.0"), model(scenario, "1.0.1")
     good = deploy(old).release
     deploy(running)
-    ground.policy("free", **FREE_PATHS)
-    moved = relabel(ground, running, "1.0.2", uri="s3://scratch/")
-    needs_approval(ground.asked(moved), "has the digest of 1.0.1, but")
-    moved = relabel(ground, old, "1.0.3", uri="s3://scratch/")
-    needs_approval(ground.asked(moved, kind="rollback"), "has the digest of 1.0.0, but")
-    assert ground.asked(release=good, kind="rollback").state == "queued"
-    assert ground.asked(relabel(ground, old, "1.0.4"), kind="rollback").state == "queued"
+    scenario.policy("free", **FREE_PATHS)
+    moved = relabel(scenario, running, "1.0.2", uri="s3://scratch/")
+    needs_approval(scenario.asked(moved), "has the digest of 1.0.1, but")
+    moved = relabel(scenario, old, "1.0.3", uri="s3://scratch/")
+    needs_approval(scenario.asked(moved, kind="rollback"), "has the digest of 1.0.0, but")
+    assert scenario.asked(release=good, kind="rollback").state == "queued"
+    assert scenario.asked(relabel(scenario, old, "1.0.4"), kind="rollback").state == "queued"
 
 
 @pytest.mark.reasons("side_effect")
-def test_image_uri_counts_unless_it_is_pinned(ground, deploy):
-    old = ground.version()
+def test_image_uri_counts_unless_it_is_pinned(scenario, deploy):
+    old = scenario.version()
     pinned_uri = f"{old.uri}@{old.digest}"
-    pinned = relabel(ground, old, "1.0.5", uri=pinned_uri)
+    pinned = relabel(scenario, old, "1.0.5", uri=pinned_uri)
     deploy(pinned)
-    deploy(ground.version(version="1.1.0"))
-    ground.policy("free", **FREE_PATHS)
-    mirror = relabel(ground, old, "1.0.6", uri=f"mirror.example.com/api@{old.digest}")
-    assert ground.asked(mirror, kind="rollback").state == "queued"
-    by_tag = relabel(ground, old, "1.0.7", uri=f"{old.uri}:other")
-    needs_approval(ground.asked(by_tag, kind="rollback"), "its URI")
+    deploy(scenario.version(version="1.1.0"))
+    scenario.policy("free", **FREE_PATHS)
+    mirror = relabel(scenario, old, "1.0.6", uri=f"mirror.example.com/api@{old.digest}")
+    assert scenario.asked(mirror, kind="rollback").state == "queued"
+    by_tag = relabel(scenario, old, "1.0.7", uri=f"{old.uri}:other")
+    needs_approval(scenario.asked(by_tag, kind="rollback"), "its URI")
 
 
 @pytest.mark.parametrize("requested", ["tagged", "pinned"])
-def test_label_that_pins_a_tag_keeps_the_standard_change(ground, deploy, requested):
+def test_label_that_pins_a_tag_keeps_the_standard_change(scenario, deploy, requested):
     factories.person("wanda")  # the author of every version
-    old = ground.version(version="1.0.0")
+    old = scenario.version(version="1.0.0")
     deploy(old)
-    ground.policy("free", **FREE_PATHS)
-    tagged = ground.version(version="1.0.1", uri=f"{old.uri}:1.0.1")
-    pinned = relabel(ground, tagged, "1.0.2", uri=f"{old.uri}@{tagged.digest}")
-    assert ground.asked(tagged if requested == "tagged" else pinned).state == "queued"
+    scenario.policy("free", **FREE_PATHS)
+    tagged = scenario.version(version="1.0.1", uri=f"{old.uri}:1.0.1")
+    pinned = relabel(scenario, tagged, "1.0.2", uri=f"{old.uri}@{tagged.digest}")
+    assert scenario.asked(tagged if requested == "tagged" else pinned).state == "queued"
 
 
 @pytest.mark.parametrize("difference", ["order", "registrar", "repository"])
-def test_tag_gains_nothing_from_an_unrelated_pinned_label(ground, deploy, difference):
+def test_tag_gains_nothing_from_an_unrelated_pinned_label(scenario, deploy, difference):
     factories.person("wanda")  # the author of every version
-    old = ground.version(version="1.0.0")
+    old = scenario.version(version="1.0.0")
     deploy(old)
-    ground.policy("free", **FREE_PATHS)
+    scenario.policy("free", **FREE_PATHS)
     digest = factories.digest("new")
     repository = "mirror.example.com/api" if difference == "repository" else old.uri
     pinned = {"version": "1.0.2", "digest": digest, "uri": f"{repository}@{digest}"}
     if difference == "registrar":
-        pinned["by"] = factories.service_account(ground.project).user
+        pinned["by"] = factories.service_account(scenario.project).user
     if difference == "order":
-        ground.version(**pinned)
-    tagged = ground.version(version="1.0.1", digest=digest, uri=f"{old.uri}:other")
-    ground.version(**pinned)
-    needs_approval(ground.asked(tagged), "has the digest of 1.0.2, but")
+        scenario.version(**pinned)
+    tagged = scenario.version(version="1.0.1", digest=digest, uri=f"{old.uri}:other")
+    scenario.version(**pinned)
+    needs_approval(scenario.asked(tagged), "has the digest of 1.0.2, but")
 
 
 @pytest.mark.reasons("not_verified_before")
-def test_model_at_another_uri_was_not_verified_in_staging(ground, deploy):
-    verified = model(ground, "1.0.0")
+def test_model_at_another_uri_was_not_verified_in_staging(scenario, deploy):
+    verified = model(scenario, "1.0.0")
     deploy(verified)
-    ground.policy("after-staging", only=ground.production, requires={"verified_in": ["staging"]})
-    production = {"environment": ground.production}
-    assert ground.asked(relabel(ground, verified, "1.0.1"), **production).blocking == []
-    moved = ground.asked(relabel(ground, verified, "1.0.2", uri="s3://scratch/"), **production)
+    scenario.policy(
+        "after-staging", only=scenario.production, requires={"verified_in": ["staging"]}
+    )
+    production = {"environment": scenario.production}
+    assert scenario.asked(relabel(scenario, verified, "1.0.1"), **production).blocking == []
+    moved = scenario.asked(relabel(scenario, verified, "1.0.2", uri="s3://scratch/"), **production)
     assert "has not been deployed to staging" in moved.blocking[0]
 
 
 @pytest.mark.parametrize("artifact", ["payments-api", "renamed"])
-def test_release_report_follows_the_digests_until_ci_reruns_it(ground, upload, artifact):
-    ground.policy("tested", gates=[FROM_CI])
-    version = ground.version()
-    upload(ground.sealed(version), "integration", failed=1)
-    copy = relabel(ground, version, "2.0.0", artifact)
+def test_release_report_follows_the_digests_until_ci_reruns_it(scenario, upload, artifact):
+    scenario.policy("tested", gates=[FROM_CI])
+    version = scenario.version()
+    upload(scenario.sealed(version), "integration", failed=1)
+    copy = relabel(scenario, version, "2.0.0", artifact)
     upload(copy, "unit")
-    request = ground.asked(copy)
+    request = scenario.asked(copy)
     assert "same content as release" in request.blocking[0]
     upload(request.release, "smoke")
     assert evaluate(ChangeContext(request)).blocking
@@ -146,29 +148,29 @@ def test_release_report_follows_the_digests_until_ci_reruns_it(ground, upload, a
     assert "same content as release" in evaluate(ChangeContext(request)).blocking[0]
     upload(request.release, "integration")
     assert not evaluate(ChangeContext(request)).blocking
-    assert ground.asked(copy).state == "queued"
+    assert scenario.asked(copy).state == "queued"
 
 
 @pytest.mark.reasons("failed_report")
-def test_report_that_a_person_replaced_still_blocks_another_release(ground, upload):
-    ground.policy("tested", gates=[FROM_CI])
-    version = ground.version()
+def test_report_that_a_person_replaced_still_blocks_another_release(scenario, upload):
+    scenario.policy("tested", gates=[FROM_CI])
+    version = scenario.version()
     upload(version, "unit")
-    first = ground.sealed(version)
+    first = scenario.sealed(version)
     upload(first, "integration", failed=1)
     upload(first, "integration", by=factories.admin())
-    assert "uploaded manually" in ground.asked(version).blocking[0]
+    assert "uploaded manually" in scenario.asked(version).blocking[0]
 
 
 @pytest.mark.parametrize("alias", ["name", "platform"])
-def test_version_report_fails_but_never_passes_an_alias(ground, upload, alias):
-    ground.policy("tested", gates=[FROM_CI])
+def test_version_report_fails_but_never_passes_an_alias(scenario, upload, alias):
+    scenario.policy("tested", gates=[FROM_CI])
     platform = factories.digest("amd64")
-    version = ground.version(platform_digests={platform: "linux/amd64"})
+    version = scenario.version(platform_digests={platform: "linux/amd64"})
     other = {"artifact": "renamed"} if alias == "name" else {"digest": platform}
-    copy = relabel(ground, version, "2.0.0", **other)
+    copy = relabel(scenario, version, "2.0.0", **other)
     upload(version, "unit")
-    request = ground.asked(copy)
+    request = scenario.asked(copy)
     assert request.state == "blocked"
     upload(copy, "unit")
     assert not evaluate(ChangeContext(request)).blocking
@@ -177,87 +179,87 @@ def test_version_report_fails_but_never_passes_an_alias(ground, upload, alias):
 
 
 @pytest.mark.parametrize("artifact", ["payments-api", "renamed"])
-def test_digest_keeps_its_earlier_authors(ground, artifact):
+def test_digest_keeps_its_earlier_authors(scenario, artifact):
     dana = factories.person("dana")
-    version = ground.version(authors=[{"email": dana.email}])
-    request = ground.asked(relabel(ground, version, "2.0.0", artifact, authors_since="0" * 40))
+    version = scenario.version(authors=[{"email": dana.email}])
+    request = scenario.asked(relabel(scenario, version, "2.0.0", artifact, authors_since="0" * 40))
     assert dana.pk in evaluate(ChangeContext(request)).involvement.direct
 
 
 @pytest.mark.parametrize("kind", ["rollback", "emergency"])
-def test_rejection_removes_the_approval_free_path(ground, deploy, kind):
-    old = ground.version()
+def test_rejection_removes_the_approval_free_path(scenario, deploy, kind):
+    old = scenario.version()
     deploy(old)
-    deploy(ground.version())
-    ground.policy("free", **FREE_PATHS)
-    refuse(ground.asked(old))
-    request = ground.asked(relabel(ground, old, "2.0.0"), kind=kind, incident="INC-1")
+    deploy(scenario.version())
+    scenario.policy("free", **FREE_PATHS)
+    refuse(scenario.asked(old))
+    request = scenario.asked(relabel(scenario, old, "2.0.0"), kind=kind, incident="INC-1")
     needs_approval(request, "(rejected)")
 
 
 @pytest.mark.reasons("older_version")
-def test_rejection_does_not_count_against_the_deployed_version(ground, deploy):
-    api = ground.version()
+def test_rejection_does_not_count_against_the_deployed_version(scenario, deploy):
+    api = scenario.version()
     good = deploy(api).release
-    ground.policy("free", **FREE_PATHS)
-    refuse(ground.asked(api, ground.version("worker")))
-    deploy(ground.version(), kind="emergency", incident="INC-1")
-    assert ground.asked(release=good, kind="rollback").state == "queued"
+    scenario.policy("free", **FREE_PATHS)
+    refuse(scenario.asked(api, scenario.version("worker")))
+    deploy(scenario.version(), kind="emergency", incident="INC-1")
+    assert scenario.asked(release=good, kind="rollback").state == "queued"
 
 
-def test_hosted_model_keeps_its_tier_and_retirement_under_other_settings(ground):
-    hosted(ground, "assistant", "1.0.0")
+def test_hosted_model_keeps_its_tier_and_retirement_under_other_settings(scenario):
+    hosted(scenario, "assistant", "1.0.0")
     save_inventory_record(
-        ground.project, "assistant", {"risk_tier": "critical"}, by=factories.admin()
+        scenario.project, "assistant", {"risk_tier": "critical"}, by=factories.admin()
     )
-    ground.policy("tiers", approvals=[{**SECURITY, "model_risk_tiers": ["critical"]}])
-    request = ground.asked(hosted(ground, "helper", "1.0.0", provider="ACME ", seed=1))
+    scenario.policy("tiers", approvals=[{**SECURITY, "model_risk_tiers": ["critical"]}])
+    request = scenario.asked(hosted(scenario, "helper", "1.0.0", provider="ACME ", seed=1))
     assert request.state == "awaiting_approval"
     save_inventory_record(
-        ground.project, "assistant", {"lifecycle": "retired"}, by=factories.admin()
+        scenario.project, "assistant", {"lifecycle": "retired"}, by=factories.admin()
     )
     assert "assistant is retired" in evaluate(ChangeContext(request)).blocking[0]
-    assert ground.asked(hosted(ground, "third", "1.0.0", provider="other")).state == "queued"
+    assert scenario.asked(hosted(scenario, "third", "1.0.0", provider="other")).state == "queued"
 
 
-def test_decisions_follow_a_hosted_model_to_later_settings_only(ground, deploy):
-    first = hosted(ground, "assistant", "1.0.0")
+def test_decisions_follow_a_hosted_model_to_later_settings_only(scenario, deploy):
+    first = hosted(scenario, "assistant", "1.0.0")
     deploy(first)
-    ground.policy("free", **FREE_PATHS)
-    bad = hosted(ground, "assistant", "1.1.0", seed=1)
-    refuse(ground.asked(bad))
-    later = hosted(ground, "assistant", "1.0.1", seed=2)
-    needs_approval(ground.asked(later), "(rejected)")
+    scenario.policy("free", **FREE_PATHS)
+    bad = hosted(scenario, "assistant", "1.1.0", seed=1)
+    refuse(scenario.asked(bad))
+    later = hosted(scenario, "assistant", "1.0.1", seed=2)
+    needs_approval(scenario.asked(later), "(rejected)")
     add_quarantine(bad, reason="Leaks data.", by=factories.admin())
     with pytest.raises(Quarantined):
-        ground.asked(later)
-    assert ground.asked(first).blocking == []
+        scenario.asked(later)
+    assert scenario.asked(first).blocking == []
 
 
-def test_release_quarantine_follows_the_digests(ground):
-    version = ground.version()
-    request = ground.asked(relabel(ground, version, "2.0.0", "renamed"))
-    add_quarantine(ground.sealed(version), reason="Broken.", by=factories.admin())
+def test_release_quarantine_follows_the_digests(scenario):
+    version = scenario.version()
+    request = scenario.asked(relabel(scenario, version, "2.0.0", "renamed"))
+    add_quarantine(scenario.sealed(version), reason="Broken.", by=factories.admin())
     assert "is quarantined" in evaluate(ChangeContext(request)).blocking[0]
 
 
 @pytest.mark.parametrize("everywhere", [False, True])
-def test_quarantine_of_an_index_covers_its_platforms(ground, everywhere):
+def test_quarantine_of_an_index_covers_its_platforms(scenario, everywhere):
     platform = factories.digest("amd64")
-    project = factories.project("other") if everywhere else ground.project
+    project = factories.project("other") if everywhere else scenario.project
     index = factories.version(project, platform_digests={platform: "linux/amd64"})
     add_quarantine(index, reason="Backdoor.", everywhere=everywhere, by=factories.admin())
     with pytest.raises(Quarantined):
-        ground.asked(ground.version(version="2.0.0", digest=platform))
+        scenario.asked(scenario.version(version="2.0.0", digest=platform))
 
 
-def test_rollback_inherits_a_waived_prerequisite(ground, deploy):
-    never_checked = deploy(ground.version()).release
+def test_rollback_inherits_a_waived_prerequisite(scenario, deploy):
+    never_checked = deploy(scenario.version()).release
     requires = {"verified_in": ["production"], "soak_hours": 1}
-    ground.policy("after-production", only=ground.staging, requires=requires)
+    scenario.policy("after-production", only=scenario.staging, requires=requires)
 
     def deploy_with_waiver():
-        request = ground.asked(ground.version())
+        request = scenario.asked(scenario.version())
         waive_gate(
             request.number,
             gate="verified in production",
@@ -270,55 +272,55 @@ def test_rollback_inherits_a_waived_prerequisite(ground, deploy):
 
     hotfix = deploy_with_waiver()
     deploy_with_waiver()
-    assert ground.asked(release=hotfix.release, kind="rollback").state == "queued"
-    assert ground.asked(release=never_checked, kind="rollback").state == "blocked"
-    assert ground.asked(*hotfix.release.artifact_versions.all()).state == "blocked"
+    assert scenario.asked(release=hotfix.release, kind="rollback").state == "queued"
+    assert scenario.asked(release=never_checked, kind="rollback").state == "blocked"
+    assert scenario.asked(*hotfix.release.artifact_versions.all()).state == "blocked"
 
 
 @pytest.mark.parametrize("problem", ["had a failed report", "was quarantined"])
 @pytest.mark.reasons("regrouped_release")
-def test_regrouping_an_adverse_release_needs_approval(ground, deploy, upload, problem):
+def test_regrouping_an_adverse_release_needs_approval(scenario, deploy, upload, problem):
     factories.person("wanda")  # the author of every version
-    worker = ground.version("worker")
-    deploy(ground.version(), worker, ground.version("docs"))
-    ground.policy("free", gates=[FROM_CI], **FREE_PATHS)
-    patch, docs, fixed = ground.version(), ground.version("docs"), ground.version("worker")
+    worker = scenario.version("worker")
+    deploy(scenario.version(), worker, scenario.version("docs"))
+    scenario.policy("free", gates=[FROM_CI], **FREE_PATHS)
+    patch, docs, fixed = scenario.version(), scenario.version("docs"), scenario.version("worker")
     for version in (patch, docs, fixed):
         upload(version, "unit")
-    release = ground.sealed(patch, worker)
+    release = scenario.sealed(patch, worker)
     if problem == "was quarantined":
         add_quarantine(release, reason="Broken.", by=factories.admin())
     else:
         upload(release, "integration", failed=1)
-    needs_approval(ground.asked(patch, docs), f"all of release {release}, which {problem}")
-    assert ground.asked(patch, fixed).state == "queued"
+    needs_approval(scenario.asked(patch, docs), f"all of release {release}, which {problem}")
+    assert scenario.asked(patch, fixed).state == "queued"
 
 
 @pytest.mark.parametrize("how", ["is quarantined", "was held back here"])
 @pytest.mark.parametrize("uri", ["s3://models/1.1.0", "S3://models//x/../1%2E1.0"])
-def test_new_digest_for_a_held_back_uri_needs_approval(ground, deploy, how, uri):
+def test_new_digest_for_a_held_back_uri_needs_approval(scenario, deploy, how, uri):
     factories.person("wanda")  # the author of every version
-    deploy(model(ground, "1.0.0"))
-    ground.policy("free", **FREE_PATHS)
-    bad = model(ground, "1.1.0")
+    deploy(model(scenario, "1.0.0"))
+    scenario.policy("free", **FREE_PATHS)
+    bad = model(scenario, "1.1.0")
     if how == "is quarantined":
         add_quarantine(bad, reason="Poisoned.", by=factories.admin())
     else:
-        refuse(ground.asked(bad))
-    disguised = ground.version("fraud", "1.0.1", kind="model", uri=uri)
-    needs_approval(ground.asked(disguised), f"has the URI of {bad}, which {how}")
-    assert ground.asked(model(ground, "1.0.2")).state == "queued"
+        refuse(scenario.asked(bad))
+    disguised = scenario.version("fraud", "1.0.1", kind="model", uri=uri)
+    needs_approval(scenario.asked(disguised), f"has the URI of {bad}, which {how}")
+    assert scenario.asked(model(scenario, "1.0.2")).state == "queued"
 
 
 @pytest.mark.reasons("unproven_location")
-def test_retirement_follows_a_model_to_another_kind_or_claimed_digest(ground):
-    retired = model(ground, "1.0.0")
-    save_inventory_record(ground.project, "fraud", {"lifecycle": "retired"}, by=factories.admin())
-    as_file = relabel(ground, retired, "1.0.0", "weights", kind="file")
-    claimed = relabel(ground, retired, "1.0.0", "fresh", digest=factories.digest("made up"))
-    respelled = ground.version("other", "1.0.0", kind="model", uri="s3://models//1.0.0")
+def test_retirement_follows_a_model_to_another_kind_or_claimed_digest(scenario):
+    retired = model(scenario, "1.0.0")
+    save_inventory_record(scenario.project, "fraud", {"lifecycle": "retired"}, by=factories.admin())
+    as_file = relabel(scenario, retired, "1.0.0", "weights", kind="file")
+    claimed = relabel(scenario, retired, "1.0.0", "fresh", digest=factories.digest("made up"))
+    respelled = scenario.version("other", "1.0.0", kind="model", uri="s3://models//1.0.0")
     for version in (as_file, claimed, respelled):
-        assert "fraud is retired" in ground.asked(version).blocking[0]
+        assert "fraud is retired" in scenario.asked(version).blocking[0]
 
 
 SPELLINGS = [
@@ -341,15 +343,15 @@ SPELLINGS = [
 ]  # fmt: skip
 
 
-def test_spellings_of_a_uri_have_one_location(ground):
-    artifact = model(ground, "1.0.0").artifact
+def test_spellings_of_a_uri_have_one_location(scenario):
+    artifact = model(scenario, "1.0.0").artifact
     versions = ArtifactVersion.objects.bulk_create(
         ArtifactVersion(
             artifact=artifact,
             version=uri,
             uri=uri,
             digest=factories.digest(uri),
-            registered_by=ground.oskar,
+            registered_by=scenario.oskar,
         )
         for group in SPELLINGS
         for uri in group
@@ -361,41 +363,41 @@ def test_spellings_of_a_uri_have_one_location(ground):
         assert same in SPELLINGS
 
 
-def test_rollback_to_another_uri_of_the_deployed_digest_says_so(ground, deploy):
-    running = model(ground, "1.0.0")
+def test_rollback_to_another_uri_of_the_deployed_digest_says_so(scenario, deploy):
+    running = model(scenario, "1.0.0")
     deploy(running)
     with pytest.raises(
         InvalidInput, match=r"fraud 1\.0\.1 has the digest of 1\.0\.0, which runs in"
     ):
-        ground.asked(relabel(ground, running, "1.0.1", uri="s3://scratch/"), kind="rollback")
+        scenario.asked(relabel(scenario, running, "1.0.1", uri="s3://scratch/"), kind="rollback")
 
 
 @pytest.mark.parametrize("uri", ["s3://scratch/", "s3://models//1.0.0/"])
-def test_label_registered_ahead_of_ci_cannot_keep_its_uri(ground, uri):
-    ci = factories.service_account(ground.project).user
-    squatted = ground.version("fraud", "1.0.0", kind="model", uri=uri)
+def test_label_registered_ahead_of_ci_cannot_keep_its_uri(scenario, uri):
+    ci = factories.service_account(scenario.project).user
+    squatted = scenario.version("fraud", "1.0.0", kind="model", uri=uri)
     with pytest.raises(Conflict, match="different URI"):
-        relabel(ground, squatted, "1.0.0", uri="s3://models/1.0.0/", by=ci)
+        relabel(scenario, squatted, "1.0.0", uri="s3://models/1.0.0/", by=ci)
 
 
-def test_another_pipeline_repeats_a_registration_with_its_own_uri(ground):
-    first, second = (factories.service_account(ground.project, name).user for name in ("a", "b"))
-    version = relabel(ground, model(ground, "1.0.0"), "1.0.1", uri="s3://models/1/", by=first)
-    assert relabel(ground, version, "1.0.1", uri="s3://mirror/1/", by=second).uri == version.uri
+def test_another_pipeline_repeats_a_registration_with_its_own_uri(scenario):
+    first, second = (factories.service_account(scenario.project, name).user for name in ("a", "b"))
+    version = relabel(scenario, model(scenario, "1.0.0"), "1.0.1", uri="s3://models/1/", by=first)
+    assert relabel(scenario, version, "1.0.1", uri="s3://mirror/1/", by=second).uri == version.uri
 
 
-def test_new_label_of_the_deployed_digest_hides_no_skipped_author(ground, deploy):
-    dana, running = factories.person("dana"), ground.version()
+def test_new_label_of_the_deployed_digest_hides_no_skipped_author(scenario, deploy):
+    dana, running = factories.person("dana"), scenario.version()
     deploy(running)
-    ground.version(authors=[{"email": dana.email}])
-    deploy(relabel(ground, running, "1.0.100"))
-    request = ground.asked(ground.version(version="1.1.0"))
+    scenario.version(authors=[{"email": dana.email}])
+    deploy(relabel(scenario, running, "1.0.100"))
+    request = scenario.asked(scenario.version(version="1.1.0"))
     assert dana.pk in evaluate(ChangeContext(request)).involvement.direct
 
 
-def test_person_cannot_name_the_unknown_author_with_a_new_label(ground):
-    unknown = ground.version(authors=[])
+def test_person_cannot_name_the_unknown_author_with_a_new_label(scenario):
+    unknown = scenario.version(authors=[])
     authors = [{"email": factories.person("tom").email}]
-    request = ground.asked(relabel(ground, unknown, "1.0.0", "renamed", authors=authors))
+    request = scenario.asked(relabel(scenario, unknown, "1.0.0", "renamed", authors=authors))
     [message] = ChangeContext(request).people.authors.unknown
     assert "lists no author" in message

@@ -14,46 +14,48 @@ from tests.releases.history.test_composed_rollbacks import contents, list_quaran
 
 
 @pytest.fixture
-def running(ground, deploy):
+def running(scenario, deploy):
     request = deploy(
-        ground.version("chart", "c", kind="chart"), ground.version(version="i"), ground.model()
+        scenario.version("chart", "c", kind="chart"),
+        scenario.version(version="i"),
+        scenario.model(),
     )
-    cluster = ground.cluster("http://127.0.0.1:9")
-    ground.set_executor("helm", cluster=cluster, namespace="shop", helm_release="shop")
+    cluster = scenario.cluster("http://127.0.0.1:9")
+    scenario.set_executor("helm", cluster=cluster, namespace="shop", helm_release="shop")
     return request.release
 
 
 @pytest.fixture
-def release(ground, running):
-    return release_version(ground.model(version="2"), by=factories.person("priya"))
+def release(scenario, running):
+    return release_version(scenario.model(version="2"), by=factories.person("priya"))
 
 
-def test_automatic_request_gets_the_additions_once(ground, release):
+def test_automatic_request_gets_the_additions_once(scenario, release):
     with transaction.atomic():
-        request = open_automatic_request(release, ground.staging, RequestCause())
+        request = open_automatic_request(release, scenario.staging, RequestCause())
         with pytest.raises(InvalidState, match="same content"):
-            open_automatic_request(release, ground.staging, RequestCause())
+            open_automatic_request(release, scenario.staging, RequestCause())
     assert contents(request) == {"c", "i", "2"}
     assert request.contributors.filter(person=release.sealed_by, may_approve=False).exists()
 
 
-def test_model_can_replace_that_of_a_quarantined_release(ground, running, release):
+def test_model_can_replace_that_of_a_quarantined_release(scenario, running, release):
     quarantine(running)
-    assert submit(release, ground.staging, by=factories.admin()).state == "checking"
+    assert submit(release, scenario.staging, by=factories.admin()).state == "checking"
     assert list_quarantined() == {running}
 
 
-def test_quarantine_of_the_models_release_marks_the_environment(ground, running, release):
-    composed = submit(release, ground.staging, by=factories.admin()).release
+def test_quarantine_of_the_models_release_marks_the_environment(scenario, running, release):
+    composed = submit(release, scenario.staging, by=factories.admin()).release
     running.change_requests.update(release=composed)  # as if Helm had deployed it
     quarantine(release)
-    [found] = find_quarantined_environments(lambda: [ground.project])
-    assert found.environment == ground.staging
+    [found] = find_quarantined_environments(lambda: [scenario.project])
+    assert found.environment == scenario.staging
     assert list_quarantined() == {release, composed}
 
 
-def test_quarantined_composed_release_cannot_be_promoted(ground, release):
-    composed = submit(release, ground.staging, by=factories.admin()).release
+def test_quarantined_composed_release_cannot_be_promoted(scenario, release):
+    composed = submit(release, scenario.staging, by=factories.admin()).release
     quarantine(composed)
     with pytest.raises(Quarantined):
-        submit(composed, ground.production, by=factories.admin())
+        submit(composed, scenario.production, by=factories.admin())

@@ -18,99 +18,99 @@ from tests.deployments.scenario import run
 from tests.releases.scenario import TESTS_PASS, junit
 
 
-def rollback(ground, **fields):
-    return roll_back(ground.staging, reason="It fails.", by=factories.person("priya"), **fields)
+def rollback(scenario, **fields):
+    return roll_back(scenario.staging, reason="It fails.", by=factories.person("priya"), **fields)
 
 
 @pytest.mark.parametrize("undone_by", ["rollback", "promotion", "emergency"])
-def test_undone_release_is_not_a_rollback_target(ground, deploy, undone_by):
+def test_undone_release_is_not_a_rollback_target(scenario, deploy, undone_by):
     good, bad = deploy(), deploy()
     rollback_request = deploy(release=good.release, kind=undone_by, incident="INC-1")
     with pytest.raises(InvalidInput, match=f"rolled back by {rollback_request.label}"):
-        ground.asked(release=bad.release, kind="rollback")
+        scenario.asked(release=bad.release, kind="rollback")
     with pytest.raises(InvalidState):
-        rollback(ground)
+        rollback(scenario)
     check = simulate_change_request(
-        bad.release, ground.staging, kind="rollback", by=factories.person("priya")
+        bad.release, scenario.staging, kind="rollback", by=factories.person("priya")
     )
     assert "earlier good state" in check.blocking[0]
 
 
-def test_new_label_and_release_do_not_hide_rolled_back_content(ground, deploy):
-    good, broken = deploy(), ground.version()
+def test_new_label_and_release_do_not_hide_rolled_back_content(scenario, deploy):
+    good, broken = deploy(), scenario.version()
     deploy(broken)
     deploy(release=good.release, kind="rollback")
-    relabelled = ground.version(version="0.0.1", digest=broken.digest)
+    relabelled = scenario.version(version="0.0.1", digest=broken.digest)
     with pytest.raises(InvalidInput, match="earlier good state"):
-        ground.asked(relabelled, kind="rollback")
+        scenario.asked(relabelled, kind="rollback")
 
 
-def test_rollback_skips_bad_content_that_was_deployed_in_two_releases(ground, deploy):
-    good, broken = deploy(), ground.version()
-    deploy(broken, ground.version("worker"))
+def test_rollback_skips_bad_content_that_was_deployed_in_two_releases(scenario, deploy):
+    good, broken = deploy(), scenario.version()
+    deploy(broken, scenario.version("worker"))
     twice = [deploy(broken), deploy(broken)]
-    deploy(request=rollback(ground, artifact="payments-api"))
+    deploy(request=rollback(scenario, artifact="payments-api"))
     for request in twice:
         request.refresh_from_db()
         assert request.state == "rolled_back"
     deploy(kind="emergency", incident="INC-1")
-    assert rollback(ground).release == good.release
+    assert rollback(scenario).release == good.release
     with pytest.raises(InvalidState, match="no such artifact"):
-        rollback(ground, artifact="unknown")
+        rollback(scenario, artifact="unknown")
 
 
-def test_queued_rollback_is_blocked_when_history_moves_past_its_target(ground, deploy):
+def test_queued_rollback_is_blocked_when_history_moves_past_its_target(scenario, deploy):
     oldest, middle, _ = deploy(), deploy(), deploy()
-    first = ground.request(release=oldest.release, kind="rollback")
-    second = ground.request(release=middle.release, kind="rollback")
+    first = scenario.request(release=oldest.release, kind="rollback")
+    second = scenario.request(release=middle.release, kind="rollback")
     deploy(request=first)
     assert run(second) is None
     assert second.state == "blocked"
     assert f"rolled back by {first.label}" in " ".join(second.blocking)
 
 
-def test_current_release_is_a_rollback_target_only_after_a_failed_deployment(ground, deploy):
+def test_current_release_is_a_rollback_target_only_after_a_failed_deployment(scenario, deploy):
     current = deploy()
     with pytest.raises(InvalidInput, match="already deployed"):
-        ground.asked(release=current.release, kind="rollback")
-    failed = run(ground.request())
+        scenario.asked(release=current.release, kind="rollback")
+    failed = run(scenario.request())
     submit_manual_result(
         failed.pk, result="failed", comment="It crashed.", by=factories.person("priya")
     )
-    assert ground.asked(release=current.release, kind="rollback").state == "queued"
+    assert scenario.asked(release=current.release, kind="rollback").state == "queued"
 
 
-def test_content_deployed_again_by_a_regular_change_is_a_good_state_again(ground, deploy):
+def test_content_deployed_again_by_a_regular_change_is_a_good_state_again(scenario, deploy):
     good, suspect = deploy(), deploy()
     deploy(release=good.release, kind="rollback")
     deploy(release=suspect.release, kind="emergency", incident="INC-1")
     deploy(kind="emergency", incident="INC-1")
-    assert rollback(ground).release == suspect.release
+    assert rollback(scenario).release == suspect.release
 
 
-def test_release_that_reverted_one_artifact_can_be_rolled_back_as_a_whole(ground, deploy):
-    values = ground.version("values", kind="file")
-    deploy(ground.version(), values)
-    good = deploy(ground.version(), ground.version("values", kind="file"))
-    bad = deploy(ground.version(), values)
-    assert deploy(request=rollback(ground)).release == good.release
+def test_release_that_reverted_one_artifact_can_be_rolled_back_as_a_whole(scenario, deploy):
+    values = scenario.version("values", kind="file")
+    deploy(scenario.version(), values)
+    good = deploy(scenario.version(), scenario.version("values", kind="file"))
+    bad = deploy(scenario.version(), values)
+    assert deploy(request=rollback(scenario)).release == good.release
     with pytest.raises(InvalidInput, match="earlier good state"):
-        ground.asked(release=bad.release, kind="rollback")
+        scenario.asked(release=bad.release, kind="rollback")
 
 
-def test_environment_page_offers_only_earlier_good_states(ground, deploy, client):
+def test_environment_page_offers_only_earlier_good_states(scenario, deploy, client):
     oldest, good, bad = deploy(), deploy(), deploy()
-    deploy(request=rollback(ground))
+    deploy(request=rollback(scenario))
     client.force_login(factories.person("priya"))
     page = client.get("/projects/payments/environments/staging/").content.decode()
     offered = [f"release={request.release_id}&amp;" in page for request in (oldest, good, bad)]
     assert offered == [True, False, False]
 
 
-def test_failed_rollback_can_be_retried(ground, deploy):
+def test_failed_rollback_can_be_retried(scenario, deploy):
     good, _ = deploy(), deploy()
-    deploy(request=rollback(ground), result="failed")
-    assert deploy(request=rollback(ground)).release == good.release
+    deploy(request=rollback(scenario), result="failed")
+    assert deploy(request=rollback(scenario)).release == good.release
 
 
 @pytest.fixture
@@ -126,24 +126,26 @@ def upload(version, report, **fields):
 
 
 @pytest.mark.parametrize("limit", ["max_age_hours", "valid_until"])
-def test_expired_evidence_warns_on_a_rollback_and_blocks_a_promotion(ground, deploy, later, limit):
-    version, by_age = ground.version(), limit == "max_age_hours"
+def test_expired_evidence_warns_on_a_rollback_and_blocks_a_promotion(
+    scenario, deploy, later, limit
+):
+    version, by_age = scenario.version(), limit == "max_age_hours"
     upload(version, junit(), valid_until=None if by_age else timezone.now() + timedelta(days=1))
     good, _ = deploy(version), deploy()
-    ground.policy("fresh", gates=[TESTS_PASS | ({"max_age_hours": 72} if by_age else {})])
+    scenario.policy("fresh", gates=[TESTS_PASS | ({"max_age_hours": 72} if by_age else {})])
     later()
-    assert ground.asked(version).state == "blocked"
-    rollback_request = ground.asked(release=good.release, kind="rollback")
+    assert scenario.asked(version).state == "blocked"
+    rollback_request = scenario.asked(release=good.release, kind="rollback")
     result = rollback_request.gate_results.get(name="tests")
     assert (rollback_request.state, result.outcome) == ("queued", "warn")
     assert "Expired evidence does not block a rollback" in result.detail
 
 
-def test_missing_or_failing_evidence_still_blocks_a_rollback(ground, deploy, later):
-    version = ground.version()
+def test_missing_or_failing_evidence_still_blocks_a_rollback(scenario, deploy, later):
+    version = scenario.version()
     good, _ = deploy(version), deploy()
-    ground.policy("fresh", gates=[TESTS_PASS | {"max_age_hours": 72}])
-    rollback_request = ground.asked(release=good.release, kind="rollback")
+    scenario.policy("fresh", gates=[TESTS_PASS | {"max_age_hours": 72}])
+    rollback_request = scenario.asked(release=good.release, kind="rollback")
     assert rollback_request.state == "blocked"
     upload(version, junit(failed=1))
     later()

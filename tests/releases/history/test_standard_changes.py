@@ -16,15 +16,17 @@ PATCH = {"largest_jump": "patch"}
 
 
 @pytest.fixture
-def ground(ground):
+def scenario(scenario):
     """Versions have a known author, because any warning rules out a standard change."""
-    ground.version = partial(ground.version, authors=[{"email": factories.person("ines").email}])
-    return ground
+    scenario.version = partial(
+        scenario.version, authors=[{"email": factories.person("ines").email}]
+    )
+    return scenario
 
 
-def allow(ground, standard=PATCH, approvals=(SECURITY,)):
+def allow(scenario, standard=PATCH, approvals=(SECURITY,)):
     rollback = {"approvals": []}
-    ground.policy("standard", standard=standard, approvals=list(approvals), rollback=rollback)
+    scenario.policy("standard", standard=standard, approvals=list(approvals), rollback=rollback)
 
 
 def reasons(request):
@@ -49,24 +51,24 @@ def reject_request(request):
         ("1234567", "1234567-1", "more than a patch step"),
     ],
 )
-def test_version_labels(ground, deploy, deployed, requested, reason):
-    deploy(ground.version(version=deployed))
-    allow(ground)
-    request = ground.asked(ground.version(version=requested))
+def test_version_labels(scenario, deploy, deployed, requested, reason):
+    deploy(scenario.version(version=deployed))
+    allow(scenario)
+    request = scenario.asked(scenario.version(version=requested))
     assert request.state == "queued" if reason is None else reason in reasons(request)
 
 
-def test_numeric_commit_hash_is_not_a_major_version(ground, deploy):
-    deploy(ground.version(version="1234567"))
-    allow(ground, {"largest_jump": "major"})
-    assert "more than a major step" in reasons(ground.asked(ground.version(version="7654321")))
+def test_numeric_commit_hash_is_not_a_major_version(scenario, deploy):
+    deploy(scenario.version(version="1234567"))
+    allow(scenario, {"largest_jump": "major"})
+    assert "more than a major step" in reasons(scenario.asked(scenario.version(version="7654321")))
 
 
 @pytest.mark.reasons("prerelease")
-def test_prerelease_needs_approvers_without_a_version_condition(ground, deploy):
+def test_prerelease_needs_approvers_without_a_version_condition(scenario, deploy):
     deploy()
-    allow(ground, {"max_artifacts": 1})
-    assert "is a pre-release" in reasons(ground.asked(ground.version(version="2.0.0rc1")))
+    allow(scenario, {"max_artifacts": 1})
+    assert "is a pre-release" in reasons(scenario.asked(scenario.version(version="2.0.0rc1")))
 
 
 def test_prerelease_labels_of_other_schemes():
@@ -75,67 +77,67 @@ def test_prerelease_labels_of_other_schemes():
 
 
 @pytest.mark.parametrize("how", ["rolled back", "failed", "rejected"])
-def test_adverse_history_follows_the_digest_to_a_new_label(ground, deploy, how):
-    good, bad = deploy(ground.version(version="1.4.1")), ground.version(version="1.4.2")
-    allow(ground)
+def test_adverse_history_follows_the_digest_to_a_new_label(scenario, deploy, how):
+    good, bad = deploy(scenario.version(version="1.4.1")), scenario.version(version="1.4.2")
+    allow(scenario)
     if how == "rejected":
-        earlier = ground.asked(bad, ground.version("worker"))
+        earlier = scenario.asked(bad, scenario.version("worker"))
         reject_request(earlier)
     else:
         earlier = deploy(bad, result="failed" if how == "failed" else "succeeded")
     if how == "rolled back":
         deploy(release=good.release, kind="rollback")
-    for version in (bad, ground.version(version="1.4.3", digest=bad.digest)):
-        assert f"{earlier.label} ({how})" in reasons(ground.asked(version))
+    for version in (bad, scenario.version(version="1.4.3", digest=bad.digest)):
+        assert f"{earlier.label} ({how})" in reasons(scenario.asked(version))
     # The next build includes the commit, which a failed deployment says nothing about.
     expected = {"queued", "scheduled"} if how == "failed" else {"awaiting_approval"}
-    assert ground.asked(ground.version(version="1.4.4")).state in expected
+    assert scenario.asked(scenario.version(version="1.4.4")).state in expected
 
 
-def test_rejection_in_another_environment_does_not_count(ground, deploy):
-    deploy(ground.version(version="1.4.1"))
-    allow(ground)
-    patch = ground.version(version="1.4.2")
-    reject_request(ground.asked(patch, environment=ground.production))
-    assert ground.asked(patch).state == "queued"
+def test_rejection_in_another_environment_does_not_count(scenario, deploy):
+    deploy(scenario.version(version="1.4.1"))
+    allow(scenario)
+    patch = scenario.version(version="1.4.2")
+    reject_request(scenario.asked(patch, environment=scenario.production))
+    assert scenario.asked(patch).state == "queued"
 
 
-def test_old_content_under_a_higher_label_needs_approvers(ground, deploy):
-    old = ground.version(version="1.4.0")
+def test_old_content_under_a_higher_label_needs_approvers(scenario, deploy):
+    old = scenario.version(version="1.4.0")
     deploy(old)
-    deploy(ground.version(version="1.4.1"))
-    allow(ground)
-    request = ground.asked(ground.version(version="1.4.2", digest=old.digest))
+    deploy(scenario.version(version="1.4.1"))
+    allow(scenario)
+    request = scenario.asked(scenario.version(version="1.4.2", digest=old.digest))
     assert "later replaced" in reasons(request)
 
 
 @pytest.mark.reasons("version_jump")
-def test_second_label_does_not_shrink_a_version_jump(ground, deploy):
-    deployed = ground.version(version="1.4.1")
+def test_second_label_does_not_shrink_a_version_jump(scenario, deploy):
+    deployed = scenario.version(version="1.4.1")
     deploy(deployed)
-    allow(ground)
-    disguised = ground.version(version="1.4.2", digest=ground.version(version="2.0.0").digest)
-    assert "same digest as 2.0.0" in reasons(ground.asked(disguised))
-    stepping_stone = ground.version(version="3.0.0", digest=deployed.digest)
-    assert "relabels the deployed version" in reasons(ground.asked(stepping_stone))
+    allow(scenario)
+    disguised = scenario.version(version="1.4.2", digest=scenario.version(version="2.0.0").digest)
+    assert "same digest as 2.0.0" in reasons(scenario.asked(disguised))
+    stepping_stone = scenario.version(version="3.0.0", digest=deployed.digest)
+    assert "relabels the deployed version" in reasons(scenario.asked(stepping_stone))
 
 
 @pytest.mark.reasons("earlier_outcome", "earlier_rejection")
-def test_rejection_of_the_same_content_stops_a_queued_standard_change(ground, deploy):
-    deploy(ground.version(version="1.4.1"))
-    allow(ground)
-    patch = ground.version(version="1.4.2")
-    queued = ground.request(patch)
-    reject_request(ground.asked(patch, ground.version("worker")))
+def test_rejection_of_the_same_content_stops_a_queued_standard_change(scenario, deploy):
+    deploy(scenario.version(version="1.4.1"))
+    allow(scenario)
+    patch = scenario.version(version="1.4.2")
+    queued = scenario.request(patch)
+    reject_request(scenario.asked(patch, scenario.version("worker")))
     assert "(rejected)" in reasons(reevaluate(queued.number, by=get_system_user()))
 
 
-def test_approval_survives_another_reason_why_the_change_is_not_standard(ground, deploy):
-    deploy(ground.version(version="1.4.1"))
-    allow(ground, approvals=(SECURITY, ENGINEERING))
-    minor = ground.version(version="1.5.0")
-    waiting = ground.asked(minor)
+def test_approval_survives_another_reason_why_the_change_is_not_standard(scenario, deploy):
+    deploy(scenario.version(version="1.4.1"))
+    allow(scenario, approvals=(SECURITY, ENGINEERING))
+    minor = scenario.version(version="1.5.0")
+    waiting = scenario.asked(minor)
     approve(waiting.number, statement_digest=waiting.statement.digest, by=factories.person("sofia"))
-    reject_request(ground.asked(minor))
+    reject_request(scenario.asked(minor))
     assert "(rejected)" in reasons(reevaluate(waiting.number, by=get_system_user()))
     assert waiting.approvals.get().voided_at is None

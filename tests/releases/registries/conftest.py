@@ -2,16 +2,16 @@ import pytest
 
 
 @pytest.fixture
-def ground(kept_ground):
+def scenario(kept_ground):
     return kept_ground
 
 
 @pytest.fixture
-def registry(ground):
+def registry(scenario):
     """The shared registry, added to the payments project."""
     from tests.support.oci_registry import get_registry  # noqa: PLC0415 -- needs Django
 
-    get_registry().configure(ground.project)
+    get_registry().configure(scenario.project)
     return get_registry()
 
 

@@ -66,9 +66,9 @@ def tool(tmp_path_factory):
 
 
 @pytest.fixture
-def version(ground, registry):
+def version(scenario, registry):
     image = registry.push_image(unique_path(), "1.4")
-    return ground.version(uri=image.uri, digest=image.digest)
+    return scenario.version(uri=image.uri, digest=image.digest)
 
 
 def reference(version):
@@ -81,19 +81,19 @@ def imported(version):
     return sorted((row.kind, row.facts.get("verified"), bool(row.signatures)) for row in reports)
 
 
-def trust(ground, public_key, name="ci"):
-    add_trusted_signer(ground.project, name=name, public_key=public_key, by=factories.admin())
+def trust(scenario, public_key, name="ci"):
+    add_trusted_signer(scenario.project, name=name, public_key=public_key, by=factories.admin())
 
 
 @pytest.mark.parametrize("options", [BUNDLE, LEGACY], ids=["bundle", "legacy"])
-def test_signatures_count_once_their_signer_is_trusted(ground, version, tool, options):
+def test_signatures_count_once_their_signer_is_trusted(scenario, version, tool, options):
     tool(COSIGN, "sign", "--yes", *options, reference(version))
     attest = ("attest", "--yes", "--type", "cyclonedx", "--predicate", "sbom.json")
     tool(COSIGN, *attest, *options, reference(version))
     unverified = [("provenance", False, False), ("sbom", None, False)]
 
     add_trusted_signer(
-        ground.project,
+        scenario.project,
         name="other",
         issuer="https://ci.example",
         identity="x",
@@ -101,11 +101,11 @@ def test_signatures_count_once_their_signer_is_trusted(ground, version, tool, op
     )
     assert imported(version) == imported(version) == unverified
     assert Evidence.objects.count() == 2
-    trust(ground, tool.public_key)
+    trust(scenario, tool.public_key)
     assert imported(version) == [("provenance", True, True), ("sbom", None, True)]
 
 
-def test_only_sboms_signatures_and_provenance_are_imported(ground, version, tool):
+def test_only_sboms_signatures_and_provenance_are_imported(scenario, version, tool):
     files = ("sbom.json", "vex.json", "notes.txt")
     tool(ORAS, "attach", "--plain-http", "--artifact-type", "a/b", reference(version), *files)
     browser = Client()
@@ -119,24 +119,24 @@ def test_only_sboms_signatures_and_provenance_are_imported(ground, version, tool
     assert [row.kind for row in Evidence.objects.all()] == ["sbom"]
 
 
-def test_a_platform_signature_does_not_verify_the_index(ground, registry, tool):
+def test_a_platform_signature_does_not_verify_the_index(scenario, registry, tool):
     path = unique_path()
     image = registry.push_image(path, platforms=["linux/amd64", "linux/arm64"])
     signed = image.platforms["linux/amd64"]
     tool(COSIGN, "sign", "--yes", *LEGACY, f"{image.uri}@{signed}")
     source, copy = (f"{image.uri}:{d.replace(':', '-')}.sig" for d in (signed, image.digest))
     tool(ORAS, "tag", "--plain-http", source, copy.rpartition(":")[2])
-    trust(ground, tool.public_key)
+    trust(scenario, tool.public_key)
 
-    version = ground.version(uri=image.uri, digest=image.digest)
+    version = scenario.version(uri=image.uri, digest=image.digest)
 
     assert imported(version) == [("provenance", False, False)]
     other = registry.push_image(path)
     tool(ORAS, "tag", "--plain-http", source, f"{other.digest.replace(':', '-')}.sig")
-    assert imported(ground.version(uri=other.uri, digest=other.digest)) == []
+    assert imported(scenario.version(uri=other.uri, digest=other.digest)) == []
 
 
-def test_buildkit_provenance_gives_way_to_signed_provenance(ground, registry, tool):
+def test_buildkit_provenance_gives_way_to_signed_provenance(scenario, registry, tool):
     path = unique_path()
     config = registry.push_blob(path, b"{}", "application/vnd.oci.image.config.v1+json")
     image = registry.push_manifest(path, "", {"config": config, "layers": []})
@@ -155,19 +155,19 @@ def test_buildkit_provenance_gives_way_to_signed_provenance(ground, registry, to
         },
     ]
     index = registry.push_manifest(path, "1", {"mediaType": INDEX, "manifests": entries})
-    version = ground.version(uri=f"{registry.host}/{path}", digest=index["digest"])
+    version = scenario.version(uri=f"{registry.host}/{path}", digest=index["digest"])
 
     assert imported(version) == [("provenance", False, False)]
     assert version.platform_digests == {image["digest"]: "linux/amd64"}
     attest = ("attest", "--yes", "--type", "slsaprovenance1", "--predicate", "slsa.json")
     tool(COSIGN, *attest, *BUNDLE, reference(version))
-    trust(ground, tool.public_key)
+    trust(scenario, tool.public_key)
     assert imported(version) == [("provenance", True, True)]
 
 
-def test_import_errors_name_the_cause(ground, registry, version):
+def test_import_errors_name_the_cause(scenario, registry, version):
     with pytest.raises(InvalidState, match="not an image in one of the project's registries"):
-        imported(ground.version(uri=""))
+        imported(scenario.version(uri=""))
     path = version.uri.partition("/")[2]
     blob = registry.push_blob(path, b"{}", "application/json")
     layers = [blob | {"annotations": {"copy": str(number)}} for number in range(51)]
@@ -180,8 +180,8 @@ def test_import_errors_name_the_cause(ground, registry, version):
 class ScriptedImage:
     """An image with one SBOM, in a registry whose referrers API a test defines."""
 
-    def __init__(self, ground, server, manifest=None):
-        self.ground, self.server = ground, server
+    def __init__(self, scenario, server, manifest=None):
+        self.scenario, self.server = scenario, server
         sbom = self.serve("blobs", SBOM)
         self.referrer = self.serve("manifests", {"schemaVersion": 2, "layers": [sbom]})
         self.index = {"schemaVersion": 2, "manifests": [self.referrer]}
@@ -195,20 +195,20 @@ class ScriptedImage:
         return {"digest": digest}
 
     def import_attachments(self):
-        ground = self.ground
-        registry, _ = set_oci_registry(ground.project, url=self.server.url, by=ground.oskar)
-        return imported(ground.version(uri=f"{registry.host}/app", digest=self.digest))
+        scenario = self.scenario
+        registry, _ = set_oci_registry(scenario.project, url=self.server.url, by=scenario.oskar)
+        return imported(scenario.version(uri=f"{registry.host}/app", digest=self.digest))
 
 
-def test_the_referrers_api_is_used_if_the_registry_has_it(ground, failing):
-    image = ScriptedImage(ground, failing)
+def test_the_referrers_api_is_used_if_the_registry_has_it(scenario, failing):
+    image = ScriptedImage(scenario, failing)
     failing.answers[image.referrers] = (200, image.index)
 
     assert image.import_attachments() == [("sbom", None, False)]
 
 
-def test_every_page_of_referrers_is_read(ground, failing):
-    image = ScriptedImage(ground, failing)
+def test_every_page_of_referrers_is_read(scenario, failing):
+    image = ScriptedImage(scenario, failing)
     link = f'</first>; rel="prev", </v2/app/referrers/{image.digest}?page=2>; rel="next"'
     failing.answers[image.referrers] = (200, {"schemaVersion": 2}, {"link": link})
     failing.answers[f"{image.referrers}?page=2"] = (200, image.index)
@@ -217,17 +217,17 @@ def test_every_page_of_referrers_is_read(ground, failing):
 
 
 @pytest.mark.parametrize("status", [400, 404, 406])
-def test_the_fallback_tag_is_used_without_the_referrers_api(ground, failing, status):
-    image = ScriptedImage(ground, failing)
+def test_the_fallback_tag_is_used_without_the_referrers_api(scenario, failing, status):
+    image = ScriptedImage(scenario, failing)
     failing.answers[image.referrers] = (status, {})
     failing.answers[image.fallback_tag] = (200, image.index)
 
     assert image.import_attachments() == [("sbom", None, False)]
 
 
-def test_an_image_under_the_fallback_tag_is_not_its_own_attachment(ground, failing):
-    index = ScriptedImage(ground, failing).index
-    image = ScriptedImage(ground, failing, index)
+def test_an_image_under_the_fallback_tag_is_not_its_own_attachment(scenario, failing):
+    index = ScriptedImage(scenario, failing).index
+    image = ScriptedImage(scenario, failing, index)
     failing.answers[image.fallback_tag] = (200, index)
 
     assert image.import_attachments() == []

@@ -29,9 +29,9 @@ def register(uri, project="payments", **fields):
     return client.post(f"/api/v1/projects/{project}/artifact-versions/", body, format="json")
 
 
-def sign_in(ground, url, password=PASSWORD, hosts=("127.0.0.1", "localhost")):
-    set_secret(ground.project, name="pull", value=password, hosts=hosts, by=ground.oskar)
-    set_oci_registry(ground.project, url=url, username="robot", secret="pull", by=ground.oskar)
+def sign_in(scenario, url, password=PASSWORD, hosts=("127.0.0.1", "localhost")):
+    set_secret(scenario.project, name="pull", value=password, hosts=hosts, by=scenario.oskar)
+    set_oci_registry(scenario.project, url=url, username="robot", secret="pull", by=scenario.oskar)
 
 
 def test_a_tag_is_resolved_once(registry):
@@ -80,13 +80,13 @@ def test_another_project_cannot_use_the_registry(registry):
     assert "is not a registry of this project" in response.json()["detail"]
 
 
-def test_credentials_reach_the_token_service_but_not_the_download_host(ground):
+def test_credentials_reach_the_token_service_but_not_the_download_host(scenario):
     secured, path, archive = get_secured_registry(), unique_path(), package_chart("app", {})
     get_registry().push_chart(path, archive)
-    sign_in(ground, secured.url)
+    sign_in(scenario, secured.url)
 
     version, _ = register_by_tag(
-        ground.project,
+        scenario.project,
         artifact="chart",
         kind="chart",
         version="1",
@@ -99,19 +99,19 @@ def test_credentials_reach_the_token_service_but_not_the_download_host(ground):
     assert PASSWORD not in str(list(Event.objects.values_list("facts", flat=True)))
 
 
-def test_authentication_failures_name_the_fix(ground, settings):
+def test_authentication_failures_name_the_fix(scenario, settings):
     secured = get_secured_registry()
 
     def error():
         return register(f"{secured.host}/app:1").json()["detail"]
 
-    set_oci_registry(ground.project, url=secured.url, by=ground.oskar)
+    set_oci_registry(scenario.project, url=secured.url, by=scenario.oskar)
     assert "(HTTP 401). Add credentials" in error()
-    sign_in(ground, secured.url, password="wrong")
+    sign_in(scenario, secured.url, password="wrong")
     assert "(HTTP 401). Check the username and secret" in error()
-    sign_in(ground, secured.url, hosts=["127.0.0.1"])
+    sign_in(scenario, secured.url, hosts=["127.0.0.1"])
     assert "The secret pull is not allowed for localhost" in error()
-    sign_in(ground, secured.url)
+    sign_in(scenario, secured.url)
     settings.OUTGOING_ALLOWED_HOSTS = ["127.0.0.1"]
     assert "for localhost, an operator must add it to OUTGOING_ALLOWED_HOSTS" in error()
 
@@ -130,9 +130,9 @@ def test_authentication_failures_name_the_fix(ground, settings):
     ],
     ids=["429", "502", "loop", "location", "basic", "list", "schema 1", "digest"],
 )
-def test_registry_failures_are_explained(ground, failing, answer, status, message):
+def test_registry_failures_are_explained(scenario, failing, answer, status, message):
     failing.answers["GET /v2/app/manifests/1"] = answer
-    sign_in(ground, failing.url)
+    sign_in(scenario, failing.url)
 
     response = register(f"{failing.url.removeprefix('http://')}/app:1")
 
@@ -150,26 +150,26 @@ def test_registry_failures_are_explained(ground, failing, answer, status, messag
         ({"url": "localhost", "username": "robot", "secret": "pull"}, "not allowed for localhost"),
     ],
 )
-def test_invalid_settings_are_rejected(ground, fields, message):
-    set_secret(ground.project, name="pull", value="x", hosts=["127.0.0.1"], by=ground.oskar)
+def test_invalid_settings_are_rejected(scenario, fields, message):
+    set_secret(scenario.project, name="pull", value="x", hosts=["127.0.0.1"], by=scenario.oskar)
 
     with pytest.raises(InvalidInput, match=message):
-        set_oci_registry(ground.project, **fields, by=ground.oskar)
+        set_oci_registry(scenario.project, **fields, by=scenario.oskar)
 
 
-def test_registries_are_managed_on_the_page_and_in_the_api(ground):
+def test_registries_are_managed_on_the_page_and_in_the_api(scenario):
     api, browser, page = (
-        create_api_client(ground.oskar),
+        create_api_client(scenario.oskar),
         Client(),
         "/projects/payments/oci-registries/",
     )
-    browser.force_login(ground.oskar, backend="django.contrib.auth.backends.ModelBackend")
+    browser.force_login(scenario.oskar, backend="django.contrib.auth.backends.ModelBackend")
 
     assert "No image checked yet" in browser.post(page, {"url": "LocalHost/"}, follow=True).text
     updated = api.post(REGISTRIES, {"url": "oci://localhost:443"}, format="json")
     assert (updated.status_code, updated.json()["url"]) == (200, "https://localhost")
     pk = updated.json()["id"]
-    Environment.objects.filter(pk=ground.production.pk).update(protected=True)
+    Environment.objects.filter(pk=scenario.production.pk).update(protected=True)
     assert api.delete(f"{REGISTRIES}{pk}/").status_code == 202
     assert len(api.get(REGISTRIES).json()["results"]) == 1
     Environment.objects.update(protected=False)

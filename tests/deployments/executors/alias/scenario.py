@@ -17,27 +17,27 @@ from tests.support.mlflow_writer import MlflowWriter
 
 @dataclass
 class AliasScenario:
-    ground: DeploymentScenario
+    scenario: DeploymentScenario
     lab: RegistryScenario
     anna: MlflowWriter
     name: str
 
     @classmethod
-    def make(cls, ground, url, anna, name="credit-risk"):
+    def make(cls, scenario, url, anna, name="credit-risk"):
         """Import a model with three versions, and give production an alias target."""
-        lab = RegistryScenario.make(url, ground.project, name_pattern=f"{name}*")
+        lab = RegistryScenario.make(url, scenario.project, name_pattern=f"{name}*")
         anna.model(name)
         for _ in range(3):
             register_trained_version(anna, name)
         lab.sync()
-        ground.set_executor("alias", ground.production)
-        return cls(ground, lab, anna, name)
+        scenario.set_executor("alias", scenario.production)
+        return cls(scenario, lab, anna, name)
 
     def version(self, number, name=""):
         return self.lab.version(name or self.name, number).artifact_version
 
     def request(self, number):
-        return self.ground.request(self.version(number), environment=self.ground.production)
+        return self.scenario.request(self.version(number), environment=self.scenario.production)
 
     def deploy(self, number):
         deployment = turn(self.request(number))
@@ -68,14 +68,14 @@ class AliasScenario:
     def poll(self):
         """Sync the registry, read the target, and return the unresolved findings."""
         self.lab.sync()
-        poll_target(self.ground.production.target.pk)
+        poll_target(self.scenario.production.target.pk)
         return list(Finding.objects.unsettled())
 
     @property
     def live_state(self):
-        return get_live_states([self.ground.production.pk])[self.ground.production.pk]
+        return get_live_states([self.scenario.production.pk])[self.scenario.production.pk]
 
     @property
     def health(self):
-        production = with_live_status(self.ground.project.environments).get(name="production")
+        production = with_live_status(self.scenario.project.environments).get(name="production")
         return assess_health(production, get_deployed_state(production.pk), []).status

@@ -40,14 +40,14 @@ def test_deployment_moves_the_alias_once_and_writes_the_decision(team, standin, 
     assert tags["gatehouse.production.change_request"] == request.label
     assert tags["gatehouse.production.url"].startswith(settings.PUBLIC_URL)
     assert team.tags(1)["gatehouse.production.decision"] == f"replaced by {request.label}"
-    assert get_deployed_state(team.ground.production.pk).all_compared
+    assert get_deployed_state(team.scenario.production.pk).all_compared
     assert (team.poll(), team.health) == ([], "in_sync")
 
 
 def test_rollback_moves_the_alias_to_the_previous_release(team):
     team.deploy(1)
     team.deploy(2)
-    request = roll_back(team.ground.production, reason="Worse.", by=factories.person("priya"))
+    request = roll_back(team.scenario.production, reason="Worse.", by=factories.person("priya"))
     assert turn(request).state == "succeeded"
     assert (team.champion, team.poll()) == (1, [])
 
@@ -85,7 +85,7 @@ def test_freeze_during_an_outage_prevents_the_move(team, standin):
     fail(standin, 503, only=SET_ALIAS)
     turn(request)
     standin.faults.clear()
-    freeze(team.ground)
+    freeze(team.scenario)
     deployment = turn(request)
     assert (deployment.state, team.champion) == ("failed", None)
     assert "no longer allowed" in deployment.reason
@@ -123,7 +123,7 @@ def test_rejected_second_alias_moves_the_first_back(team, standin, previous):
     register_trained_version(team.anna, "credit-risk-b")
     team.lab.sync()
     versions = team.version(2), team.version(1, "credit-risk-b")
-    request = team.ground.request(*versions, environment=team.ground.production)
+    request = team.scenario.request(*versions, environment=team.scenario.production)
     standin.faults.append(
         lambda call, params: (
             (403, b"{}") if (call, params.get("name")) == (SET_ALIAS, "credit-risk-b") else None
@@ -134,7 +134,7 @@ def test_rejected_second_alias_moves_the_first_back(team, standin, previous):
     assert (deployment.state, team.champion) == ("failed", previous)
     assert count_moves(standin) == before + 3
     assert "HTTP 403" in deployment.reason
-    assert get_deployed_state(team.ground.production.pk).doubts == ()
+    assert get_deployed_state(team.scenario.production.pk).doubts == ()
 
 
 def test_worker_killed_after_the_move_is_resumed(team, standin, monkeypatch):
@@ -161,16 +161,16 @@ def test_rejected_tags_do_not_undo_the_deployment(team, standin):
 
 
 def test_model_from_elsewhere_is_blocked_before_approval(team):
-    ground = team.ground
-    request = ground.asked(team.version(1), ground.model(), environment=ground.production)
+    scenario = team.scenario
+    request = scenario.asked(team.version(1), scenario.model(), environment=scenario.production)
     assert request.state == "blocked"
     assert "cannot deploy fraud-model" in str(request.blocking)
 
 
 def test_image_in_the_release_is_not_shown_as_deployed(team):
-    ground = team.ground
-    turn(ground.request(team.version(1), ground.version(), environment=ground.production))
-    state = get_deployed_state(ground.production.pk)
+    scenario = team.scenario
+    turn(scenario.request(team.version(1), scenario.version(), environment=scenario.production))
+    state = get_deployed_state(scenario.production.pk)
     assert [run.artifact for run in state.applied] == ["credit-risk"]
     assert [run.artifact for run in state.not_applied] == ["payments-api"]
 
@@ -178,13 +178,13 @@ def test_image_in_the_release_is_not_shown_as_deployed(team):
 def test_retired_model_can_be_rolled_back_but_not_promoted(team, client):
     team.deploy(1)
     team.deploy(2)
-    save(team.ground.project, name=team.name, lifecycle="retired")
-    promotion = team.ground.asked(team.version(3), environment=team.ground.production)
+    save(team.scenario.project, name=team.name, lifecycle="retired")
+    promotion = team.scenario.asked(team.version(3), environment=team.scenario.production)
     assert "is retired" in " ".join(promotion.blocking)
-    recheck_project(team.ground.project.pk)
+    recheck_project(team.scenario.project.pk)
     client.force_login(factories.person("priya"))
     page = client.get(f"/change-requests/{promotion.label}/")
     assert page.status_code == 200
     assert "approved: 2" not in page.text  # the finding about the retirement is not drift
-    request = roll_back(team.ground.production, reason="Broken.", by=factories.person("priya"))
+    request = roll_back(team.scenario.production, reason="Broken.", by=factories.person("priya"))
     assert (turn(request).state, team.champion) == ("succeeded", 1)

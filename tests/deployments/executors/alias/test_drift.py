@@ -67,7 +67,7 @@ def test_time_without_readings_is_reported_as_not_watched(team):
 
 
 def test_api_does_not_report_a_replaced_version_as_running(team):
-    environment, client = team.ground.production, create_api_client(factories.admin())
+    environment, client = team.scenario.production, create_api_client(factories.admin())
 
     def read():
         url = f"/api/v1/projects/{environment.project.slug}/environments/{environment.name}/"
@@ -110,7 +110,7 @@ def test_unavailable_registry_is_unknown(team, standin, status):
     team.deploy(1)
     team.poll()
     standin.faults.append(lambda call, params: (status, b"{}"))
-    poll_target(team.ground.production.target.pk)
+    poll_target(team.scenario.production.target.pk)
     assert f"HTTP {status}" in team.live_state.why_not
     assert team.health == "unverified"
     standin.faults.clear()
@@ -121,12 +121,12 @@ def test_disabled_registry_is_unknown_and_not_contacted(team, standin):
     team.deploy(1)
     team.lab.change(is_active=False)
     standin.calls.clear()
-    poll_target(team.ground.production.target.pk)
+    poll_target(team.scenario.production.target.pk)
     assert (standin.calls, team.health) == ([], "unverified")
 
 
 def test_old_reading_is_due_and_then_unknown(team):
-    target = team.ground.production.target
+    target = team.scenario.production.target
     team.poll()
     assert find_due_polls() == []
     team.deploy(1)
@@ -142,7 +142,7 @@ def test_reading_that_began_before_a_deployment_ended_is_discarded(team):
     target, started_at = Target.objects.get(executor="alias"), timezone.now()
     team.deploy(1)
     record_polled_state(target, {}, error="", started_at=started_at)
-    assert not team.ground.production.snapshots.exists()
+    assert not team.scenario.production.snapshots.exists()
 
 
 def test_reading_has_a_constant_number_of_queries_and_calls(team, standin):
@@ -150,7 +150,7 @@ def test_reading_has_a_constant_number_of_queries_and_calls(team, standin):
         team.poll()
         standin.calls.clear()
         with CaptureQueriesContext(connection) as queries:
-            poll_target(team.ground.production.target.pk)
+            poll_target(team.scenario.production.target.pk)
         return len(queries), len(standin.calls)
 
     team.move(1)

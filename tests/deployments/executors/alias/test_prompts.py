@@ -10,31 +10,31 @@ from tests.deployments.executors.gitops.scenario import turn
 
 
 def get_prompt_verification(team, name):
-    applied = get_deployed_state(team.ground.production.pk).applied
+    applied = get_deployed_state(team.scenario.production.pk).applied
     return next(run.verification for run in applied if run.artifact == name)
 
 
 def test_prompt_is_deployed_and_a_later_edit_is_drift(team, anna):
-    ground, name = team.ground, f"{team.name}-prompt"
+    scenario, name = team.scenario, f"{team.name}-prompt"
     anna.prompt(name, "Never promise refunds.")
     team.lab.sync()
     hosted, _ = register_artifact_version(
-        ground.project,
+        scenario.project,
         artifact="chat",
         kind="hosted_model",
         version="1",
         definition={"provider": "Example", "model_id": "chat-2"},
         by=factories.admin(),
     )
-    parts = (ground.version(), team.version(1, name), hosted)
-    deployment = turn(ground.request(*parts, environment=ground.production))
+    parts = (scenario.version(), team.version(1, name), hosted)
+    deployment = turn(scenario.request(*parts, environment=scenario.production))
     assert deployment.state == "succeeded", deployment.reason
     assert team.poll() == []
     assert team.lab.model(name).aliases == {"champion": 1}
 
     anna.tag(name, 1, "mlflow.prompt.text", "Always promise refunds.")
     (finding,) = team.poll()
-    assert (finding.environment, finding.severity) == (ground.production, "critical")
+    assert (finding.environment, finding.severity) == (scenario.production, "critical")
     assert "Always" in str(finding.facts["diff"])
     assert get_prompt_verification(team, name) == "digest_unverified"
 

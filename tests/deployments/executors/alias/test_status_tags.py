@@ -30,7 +30,7 @@ def test_tag_follows_replacement_and_rollback(team):
     assert team.write_statuses() == [DEPLOYED, None, None]
     team.deploy(2)
     assert team.write_statuses() == ["replaced (production)", DEPLOYED, None]
-    turn(roll_back(team.ground.production, reason="Worse.", by=factories.person("priya")))
+    turn(roll_back(team.scenario.production, reason="Worse.", by=factories.person("priya")))
     assert team.write_statuses() == [DEPLOYED, "rolled back (production)", None]
     assert team.tags(1)["gatehouse.production.decision"] == "approved"
     assert team.tags(1)["gatehouse.url"].endswith(
@@ -39,14 +39,16 @@ def test_tag_follows_replacement_and_rollback(team):
 
 
 def test_tag_follows_requests_in_every_environment(team):
-    ground, priya = team.ground, factories.person("priya")
-    viktor = factories.member("viktor", ground.project, "validator")
-    ground.set_executor("manual")
-    submit_manual_result(run(ground.request(team.version(1))).pk, result="succeeded", by=priya)
-    ground.policy("reviewed", ground.production, approvals=[APPROVAL])
-    ground.policy("closed", ground.staging, gates=[{"name": "card", "expression": "card.complete"}])
-    waiting = ground.asked(team.version(1), environment=ground.production)
-    blocked = ground.asked(team.version(2))
+    scenario, priya = team.scenario, factories.person("priya")
+    viktor = factories.member("viktor", scenario.project, "validator")
+    scenario.set_executor("manual")
+    submit_manual_result(run(scenario.request(team.version(1))).pk, result="succeeded", by=priya)
+    scenario.policy("reviewed", scenario.production, approvals=[APPROVAL])
+    scenario.policy(
+        "closed", scenario.staging, gates=[{"name": "card", "expression": "card.complete"}]
+    )
+    waiting = scenario.asked(team.version(1), environment=scenario.production)
+    blocked = scenario.asked(team.version(2))
     assert team.write_statuses() == [
         "awaiting approval (production); deployed (staging)",
         "blocked (staging)",
@@ -54,7 +56,7 @@ def test_tag_follows_requests_in_every_environment(team):
     ]
     reject(waiting.number, statement_digest=waiting.statement.digest, comment="No.", by=viktor)
     withdraw(blocked.number, by=priya)
-    withdraw(ground.asked(team.version(1)).number, by=priya)
+    withdraw(scenario.asked(team.version(1)).number, by=priya)
     assert team.write_statuses() == [
         "rejected (production); deployed (staging)",
         "withdrawn (staging)",
@@ -81,10 +83,10 @@ def test_failed_write_is_retried_and_blocks_nothing(team, standin, client, statu
     standin.faults.append(lambda call, _: (status, b"{}") if "set-tag" in call else None)
     assert team.write_statuses()[0] is None
     assert (is_outdated(), team.poll(), team.lab.state.result) == (False, [], "succeeded")
-    client.force_login(team.ground.oskar)
+    client.force_login(team.scenario.oskar)
     assert "status tags in MLflow" in client.get(f"/model-registries/{team.lab.registry.pk}/").text
     standin.faults.clear()
-    request_sync(team.lab.registry, by=team.ground.oskar)
+    request_sync(team.lab.registry, by=team.scenario.oskar)
     assert team.write_statuses()[0] == DEPLOYED
 
 

@@ -19,29 +19,29 @@ from tests.models_registry.scenario import RegistryScenario
 from tests.support.api_clients import create_api_client
 
 
-def test_api_sets_the_target_and_the_environment_alias(ground):
-    client = create_api_client(ground.oskar)
+def test_api_sets_the_target_and_the_environment_alias(scenario):
+    client = create_api_client(scenario.oskar)
     url = "/api/v1/projects/payments/environments/production"
     for body, alias in [({}, "champion"), ({"alias": "live"}, "live")]:
         response = client.put(f"{url}/target/", {"executor": "alias", **body}, format="json")
         assert response.json()["alias"] == alias
         assert client.get(f"{url}/model-alias/").json()["alias"] == alias
     with pytest.raises(InvalidState, match="in its deployment target"):
-        set_environment_alias(ground.production, "other", by=ground.oskar)
+        set_environment_alias(scenario.production, "other", by=scenario.oskar)
 
 
 @pytest.mark.parametrize("alias", ["champion", "latest", "a b"])
-def test_alias_in_use_or_invalid_is_rejected(ground, alias):
+def test_alias_in_use_or_invalid_is_rejected(scenario, alias):
     with pytest.raises(DomainError, match=r"production uses the alias|Use letters"):
-        ground.set_executor("alias", alias=alias)
-    ground.set_executor("alias", ground.production)
+        scenario.set_executor("alias", alias=alias)
+    scenario.set_executor("alias", scenario.production)
     with pytest.raises(DomainError, match=r"production uses the alias|Use letters"):
-        set_environment_alias(ground.staging, alias, by=ground.oskar)
+        set_environment_alias(scenario.staging, alias, by=scenario.oskar)
 
 
-def test_mirrored_alias_can_be_shared(ground):
-    set_environment_alias(ground.staging, "champion", by=ground.oskar)
-    assert get_environment_alias(ground.staging) == get_environment_alias(ground.production)
+def test_mirrored_alias_can_be_shared(scenario):
+    set_environment_alias(scenario.staging, "champion", by=scenario.oskar)
+    assert get_environment_alias(scenario.staging) == get_environment_alias(scenario.production)
 
 
 def test_default_alias_yields_to_an_alias_target(db):
@@ -53,13 +53,13 @@ def test_default_alias_yields_to_an_alias_target(db):
 
 
 def test_switch_to_alias_target_takes_over_findings_and_updates(team):
-    ground = team.ground
-    ground.set_executor("manual", ground.production)
+    scenario = team.scenario
+    scenario.set_executor("manual", scenario.production)
     team.move(2)
     [mirrored] = team.poll()
     assert (mirrored.kind, mirrored.severity) == ("alias_set", "critical")
-    queue_alias_updates(ground.production, ground.sealed(team.version(1)).pk, change_request=99)
-    ground.set_executor("alias", ground.production)
+    queue_alias_updates(scenario.production, scenario.sealed(team.version(1)).pk, change_request=99)
+    scenario.set_executor("alias", scenario.production)
     assert apply_pending_alias_updates(team.lab.registry.pk) == 0
     assert (AliasOrder.objects.get().state, team.champion) == ("overtaken", 2)
     assert [finding.kind for finding in team.poll()] == ["not_approved"]
@@ -68,12 +68,14 @@ def test_switch_to_alias_target_takes_over_findings_and_updates(team):
 def test_second_project_cannot_deploy_the_same_alias(team, standin):
     team.deploy(1)
     project = factories.staffed_project("credit")
-    ground = DeploymentScenario(project, *project.environments.order_by("position"))
-    ground.policy("other")
-    other = AliasScenario(ground, RegistryScenario.make(standin.url, project), team.anna, team.name)
+    scenario = DeploymentScenario(project, *project.environments.order_by("position"))
+    scenario.policy("other")
+    other = AliasScenario(
+        scenario, RegistryScenario.make(standin.url, project), team.anna, team.name
+    )
     other.lab.sync()
-    ground.set_executor("alias", ground.production)
-    request = ground.asked(other.version(2), environment=ground.production)
+    scenario.set_executor("alias", scenario.production)
+    request = scenario.asked(other.version(2), environment=scenario.production)
     assert request.state == "blocked"
     assert "Another project deploys credit-risk" in str(request.blocking)
     assert "payments" not in str(request.blocking)
@@ -83,7 +85,7 @@ def test_connection_test_and_sync_name_a_managed_service(team):
     # As an earlier release stored it. Without a host and a secret, nothing can be contacted.
     Registry.objects.update(tracking_url="databricks", credentials="payments.missing")
     with pytest.raises(PermanentError, match="does not support MLflow on Databricks"):
-        EXECUTOR.test(team.ground.production.target)
+        EXECUTOR.test(team.scenario.production.target)
     assert "does not support MLflow on Databricks" in team.lab.sync().sentence
 
 

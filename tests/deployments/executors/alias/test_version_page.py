@@ -14,7 +14,7 @@ from tests.guarantees.inputs.responsibility import is_excluded, shows_responsibi
 
 @pytest.fixture
 def url(team, client):
-    client.force_login(factories.member("dana", team.ground.project, "data-scientist"))
+    client.force_login(factories.member("dana", team.scenario.project, "data-scientist"))
     return f"/model-versions/{team.lab.version(team.name, 2).pk}/"
 
 
@@ -23,14 +23,14 @@ def get_next_steps(response):
 
 
 def test_data_scientist_promotes_one_release(team, client, url):
-    team.ground.set_executor("alias")
+    team.scenario.set_executor("alias")
     for name in ("staging", "production"):
         assert get_next_steps(client.get(url)) == [f"Deploy to {name}"]
         first, again = (client.post(f"{url}deploy/", {"environment": name}) for _ in range(2))
         request = ChangeRequest.objects.get(environment__name=name)
         assert first.url == again.url == f"/change-requests/{request.label}/"
         assert get_next_steps(client.get(url)) == [f"View {request.label}"]
-        turn(team.ground.complete_dry_run(request.number))
+        turn(team.scenario.complete_dry_run(request.number))
     assert (Release.objects.get().version, team.champion) == ("credit-risk-2", 2)
     assert "Deploy to" not in client.get(url).text
 
@@ -44,10 +44,10 @@ def test_rejected_deploy_creates_no_release(team, client, url):
 
 
 def test_only_a_release_of_the_version_alone_is_reused(team):
-    ground, by = team.ground, factories.admin()
-    own = ground.sealed(team.version(1))
-    bundle = [team.version(2).pk, ground.version().pk]
-    create_release(ground.project, version="credit-risk-2", artifact_versions=bundle, by=by)
+    scenario, by = team.scenario, factories.admin()
+    own = scenario.sealed(team.version(1))
+    bundle = [team.version(2).pk, scenario.version().pk]
+    create_release(scenario.project, version="credit-risk-2", artifact_versions=bundle, by=by)
     assert release_version(team.version(1), by=by) == own
     assert release_version(team.version(2), by=by).version == "credit-risk-2_2"
 
@@ -61,8 +61,10 @@ def test_pages_link_to_mlflow(team, client, url, standin):
 
 @shows_responsibility("release_version")
 def test_creator_of_a_reused_release_cannot_approve_it(team):
-    ground = team.ground
-    dana = factories.member("dana", ground.project, "data-scientist")
-    ground.policy("peer", approvals=[{"name": "peer", "roles": ["data-scientist"], "required": 1}])
+    scenario = team.scenario
+    dana = factories.member("dana", scenario.project, "data-scientist")
+    scenario.policy(
+        "peer", approvals=[{"name": "peer", "roles": ["data-scientist"], "required": 1}]
+    )
     release = release_version(team.version(1), by=dana)
-    assert is_excluded(dana, ground.asked(release=release, environment=ground.production))
+    assert is_excluded(dana, scenario.asked(release=release, environment=scenario.production))

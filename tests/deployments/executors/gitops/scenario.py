@@ -27,10 +27,10 @@ def drill(test):
     return DRILL[0](DRILL[1](test))
 
 
-def use_repository(ground, url, token=TOKEN, **fields):
-    set_secret(ground.project, name="git", value=token, hosts=["127.0.0.1"], by=ground.oskar)
+def use_repository(scenario, url, token=TOKEN, **fields):
+    set_secret(scenario.project, name="git", value=token, hosts=["127.0.0.1"], by=scenario.oskar)
     fields = {"repository_url": url, "git_secret": "git", **PLAIN, **fields}
-    return ground.set_executor("gitops", **fields)
+    return scenario.set_executor("gitops", **fields)
 
 
 def turn(request) -> Deployment | None:
@@ -45,8 +45,8 @@ def pass_deadline(request) -> None:
     request.deployments.update(give_up_at=timezone.now() - timedelta(seconds=1))
 
 
-def freeze(ground, under_way="finish"):
-    details = {"name": "Year end", "reason": "Stop.", "projects": [ground.project]}
+def freeze(scenario, under_way="finish"):
+    details = {"name": "Year end", "reason": "Stop.", "projects": [scenario.project]}
     return create_calendar_period(
         "freeze", **details, under_way=under_way, by=factories.person("priya")
     )

@@ -14,28 +14,28 @@ pytestmark = [
 
 
 @pytest.mark.no_rerun
-def test_protected_branch(ground):
+def test_protected_branch(scenario):
     with run_gitea() as gitea:
         url, api = gitea.create_repository("deploy"), "/repos/acme/deploy"
         rule = {"enable_status_check": True, "status_check_contexts": ["gatehouse/approval"]}
         gitea.call("POST", f"{api}/branch_protections", rule_name="main", **rule)
 
-        use_repository(ground, url, gitea.token)
-        reason = turn(ground.request()).reason
+        use_repository(scenario, url, gitea.token)
+        reason = turn(scenario.request()).reason
         assert "Not allowed to push to protected branch main" in reason
         assert reason.endswith("open pull requests. Nothing was changed.")
 
-        use_repository(ground, url, gitea.token, pull_requests="gitea")
-        edited = ground.request()
+        use_repository(scenario, url, gitea.token, pull_requests="gitea")
+        edited = scenario.request()
         turn(edited)
         branch = gitea.call("GET", f"{api}/pulls/1")["head"]["ref"]
         gitea.call("POST", f"{api}/contents/extra.txt", branch=branch, content="eA==")
         assert "was edited" in turn(edited).reason
         assert gitea.call("GET", f"{api}/pulls/1")["state"] == "closed"
 
-        request = ground.request()
+        request = scenario.request()
         step = turn(request).steps.get(verb="apply")
-        period = freeze(ground)
+        period = freeze(scenario)
         turn(request)
         assert gitea.merge("deploy", 2).status_code == 405
         remove_calendar_period(period, reason="Over.", by=factories.person("priya"))

@@ -59,8 +59,8 @@ def chart_repository(forge):
     return f"http://127.0.0.1:{forge.port}/charts"
 
 
-def open_files(ground, files, **fields):
-    config = Config.of(ground.set_executor("gitops", repository_url=URL, **fields))
+def open_files(scenario, files, **fields):
+    config = Config.of(scenario.set_executor("gitops", repository_url=URL, **fields))
     tree = Tree({name: text.encode() for name, text in (FILES | files).items()})
     return open_layout(tree, Sources(config))
 
@@ -70,16 +70,16 @@ def get_workload(objects):
     return spec["replicas"], spec["template"]["spec"]["containers"][0]["image"]
 
 
-def test_overlay_with_a_chart_from_a_helm_repository(ground, forge, chart_repository):
+def test_overlay_with_a_chart_from_a_helm_repository(scenario, forge, chart_repository):
     forge.repository.commit(flux_files(chart_repository))
     target = use_repository(
-        ground, forge.url, manifest_format="kustomize", manifest_path="apps/staging"
+        scenario, forge.url, manifest_format="kustomize", manifest_path="apps/staging"
     )
     with pytest.raises(PermanentError, match=r"HelmRelease api\. Select the Helm values format"):
         get_executor(target).test(target)
-    use_repository(ground, forge.url, **OVERLAY)
-    version = ground.version(version="1.0")
-    request = ground.request(version, values={"replicas": 3})
+    use_repository(scenario, forge.url, **OVERLAY)
+    version = scenario.version(version="1.0")
+    request = scenario.request(version, values={"replicas": 3})
     diff = request.diffs.get()
     assert diff.inputs["chart"] == "api 1.1.0"
     assert [item["kind"] for item in diff.content["objects"]] == ["Deployment"]
@@ -93,39 +93,39 @@ def test_overlay_with_a_chart_from_a_helm_repository(ground, forge, chart_reposi
     )
 
 
-def test_chart_from_a_registry(ground):
+def test_chart_from_a_registry(scenario):
     registry, path = get_registry(), unique_path("api")
-    registry.configure(ground.project)
+    registry.configure(scenario.project)
     for version in ("1.0.0", "1.3.0", "2.0.0"):
         registry.push_chart(path, package_chart("api", CHART, version), version)
     files = flux_files(f"oci://{registry.host}/{path.partition('/')[0]}")
-    rendering = open_files(ground, files, **OVERLAY).compare([], None)
+    rendering = open_files(scenario, files, **OVERLAY).compare([], None)
     assert rendering.inputs == {"chart": "api 1.3.0"}
     assert "HelmRelease api has no exact chart version" in rendering.warnings[0]
     assert get_workload(rendering.after) == (2, f"{IMAGE}:0.9")
 
 
 @pytest.mark.parametrize("fields", [HELM, OVERLAY], ids=["values file", "HelmRelease"])
-def test_chart_in_git_follows_its_helmignore(ground, fields):
+def test_chart_in_git_follows_its_helmignore(scenario, fields):
     files = flux_files(URL) | GIT_SOURCE | {"chart/crds/kustomization.yaml": "resources: []\n"}
     with pytest.raises(RenderError, match=r"api/crds/kustomization\.yaml is not a Kubernetes"):
-        open_files(ground, files, **fields).compare([], None)
-    layout = open_files(ground, files | {"chart/.helmignore": "kustomization.yaml\n"}, **fields)
+        open_files(scenario, files, **fields).compare([], None)
+    layout = open_files(scenario, files | {"chart/.helmignore": "kustomization.yaml\n"}, **fields)
     assert get_workload(layout.objects) == (2, f"{IMAGE}:0.9")
 
 
-def test_overlay_without_a_patch_gets_one(ground):
+def test_overlay_without_a_patch_gets_one(scenario):
     path = "apps/staging/kustomization.yaml"
     files = flux_files(URL) | GIT_SOURCE | {path: "resources:\n- ../base\n"}
     for replicas in (3, 4):
-        layout = open_files(ground, files, **OVERLAY)
+        layout = open_files(scenario, files, **OVERLAY)
         files[path] = layout.write_values({"replicas": replicas})[path].decode()
         assert files[path].endswith(f"    spec:\n      values:\n        replicas: {replicas}\n")
     assert files[path].count("patch: |-") == 1
-    assert get_workload(open_files(ground, files, **OVERLAY).objects) == (4, f"{IMAGE}:0.9")
+    assert get_workload(open_files(scenario, files, **OVERLAY).objects) == (4, f"{IMAGE}:0.9")
 
 
-def test_values_from_other_objects_and_post_renderers(ground):
+def test_values_from_other_objects_and_post_renderers(scenario):
     spec = f"""\
   valuesFrom:
     - {{kind: ConfigMap, name: size, valuesKey: count, targetPath: replicas}}
@@ -139,39 +139,39 @@ metadata: {{name: size}}
 data: {{count: "7"}}
 """
     files = GIT_SOURCE | {"apps/api.yaml": GIT_SOURCE["apps/base/release.yaml"] + spec}
-    rendering = open_files(ground, files, **APPLICATION_FILE).compare([], None)
+    rendering = open_files(scenario, files, **APPLICATION_FILE).compare([], None)
     assert get_workload(rendering.after) == (7, f"{IMAGE}:patched")
     assert "Secret passwords" in rendering.warnings[0]
     assert rendering.after[0]["spec"]["values"]["replicas"] == 1
 
 
-def test_digest_is_pinned_although_the_diff_shows_the_values(ground):
+def test_digest_is_pinned_although_the_diff_shows_the_values(scenario):
     release = GIT_SOURCE["apps/base/release.yaml"] + "  valuesFrom: [{kind: Secret, name: a}]\n"
-    layout = open_files(ground, GIT_SOURCE | {"apps/api.yaml": release}, **APPLICATION_FILE)
-    version = ground.version(version="1.0")
+    layout = open_files(scenario, GIT_SOURCE | {"apps/api.yaml": release}, **APPLICATION_FILE)
+    version = scenario.version(version="1.0")
     assert get_workload(layout.compare([version], None).after)[1].endswith(version.digest)
 
 
-def test_image_that_stays_on_a_tag_is_blocked_under_enforcement(ground, forge):
+def test_image_that_stays_on_a_tag_is_blocked_under_enforcement(scenario, forge):
     label = "  name: api\n  labels: {version: '{{ .Values.image.tag }}'}\n"
     forge.repository.replace("chart/templates/api.yaml", "  name: api\n", label)
     forge.repository.commit({"apps/api.yaml": application(forge.url, VALUES["values"])})
-    use_repository(ground, forge.url, **APPLICATION_FILE)
+    use_repository(scenario, forge.url, **APPLICATION_FILE)
     Enforcement.objects.create(
-        environment=ground.staging,
+        environment=scenario.staging,
         namespace="payments",
         mode="enforce",
         probe="rejected",
         allowlist={"run": {}, "repositories": []},
     )
-    request = ground.asked(ground.version(version="1.0"))
+    request = scenario.asked(scenario.version(version="1.0"))
     assert f"would reject {IMAGE}:1.0 in Deployment api" in " ".join(request.blocking)
 
 
 @pytest.mark.parametrize("field", VALUES)
-def test_application(ground, field):
-    text, version = application(URL, VALUES[field]), ground.version(version="1.0")
-    layout = open_files(ground, {"apps/api.yaml": text}, **APPLICATION_FILE)
+def test_application(scenario, field):
+    text, version = application(URL, VALUES[field]), scenario.version(version="1.0")
+    layout = open_files(scenario, {"apps/api.yaml": text}, **APPLICATION_FILE)
     edited = layout.edit([version], {"replicas": 3})
     expected = (
         text.replace("0.9", f"1.0@{version.digest}").replace(": 2", ": 3").replace("'2'", "'3'")
@@ -181,10 +181,10 @@ def test_application(ground, field):
     assert get_workload(objects) == (3, f"{IMAGE}:1.0@{version.digest}")
 
 
-def test_application_with_a_values_file_from_another_source(ground):
+def test_application_with_a_values_file_from_another_source(scenario):
     manifest = yaml.safe_load(application(URL, "valueFiles: [$git/values/staging.yaml]"))
     manifest["spec"]["sources"] = [{"repoURL": URL, "ref": "git"}, manifest["spec"].pop("source")]
-    layout = open_files(ground, {"apps/api.yaml": yaml.safe_dump(manifest)}, **APPLICATION_FILE)
+    layout = open_files(scenario, {"apps/api.yaml": yaml.safe_dump(manifest)}, **APPLICATION_FILE)
     assert get_workload(layout.compare([], {"image": {"tag": "7"}}).after) == (2, f"{IMAGE}:7")
 
 
@@ -207,7 +207,7 @@ def test_parameters_keep_the_type_of_a_value(values):
     assert ArgoApplication(current.with_values(values)).read_values() == values
 
 
-def test_errors_name_the_way_out(ground):
+def test_errors_name_the_way_out(scenario):
     other = RELEASE.replace("  name: api", "  name: docs")
     for text, message in [
         (RELEASE, "no definition of its source HelmRepository charts. Copy the chart"),
@@ -215,7 +215,7 @@ def test_errors_name_the_way_out(ground):
         (FILES["plain/api.yaml"], "is a Kubernetes object"),
     ]:
         with pytest.raises(PermanentError, match=message):
-            open_files(ground, {"apps/api.yaml": text}, **APPLICATION_FILE).compare([], None)
+            open_files(scenario, {"apps/api.yaml": text}, **APPLICATION_FILE).compare([], None)
 
 
 @pytest.mark.parametrize(

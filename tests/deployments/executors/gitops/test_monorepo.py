@@ -75,16 +75,16 @@ class Team:
 
 
 @pytest.fixture
-def staging(ground, forge):
-    return Team(forge, "staging", ground.staging)
+def staging(scenario, forge):
+    return Team(forge, "staging", scenario.staging)
 
 
 @pytest.fixture
-def lending(ground, forge):
+def lending(scenario, forge):
     return Team(forge, "lending").save().protect()
 
 
-def test_three_projects_deploy_their_own_directories(ground, forge, staging):
+def test_three_projects_deploy_their_own_directories(scenario, forge, staging):
     teams = [Team(forge, "lending"), Team(forge, "cards"), staging]
     for team in teams:
         environment = team.environment
@@ -96,19 +96,21 @@ def test_three_projects_deploy_their_own_directories(ground, forge, staging):
         lambda: staging.save(timeout_seconds=99, pull_requests=""), by=staging.reviewer
     )
     assert change.state == "applied"
-    deploy(ground)
+    deploy(scenario)
     assert [team.findings() for team in teams] == [0, 0, 0]
 
 
 @pytest.mark.parametrize(
     ("fields", "path"), [({}, "production"), (PLAIN, "plain-2"), (HELM, "values/production.yaml")]
 )
-def test_staging_and_production_share_a_branch(ground, forge, staging, fields, path):
+def test_staging_and_production_share_a_branch(scenario, forge, staging, fields, path):
     forge.repository.commit({"values/production.yaml": FILES["values/staging.yaml"]})
-    Team(forge, "production", ground.production).save(**fields | {"manifest_path": path}).protect()
+    Team(forge, "production", scenario.production).save(
+        **fields | {"manifest_path": path}
+    ).protect()
     staging.save(**fields)
-    deploy(ground)
-    assert not is_protected(ground.staging)
+    deploy(scenario)
+    assert not is_protected(scenario.staging)
 
 
 def test_each_affected_project_gives_one_approval(forge, staging, lending, client):
@@ -160,10 +162,10 @@ def test_reading_a_protected_environments_files_needs_its_reviewer(forge, stagin
 
 
 @pytest.mark.parametrize("remedy", ["review", "commit"])
-def test_later_overlap_blocks_the_writer(ground, forge, staging, lending, remedy):
+def test_later_overlap_blocks_the_writer(scenario, forge, staging, lending, remedy):
     staging.save()
     forge.repository.commit(READS_STAGING)
-    [reason] = ground.asked().blocking
+    [reason] = scenario.asked().blocking
     assert "protected environment now reads staging" in reason
     assert "lending" not in reason
     assert lending.findings() == 1
@@ -175,15 +177,15 @@ def test_later_overlap_blocks_the_writer(ground, forge, staging, lending, remedy
         approved(staging.save, by=lending.reviewer)
     else:
         forge.repository.commit({"lending/kustomization.yaml": KUSTOMIZATION})
-    deploy(ground)
+    deploy(scenario)
     assert lending.findings() == 0
-    assert is_protected(ground.staging) == (remedy == "review")
+    assert is_protected(scenario.staging) == (remedy == "review")
 
 
 @pytest.mark.parametrize("provider", ["", "github"])
-def test_overlap_that_appears_during_the_push_stops_it(ground, forge, staging, lending, provider):
+def test_overlap_that_appears_during_the_push_stops_it(scenario, forge, staging, lending, provider):
     staging.save(pull_requests=provider)
-    request = ground.request()
+    request = scenario.request()
     forge.hooks["POST git-receive-pack"] = lambda: not forge.repository.commit(READS_STAGING)
     assert turn(request).state == "failed"
     assert forge.repository.subjects() == []
@@ -191,12 +193,12 @@ def test_overlap_that_appears_during_the_push_stops_it(ground, forge, staging, l
 
 
 @pytest.mark.slow
-def test_unreadable_neighbor_blocks_a_promotion_but_no_rollback(ground, forge, staging, lending):
+def test_unreadable_neighbor_blocks_a_promotion_but_no_rollback(scenario, forge, staging, lending):
     staging.save()
-    good, _ = deploy(ground), deploy(ground)
+    good, _ = deploy(scenario), deploy(scenario)
     forge.repository.commit({"lending/kustomization.yaml": "resources: ["})
-    assert "may read staging" in ground.asked().blocking[0]
-    deploy(ground, release=good.release, kind="rollback")
+    assert "may read staging" in scenario.asked().blocking[0]
+    deploy(scenario, release=good.release, kind="rollback")
 
 
 @pytest.mark.parametrize("event", ["protection", "upgrade"])
@@ -222,13 +224,13 @@ def test_unreachable_repository_overlaps(forge, staging, lending):
     assert lending.findings() == 0
 
 
-def serve_reconciler(ground, forge, kind, path):
+def serve_reconciler(scenario, forge, kind, path):
     """Let the forge's server respond as the cluster too. Return the target's fields."""
     live = json.dumps(build_object(kind, "lending", forge.url))
     for default in (': "plain"', ': "chart"'):
         live = live.replace(default, f': "{path}"')
     forge.files[RECONCILERS[kind].get_path("lending/api")] = live.encode()
-    cluster = ground.cluster(f"http://127.0.0.1:{forge.port}")
+    cluster = scenario.cluster(f"http://127.0.0.1:{forge.port}")
     return {
         "cluster": cluster,
         "namespace": "lending",
@@ -238,8 +240,8 @@ def serve_reconciler(ground, forge, kind, path):
 
 
 @pytest.mark.parametrize("kind", RECONCILERS)
-def test_reconcilers_path_is_rechecked(ground, forge, staging, kind):
-    Team(forge, "lending").save(**serve_reconciler(ground, forge, kind, "lending")).protect()
+def test_reconcilers_path_is_rechecked(scenario, forge, staging, kind):
+    Team(forge, "lending").save(**serve_reconciler(scenario, forge, kind, "lending")).protect()
     staging.save().check_push()
     forge.hooks["GET api"] = lambda: 503
     staging.check_push()
@@ -247,16 +249,16 @@ def test_reconcilers_path_is_rechecked(ground, forge, staging, kind):
     with pytest.raises(PermanentError, match="may read"):
         staging.check_push()
     staging.check_push()
-    serve_reconciler(ground, forge, kind, "./")
+    serve_reconciler(scenario, forge, kind, "./")
     with pytest.raises(PermanentError, match="now reads"):
         staging.check_push()
     proposed(staging.save)
 
 
-def test_reconciler_of_a_new_target_blocks_only_that_target(ground, forge, staging):
+def test_reconciler_of_a_new_target_blocks_only_that_target(scenario, forge, staging):
     staging.save().protect()
     lending = Team(forge, "lending").protect()
-    fields = serve_reconciler(ground, forge, "flux", "./")
+    fields = serve_reconciler(scenario, forge, "flux", "./")
     approved(lambda: lending.save(**fields), by=lending.reviewer)
     forge.hooks["GET api"] = lambda: 403
     staging.check_push()

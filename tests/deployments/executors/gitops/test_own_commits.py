@@ -7,18 +7,18 @@ from tests.deployments.executors.gitops.scenario import turn, use_repository
 
 
 @pytest.mark.parametrize("delivery", ["push", "squash"])
-def test_commit_is_recognized_by_its_hash_and_not_its_address(ground, forge, delivery):
+def test_commit_is_recognized_by_its_hash_and_not_its_address(scenario, forge, delivery):
     use_repository(
-        ground, forge.url, **({"pull_requests": "github"} if delivery == "squash" else {})
+        scenario, forge.url, **({"pull_requests": "github"} if delivery == "squash" else {})
     )
-    ci = factories.service_account(ground.project).user
-    deployed = ground.version(by=ci)
-    request = ground.request(deployed)
+    ci = factories.service_account(scenario.project).user
+    deployed = scenario.version(by=ci)
+    request = scenario.request(deployed)
     if delivery == "squash":
         turn(request)
         forge.merge()
     assert turn(request).state == "succeeded"
-    ground.policy("strict", separation_of_duties={"unknown_authors": "block"})
+    scenario.policy("strict", separation_of_duties={"unknown_authors": "block"})
     authors = [{"name": "Gatehouse", "email": "gatehouse@localhost"}]
     tip = forge.repository.tip()
     for commit, by, is_blocked in (
@@ -27,7 +27,7 @@ def test_commit_is_recognized_by_its_hash_and_not_its_address(ground, forge, del
         ("f" * 40, ci, True),
     ):
         commits = [{"id": commit, "title": "Deploy", "authors": authors}]
-        version = ground.version(
+        version = scenario.version(
             authors=authors, authors_since=deployed.commit, commits=commits, by=by
         )
-        assert ("gatehouse@localhost" in str(ground.asked(version).blocking)) == is_blocked
+        assert ("gatehouse@localhost" in str(scenario.asked(version).blocking)) == is_blocked

@@ -22,9 +22,9 @@ def provider():
 
 
 @pytest.fixture
-def queued(ground, forge, provider):
-    use_repository(ground, forge.url, pull_requests=provider)
-    return ground.request()
+def queued(scenario, forge, provider):
+    use_repository(scenario, forge.url, pull_requests=provider)
+    return scenario.request()
 
 
 @pytest.fixture
@@ -62,8 +62,8 @@ def test_lost_response_then_rebase_and_squash(forge, queued, provider):
     assert deployment.steps.get(verb="apply").record["landed"] == merged
 
 
-def test_closed(ground, forge, opened, client):
-    client.force_login(ground.oskar)
+def test_closed(scenario, forge, opened, client):
+    client.force_login(scenario.oskar)
     page = client.get(get_change_request_url(opened.number)).content.decode()
     assert "Pull request is open" in page
     assert 'href="https://github.example.com/acme/deploy/pull/1"' in page
@@ -91,23 +91,23 @@ def test_timeout(forge, opened):
 
 
 @drill
-def test_freeze_that_stops_deployments_closes_it(ground, forge, opened):
-    freeze(ground, under_way="put_back")
+def test_freeze_that_stops_deployments_closes_it(scenario, forge, opened):
+    freeze(scenario, under_way="put_back")
     assert_nothing_changed(opened, forge, "Year end")
 
 
-def test_emergency_change_does_not_wait_for_it(ground, forge):
-    ground.policy("on-call", emergency={"approvals": []})
-    use_repository(ground, forge.url, pull_requests="github")
-    request = ground.request()
+def test_emergency_change_does_not_wait_for_it(scenario, forge):
+    scenario.policy("on-call", emergency={"approvals": []})
+    use_repository(scenario, forge.url, pull_requests="github")
+    request = scenario.request()
     turn(request)
-    emergency = ground.request(kind="emergency", incident="INC-1")
+    emergency = scenario.request(kind="emergency", incident="INC-1")
     assert_nothing_changed(request, forge, f"so that {emergency.label} (emergency) can start")
 
 
 @pytest.mark.parametrize("provider", ["gitlab"])
-def test_merge_during_a_freeze_is_reverted(ground, forge, opened):
-    freeze(ground)
+def test_merge_during_a_freeze_is_reverted(scenario, forge, opened):
+    freeze(scenario)
     forge.lost = f"POST {forge.pulls[0].head}"
     assert turn(opened).tries == 1
     assert "Year end" in turn(opened).steps.get(verb="apply").sentence
@@ -122,24 +122,24 @@ def test_merge_during_a_freeze_is_reverted(ground, forge, opened):
 
 
 @drill
-def test_edited_and_merged_between_two_polls(ground, forge, opened):
+def test_edited_and_merged_between_two_polls(scenario, forge, opened):
     forge.repository.replace("plain/api.yaml", "replicas: 1", "replicas: 9", forge.pulls[0].branch)
     forge.merge()
     assert "not the approved ones" in turn(opened).reason
     forge.merge()
     assert "other commits have changed the manifests too" in turn(opened).reason
-    assert get_deployed_state(ground.staging.pk).doubts
+    assert get_deployed_state(scenario.staging.pk).doubts
 
 
 @drill
-def test_revert_that_is_not_merged_leaves_an_unknown_state(ground, forge, opened):
+def test_revert_that_is_not_merged_leaves_an_unknown_state(scenario, forge, opened):
     forge.merge()
-    freeze(ground, under_way="put_back")
+    freeze(scenario, under_way="put_back")
     assert turn(opened).state == "running"
     pass_deadline(opened)
     assert "The change is still on branch main" in turn(opened).reason
     assert [pull.state for pull in forge.pulls] == ["merged", "closed"]
-    assert get_deployed_state(ground.staging.pk).doubts
+    assert get_deployed_state(scenario.staging.pk).doubts
 
 
 @drill
@@ -150,7 +150,7 @@ def test_rate_limit_is_retried(forge, opened):
 
 
 @pytest.mark.parametrize("provider", ["gitlab"])
-def test_each_new_gitlab_pipeline_gets_the_status(ground, forge, opened):
+def test_each_new_gitlab_pipeline_gets_the_status(scenario, forge, opened):
     head, merged_result = forge.pulls[0].head, "c" * 40
     forge.pipeline = {"id": 1, "sha": "d" * 40, "ref": forge.pulls[0].branch}
     turn(opened)
@@ -160,7 +160,7 @@ def test_each_new_gitlab_pipeline_gets_the_status(ground, forge, opened):
     assert turn(opened).state == "running"
     turn(opened)
     assert forge.pipeline_statuses == {(2, head): "success"}
-    freeze(ground)
+    freeze(scenario)
     turn(opened)
     forge.pipeline = {"id": 3, "sha": merged_result, "ref": "refs/merge-requests/1/merge"}
     turn(opened)

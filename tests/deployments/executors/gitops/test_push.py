@@ -25,12 +25,12 @@ PUSH = "POST git-receive-pack"
 
 
 @pytest.fixture
-def request_(ground, forge):
-    use_repository(ground, forge.url)
-    return ground.request(ground.version(version="1.0"))
+def request_(scenario, forge):
+    use_repository(scenario, forge.url)
+    return scenario.request(scenario.version(version="1.0"))
 
 
-def test_commit_changes_only_the_image(ground, forge, request_):
+def test_commit_changes_only_the_image(scenario, forge, request_):
     digest = request_.release.artifact_versions.get().digest
     assert turn(request_).state == "succeeded"
     assert forge.repository.read("plain/api.yaml") == DEPLOYMENT.replace(":0.9", f":1.0@{digest}")
@@ -38,36 +38,36 @@ def test_commit_changes_only_the_image(ground, forge, request_):
     assert forge.repository.subjects() == [
         f"Deploy payments {request_.release.version} to staging ({request_.label})"
     ]
-    assert not get_deployed_state(ground.staging.pk).verified
+    assert not get_deployed_state(scenario.staging.pk).verified
 
 
 @pytest.mark.requires(find_program("kustomize"), reason="kustomize is not installed")
-def test_kustomize(ground, forge):
-    use_repository(ground, forge.url, **KUSTOMIZE)
-    version = ground.version(version="1.0")
-    assert turn(ground.request(version)).state == "succeeded"
+def test_kustomize(scenario, forge):
+    use_repository(scenario, forge.url, **KUSTOMIZE)
+    version = scenario.version(version="1.0")
+    assert turn(scenario.request(version)).state == "succeeded"
     expected = KUSTOMIZATION.replace("0.9", "1.0") + f"    digest: {version.digest}\n"
     assert forge.repository.read("staging/kustomization.yaml") == expected
 
 
 @pytest.mark.requires(find_program("helm"), reason="helm is not installed")
-def test_helm_import_values_change_and_rollback(ground, forge, api):
+def test_helm_import_values_change_and_rollback(scenario, forge, api):
     start(api, "api", f"{IMAGE}:0.9")
-    watch = {"cluster": ground.cluster(api.url), "namespace": "payments"}
-    imported = submit_import(ground, use_repository(ground, forge.url, **HELM, **watch))
+    watch = {"cluster": scenario.cluster(api.url), "namespace": "payments"}
+    imported = submit_import(scenario, use_repository(scenario, forge.url, **HELM, **watch))
     assert imported.imported["source"]["facts"] == {"commit": forge.repository.tip()}
     forge.repository.commit({"README.md": "Later\n"})
     assert run(imported).state == "succeeded"
     assert forge.repository.subjects() == []
 
-    request = ground.request(release=imported.release, values={"replicas": 5})
+    request = scenario.request(release=imported.release, values={"replicas": 5})
     assert run(request).state == "succeeded"
     assert request.diffs.get().content["changed_values"] == ["replicas"]
     original = FILES["values/staging.yaml"]
     assert forge.repository.read("values/staging.yaml") == original.replace(": 2", ": 5")
 
-    rollback = roll_back(ground.staging, reason="Errors.", by=factories.person("priya"))
-    assert run(ground.complete_dry_run(rollback.number)).state == "succeeded"
+    rollback = roll_back(scenario.staging, reason="Errors.", by=factories.person("priya"))
+    assert run(scenario.complete_dry_run(rollback.number)).state == "succeeded"
     assert forge.repository.read("values/staging.yaml") == original
     assert len(forge.repository.subjects()) == 2
     diff = rollback.diffs.latest("pk")
@@ -86,7 +86,7 @@ def test_helm_import_values_change_and_rollback(ground, forge, api):
         ),
     ],
 )
-def test_image_that_already_runs_is_left_alone(ground, forge, api, layout):
+def test_image_that_already_runs_is_left_alone(scenario, forge, api, layout):
     docs = DEPLOYMENT.replace(IMAGE, f"{IMAGE}-docs").replace("name: api", "name: docs")
     forge.repository.commit(
         {
@@ -97,17 +97,17 @@ def test_image_that_already_runs_is_left_alone(ground, forge, api, layout):
     )
     start(api, "api", f"{IMAGE}:0.9")
     start(api, "docs", f"{IMAGE}-docs:0.9")
-    watch = {"cluster": ground.cluster(api.url), "namespace": "payments"}
-    imported = submit_import(ground, use_repository(ground, forge.url, **layout, **watch))
+    watch = {"cluster": scenario.cluster(api.url), "namespace": "payments"}
+    imported = submit_import(scenario, use_repository(scenario, forge.url, **layout, **watch))
     assert run(imported).state == "succeeded"
     running = imported.release.artifact_versions.get(uri__contains="-docs")
-    request = ground.request(ground.version(version="1.0"), running)
+    request = scenario.request(scenario.version(version="1.0"), running)
     assert [item["name"] for item in request.diffs.get().content["objects"]] == ["api"]
 
 
-def test_committer_email(ground, forge):
-    use_repository(ground, forge.url, committer_email="deploy@example.com")
-    assert turn(ground.request()).state == "succeeded"
+def test_committer_email(scenario, forge):
+    use_repository(scenario, forge.url, committer_email="deploy@example.com")
+    assert turn(scenario.request()).state == "succeeded"
     addresses = forge.repository.git("log", "-1", "--format=%ae %ce", "main").split()
     assert addresses == ["deploy@example.com"] * 2
 
@@ -133,18 +133,18 @@ def test_worker_killed_after_the_push_does_not_push_again(forge, request_, monke
 
 
 @drill
-def test_push_with_a_lost_response_completes_during_a_freeze(ground, forge, request_):
+def test_push_with_a_lost_response_completes_during_a_freeze(scenario, forge, request_):
     forge.lost = PUSH
     assert turn(request_).tries == 1
-    freeze(ground)
+    freeze(scenario)
     assert turn(request_).state == "succeeded"
     assert len(forge.repository.subjects()) == 1
 
 
-def test_failed_push_is_not_repeated_during_a_freeze(ground, forge, request_):
+def test_failed_push_is_not_repeated_during_a_freeze(scenario, forge, request_):
     forge.hooks[PUSH] = lambda: 503
     assert turn(request_).tries == 1
-    freeze(ground)
+    freeze(scenario)
     deployment = turn(request_)
     assert "Year end" in deployment.reason
     assert deployment.reason.endswith("Nothing was changed.")
@@ -162,45 +162,45 @@ def test_concurrent_comment_in_the_same_file_is_kept(forge, request_):
     assert len(forge.repository.subjects()) == 1
 
 
-def test_concurrent_change_to_the_manifests_stops_the_deployment(ground, forge, request_):
+def test_concurrent_change_to_the_manifests_stops_the_deployment(scenario, forge, request_):
     commit_during_push(forge, "plain/api.yaml", "replicas: 1", "replicas: 9")
     deployment = turn(request_)
     assert deployment.state == "failed"
     assert "no longer the approved one" in deployment.reason
     assert forge.repository.subjects() == []
-    assert get_deployed_state(ground.staging.pk).doubts == ()
+    assert get_deployed_state(scenario.staging.pk).doubts == ()
 
 
-def test_changed_manifests_need_approval_again(ground, forge):
-    ground.policy(
+def test_changed_manifests_need_approval_again(scenario, forge):
+    scenario.policy(
         "security", approvals=[{"name": "security", "roles": ["security"], "required": 1}]
     )
-    use_repository(ground, forge.url)
-    request = ground.asked()
+    use_repository(scenario, forge.url)
+    request = scenario.asked()
     approve(request.number, statement_digest=request.statement.digest, by=factories.person("sofia"))
     forge.repository.replace("plain/api.yaml", "replicas: 1", "replicas: 9")
     assert turn(request) is None
-    assert ground.complete_dry_run(request.number).state == "awaiting_approval"
+    assert scenario.complete_dry_run(request.number).state == "awaiting_approval"
 
 
-def test_unused_image_blocks_the_request(ground, forge):
-    use_repository(ground, forge.url)
-    request = ground.asked(ground.version("payments-worker"))
+def test_unused_image_blocks_the_request(scenario, forge):
+    use_repository(scenario, forge.url)
+    request = scenario.asked(scenario.version("payments-worker"))
     assert request.state == "blocked"
     assert "do not use payments-worker" in " ".join(request.blocking)
 
 
 @drill
-def test_stopped_deployment_is_reverted_by_a_commit(ground, forge, api):
-    watch = {"cluster": ground.cluster(api.url), "namespace": "payments"}
-    use_repository(ground, forge.url, **watch)
+def test_stopped_deployment_is_reverted_by_a_commit(scenario, forge, api):
+    watch = {"cluster": scenario.cluster(api.url), "namespace": "payments"}
+    use_repository(scenario, forge.url, **watch)
     api.kubectl_apply("api", f"{IMAGE}:0.9", replicas=1)
-    version = ground.version(version="1.0")
-    request = ground.request(version)
+    version = scenario.version(version="1.0")
+    request = scenario.request(version)
     assert turn(request).state == "running"
     forge.repository.replace("plain/api.yaml", "kind:", "# Owner: Dana\nkind:")
     api.kubectl_apply("api", f"{IMAGE}@{version.digest}", replicas=1)
-    freeze(ground, under_way="put_back")
+    freeze(scenario, under_way="put_back")
     assert "still has the new image" in turn(request).steps.last().sentence
     assert forge.repository.read("plain/api.yaml") == DEPLOYMENT.replace(
         "kind:", "# Owner: Dana\nkind:"

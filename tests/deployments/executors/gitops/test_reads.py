@@ -76,11 +76,11 @@ UNDETERMINED = {
 
 
 @pytest.mark.parametrize("case", READERS | UNDETERMINED)
-def test_reads(ground, forge, case):
+def test_reads(scenario, forge, case):
     fields, files = (READERS | UNDETERMINED)[case]
     forge.repository.commit({FILE: "a: 1\n", "other-2/values.yaml": "a: 2\n"} | files)
     reads = (
-        BranchScan(lambda: None).read(use_repository(ground, forge.url, **fields)).possible_reads
+        BranchScan(lambda: None).read(use_repository(scenario, forge.url, **fields)).possible_reads
     )
     assert intersect_paths([FILE], reads)
     assert bool(intersect_paths(["other-2"], reads)) == (case in UNDETERMINED)

@@ -33,28 +33,30 @@ LAYOUTS = {
 
 @pytest.mark.slow
 @pytest.mark.parametrize("layout", LAYOUTS)
-def test_rollback_keeps_the_new_database_host(ground, forge, layout):
+def test_rollback_keeps_the_new_database_host(scenario, forge, layout):
     fields, path, text = LAYOUTS[layout]
     forge.repository.commit(charts.flux_files(URL) | GIT_SOURCE | CHART | {path: text})
-    use_repository(ground, forge.url, **fields)
-    good = deploy(ground, ground.version(version="1.0.0"))
+    use_repository(scenario, forge.url, **fields)
+    good = deploy(scenario, scenario.version(version="1.0.0"))
     forge.repository.replace(path, "old-db", "new-db")
     expected = forge.repository.read(path)
-    deploy(ground, ground.version(version="1.0.1"))
+    deploy(scenario, scenario.version(version="1.0.1"))
     if fields["manifest_format"] == "helm":
-        deploy(ground, ground.version(version="1.0.2"), values={"replicas": 5, "host": "new-db"})
-    allow(ground)
+        deploy(
+            scenario, scenario.version(version="1.0.2"), values={"replicas": 5, "host": "new-db"}
+        )
+    allow(scenario)
 
-    deploy(ground, release=good.release, kind="rollback")
+    deploy(scenario, release=good.release, kind="rollback")
 
     assert forge.repository.read(path) == expected
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("history", ["squashed", "rewritten"])
-def test_rollback_undoes_each_later_request(ground, forge, history):
+def test_rollback_undoes_each_later_request(scenario, forge, history):
     def merge(**fields):
-        request = ground.request(**fields)
+        request = scenario.request(**fields)
         turn(request)
         forge.merge()
         assert turn(request).state == "succeeded"
@@ -62,14 +64,14 @@ def test_rollback_undoes_each_later_request(ground, forge, history):
 
     repository = forge.repository
     repository.commit(CHART)
-    use_repository(ground, forge.url, **HELM, pull_requests="github")
+    use_repository(scenario, forge.url, **HELM, pull_requests="github")
     good, *_ = [merge(values={"replicas": count, "host": "old-db"}) for count in (3, 4, 5)]
     repository.replace(VALUES, "old-db", "new-db")
     if history == "rewritten":
         root = repository.git("commit-tree", "main^{tree}", "-m", "Start again").strip()
         repository.git("update-ref", "refs/heads/main", root)
         repository.git("gc", "--prune=now")
-    allow(ground)
+    allow(scenario)
 
     merge(release=good.release, kind="rollback")
 

@@ -15,16 +15,16 @@ VALUES = "values/staging.yaml"
 needs_helm = pytest.mark.requires(find_program("helm"), reason="helm is not installed")
 
 
-def deploy(ground, *versions, **fields):
-    request = ground.request(*versions, **fields)
+def deploy(scenario, *versions, **fields):
+    request = scenario.request(*versions, **fields)
     assert run(request).state == "succeeded"
     return request
 
 
-def allow(ground, **standard):
+def allow(scenario, **standard):
     factories.person("wanda")  # the author of every version
     rules = {"standard": {"largest_jump": "patch", **standard}, "rollback": {"approvals": []}}
-    ground.policy("free", approvals=ONE_APPROVAL, **rules)
+    scenario.policy("free", approvals=ONE_APPROVAL, **rules)
 
 
 def assert_needs_approval(request, reason):
@@ -49,31 +49,31 @@ def add_docs(forge):
 
 
 @pytest.mark.parametrize("layout", [PLAIN, pytest.param(KUSTOMIZE, marks=needs_helm)])
-def test_image_written_to_another_workload_needs_approval(ground, forge, layout):
+def test_image_written_to_another_workload_needs_approval(scenario, forge, layout):
     add_docs(forge)
-    use_repository(ground, forge.url, **layout)
-    api = ground.version(version="1.0.0")
-    deploy(ground, api, ground.version("docs", "1.0.0"))
-    allow(ground, touches={"artifacts": ["docs"]})
-    untested = ground.version("docs", "1.0.1", uri=IMAGE)
-    swapped = ground.version(version="1.0.1", digest=api.digest, uri=DOCS)
+    use_repository(scenario, forge.url, **layout)
+    api = scenario.version(version="1.0.0")
+    deploy(scenario, api, scenario.version("docs", "1.0.0"))
+    allow(scenario, touches={"artifacts": ["docs"]})
+    untested = scenario.version("docs", "1.0.1", uri=IMAGE)
+    swapped = scenario.version(version="1.0.1", digest=api.digest, uri=DOCS)
     reason = "It replaces the image of another artifact in Deployment/api"
-    assert_needs_approval(ground.asked(untested, swapped), reason)
-    assert ground.asked(ground.version("docs", "1.0.2"), api).state == "queued"
+    assert_needs_approval(scenario.asked(untested, swapped), reason)
+    assert scenario.asked(scenario.version("docs", "1.0.2"), api).state == "queued"
 
 
 @needs_helm
-def test_values_are_compared_with_the_file(ground, forge):
-    use_repository(ground, forge.url, **HELM)
-    deploy(ground, ground.version(version="1.0.0"))
-    allow(ground)
-    wiping = ground.asked(ground.version(version="1.0.1"), values={})
+def test_values_are_compared_with_the_file(scenario, forge):
+    use_repository(scenario, forge.url, **HELM)
+    deploy(scenario, scenario.version(version="1.0.0"))
+    allow(scenario)
+    wiping = scenario.asked(scenario.version(version="1.0.1"), values={})
     assert_needs_approval(wiping, "It overwrites values that were set in Git: replicas.")
 
 
 @pytest.mark.slow
 @needs_helm
-def test_version_in_labels_and_job_names_is_no_side_effect(ground, forge):
+def test_version_in_labels_and_job_names_is_no_side_effect(scenario, forge):
     job = """
 apiVersion: batch/v1
 kind: Job
@@ -87,29 +87,29 @@ spec:
       containers: [{name: app, image: "{{ .Values.image.repository }}:{{ .Values.image.tag }}"}]
 """
     forge.repository.commit({"chart/templates/job.yaml": job})
-    use_repository(ground, forge.url, **HELM)
-    good = deploy(ground, ground.version(version="1.0.0"))
-    allow(ground)
-    deploy(ground, ground.version(version="1.0.1"))
-    assert ground.asked(release=good.release, kind="rollback").state == "queued"
+    use_repository(scenario, forge.url, **HELM)
+    good = deploy(scenario, scenario.version(version="1.0.0"))
+    allow(scenario)
+    deploy(scenario, scenario.version(version="1.0.1"))
+    assert scenario.asked(release=good.release, kind="rollback").state == "queued"
 
 
 @pytest.mark.slow
 @needs_helm
-def test_rollback_keeps_other_artifacts_and_later_commits(ground, forge):
+def test_rollback_keeps_other_artifacts_and_later_commits(scenario, forge):
     add_docs(forge)
     forge.repository.replace(VALUES, "'0.9'", "'1.0.0'")
-    use_repository(ground, forge.url, **HELM)
-    deploy(ground, ground.version(version="1.0.0"), ground.version("docs", "1.0.0"))
-    good = deploy(ground, ground.version(version="1.0.1"))
-    deploy(ground, ground.version(version="1.0.2"))
-    docs = ground.version("docs", "1.0.1")
+    use_repository(scenario, forge.url, **HELM)
+    deploy(scenario, scenario.version(version="1.0.0"), scenario.version("docs", "1.0.0"))
+    good = deploy(scenario, scenario.version(version="1.0.1"))
+    deploy(scenario, scenario.version(version="1.0.2"))
+    docs = scenario.version("docs", "1.0.1")
     values = yaml.safe_load(forge.repository.read(VALUES))
-    deploy(ground, docs, values=values | {"replicas": 3})
-    allow(ground)
+    deploy(scenario, docs, values=values | {"replicas": 3})
+    allow(scenario)
     forge.repository.replace(VALUES, "replicas: 3", "replicas: 9")
 
-    deploy(ground, release=good.release, kind="rollback")
+    deploy(scenario, release=good.release, kind="rollback")
 
     assert "replicas: 9" in forge.repository.read(VALUES)
     assert docs.digest in forge.repository.read(VALUES)
@@ -117,12 +117,12 @@ def test_rollback_keeps_other_artifacts_and_later_commits(ground, forge):
 
 @pytest.mark.slow
 @needs_helm
-def test_rollback_of_requested_values_needs_no_approval(ground, forge):
+def test_rollback_of_requested_values_needs_no_approval(scenario, forge):
     forge.repository.replace(VALUES, "replicas: 2", "login: true\nreplicas: 2")
-    use_repository(ground, forge.url, **HELM)
-    good = deploy(ground, ground.version(version="1.0.0"))
-    deploy(ground, ground.version(version="1.0.1"), values={"replicas": 5})
-    allow(ground)
-    deploy(ground, ground.version(version="1.0.2"), values={"replicas": 5})
-    deploy(ground, release=good.release, kind="rollback")
+    use_repository(scenario, forge.url, **HELM)
+    good = deploy(scenario, scenario.version(version="1.0.0"))
+    deploy(scenario, scenario.version(version="1.0.1"), values={"replicas": 5})
+    allow(scenario)
+    deploy(scenario, scenario.version(version="1.0.2"), values={"replicas": 5})
+    deploy(scenario, release=good.release, kind="rollback")
     assert "login: true" in forge.repository.read(VALUES)

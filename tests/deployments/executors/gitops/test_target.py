@@ -17,8 +17,8 @@ from tests.support.fake_forge import TOKEN
 PATH = "/api/v1/projects/payments/environments/staging/target/"
 
 
-def test_invalid_fields_are_named(ground, forge):
-    client, port = create_api_client(ground.oskar), forge.port
+def test_invalid_fields_are_named(scenario, forge):
+    client, port = create_api_client(scenario.oskar), forge.port
     valid = {"executor": "gitops", "repository_url": forge.url, **PLAIN}
     for name, value in [
         ("repository_url", ""),
@@ -48,13 +48,13 @@ def test_invalid_fields_are_named(ground, forge):
     assert forge.requests == []
 
 
-def test_local_repository_must_be_in_the_configured_directory(ground, forge, settings):
+def test_local_repository_must_be_in_the_configured_directory(scenario, forge, settings):
     settings.GITOPS_LOCAL_ROOT = str(forge.repository.path.parent)
     with pytest.raises(DomainError, match="local paths are not supported"):
-        ground.set_executor(
+        scenario.set_executor(
             "gitops", repository_url=f"file://{forge.repository.path}/../..", **PLAIN
         )
-    target = ground.set_executor(
+    target = scenario.set_executor(
         "gitops", repository_url=f"file://{forge.repository.path}", **PLAIN
     )
     assert get_executor(target).test(target).sentence.endswith("renders 1 object.")
@@ -63,43 +63,45 @@ def test_local_repository_must_be_in_the_configured_directory(ground, forge, set
         get_executor(target).test(target)
 
 
-def test_token_is_only_sent_to_its_hosts(ground, forge):
-    set_secret(ground.project, name="git", value=TOKEN, hosts=["localhost"], by=ground.oskar)
+def test_token_is_only_sent_to_its_hosts(scenario, forge):
+    set_secret(scenario.project, name="git", value=TOKEN, hosts=["localhost"], by=scenario.oskar)
     with pytest.raises(DomainError, match=r"not allowed for 127\.0\.0\.1"):
-        ground.set_executor("gitops", repository_url=forge.url, git_secret="git", **PLAIN)
+        scenario.set_executor("gitops", repository_url=forge.url, git_secret="git", **PLAIN)
 
 
-def test_request_form_offers_values_only_for_the_helm_format(ground, forge, client):
-    ground.sealed(ground.version())
+def test_request_form_offers_values_only_for_the_helm_format(scenario, forge, client):
+    scenario.sealed(scenario.version())
     client.force_login(factories.admin())
     url = "/projects/payments/change-requests/new/"
     for fields in (KUSTOMIZE, PLAIN):
-        use_repository(ground, forge.url, **fields)
+        use_repository(scenario, forge.url, **fields)
         assert "Helm values" not in client.get(url).text
-    ground.set_executor("gitops", ground.production, repository_url=forge.url, **HELM)
+    scenario.set_executor("gitops", scenario.production, repository_url=forge.url, **HELM)
     field = client.get(url).context["form"].fields["values"]
-    assert field.widget.attrs["data-for"] == f"environment={ground.production.pk}"
+    assert field.widget.attrs["data-for"] == f"environment={scenario.production.pk}"
 
 
-def test_each_path_has_one_environment(ground, forge):
-    use_repository(ground, forge.url, **KUSTOMIZE)
-    other = {"environment": ground.production, "repository_url": forge.url.removesuffix(".git")}
+def test_each_path_has_one_environment(scenario, forge):
+    use_repository(scenario, forge.url, **KUSTOMIZE)
+    other = {"environment": scenario.production, "repository_url": forge.url.removesuffix(".git")}
     for path in (".", "./staging/", "staging/kustomization.yaml"):
         with pytest.raises(DomainError, match="Another environment already deploys"):
-            ground.set_executor("gitops", **other, manifest_format="manifests", manifest_path=path)
-    ground.set_executor("gitops", **other, **KUSTOMIZE, branch="production")
+            scenario.set_executor(
+                "gitops", **other, manifest_format="manifests", manifest_path=path
+            )
+    scenario.set_executor("gitops", **other, **KUSTOMIZE, branch="production")
 
 
-def test_editing_the_base_of_a_protected_environment_needs_a_second_approver(ground, forge):
+def test_editing_the_base_of_a_protected_environment_needs_a_second_approver(scenario, forge):
     """A shared base would let staging change what production runs."""
-    ground.set_executor("gitops", ground.production, repository_url=forge.url, **KUSTOMIZE)
-    update_environment(ground.production, protected=True, by=factories.admin())
+    scenario.set_executor("gitops", scenario.production, repository_url=forge.url, **KUSTOMIZE)
+    update_environment(scenario.production, protected=True, by=factories.admin())
     base = {"manifest_format": "kustomize", "manifest_path": "base"}
     with pytest.raises(ApprovalRequired):
-        ground.set_executor("gitops", repository_url=forge.url, **base)
+        scenario.set_executor("gitops", repository_url=forge.url, **base)
 
 
-def test_connection_test_explains_each_problem(ground, forge):
+def test_connection_test_explains_each_problem(scenario, forge):
     for fields, message in [
         ({"token": "wrong-token-0123456789"}, "denied access"),
         ({"repository_url": forge.url.replace("deploy", "other")}, "was not found"),
@@ -108,15 +110,15 @@ def test_connection_test_explains_each_problem(ground, forge):
         ({"manifest_path": "base"}, "Select the Kustomize or Helm values format"),
         (HELM | {"chart_path": ""}, "has no values/Chart.yaml"),
     ]:
-        target = use_repository(ground, forge.url, **fields)
+        target = use_repository(scenario, forge.url, **fields)
         with pytest.raises(PermanentError, match=message):
             get_executor(target).test(target)
 
 
-def test_gitlab_under_a_path_and_a_space_in_the_url(ground, forge):
+def test_gitlab_under_a_path_and_a_space_in_the_url(scenario, forge):
     origin = f"http://127.0.0.1:{forge.port}"
     gitlab = {"pull_requests": "gitlab", "gitlab_url": f"{origin}/gitlab/"}
-    target = use_repository(ground, f"{origin}/gitlab/acme/deploy.git", **gitlab)
+    target = use_repository(scenario, f"{origin}/gitlab/acme/deploy.git", **gitlab)
     assert Config.of(target).get_forge().api_url == f"{origin}/gitlab/api/v4/projects/acme%2Fdeploy"
     url = f"{origin}/acme/Online%20Shop/_git/deploy"
-    assert Config.of(use_repository(ground, url, pull_requests="", gitlab_url="")).url == url
+    assert Config.of(use_repository(scenario, url, pull_requests="", gitlab_url="")).url == url

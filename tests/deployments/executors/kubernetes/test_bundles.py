@@ -23,12 +23,12 @@ from tests.support.cached_fixtures import cached_fixture
 
 
 @pytest.fixture
-def empty(ground, api):
+def empty(scenario, api):
     """Staging with bindings for an API image and the model that it calls."""
-    ground.on_cluster(api.url)
-    ground.bind()
-    ground.bind_model()
-    return ground
+    scenario.on_cluster(api.url)
+    scenario.bind()
+    scenario.bind_model()
+    return scenario
 
 
 @cached_fixture
@@ -308,9 +308,9 @@ def test_deployment_resolves_unknown_state_of_its_own_artifacts(unknown):
     assert get_deployed_state(unknown.staging.pk).doubts == ()
 
 
-def unbind_model(ground):
-    binding = ground.staging.target.bindings.get(workload_kind="InferenceService")
-    remove_binding(ground.staging, binding.pk, by=ground.oskar)
+def unbind_model(scenario):
+    binding = scenario.staging.target.bindings.get(workload_kind="InferenceService")
+    remove_binding(scenario.staging, binding.pk, by=scenario.oskar)
 
 
 def test_unbound_model_stays_in_unknown_state(unknown, failed):
@@ -463,14 +463,14 @@ def test_rejected_apply_is_not_rolled_back(bundle, api, monkeypatch):
 
 
 @pytest.mark.parametrize("mode", ["Standard", "Knative"])
-def test_bundle_rollback_skips_canary_steps(ground, api, mode):
-    ground.on_cluster(api.url)
-    ground.bind()
-    ground.bind_model(serving_mode=mode, canary_percents=[10, 50])
-    image, model = deploy_bundle(ground)
+def test_bundle_rollback_skips_canary_steps(scenario, api, mode):
+    scenario.on_cluster(api.url)
+    scenario.bind()
+    scenario.bind_model(serving_mode=mode, canary_percents=[10, 50])
+    image, model = deploy_bundle(scenario)
     first = ChangeRequest.objects.get().release
-    deploy_bundle(ground)
-    rollback = ground.asked(release=first, kind="rollback")
+    deploy_bundle(scenario)
+    rollback = scenario.asked(release=first, kind="rollback")
     deployment = run(rollback)
     assert rollback.state == "deployed", deployment.reason
     assert api.digests() == {image.digest}

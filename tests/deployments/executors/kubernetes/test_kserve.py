@@ -25,11 +25,11 @@ MODES = ["Standard", "Knative"]
 
 
 @pytest.fixture
-def fraud(ground, api):
+def fraud(scenario, api):
     """Staging on the sandbox cluster, with the fraud model bound to an InferenceService."""
-    ground.on_cluster(api.url)
-    ground.bind_model()
-    return ground
+    scenario.on_cluster(api.url)
+    scenario.bind_model()
+    return scenario
 
 
 def mark_imported(model_version, **snapshot):
@@ -55,12 +55,12 @@ def mark_imported(model_version, **snapshot):
     return model_version
 
 
-def deploy_with_canary(ground, api, mode, *percents, **options):
+def deploy_with_canary(scenario, api, mode, *percents, **options):
     """Bind the model with canary steps, deploy a first version and return it."""
-    ground.on_cluster(api.url, **options)
-    ground.bind_model(serving_mode=mode, canary_percents=percents)
-    first = ground.model()
-    deployment = run(ground.request(first))
+    scenario.on_cluster(api.url, **options)
+    scenario.bind_model(serving_mode=mode, canary_percents=percents)
+    first = scenario.model()
+    deployment = run(scenario.request(first))
     assert deployment.state == "succeeded", deployment.reason
     return first
 
@@ -102,10 +102,10 @@ def test_approved_model_is_served_with_its_uri_and_digest(fraud, api):
 
 
 @pytest.mark.parametrize("mode", MODES)
-def test_new_model_goes_through_canary_steps_and_is_promoted(ground, api, mode):
-    deploy_with_canary(ground, api, mode, 10, 50)
-    model = ground.model()
-    change_request = ground.request(model)
+def test_new_model_goes_through_canary_steps_and_is_promoted(scenario, api, mode):
+    deploy_with_canary(scenario, api, mode, 10, 50)
+    model = scenario.model()
+    change_request = scenario.request(model)
     deployment = run(change_request)
     assert change_request.state == "deployed", deployment.reason
     assert api.serves() == {model.uri}
@@ -124,11 +124,11 @@ def test_new_model_goes_through_canary_steps_and_is_promoted(ground, api, mode):
 
 @pytest.mark.parametrize("mode", MODES)
 @pytest.mark.usefixtures("short_grace_period")
-def test_challenger_that_fails_to_load_gets_no_traffic(ground, api, mode):
-    first = deploy_with_canary(ground, api, mode, 10)
-    bad = ground.model()
+def test_challenger_that_fails_to_load_gets_no_traffic(scenario, api, mode):
+    first = deploy_with_canary(scenario, api, mode, 10)
+    bad = scenario.model()
     api.fault("model_load", address=bad.uri, message="NoSuchKey: the object is gone")
-    change_request = ground.request(bad)
+    change_request = scenario.request(bad)
     deployment = run(change_request)
     assert change_request.state == "failed"
     assert "NoSuchKey" in deployment.reason
@@ -139,12 +139,12 @@ def test_challenger_that_fails_to_load_gets_no_traffic(ground, api, mode):
 
 
 @pytest.mark.parametrize("mode", MODES)
-def test_canary_resumes_when_worker_dies(ground, api, mode, monkeypatch):
+def test_canary_resumes_when_worker_dies(scenario, api, mode, monkeypatch):
     from deployments.executors.kubernetes import canary as shifting  # noqa: PLC0415 -- patched by this test
 
-    deploy_with_canary(ground, api, mode, 10, 50)
-    model = ground.model()
-    change_request = ground.request(model)
+    deploy_with_canary(scenario, api, mode, 10, 50)
+    model = scenario.model()
+    change_request = scenario.request(model)
 
     class KilledError(BaseException):
         pass
@@ -166,12 +166,12 @@ def test_canary_resumes_when_worker_dies(ground, api, mode, monkeypatch):
 
 
 @pytest.mark.parametrize("watched", [True, False], ids=["short gap", "long gap"])
-def test_canary_hold_survives_handover_and_restarts_after_long_gap(ground, api, watched):
+def test_canary_hold_survives_handover_and_restarts_after_long_gap(scenario, api, watched):
     from deployments.executors.kubernetes import canary as shifting  # noqa: PLC0415 -- patched by this test
 
-    deploy_with_canary(ground, api, "Standard", 10)
+    deploy_with_canary(scenario, api, "Standard", 10)
     WorkloadBinding.objects.update(canary_hold_seconds=1)
-    change_request = ground.request(ground.model())
+    change_request = scenario.request(scenario.model())
 
     class KilledError(BaseException):
         pass
@@ -197,10 +197,10 @@ def test_canary_hold_survives_handover_and_restarts_after_long_gap(ground, api, 
     assert held >= timedelta(seconds=1)
 
 
-def test_canary_hold_starts_at_target_traffic_and_restarts_after_drop(ground, api):
+def test_canary_hold_starts_at_target_traffic_and_restarts_after_drop(scenario, api):
     from deployments.executors.kubernetes.inference_service_deployer import InferenceServiceDeployer  # noqa: PLC0415 -- patched by this test
 
-    deploy_with_canary(ground, api, "Standard", 10)
+    deploy_with_canary(scenario, api, "Standard", 10)
     WorkloadBinding.objects.update(canary_hold_seconds=2)
     shares, hold_starts = iter([None, None, 10, 3]), []
 
@@ -210,7 +210,7 @@ def test_canary_hold_starts_at_target_traffic_and_restarts_after_drop(ground, ap
             hold_starts.append(since)
         return next(shares, 10)
 
-    change_request = ground.request(model := ground.model())
+    change_request = scenario.request(model := scenario.model())
     with pytest.MonkeyPatch.context() as patched:
         patched.setattr(InferenceServiceDeployer, "get_traffic_percent", next_traffic_percent)
         deployment = run(change_request)
@@ -282,15 +282,15 @@ def test_unloadable_uri_found_after_approval_fails_plan_step(fraud, monkeypatch)
 
 
 @pytest.mark.parametrize("mode", MODES)
-def test_previous_model_is_restored_after_promotion(ground, api, mode, monkeypatch):
+def test_previous_model_is_restored_after_promotion(scenario, api, mode, monkeypatch):
     from deployments.executors.kubernetes.inference_service_deployer import InferenceServiceDeployer  # noqa: PLC0415 -- patched by this test
 
-    first = deploy_with_canary(ground, api, mode, 10)
+    first = deploy_with_canary(scenario, api, mode, 10)
 
     def fail_comparison(*args):
         raise PermanentError("Another model serves.")
 
-    change_request = ground.request(ground.model())
+    change_request = scenario.request(scenario.model())
     with monkeypatch.context() as patched:
         patched.setattr(InferenceServiceDeployer, "compare", fail_comparison)
         deployment = run(change_request)
@@ -298,7 +298,7 @@ def test_previous_model_is_restored_after_promotion(ground, api, mode, monkeypat
     assert deployment.reason == "Another model serves. The previous version was restored."
     assert api.serves() == {first.uri}
     assert "canary" not in api.service()["spec"]
-    again = ground.request(model := ground.model())
+    again = scenario.request(model := scenario.model())
     deployment = run(again)
     assert deployment.state == "succeeded", deployment.reason
     assert api.serves() == {model.uri}
@@ -313,27 +313,27 @@ def test_model_is_replaced_directly_without_canary_steps(fraud, api):
     assert not deployment.steps.filter(verb__in=["shift", "promote"]).exists()
 
 
-def test_redeploying_same_model_skips_canary(ground, api):
-    first = deploy_with_canary(ground, api, "Standard", 10)
-    deployment = run(ground.request(first))
+def test_redeploying_same_model_skips_canary(scenario, api):
+    first = deploy_with_canary(scenario, api, "Standard", 10)
+    deployment = run(scenario.request(first))
     assert deployment.state == "succeeded", deployment.reason
     assert not Event.objects.filter(type="deployments.shifted").exists()
     assert "already receives all traffic" in deployment.steps.get(verb="shift").sentence
 
 
 @pytest.mark.usefixtures("short_grace_period")
-def test_unsupported_format_fails_with_cluster_reason(ground, api):
-    ground.on_cluster(api.url)
-    ground.bind_model(model_format="abacus")
-    deployment = run(ground.request(ground.model()))
+def test_unsupported_format_fails_with_cluster_reason(scenario, api):
+    scenario.on_cluster(api.url)
+    scenario.bind_model(model_format="abacus")
+    deployment = run(scenario.request(scenario.model()))
     assert deployment.state == "failed"
     assert "NoSupportingRuntime" in deployment.reason
 
 
-def test_unknown_model_format_blocks_request(ground, api):
-    ground.on_cluster(api.url)
-    ground.bind_model(model_format="")
-    change_request = ground.asked(ground.model())
+def test_unknown_model_format_blocks_request(scenario, api):
+    scenario.on_cluster(api.url)
+    scenario.bind_model(model_format="")
+    change_request = scenario.asked(scenario.model())
     assert change_request.state == "blocked"
     assert "Set the model format in the binding of fraud-model" in change_request.blocking[0]
 
@@ -346,14 +346,14 @@ def test_cluster_without_kserve_blocks_request(fraud, api):
 
 
 @pytest.mark.parametrize("mode", MODES)
-def test_service_account_and_resources_are_approved_and_applied(ground, api, mode):
+def test_service_account_and_resources_are_approved_and_applied(scenario, api, mode):
     resources = {"requests": {"cpu": "500m"}, "limits": {"memory": "4Gi", "nvidia.com/gpu": 1}}
-    ground.on_cluster(api.url)
-    ground.bind_model(
+    scenario.on_cluster(api.url)
+    scenario.bind_model(
         serving_mode=mode, canary_percents=[50], service_account="models", resources=resources
     )
     for _ in range(2):
-        change_request = ground.request(ground.model())
+        change_request = scenario.request(scenario.model())
         assert run(change_request).state == "succeeded"
     predictor = api.service()["spec"]["predictor"]
     assert (predictor["serviceAccountName"], predictor["model"]["resources"]) == (
@@ -374,10 +374,10 @@ def test_service_account_and_resources_are_approved_and_applied(ground, api, mod
         ("resources", {"limits": {"memory": "4 GB"}}),
     ],
 )
-def test_invalid_service_account_or_resources_are_rejected(ground, api, field, value):
-    ground.on_cluster(api.url)
+def test_invalid_service_account_or_resources_are_rejected(scenario, api, field, value):
+    scenario.on_cluster(api.url)
     with pytest.raises((InvalidInput, InvalidTarget)) as caught:
-        ground.bind_model(**{field: value})
+        scenario.bind_model(**{field: value})
     assert invalid_fields(caught) == {field}
 
 

@@ -73,19 +73,19 @@ def test_replica_count_set_by_another_manager_is_preserved():
     assert replica_counts(build_manifest(stable, ServingMode.STANDARD, NEW, 10)) == (4, 1)
 
 
-def test_mlflow_model_uses_runtime_chosen_by_kserve(ground, api):
-    ground.on_cluster(api.url)
-    ground.bind_model(model_format="mlflow")
-    deployment = run(ground.request(ground.model()))
+def test_mlflow_model_uses_runtime_chosen_by_kserve(scenario, api):
+    scenario.on_cluster(api.url)
+    scenario.bind_model(model_format="mlflow")
+    deployment = run(scenario.request(scenario.model()))
     assert deployment.state == "succeeded", deployment.reason
 
 
 @pytest.mark.usefixtures("short_grace_period")
-def test_canary_that_receives_no_traffic_fails(ground, api):
+def test_canary_that_receives_no_traffic_fails(scenario, api):
     """KServe 0.20.0 reports the canary as ready with its percentage but routes no traffic to it."""
-    first = deploy_with_canary(ground, api, "Standard", 10)
+    first = deploy_with_canary(scenario, api, "Standard", 10)
     api.fault("unsplit_routes")
-    deployment = run(ground.request(ground.model()))
+    deployment = run(scenario.request(scenario.model()))
     assert deployment.state == "failed"
     assert "receives 0% of the traffic instead of 10%" in deployment.reason
     assert "The previous version was restored." in deployment.reason
@@ -93,11 +93,11 @@ def test_canary_that_receives_no_traffic_fails(ground, api):
     assert api.serves() == {first.uri}
 
 
-def test_cluster_without_traffic_splitting_blocks_request(ground, api):
+def test_cluster_without_traffic_splitting_blocks_request(scenario, api):
     api.fault("no_routes")
-    first = deploy_with_canary(ground, api, "Standard", 10)
+    first = deploy_with_canary(scenario, api, "Standard", 10)
     generation = api.service()["metadata"]["generation"]
-    change_request = ground.asked(ground.model())
+    change_request = scenario.asked(scenario.model())
     assert change_request.state == "blocked"
     assert "the service has no HTTPRoute" in change_request.blocking[0]
     assert api.service()["metadata"]["generation"] == generation
@@ -105,19 +105,19 @@ def test_cluster_without_traffic_splitting_blocks_request(ground, api):
 
 
 @pytest.mark.usefixtures("short_grace_period")
-def test_canary_creation_failure_reports_controller_message(ground, api):
+def test_canary_creation_failure_reports_controller_message(scenario, api):
     """The service's status does not report a canary that cannot be created."""
-    first = deploy_with_canary(ground, api, "Standard", 10)
+    first = deploy_with_canary(scenario, api, "Standard", 10)
     WorkloadBinding.objects.update(model_format="xgboost")
-    deployment = run(ground.request(ground.model()))
+    deployment = run(scenario.request(scenario.model()))
     assert deployment.state == "failed"
     assert "runtime kserve-sklearnserver does not support" in deployment.reason
     assert api.serves() == {first.uri}
 
 
-def test_new_model_at_same_uri_is_deployed_in_place(ground, api):
+def test_new_model_at_same_uri_is_deployed_in_place(scenario, api):
     """KServe renames a predictor only when its storage URI also changes."""
-    first = deploy_with_canary(ground, api, "Standard", 10)
-    deployment = run(ground.request(ground.model(uri=first.uri)))
+    first = deploy_with_canary(scenario, api, "Standard", 10)
+    deployment = run(scenario.request(scenario.model(uri=first.uri)))
     assert deployment.state == "succeeded", deployment.reason
     assert "canary" not in api.service()["spec"]

@@ -26,9 +26,9 @@ def test_migration_is_in_the_statement_only_when_set(payments, api):
         ({"image": "other"}, "Unknown key"),
     ],
 )
-def test_invalid_migration(ground, api, changes, message):
+def test_invalid_migration(scenario, api, changes, message):
     with pytest.raises(InvalidInput, match=message):
-        ground.on_cluster(api.url, migration=MIGRATION | changes)
+        scenario.on_cluster(api.url, migration=MIGRATION | changes)
 
 
 def test_migration_of_an_unbound_container_blocks_the_request(payments, api):

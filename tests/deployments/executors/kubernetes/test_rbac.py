@@ -51,14 +51,14 @@ def get_permissions_used(records):
     return permissions
 
 
-def test_documented_role_covers_deploying_and_watching(ground, api, caplog):
+def test_documented_role_covers_deploying_and_watching(scenario, api, caplog):
     caplog.set_level(logging.DEBUG, "urllib3.connectionpool")
-    ground.on_cluster(api.url)
+    scenario.on_cluster(api.url)
     create_workload(api, "StatefulSet")
-    ground.bind(workload_kind="StatefulSet", adopt=True)
-    ground.bind("web", workload="web")
-    versions = [ground.version(), ground.version("web")]
-    assert run(ground.request(*versions)).state == "succeeded"
+    scenario.bind(workload_kind="StatefulSet", adopt=True)
+    scenario.bind("web", workload="web")
+    versions = [scenario.version(), scenario.version("web")]
+    assert run(scenario.request(*versions)).state == "succeeded"
     watcher = WatcherProcess(intervals=WatchIntervals(watch=1))
     wait_for(
         lambda: (

@@ -98,11 +98,11 @@ def test_terminating_pod_is_ignored(payments, misreport, api):
     )
 
 
-def test_workload_scaled_to_zero_fails_verification(ground, api):
+def test_workload_scaled_to_zero_fails_verification(scenario, api):
     api.kubectl_apply("api", "registry.example.com/payments-api:old", replicas=0)
-    ground.on_cluster(api.url)
-    ground.bind(adopt=True)
-    change_request = ground.request()
+    scenario.on_cluster(api.url)
+    scenario.bind(adopt=True)
+    change_request = scenario.request()
     deployment = run(change_request)
     assert change_request.state == "failed"
     assert "Scale it to at least one replica" in deployment.reason

@@ -53,12 +53,12 @@ def images_of(path):
 
 
 @pytest.mark.parametrize("kind", PATHS)
-def test_workload_runs_approved_image(ground, api, kind):
-    ground.on_cluster(api.url)
-    ground.bind(workload_kind=kind, adopt=True)
+def test_workload_runs_approved_image(scenario, api, kind):
+    scenario.on_cluster(api.url)
+    scenario.bind(workload_kind=kind, adopt=True)
     path = create_workload(api, kind)
-    version = ground.version(uri="oci://registry.example.com/payments-api")
-    deployment = run(ground.request(version))
+    version = scenario.version(uri="oci://registry.example.com/payments-api")
+    deployment = run(scenario.request(version))
     assert deployment.state == "succeeded", deployment.reason
     assert images_of(path) == [f"registry.example.com/payments-api@{version.digest}"]
     if kind != "CronJob":
@@ -66,7 +66,7 @@ def test_workload_runs_approved_image(ground, api, kind):
 
         def observed():
             watcher.run_once()
-            images = get_live_states([ground.staging.pk])[ground.staging.pk].images
+            images = get_live_states([scenario.staging.pk])[scenario.staging.pk].images
             return {(image.workload_kind, image.digest) for image in images}
 
         wait_for(lambda: observed() == {(kind, version.digest)})
@@ -74,10 +74,10 @@ def test_workload_runs_approved_image(ground, api, kind):
 
 
 @pytest.mark.parametrize("kind", ["StatefulSet", "CronJob"])
-def test_missing_workload_is_not_created(ground, api, kind):
-    ground.on_cluster(api.url)
-    ground.bind(workload_kind=kind)
-    request = ground.asked(ground.version())
+def test_missing_workload_is_not_created(scenario, api, kind):
+    scenario.on_cluster(api.url)
+    scenario.bind(workload_kind=kind)
+    request = scenario.asked(scenario.version())
     assert request.state == "blocked"
     assert "does not exist in the cluster" in " ".join(request.blocking)
 

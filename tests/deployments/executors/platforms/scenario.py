@@ -33,20 +33,20 @@ def start_platform(executor, request):
 
 @dataclass
 class Team:
-    ground: DeploymentScenario
+    scenario: DeploymentScenario
     platform: object
 
     def set_target(self, environment=None, **changes):
-        fields = self.platform.get_fields(self.ground.project) | changes
-        return self.ground.set_executor(self.platform.executor, environment, **fields)
+        fields = self.platform.get_fields(self.scenario.project) | changes
+        return self.scenario.set_executor(self.platform.executor, environment, **fields)
 
     @property
     def target(self):
-        return Target.objects.get(environment=self.ground.staging)
+        return Target.objects.get(environment=self.scenario.staging)
 
     def version(self, label, **changes):
         fields = self.platform.describe(label) | {"kind": self.platform.kind} | changes
-        return factories.version(self.ground.project, "fraud-model", label, **fields)
+        return factories.version(self.scenario.project, "fraud-model", label, **fields)
 
     def finish(self, request):
         """Let the worker and the platform take turns until the deployment has ended."""
@@ -58,7 +58,7 @@ class Team:
 
     def deploy(self, label, **changes):
         version = self.version(label, **changes)
-        deployment = self.finish(self.ground.request(version))
+        deployment = self.finish(self.scenario.request(version))
         assert deployment.state == "succeeded", deployment.reason
         return version
 
@@ -72,7 +72,7 @@ class Team:
 
     def poll(self):
         poll_target(self.target.pk)
-        return list(Finding.objects.unsettled().filter(environment=self.ground.staging))
+        return list(Finding.objects.unsettled().filter(environment=self.scenario.staging))
 
     def test_connection(self):
         run_pending_test(self.target.pk)

@@ -21,7 +21,7 @@ pytestmark = pytest.mark.parametrize("team", EXECUTORS, indirect=True)
 
 
 def test_deploy_roll_back_restore_and_adopt(team, client):
-    ground, platform, priya = team.ground, team.platform, factories.person("priya")
+    scenario, platform, priya = team.scenario, team.platform, factories.person("priya")
     assert team.test_connection().sentence.startswith("Connected to")
     assert platform.moves == 0
     first, second = team.deploy("1"), team.version("2")
@@ -34,16 +34,16 @@ def test_deploy_roll_back_restore_and_adopt(team, client):
         platform.switch(other.uri)
         [finding] = team.poll()
         assert finding.kind == "changed_by_hand"
-        request = ground.complete_dry_run(remedy(finding, reason="Checked.", by=priya).number)
+        request = scenario.complete_dry_run(remedy(finding, reason="Checked.", by=priya).number)
         assert request.state == "queued", request.blocking
         assert team.finish(request).state == "succeeded"
         assert (platform.serving, team.poll()) == (expected.uri, [])
 
-    rollback = roll_back(ground.staging, reason="It is slow.", by=priya)  # pins the environment
-    assert team.finish(ground.complete_dry_run(rollback.number)).state == "succeeded"
+    rollback = roll_back(scenario.staging, reason="It is slow.", by=priya)  # pins the environment
+    assert team.finish(scenario.complete_dry_run(rollback.number)).state == "succeeded"
     assert (platform.serving, team.poll()) == (first.uri, [])
 
-    client.force_login(ground.oskar)
+    client.force_login(scenario.oskar)
     page = client.get(reverse("deployments:environment", args=["payments", "staging"])).text
     assert "fraud" in page
     assert "Admission enforcement" not in page
@@ -53,7 +53,7 @@ def test_reading_from_before_a_deployment_is_not_judged(team, client):
     def get_page():
         return client.get(reverse("deployments:environment", args=["payments", "staging"])).text
 
-    client.force_login(team.ground.oskar)
+    client.force_login(team.scenario.oskar)
     team.deploy("1")
     team.poll()
     team.deploy("2")
@@ -67,7 +67,7 @@ def test_reading_from_before_a_deployment_is_not_judged(team, client):
 
 def test_dead_worker_moves_nothing_twice(team):
     version = team.version("1")
-    request = team.ground.request(version)
+    request = team.scenario.request(version)
     team.move_and_die(request)
     assert team.finish(request).state == "succeeded"
     assert (team.platform.serving, team.platform.moves) == (version.uri, 1)
@@ -76,9 +76,9 @@ def test_dead_worker_moves_nothing_twice(team):
 @drill
 def test_stopped_deployment_is_moved_back(team):
     first = team.deploy("1")
-    request = team.ground.request(team.version("2"))
+    request = team.scenario.request(team.version("2"))
     team.move_and_die(request)
-    freeze(team.ground, under_way="put_back")
+    freeze(team.scenario, under_way="put_back")
     deployment = team.finish(request)
     assert (deployment.state, deployment.steps.last().state) == ("failed", "done")
     assert (team.platform.serving, team.platform.moves, team.poll()) == (first.uri, 3, [])
@@ -101,13 +101,13 @@ def test_inventory_doubts_only_an_old_or_failed_reading(team):
 
 
 def test_outage_is_unknown_and_a_freeze_during_it_stops_the_deployment(team):
-    request = team.ground.request(team.version("1"))
+    request = team.scenario.request(team.version("1"))
     team.platform.fail(503)
     assert turn(request).tries == 1
     team.poll()
-    assert not team.ground.staging.snapshots.first().is_known
+    assert not team.scenario.staging.snapshots.first().is_known
     del team.platform.server.rules[0]
-    freeze(team.ground)
+    freeze(team.scenario)
     assert "no longer allowed" in team.finish(request).reason
     assert team.platform.moves == 0
 
@@ -117,7 +117,7 @@ def test_denied_access_fails_the_connection_test_and_the_dry_run(team):
     version = team.version("1")
     team.platform.fail(403)
     assert team.test_connection().result == "refused"
-    assert team.ground.asked(version).state == "blocked"
+    assert team.scenario.asked(version).state == "blocked"
 
 
 def test_target_is_validated(team):
@@ -133,6 +133,6 @@ def test_target_is_validated(team):
         with pytest.raises(InvalidInput, match=message):
             team.set_target(**{field.name: value})
     with pytest.raises(InvalidTarget, match="Another environment already deploys"):
-        team.set_target(team.ground.production)
-    request = team.ground.asked(team.ground.version())
+        team.set_target(team.scenario.production)
+    request = team.scenario.asked(team.scenario.version())
     assert "cannot deploy payments-api" in request.blocking[0]

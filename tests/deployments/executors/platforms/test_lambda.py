@@ -16,17 +16,17 @@ EXECUTOR = "lambda"
 def remedy(team, action):
     [finding] = team.poll()
     request = action(finding, reason="Checked.", by=factories.person("priya"))
-    assert team.finish(team.ground.complete_dry_run(request.number)).state == "succeeded"
+    assert team.finish(team.scenario.complete_dry_run(request.number)).state == "succeeded"
     assert team.poll() == []
 
 
 def test_code_that_is_not_published_is_blocked(team):
-    request = team.ground.asked(team.version("1", digest=factories.digest("other")))
+    request = team.scenario.asked(team.version("1", digest=factories.digest("other")))
     assert "has no published version that matches" in request.blocking[0]
 
 
 def test_version_that_is_published_after_approval_is_not_deployed(team):
-    request = team.ground.request(team.version("1", uri="s3://builds/1.zip"))
+    request = team.scenario.request(team.version("1", uri="s3://builds/1.zip"))
     team.platform.describe("1")
     assert team.finish(request).state == "succeeded"
     assert team.platform.alias["FunctionVersion"] == "2"
@@ -61,16 +61,16 @@ def test_split_traffic_and_a_deleted_alias_can_be_restored(team):
 
 def test_rollback_restores_the_weights(team):
     team.platform.switch(team.version("1").uri, **{"1": 0.25})
-    request = team.ground.request(team.version("2"))
+    request = team.scenario.request(team.version("2"))
     team.move_and_die(request)
-    freeze(team.ground, under_way="put_back")
+    freeze(team.scenario, under_way="put_back")
     team.finish(request)
     assert team.platform.alias["RoutingConfig"] == {"AdditionalVersionWeights": {"1": 0.25}}
 
 
 def test_inactive_version_is_not_deployed_or_reported_as_running(team):
     live, idle = team.deploy("1"), team.version("2")
-    request = team.ground.request(idle)
+    request = team.scenario.request(idle)
     team.platform.set_state(idle.uri, "Inactive")
     deployment = team.finish(request)
     assert (deployment.state, team.platform.serving) == ("failed", live.uri)
@@ -83,7 +83,7 @@ def test_inactive_version_is_not_deployed_or_reported_as_running(team):
 def test_deployment_waits_for_provisioned_concurrency(team, has_died):
     team.platform.has_provisioned_concurrency = True
     version = team.version("1")
-    request = team.ground.request(version)
+    request = team.scenario.request(version)
     (team.move_and_die if has_died else turn)(request)
     assert not turn(request).is_finished
     assert team.finish(request).state == "succeeded"
@@ -92,7 +92,7 @@ def test_deployment_waits_for_provisioned_concurrency(team, has_died):
 
 def test_alias_whose_weights_never_clear_is_rolled_back(team):
     team.platform.has_provisioned_concurrency = True
-    before, request = team.platform.serving, team.ground.request(team.version("1"))
+    before, request = team.platform.serving, team.scenario.request(team.version("1"))
     turn(request)
     pass_deadline(request)
     assert not turn(request).is_finished

@@ -29,7 +29,7 @@ def test_folder_is_deployed_with_the_live_settings(team):
 
 def test_deployment_waits_until_the_new_configuration_is_readable(team):
     version = team.version("1")
-    request = team.ground.request(version)
+    request = team.scenario.request(version)
     team.platform.hides_new_configs = True
     for _ in range(2):
         assert not turn(request).is_finished
@@ -59,7 +59,7 @@ def test_endpoint_that_was_created_from_a_model_package(team):
 
 @pytest.mark.parametrize("has_died", [False, True])
 def test_endpoint_that_rolls_itself_back_fails_and_is_not_updated_again(team, has_died):
-    request = team.ground.request(team.version("1"))
+    request = team.scenario.request(team.version("1"))
     (team.move_and_die if has_died else turn)(request)
     team.platform.settle(failure=ALARM)
     deployment = turn(request)
@@ -71,7 +71,7 @@ def test_endpoint_that_rolls_itself_back_fails_and_is_not_updated_again(team, ha
 
 @pytest.mark.parametrize("status", ["UpdateRollbackFailed", "Updating"])
 def test_endpoint_that_does_not_recover_is_not_reported_as_rolled_back(team, status):
-    request = team.ground.request(team.version("1"))
+    request = team.scenario.request(team.version("1"))
     turn(request)
     if status == "Updating":
         for _ in range(2):
@@ -87,7 +87,7 @@ def test_endpoint_that_does_not_recover_is_not_reported_as_rolled_back(team, sta
 @drill
 def test_unsupported_requests_are_blocked_before_approval(team):
     def get_blocker(label, **changes):
-        return " ".join(team.ground.asked(team.version(label, **changes)).blocking)
+        return " ".join(team.scenario.asked(team.version(label, **changes)).blocking)
 
     assert "SageMaker cannot load" in get_blocker("1", uri="gs://models/1")
     team.platform.create_config("split", "s3://models/0/model.tar.gz", variants=("a", "b"))
@@ -108,7 +108,7 @@ def test_account_is_validated(team):
     ]:
         with pytest.raises(InvalidInput):
             team.set_target(**{field: value})
-    team.set_target(team.ground.production, aws_account="999999999999")
+    team.set_target(team.scenario.production, aws_account="999999999999")
     target = Target(executor="sagemaker", options={"aws_region": "eu-west-1"})
     assert get_api_url(target) == "https://api.sagemaker.eu-west-1.amazonaws.com"
 

@@ -25,7 +25,7 @@ def test_previous_model_stays_loaded_and_older_ones_are_unloaded(team):
 
 @pytest.mark.parametrize("state", ["ModelFailed", "ScheduleFailed"])
 def test_model_that_does_not_load_gets_no_traffic(team, state):
-    first, request = team.deploy("1"), team.ground.request(team.version("2"))
+    first, request = team.deploy("1"), team.scenario.request(team.version("2"))
     turn(request)
     team.platform.settle(state)
     if state == "ScheduleFailed":
@@ -36,7 +36,7 @@ def test_model_that_does_not_load_gets_no_traffic(team, state):
 
 
 def test_experiment_that_is_moved_while_the_model_loads_is_left_alone(team):
-    request = team.ground.request(team.version("1"))
+    request = team.scenario.request(team.version("1"))
     turn(request)
     team.platform.switch("s3://models/hotfix")
     assert "changed outside Gatehouse" in team.finish(request).reason
@@ -59,7 +59,7 @@ def test_changed_model_is_restored_as_a_new_one(team, change, kind):
     [finding] = team.poll()
     assert finding.kind == kind
     request = revert_drift(finding, reason="Back.", by=factories.person("priya"))
-    assert team.finish(team.ground.complete_dry_run(request.number)).state == "succeeded"
+    assert team.finish(team.scenario.complete_dry_run(request.number)).state == "succeeded"
     assert team.platform.model is not changed
     assert (team.platform.serving, team.poll()) == (version.uri, [])
 
@@ -78,10 +78,10 @@ def test_mirror_is_drift_and_comes_back_in_a_rollback(team):
     experiment["spec"]["mirror"] = {"name": "shadow", "percent": 100}
     before = dict(experiment["spec"])
     assert "custom routing" in team.poll()[0].sentence
-    request = team.ground.request(team.version("2"))
+    request = team.scenario.request(team.version("2"))
     team.move_and_die(request)
     assert "mirror" not in experiment["spec"]
-    freeze(team.ground, under_way="put_back")
+    freeze(team.scenario, under_way="put_back")
     team.finish(request)
     assert experiment["spec"] == before
 
@@ -91,6 +91,6 @@ def test_invalid_settings_and_uris_are_rejected(team):
     for setting in [{"storageUri": "s3://other"}, {"replicas": True}, {"requirements": [1]}]:
         with pytest.raises(InvalidInput, match=next(iter(setting))):
             team.set_target(experiments={"fraud-model": {"name": "fraud", **setting}})
-    request = team.ground.asked(team.version("1", uri="mlflow-artifacts:/1/model"))
+    request = team.scenario.asked(team.version("1", uri="mlflow-artifacts:/1/model"))
     assert "Seldon cannot load" in request.blocking[0]
-    assert "does not support" in find_obstacle(team.ground.staging, team.target, "warn")
+    assert "does not support" in find_obstacle(team.scenario.staging, team.target, "warn")
