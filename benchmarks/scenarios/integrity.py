@@ -41,11 +41,11 @@ def measure(context: BenchmarkContext) -> Iterator[Row]:
     count = 1000 if context.rounds > 3 else 20  # noqa: PLR2004 -- not a quick run
     # One worker answers sequential requests about three times as fast as the default four.
     server = start_mlflow(context, python, "mlflow-integrity", workers=1)
-    lab = _deploy_models(server.url, count)
-    versions = ModelVersion.objects.filter(model__registry=lab.registry)
+    model_project = _deploy_models(server.url, count)
+    versions = ModelVersion.objects.filter(model__registry=model_project.registry)
     versions.update(file_fingerprints={})
-    all_bytes, read_seconds = _recheck(lab, count)
-    downloaded, seconds = _recheck(lab, count)
+    all_bytes, read_seconds = _recheck(model_project, count)
+    downloaded, seconds = _recheck(model_project, count)
     assert all_bytes > count * _WEIGHTS_BYTES, "downloads were not counted"
     assert {version.integrity for version in versions} == {IntegrityOutcome.SAME}
     yield Row(
@@ -68,24 +68,26 @@ def _deploy_models(url: str, count: int) -> Any:
         writer.file(f"{folder}/model.skops", os.urandom(_WEIGHTS_BYTES))
         writer.version(name, source=f"mlflow-artifacts:/{folder}", run_id=run_id)
     writer.close()
-    lab = _UNTYPED_REGISTRIES.RegistryScenario.make(url)
-    lab.sync()
-    versions = list(ModelVersion.objects.filter(model__registry=lab.registry))
+    model_project = _UNTYPED_REGISTRIES.RegistryScenario.make(url)
+    model_project.sync()
+    versions = list(ModelVersion.objects.filter(model__registry=model_project.registry))
     for start in range(0, count, MAX_RELEASE_ITEMS):
         # On a manual target, only the models of the latest release count as deployed.
         name = f"site-{start}"
-        create_environment(lab.project, name=name, tier="staging", by=_UNTYPED_FACTORIES.admin())
-        environment = _UNTYPED_DEPLOYMENTS.open_environment(lab.project, name)
-        lab.sync()  # no worker syncs here, and an old sync blocks deployments
+        create_environment(
+            model_project.project, name=name, tier="staging", by=_UNTYPED_FACTORIES.admin()
+        )
+        environment = _UNTYPED_DEPLOYMENTS.open_environment(model_project.project, name)
+        model_project.sync()  # no worker syncs here, and an old sync blocks deployments
         _UNTYPED_DEPLOYMENTS.deploy(environment, *versions[start : start + MAX_RELEASE_ITEMS])
-    return lab
+    return model_project
 
 
-def _recheck(lab: Any, count: int) -> tuple[int, float]:
+def _recheck(model_project: Any, count: int) -> tuple[int, float]:
     """Return the bytes of model files that a round of checks downloads, and its duration."""
     started_at = time.perf_counter()
     with _record_downloads() as sizes:
-        assert _UNTYPED_DEPLOYMENTS.recheck(lab.registry) == count
+        assert _UNTYPED_DEPLOYMENTS.recheck(model_project.registry) == count
     return sum(sizes), time.perf_counter() - started_at
 
 

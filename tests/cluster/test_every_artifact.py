@@ -16,7 +16,7 @@ from integrations.ci_gates.actions.check_gate import check_gate
 from tests import factories
 from tests.cluster.helm.conftest import shop
 from tests.cluster.helm.scenario import FILES
-from tests.deployments.delivery.conftest import forge, saved_service, service, standin
+from tests.deployments.delivery.conftest import fake_mlflow, forge, saved_service, service
 from tests.deployments.delivery.outcomes import (
     APPLIED,
     KINDS,
@@ -35,7 +35,7 @@ from tests.support.api_clients import create_api_client
 from tests.support.aws import aws
 from tests.support.oci_registry import package_chart
 
-__all__ = ["aws", "forge", "receiver", "saved_service", "service", "shop", "standin"]
+__all__ = ["aws", "fake_mlflow", "forge", "receiver", "saved_service", "service", "shop"]
 
 REFERENCES = {"churn": "models:/churn/2", "greeting": "prompts:/greeting/1"}
 

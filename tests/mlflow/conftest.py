@@ -56,9 +56,9 @@ def tracking_url(request):
     if PYTHON:
         yield request.getfixturevalue("real_mlflow").url
         return
-    standin = FakeMlflow()
-    yield standin.url
-    standin.stop()
+    fake_mlflow = FakeMlflow()
+    yield fake_mlflow.url
+    fake_mlflow.stop()
 
 
 @pytest.fixture

@@ -34,7 +34,7 @@ def test_deploy_restore_and_roll_back(team):
     assert (team.champion, team.poll(), team.health) == (1, [], "in_sync")
     assert team.tags(2)["gatehouse.production.decision"].startswith("rolled back by CR-")
     assert team.write_statuses() == ["deployed (production)", "rolled back (production)", None]
-    move_alias(team.lab.model(team.name), "champion", None)
+    move_alias(team.model_project.model(team.name), "champion", None)
     assert team.champion is None
 
 
@@ -42,10 +42,10 @@ def test_prompt_is_deployed_only_with_its_approved_content(team, anna):
     team.name = name = f"{team.name}-prompt"
     anna.prompt(name, "Never promise refunds.")
     anna.prompt(name, "Rarely promise refunds.", is_new=False)
-    team.lab.sync()
+    team.model_project.sync()
     team.deploy(1)
     assert (team.champion, team.poll(), team.health) == (1, [], "in_sync")
-    write_status_tags(team.lab.registry.pk)
+    write_status_tags(team.model_project.registry.pk)
     assert (team.tags(1)["gatehouse"], team.poll()) == ("deployed (production)", [])
     request = team.request(2)
     anna.tag(name, 2, "_mlflow_prompt_model_config", '{"temperature": 2}')
@@ -61,7 +61,7 @@ def test_version_without_a_model_at_its_run_path_gets_no_alias(team, anna):
         anna.version(team.name, source=f"runs:/{run}/{path}", run_id=run)
         for path in ("model", "saved")
     )
-    team.lab.sync()
+    team.model_project.sync()
     team.deploy(saved)
     request = team.scenario.asked(team.version(empty), environment=team.scenario.production)
     assert (request.state, "MLflow cannot load" in request.blocking[0]) == ("blocked", True)

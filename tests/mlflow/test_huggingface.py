@@ -89,12 +89,12 @@ def test_library_accepts_the_recorded_hub(tmp_path, monkeypatch):
 )
 def test_digest_matches_what_the_library_downloads(kept_credit, settings, tmp_path):
     settings.OUTGOING_ALLOWED_HOSTS = ["huggingface.co"]  # a mirror may have a private address
-    lab = add_registry(
+    model_project = add_registry(
         kept_credit, "huggingface", "https://huggingface.co", name_pattern=REPOSITORY
     )
-    state = lab.sync()
+    state = model_project.sync()
     assert state.result == "succeeded", state.sentence
-    version = lab.version(REPOSITORY)
+    version = model_project.version(REPOSITORY)
     assert (version.digest_basis, version.license) == ("pinned", "apache-2.0")
     folder = Path(run(DOWNLOAD, tmp_path, REPOSITORY, version.source[-40:]))
     assert {file["path"]: file["sha256"] for file in version.files} == {

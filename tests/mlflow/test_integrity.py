@@ -36,10 +36,10 @@ def aws_variables(aws):
     }
 
 
-def check_until_overwritten(lab, name, overwrite):
+def check_until_overwritten(model_project, name, overwrite):
     """Check an unchanged version twice, and again after its weights were overwritten."""
-    lab.sync()
-    version = lab.version(name)
+    model_project.sync()
+    version = model_project.version(name)
     assert check_files(version.artifact_version).message.endswith("and read 3.")
     assert check_files(version.artifact_version).message.endswith("and read 0.")
     overwrite(version, b"x" * version.files[-1]["size"])
@@ -53,17 +53,17 @@ def check_hosted_version(url, project):
     name, anna = f"checked-{uuid.uuid4().hex[:8]}", MlflowWriter(url)
     anna.model(name)
     register_trained_version(anna, name)
-    lab = RegistryScenario.make(url, project, name_pattern="checked-*")
+    model_project = RegistryScenario.make(url, project, name_pattern="checked-*")
     version = check_until_overwritten(
-        lab,
+        model_project,
         name,
         lambda row, content: anna.file(f"0/{row.run_id}/artifacts/model/model.skops", content),
     )
     anna.call("POST", "runs/delete", run_id=version.run_id)
     check_files(version.artifact_version)
-    assert lab.findings == ["files_changed", "run_deleted"]
+    assert model_project.findings == ["files_changed", "run_deleted"]
     anna.close()
-    return lab
+    return model_project
 
 
 def test_files_on_the_servers_disk(real_mlflow, kept_credit, settings):
@@ -79,7 +79,10 @@ def test_files_on_the_servers_disk(real_mlflow, kept_credit, settings):
 def test_files_in_s3(aws, s3, kept_credit, tmp_path):
     options = ["--artifacts-destination", "s3://models/proxied"]
     with serve_mlflow(tmp_path, *options, **aws_variables(aws)) as server:
-        lab, anna = check_hosted_version(server.url, kept_credit), MlflowWriter(server.url)
+        model_project, anna = (
+            check_hosted_version(server.url, kept_credit),
+            MlflowWriter(server.url),
+        )
         experiment = anna.call(
             "POST", "experiments/create", name="direct", artifact_location="s3://models/direct"
         )
@@ -95,7 +98,7 @@ def test_files_in_s3(aws, s3, kept_credit, tmp_path):
         anna.version("checked-direct", source=f"s3://models/{folder}", run_id=run_id)
         anna.close()
         check_until_overwritten(
-            lab, "checked-direct", lambda _, content: put("model.skops", content)
+            model_project, "checked-direct", lambda _, content: put("model.skops", content)
         )
 
 

@@ -13,7 +13,7 @@ from releases.actions.add_evidence import add_evidence
 from releases.actions.add_trusted_signer import add_trusted_signer
 from report_formats.errors import EvidenceRefused
 from tests import factories
-from tests.models_registry.conftest import anna, lab, standin  # noqa: F401 -- the fake server is enough
+from tests.models_registry.conftest import anna, fake_mlflow, model_project  # noqa: F401 -- the fake server is enough
 from tests.releases.signers import KeySigner
 from tests.report_formats.model_evidence import evaluate_presets, import_model
 
@@ -39,7 +39,7 @@ def run_tool(tmp_path, request):
             (tmp_path / "model" / path).write_bytes(content)
         # modelscan exits with 1 if it finds issues, and with 3 if it scans nothing.
         subprocess.run([f"{TOOLS}/{tool}", *arguments], cwd=tmp_path, check=False)
-        version = import_model(*map(request.getfixturevalue, ("lab", "anna")), files)
+        version = import_model(*map(request.getfixturevalue, ("model_project", "anna")), files)
         return version, (tmp_path / "output").read_bytes()
 
     return run

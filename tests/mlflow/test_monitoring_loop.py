@@ -27,7 +27,7 @@ NAME = "credit-monitored"
 def test_breach_leads_to_a_new_champion(kept_ground, tracking_url, anna, add_bench):  # noqa: F811 -- fixtures
     team = AliasScenario.make(kept_ground, tracking_url, anna, NAME)
     team.deploy(3)
-    bench = add_bench("webhook", team.lab.model(NAME))
+    bench = add_bench("webhook", team.model_project.model(NAME))
     kept_ground.policy("one-approval", approvals=[ENGINEERING])
     update_environment(kept_ground.production, protected=True, by=factories.admin())
     spec = RuleSpec(**FLOOR | {"artifact": NAME}, reaction="retraining", open_change_request=True)
@@ -38,7 +38,7 @@ def test_breach_leads_to_a_new_champion(kept_ground, tracking_url, anna, add_ben
     retraining = bench.process(RetrainingRequest.objects.get())
     tags = {RETRAINING_TAG: retraining.own_id}
     register_trained_version(anna, NAME, tags=tags, user="tom@example.com")
-    team.lab.sync()
+    team.model_project.sync()
     run_workers()
     request = kept_ground.complete_dry_run(ChangeRequest.objects.latest("number").number)
     assert (request.state, team.champion) == ("awaiting_approval", 3)

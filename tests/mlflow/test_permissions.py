@@ -112,7 +112,7 @@ def trained(anna, bucket):
 
 
 @pytest.fixture
-def lab_of(db, guarded, settings, tmp_path):
+def make_model_project(db, guarded, settings, tmp_path):
     """Return a function that creates a registry for one model, using the given secret."""
     settings.OUTGOING_ALLOWED_HOSTS = ["127.0.0.1"]
     settings.MLFLOW_CREDENTIALS_DIR = str(tmp_path)
@@ -124,37 +124,37 @@ def lab_of(db, guarded, settings, tmp_path):
     return make
 
 
-def test_s3_model_gets_file_digest(lab_of, trained, granted):
-    lab = lab_of(trained, granted(registered_model=trained, experiment="0"))
-    assert lab.sync().sentence == "Sync complete: 1 new versions."
-    version = lab.version(trained)
+def test_s3_model_gets_file_digest(make_model_project, trained, granted):
+    model_project = make_model_project(trained, granted(registered_model=trained, experiment="0"))
+    assert model_project.sync().sentence == "Sync complete: 1 new versions."
+    version = model_project.version(trained)
     assert version.digest_basis == DigestBasis.FILES
     assert [file["path"] for file in version.files] == ["MLmodel", "data/model.skops"]
     assert version.trained_by == "anna"
 
 
-def test_model_only_account_can_import_version(lab_of, trained, granted):
-    lab = lab_of(trained, granted(registered_model=trained))
-    assert lab.sync().sentence == "Sync complete: 1 new versions."
-    version = lab.version(trained)
+def test_model_only_account_can_import_version(make_model_project, trained, granted):
+    model_project = make_model_project(trained, granted(registered_model=trained))
+    assert model_project.sync().sentence == "Sync complete: 1 new versions."
+    version = model_project.version(trained)
     assert version.digest_basis == DigestBasis.RECORD
     assert "HTTP 403: Permission denied" in version.digest_sentence
     assert "sklearn" in version.flavours
     assert version.remarks[0].startswith(f"Run {version.run_id} was deleted in MLflow, or")
 
 
-def test_model_only_account_does_not_report_deletion(lab_of, trained, granted, anna):
-    lab = lab_of(trained, granted(registered_model=trained))
-    lab.sync()
+def test_model_only_account_does_not_report_deletion(make_model_project, trained, granted, anna):
+    model_project = make_model_project(trained, granted(registered_model=trained))
+    model_project.sync()
     anna.delete_model(trained)
-    state = lab.sync()
+    state = model_project.sync()
     assert state.result == "succeeded"
     assert f"can no longer see {trained}" in state.sentence
-    assert lab.findings == []
+    assert model_project.findings == []
 
 
-def test_wrong_password_fails_sync_with_mlflow_message(lab_of, trained):
-    state = lab_of(trained, "nobody:wrong").sync()
+def test_wrong_password_fails_sync_with_mlflow_message(make_model_project, trained):
+    state = make_model_project(trained, "nobody:wrong").sync()
     assert state.result == "refused"
     assert "HTTP 401: You are not authenticated." in state.sentence
 

@@ -37,19 +37,19 @@ mlflow.genai.set_prompt_model_config("support", 1, {"temperature": 0.5})
 REPORT = b'{"evalId": "1", "results": {"prompts": [{"metrics": {"testPassCount": 48}}]}}'
 
 
-def request_version(lab, number, environment):
-    admin, version = factories.admin(), lab.version("support", number).artifact_version
+def request_version(model_project, number, environment):
+    admin, version = factories.admin(), model_project.version("support", number).artifact_version
     release = create_release(
-        lab.project, version=str(number), artifact_versions=[version.pk], by=admin
+        model_project.project, version=str(number), artifact_versions=[version.pk], by=admin
     )
     add_evidence(release, kind="model_tests", stream=io.BytesIO(REPORT), by=admin)
     return submit(release, environment, reason="A new prompt.", by=factories.person("priya"))
 
 
-def deploy(lab, request):
+def deploy(model_project, request):
     run_deployment(request.number, worker="celery@one")
     submit_manual_result(request.deployments.get().pk, result="succeeded", by=factories.admin())
-    registry_sync.apply_pending_alias_updates(lab.registry.pk)
+    registry_sync.apply_pending_alias_updates(model_project.registry.pk)
 
 
 def test_prompt_is_approved_by_its_diff_and_a_later_edit_is_drift(
@@ -59,19 +59,25 @@ def test_prompt_is_approved_by_its_diff_and_a_later_edit_is_drift(
     environment = real_mlflow.build_client_environment(os.environ)
     command = [str(real_mlflow.python), "-c", REGISTER]
     subprocess.run(command, env=environment, check=True, timeout=240, cwd=real_mlflow.home)
-    lab, admin = RegistryScenario.make(real_mlflow.url, name_pattern="support*"), factories.admin()
-    lab.hint("support-chat")
+    model_project, admin = (
+        RegistryScenario.make(real_mlflow.url, name_pattern="support*"),
+        factories.admin(),
+    )
+    model_project.hint("support-chat")
     chat = {"template": [{"role": "system", "content": "Hi {{name}}"}]}
-    assert lab.version("support-chat").digest == clean_definition("prompt", chat, "")[1]
-    lab.sync()
-    production, tom = lab.project.environments.get(name="production"), factories.person("tom")
+    assert model_project.version("support-chat").digest == clean_definition("prompt", chat, "")[1]
+    model_project.sync()
+    production, tom = (
+        model_project.project.environments.get(name="production"),
+        factories.person("tom"),
+    )
     set_target(production, TargetSpec(executor="manual"), by=factories.person("oskar"))
     activate_policy(production, get_or_create_preset_policy("llm-application", by=admin), by=admin)
-    first = request_version(lab, 1, production)
+    first = request_version(model_project, 1, production)
     approve_as(first, tom)
-    deploy(lab, first)
+    deploy(model_project, first)
 
-    second = request_version(lab, 2, production)
+    second = request_version(model_project, 2, production)
     sign_in(page, live_server, tom)
     page.goto(get_change_request_url(second.number))
     section = page.get_by_role("region", name="Prompts and hosted models")
@@ -83,12 +89,12 @@ def test_prompt_is_approved_by_its_diff_and_a_later_edit_is_drift(
     assert not axe_violations(page)
     with page.expect_response(lambda response: response.request.method == "POST"):
         page.get_by_role("button", name="Approve").first.click()
-    deploy(lab, second)
+    deploy(model_project, second)
 
     # MLflow 3.19 rejects edits of the text, but not of the model configuration.
     anna.tag("support", 2, "_mlflow_prompt_model_config", '{"temperature": 0.9}')
-    lab.sync()
-    model = lab.model("support")
+    model_project.sync()
+    model = model_project.model("support")
     assert model.aliases == {"champion": 2}
     page.goto(reverse("models_registry:model", args=[model.pk]))
     expect(page.get_by_text("edited in MLflow while deployed to production")).to_be_visible()

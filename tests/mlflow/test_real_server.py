@@ -47,7 +47,7 @@ def trained(real_mlflow):
 
 
 @pytest.fixture
-def lab(db, real_mlflow, settings):
+def model_project(db, real_mlflow, settings):
     settings.OUTGOING_ALLOWED_HOSTS = ["127.0.0.1", "localhost"]
     return RegistryScenario.make(real_mlflow.url, name_pattern="credit risk é")
 
@@ -60,9 +60,9 @@ def anna(real_mlflow):
 
 
 @pytest.mark.smoke
-def test_real_model_is_imported_with_all_metadata(lab, trained):
-    assert lab.sync().sentence == "Sync complete: 1 new versions."
-    version = lab.version(trained)
+def test_real_model_is_imported_with_all_metadata(model_project, trained):
+    assert model_project.sync().sentence == "Sync complete: 1 new versions."
+    version = model_project.version(trained)
     assert version.digest_basis == DigestBasis.FILES
     assert version.artifact_version.digest.startswith("sha256:")
     assert {"MLmodel", "conda.yaml", "requirements.txt"} <= {file["path"] for file in version.files}
@@ -83,40 +83,43 @@ def test_real_model_is_imported_with_all_metadata(lab, trained):
     (dataset,) = version.datasets
     assert (dataset["name"], dataset["strength"]) == ("loans", "weak")
     assert len(dataset["digest"]) == 8
-    assert lab.sync().sentence == "Sync complete: nothing new."
+    assert model_project.sync().sentence == "Sync complete: nothing new."
 
 
-def test_alias_is_set_after_verified_deployment(lab, trained, anna):
-    lab.sync()
-    version = lab.version(trained).artifact_version
+def test_alias_is_set_after_verified_deployment(model_project, trained, anna):
+    model_project.sync()
+    version = model_project.version(trained).artifact_version
     release = create_release(
-        lab.project, version="1", artifact_versions=[version.pk], by=factories.person("priya")
+        model_project.project,
+        version="1",
+        artifact_versions=[version.pk],
+        by=factories.person("priya"),
     )
-    production = lab.project.environments.get(name="production")
+    production = model_project.project.environments.get(name="production")
     queue_alias_updates(production, release.pk, change_request=1)
-    assert registry_sync.apply_pending_alias_updates(lab.registry.pk) == 1
+    assert registry_sync.apply_pending_alias_updates(model_project.registry.pk) == 1
     model = anna.call("GET", "registered-models/get", name=trained)["registered_model"]
     assert model["aliases"] == [{"alias": "champion", "version": "1"}]
-    lab.sync()
-    assert lab.findings == []
+    model_project.sync()
+    assert model_project.findings == []
     anna.remove_alias(trained, "champion")
-    lab.sync()
-    assert lab.findings == ["alias_removed"]
+    model_project.sync()
+    assert model_project.findings == ["alias_removed"]
 
 
-def test_deleted_version_keeps_imported_data(lab, anna):
+def test_deleted_version_keeps_imported_data(model_project, anna):
     name = f"credit-{uuid.uuid4().hex[:8]}"
-    lab.change(name_pattern=f"{name}*")
+    model_project.change(name_pattern=f"{name}*")
     anna.model(name)
     run_id = anna.run(user="anna")
     anna.version(name, run_id=run_id, source="s3://models/1")
-    lab.sync()
+    model_project.sync()
     anna.delete_version(name, 1)
-    lab.sync()
-    version = lab.version(name)
+    model_project.sync()
+    version = model_project.version(name)
     assert version.gone_at is not None
     assert (version.source, version.run_id, version.trained_by) == ("s3://models/1", run_id, "anna")
-    assert lab.findings == ["version_deleted"]
+    assert model_project.findings == ["version_deleted"]
 
 
 def test_signed_webhook_triggers_import(
@@ -126,9 +129,11 @@ def test_signed_webhook_triggers_import(
     settings.MLFLOW_CREDENTIALS_DIR = str(tmp_path)
     (tmp_path / "credit.webhook").write_text("portal-test-secret")
     name = f"hooked-{uuid.uuid4().hex[:8]}"
-    lab = RegistryScenario.make(real_mlflow.url, name_pattern=name, webhook_secret="credit.webhook")
+    model_project = RegistryScenario.make(
+        real_mlflow.url, name_pattern=name, webhook_secret="credit.webhook"
+    )
     anna = MlflowWriter(real_mlflow.url)
-    path = reverse("mlflow-webhook", args=[lab.registry.webhook_key])
+    path = reverse("mlflow-webhook", args=[model_project.registry.webhook_key])
     hook = anna.call(
         "POST",
         "webhooks",
@@ -140,29 +145,29 @@ def test_signed_webhook_triggers_import(
     time.sleep(1.5)  # MLflow caches its webhooks for one second.
 
     anna.call("POST", f"webhooks/{hook}/test")
-    assert wait_for(WebhookDelivery.objects.filter(registry=lab.registry))
+    assert wait_for(WebhookDelivery.objects.filter(registry=model_project.registry))
     assert not Hint.objects.exists()  # The test delivery is accepted and ignored.
 
     anna.model(name)
     anna.version(name, run_id=anna.run())
-    hints = Hint.objects.filter(registry=lab.registry, model_name=name)
+    hints = Hint.objects.filter(registry=model_project.registry, model_name=name)
     assert wait_for(hints)
-    lab.process_hints()
+    model_project.process_hints()
     if not ModelVersion.objects.filter(model__name=name).exists():
         assert wait_for(hints)  # The first delivery was about the model, before it had a version.
-        lab.process_hints()
-    assert lab.version(name).trained_by == "anna"
+        model_project.process_hints()
+    assert model_project.version(name).trained_by == "anna"
 
     anna.alias(name, "champion", 1)
     assert wait_for(hints)
-    lab.process_hints()
-    assert lab.findings == ["alias_set"]
+    model_project.process_hints()
+    assert model_project.findings == ["alias_set"]
     anna.call("DELETE", f"webhooks/{hook}")
     anna.close()
 
 
 @pytest.mark.drill
-def test_many_versions_are_imported(lab, anna, real_mlflow, settings):
+def test_many_versions_are_imported(model_project, anna, real_mlflow, settings):
     settings.MODEL_RUN_PATIENCE_SECONDS = 0
     names = [f"many-{number:03d}" for number in range(VERSION_COUNT // 20)]
     for name in names:
@@ -170,15 +175,15 @@ def test_many_versions_are_imported(lab, anna, real_mlflow, settings):
     with ThreadPoolExecutor(4) as pool:
         list(pool.map(lambda name: [anna.version(name) for _ in range(20)], names))
     registry = change_registry(
-        lab.registry,
+        model_project.registry,
         RegistrySpec(tracking_url=real_mlflow.url, name_pattern="many-*"),
         by=factories.person("oskar"),
     )
     assert registry_sync.sync(registry.pk)
     assert ModelVersion.objects.filter(model__name__startswith="many-").count() == VERSION_COUNT
-    assert lab.state.sentence == f"Sync complete: {VERSION_COUNT} new versions."
+    assert model_project.state.sentence == f"Sync complete: {VERSION_COUNT} new versions."
     assert registry_sync.sync(registry.pk)
-    assert lab.state.sentence == "Sync complete: nothing new."
+    assert model_project.state.sentence == "Sync complete: nothing new."
 
 
 def wait_for(rows, seconds=15):

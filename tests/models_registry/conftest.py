@@ -6,7 +6,7 @@ from tests.support.mlflow_writer import MlflowWriter
 
 
 @pytest.fixture
-def standin(settings):
+def fake_mlflow(settings):
     """Start a fake MLflow server that Gatehouse is allowed to call."""
     settings.OUTGOING_ALLOWED_HOSTS = ["127.0.0.1"]
     server = FakeMlflow()
@@ -15,9 +15,9 @@ def standin(settings):
 
 
 @pytest.fixture
-def anna(standin):
+def anna(fake_mlflow):
     """Return a client that writes to the fake MLflow server as a data scientist."""
-    writer = MlflowWriter(standin.url)
+    writer = MlflowWriter(fake_mlflow.url)
     yield writer
     writer.close()
 
@@ -30,11 +30,11 @@ def secrets(settings, tmp_path):
 
 
 @pytest.fixture
-def lab(kept_credit, standin):
+def model_project(kept_credit, fake_mlflow):
     """Return a project with members and a registry that points to the fake server."""
     from tests.models_registry.scenario import RegistryScenario  # noqa: PLC0415 -- needs Django
 
-    return RegistryScenario.make(standin.url, kept_credit)
+    return RegistryScenario.make(fake_mlflow.url, kept_credit)
 
 
 @cached_fixture
@@ -45,9 +45,9 @@ def kept_risk(kept_credit):
 
 
 @pytest.fixture
-def risk(kept_risk, standin):
-    """Like ``lab``, after importing a model with two versions."""
-    return kept_risk.resume(standin)
+def risk(kept_risk, fake_mlflow):
+    """Like ``model_project``, after importing a model with two versions."""
+    return kept_risk.resume(fake_mlflow)
 
 
 @pytest.fixture

@@ -56,15 +56,15 @@ class RegistryScenario:
         )
         return cls(project, registry)
 
-    def save(self, standin):
+    def save(self, fake_mlflow):
         """Keep the fake server's data, so that a cached fixture can outlive the server."""
-        self.server_data = standin.export()
+        self.server_data = fake_mlflow.export()
         return self
 
-    def resume(self, standin):
+    def resume(self, fake_mlflow):
         """Continue a saved scenario on another fake server."""
-        standin.load(self.server_data)
-        Registry.objects.filter(pk=self.registry.pk).update(tracking_url=standin.url)
+        fake_mlflow.load(self.server_data)
+        Registry.objects.filter(pk=self.registry.pk).update(tracking_url=fake_mlflow.url)
         self.registry.refresh_from_db()
         return self
 
@@ -137,24 +137,24 @@ class RegistryScenario:
 @contextmanager
 def temporary_mlflow():
     """Yield a fake server and a client that writes to it, for a cached fixture."""
-    standin = FakeMlflow()
+    fake_mlflow = FakeMlflow()
     try:
-        with closing(MlflowWriter(standin.url)) as anna:
-            yield standin, anna
+        with closing(MlflowWriter(fake_mlflow.url)) as anna:
+            yield fake_mlflow, anna
     finally:
-        standin.stop()
+        fake_mlflow.stop()
 
 
 def save_imported_model(project, versions, *, has_disk=False):
     """Return a saved scenario that has imported ``credit-risk``."""
-    with temporary_mlflow() as (standin, anna):
-        standin.has_disk = has_disk
-        lab = RegistryScenario.make(standin.url, project)
+    with temporary_mlflow() as (fake_mlflow, anna):
+        fake_mlflow.has_disk = has_disk
+        model_project = RegistryScenario.make(fake_mlflow.url, project)
         anna.model("credit-risk")
         for _ in range(versions):
             register_trained_version(anna)
-        lab.sync()
-        return lab.save(standin)
+        model_project.sync()
+        return model_project.save(fake_mlflow)
 
 
 def create_model(project, name="credit-risk", **facts):

@@ -34,12 +34,12 @@ def tables_containing(word):
     return tables
 
 
-def test_erased_trainer_is_pseudonymized_and_remains_author(lab, anna):
+def test_erased_trainer_is_pseudonymized_and_remains_author(model_project, anna):
     tom = factories.person("tom")
     add_identity(tom, kind="mlflow", value="anna", by=factories.admin())
     anna.model("credit-risk")
     register_trained_version(anna, user="anna", tags={"mlflow.user": "anna", "team": "risk"})
-    lab.sync()
+    model_project.sync()
     assert tables_containing("anna")
     event_id = Event.objects.get(type="models_registry.version_taken_in").pk
     assert get_disclosed_values([event_id])[event_id]["trained_by"] == "anna"

@@ -20,10 +20,12 @@ KEY = KeySigner()
 
 
 @pytest.fixture
-def version(lab, anna):
+def version(model_project, anna):
     admin = factories.admin()
-    add_trusted_signer(lab.project, name="training pipeline", public_key=KEY.public_key, by=admin)
-    return import_model(lab, anna, FILES)
+    add_trusted_signer(
+        model_project.project, name="training pipeline", public_key=KEY.public_key, by=admin
+    )
+    return import_model(model_project, anna, FILES)
 
 
 def upload(subject, *documents, **options):
@@ -103,10 +105,10 @@ def test_signature_of_other_content_is_refused(version):
             upload(version, *map(KEY.sign, documents), kind="model_signature")
 
 
-def test_reports_need_a_version_with_known_files(lab, version):
-    claimed = factories.version(lab.project, "vendor-model", kind="model")
+def test_reports_need_a_version_with_known_files(model_project, version):
+    claimed = factories.version(model_project.project, "vendor-model", kind="model")
     release = create_release(
-        lab.project, version="1", artifact_versions=[version.pk], by=factories.admin()
+        model_project.project, version="1", artifact_versions=[version.pk], by=factories.admin()
     )
     for report in (scan(*FILES), KEY.sign(describe(FILES))):
         evidence = upload(claimed, report)

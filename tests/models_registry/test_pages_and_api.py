@@ -17,7 +17,7 @@ from tests.support.api_clients import create_api_client
 
 
 @pytest.fixture
-def risk(lab, anna):
+def risk(model_project, anna):
     """Import a model with two versions and one finding."""
     anna.model("credit-risk")
     register_trained_version(
@@ -28,10 +28,10 @@ def risk(lab, anna):
         datasets=[DATASET],
     )
     register_trained_version(anna)
-    lab.sync()
+    model_project.sync()
     anna.alias("credit-risk", "champion", 2)
-    lab.sync()
-    return lab
+    model_project.sync()
+    return model_project
 
 
 @pytest.fixture
@@ -43,13 +43,15 @@ def client_for(client):
     return signed_in
 
 
-def page_urls(lab):
+def page_urls(model_project):
     return {
-        "models": reverse("models_registry:models", args=[lab.project.slug]),
-        "model": lab.model("credit-risk").artifact.inventory_model.get_absolute_url(),
-        "version": reverse("models_registry:version", args=[lab.version("credit-risk").pk]),
-        "registry": reverse("models_registry:registry", args=[lab.registry.pk]),
-        "live": reverse("models_registry:registry-live", args=[lab.registry.pk]),
+        "models": reverse("models_registry:models", args=[model_project.project.slug]),
+        "model": model_project.model("credit-risk").artifact.inventory_model.get_absolute_url(),
+        "version": reverse(
+            "models_registry:version", args=[model_project.version("credit-risk").pk]
+        ),
+        "registry": reverse("models_registry:registry", args=[model_project.registry.pk]),
+        "live": reverse("models_registry:registry-live", args=[model_project.registry.pk]),
     }
 
 
@@ -125,9 +127,9 @@ def test_posts_require_manage_project(risk, client_for, username):
     assert Finding.objects.get().state == "open"
 
 
-def test_project_admin_can_manage_registries_and_resolve_findings(risk, client_for, standin):
+def test_project_admin_can_manage_registries_and_resolve_findings(risk, client_for, fake_mlflow):
     oskar = client_for("oskar")
-    fields = {"name": "second", "tracking_url": standin.url, "name_pattern": "a*,b*"}
+    fields = {"name": "second", "tracking_url": fake_mlflow.url, "name_pattern": "a*,b*"}
     added = oskar.post(reverse("models_registry:new-registry", args=["credit"]), fields)
     assert added.status_code == 302
     pk = int(added.url.strip("/").split("/")[-1])
@@ -163,7 +165,7 @@ def test_comment_error_appears_only_in_its_findings_dialog(risk, client_for, ann
         assert page.count(f'id="id_finding_{finding.pk}_comment"') == 1
 
 
-def test_registry_form_shows_url_error(lab, client_for):
+def test_registry_form_shows_url_error(model_project, client_for):
     fields = {"name": "x", "tracking_url": "http://169.254.169.254", "name_pattern": "*"}
     response = client_for("oskar").post(
         reverse("models_registry:new-registry", args=["credit"]), fields
@@ -205,7 +207,7 @@ def test_api_returns_404_for_non_member(risk):
         assert olga.get(f"/api/v1/{path}").status_code == 404
 
 
-def test_sync_command_reports_progress_and_failure(lab, anna, capsys, standin):
+def test_sync_command_reports_progress_and_failure(model_project, anna, capsys, fake_mlflow):
     anna.model("credit-risk")
     register_trained_version(anna)
     call_command("sync_models", "credit")
@@ -214,13 +216,13 @@ def test_sync_command_reports_progress_and_failure(lab, anna, capsys, standin):
     assert "credit/main: Importing new versions: 0 of 1.\n" in output
     assert "credit/main: Sync complete: 1 new versions. 1 models, 1 versions." in output
     assert "credit/main: read files for 1 of 1 versions." in output
-    standin.faults.append(lambda call, params: "close")
+    fake_mlflow.faults.append(lambda call, params: "close")
     with pytest.raises(SystemExit):
         call_command("sync_models")
     assert "Cannot reach MLflow" in capsys.readouterr().out
 
 
-def test_disabled_registry_is_not_synced(lab, standin):
-    lab.change(is_active=False)
-    assert not registry_sync.sync(lab.registry.pk)
-    assert standin.calls == []
+def test_disabled_registry_is_not_synced(model_project, fake_mlflow):
+    model_project.change(is_active=False)
+    assert not registry_sync.sync(model_project.registry.pk)
+    assert fake_mlflow.calls == []

@@ -7,14 +7,14 @@ from releases.gates import Gate, GateContext, GateItem, evaluate_on_reports
 from report_formats.discovery import get_evidence_kind
 
 
-def import_model(lab, writer, files):
+def import_model(model_project, writer, files):
     """Register these files in MLflow, and return the imported artifact version."""
     writer.model("scorer")
     for path, content in files.items():
         writer.file(f"scorer/{path}", content)
     writer.version("scorer", source="mlflow-artifacts:/scorer")
-    lab.sync()
-    return lab.version("scorer").artifact_version
+    model_project.sync()
+    return model_project.version("scorer").artifact_version
 
 
 def evaluate_gate(evidence, gate):

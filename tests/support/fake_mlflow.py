@@ -66,7 +66,7 @@ class FakeMlflow:
         self.lock = threading.RLock()
         self._clock = int(time.time() * 1000)
         self.server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
-        self.server.standin = self
+        self.server.fake_mlflow = self
         self.server.daemon_threads = True
         self.thread = threading.Thread(target=self.server.serve_forever, args=(0.02,), daemon=True)
         self.thread.start()
@@ -127,9 +127,9 @@ class FakeMlflow:
         return [(key, row) for key, row in self.versions.items() if key not in self.deleted]
 
 
-def serialize_model(standin, row):
+def serialize_model(fake_mlflow, row):
     newest = {}
-    for version in standin.versions_of(row["name"]):
+    for version in fake_mlflow.versions_of(row["name"]):
         newest[version["current_stage"]] = serialize_version(version)
     return without_empty(
         {
@@ -207,14 +207,14 @@ def is_searched(row, params):
     return (row["tags"].get(IS_PROMPT) == "true") == (PROMPTS_FILTER in params.get("filter", ""))
 
 
-def create_model(standin, params):
+def create_model(fake_mlflow, params):
     name = parse_name(params)
-    if name in standin.models:
+    if name in fake_mlflow.models:
         raise MlflowError(
             400, "RESOURCE_ALREADY_EXISTS", f"Registered Model (name={name}) already exists."
         )
-    now = standin.now()
-    standin.models[name] = {
+    now = fake_mlflow.now()
+    fake_mlflow.models[name] = {
         "name": name,
         "creation_timestamp": now,
         "last_updated_timestamp": now,
@@ -222,66 +222,68 @@ def create_model(standin, params):
         "tags": mapping(params.get("tags")),
         "aliases": {},
     }
-    return {"registered_model": serialize_model(standin, standin.models[name])}
+    return {"registered_model": serialize_model(fake_mlflow, fake_mlflow.models[name])}
 
 
-def get_model(standin, params):
-    return {"registered_model": serialize_model(standin, standin.model(params.get("name", "")))}
+def get_model(fake_mlflow, params):
+    return {
+        "registered_model": serialize_model(fake_mlflow, fake_mlflow.model(params.get("name", "")))
+    }
 
 
-def search_models(standin, params):
-    models = [row for _, row in sorted(standin.models.items()) if is_searched(row, params)]
-    rows = [serialize_model(standin, row) for row in models]
+def search_models(fake_mlflow, params):
+    models = [row for _, row in sorted(fake_mlflow.models.items()) if is_searched(row, params)]
+    rows = [serialize_model(fake_mlflow, row) for row in models]
     return page(rows, params, 100, "registered_models")
 
 
-def rename_model(standin, params):
-    row, new = standin.model(params["name"]), parse_name(params, "new_name")
-    del standin.models[row["name"]]
-    for key in [key for key in standin.versions if key[0] == row["name"]]:
-        version = standin.versions.pop(key)
-        standin.versions[new, key[1]] = {**version, "name": new}
-        if key in standin.deleted:
-            standin.deleted.remove(key)
-            standin.deleted.add((new, key[1]))
-    standin.models[new] = {**row, "name": new}
-    return {"registered_model": serialize_model(standin, standin.models[new])}
+def rename_model(fake_mlflow, params):
+    row, new = fake_mlflow.model(params["name"]), parse_name(params, "new_name")
+    del fake_mlflow.models[row["name"]]
+    for key in [key for key in fake_mlflow.versions if key[0] == row["name"]]:
+        version = fake_mlflow.versions.pop(key)
+        fake_mlflow.versions[new, key[1]] = {**version, "name": new}
+        if key in fake_mlflow.deleted:
+            fake_mlflow.deleted.remove(key)
+            fake_mlflow.deleted.add((new, key[1]))
+    fake_mlflow.models[new] = {**row, "name": new}
+    return {"registered_model": serialize_model(fake_mlflow, fake_mlflow.models[new])}
 
 
-def update_model(standin, params):
-    standin.model(params["name"])["description"] = params.get("description", "")
-    return get_model(standin, params)
+def update_model(fake_mlflow, params):
+    fake_mlflow.model(params["name"])["description"] = params.get("description", "")
+    return get_model(fake_mlflow, params)
 
 
-def delete_model(standin, params):
-    name = standin.model(params["name"])["name"]
-    del standin.models[name]
-    for key in [key for key in standin.versions if key[0] == name]:
-        del standin.versions[key]
-        standin.deleted.discard(key)
+def delete_model(fake_mlflow, params):
+    name = fake_mlflow.model(params["name"])["name"]
+    del fake_mlflow.models[name]
+    for key in [key for key in fake_mlflow.versions if key[0] == name]:
+        del fake_mlflow.versions[key]
+        fake_mlflow.deleted.discard(key)
     return {}
 
 
-def set_model_tag(standin, params):
-    standin.model(params["name"])["tags"][params["key"]] = params["value"]
+def set_model_tag(fake_mlflow, params):
+    fake_mlflow.model(params["name"])["tags"][params["key"]] = params["value"]
     return {}
 
 
-def set_alias(standin, params):
-    standin.version(params["name"], params["version"])
-    standin.model(params["name"])["aliases"][params["alias"]] = int(params["version"])
+def set_alias(fake_mlflow, params):
+    fake_mlflow.version(params["name"], params["version"])
+    fake_mlflow.model(params["name"])["aliases"][params["alias"]] = int(params["version"])
     return {}
 
 
-def delete_alias(standin, params):
-    standin.model(params["name"])["aliases"].pop(params["alias"], None)
+def delete_alias(fake_mlflow, params):
+    fake_mlflow.model(params["name"])["aliases"].pop(params["alias"], None)
     return {}
 
 
-def create_version(standin, params):
-    name, now = standin.model(params["name"])["name"], standin.now()
-    number = max((key[1] for key in standin.versions if key[0] == name), default=0) + 1
-    standin.versions[name, number] = {
+def create_version(fake_mlflow, params):
+    name, now = fake_mlflow.model(params["name"])["name"], fake_mlflow.now()
+    number = max((key[1] for key in fake_mlflow.versions if key[0] == name), default=0) + 1
+    fake_mlflow.versions[name, number] = {
         "name": name,
         "version": number,
         "creation_timestamp": now,
@@ -294,62 +296,62 @@ def create_version(standin, params):
         "tags": mapping(params.get("tags")),
         "run_link": params.get("run_link", ""),
     }
-    return {"model_version": serialize_version(standin.versions[name, number])}
+    return {"model_version": serialize_version(fake_mlflow.versions[name, number])}
 
 
-def get_version(standin, params):
-    row = standin.version(params["name"], params["version"])
-    model_aliases = standin.models[row["name"]]["aliases"]
+def get_version(fake_mlflow, params):
+    row = fake_mlflow.version(params["name"], params["version"])
+    model_aliases = fake_mlflow.models[row["name"]]["aliases"]
     aliases = [alias for alias, number in model_aliases.items() if number == row["version"]]
     return {
         "model_version": {**serialize_version(row), **({"aliases": aliases} if aliases else {})}
     }
 
 
-def search_versions(standin, params):
+def search_versions(fake_mlflow, params):
     only = filtered_name(params)
     rows = [
         serialize_version(row)
-        for key, row in sorted(standin.live_versions())
+        for key, row in sorted(fake_mlflow.live_versions())
         if only in (None, key[0]) and is_searched(row, params)
     ]
     return page(rows, params, 10_000, "model_versions")
 
 
-def delete_version(standin, params):
-    row = standin.version(params["name"], params["version"])
+def delete_version(fake_mlflow, params):
+    row = fake_mlflow.version(params["name"], params["version"])
     row |= REDACTED
-    aliases = standin.models[row["name"]]["aliases"]
+    aliases = fake_mlflow.models[row["name"]]["aliases"]
     for alias in [alias for alias, number in aliases.items() if number == row["version"]]:
         del aliases[alias]
-    standin.deleted.add((row["name"], row["version"]))
+    fake_mlflow.deleted.add((row["name"], row["version"]))
     return {}
 
 
-def update_version(standin, params):
-    row = standin.version(params["name"], params["version"])
+def update_version(fake_mlflow, params):
+    row = fake_mlflow.version(params["name"], params["version"])
     row["description"] = params.get("description", "")
     return {"model_version": serialize_version(row)}
 
 
-def set_version_tag(standin, params):
-    standin.version(params["name"], params["version"])["tags"][params["key"]] = params["value"]
+def set_version_tag(fake_mlflow, params):
+    fake_mlflow.version(params["name"], params["version"])["tags"][params["key"]] = params["value"]
     return {}
 
 
-def transition(standin, params):
-    row = standin.version(params["name"], params["version"])
+def transition(fake_mlflow, params):
+    row = fake_mlflow.version(params["name"], params["version"])
     row["current_stage"] = params["stage"]
     return {"model_version": serialize_version(row)}
 
 
-def download_uri(standin, params):
-    source = standin.version(params["name"], params["version"])["source"]
+def download_uri(fake_mlflow, params):
+    source = fake_mlflow.version(params["name"], params["version"])["source"]
     if source.startswith("models:/m-"):
-        source = f"{standin.root}/0/models/{source.removeprefix('models:/')}/artifacts"
+        source = f"{fake_mlflow.root}/0/models/{source.removeprefix('models:/')}/artifacts"
     elif source.startswith("models:/"):  # a copy
         name, _, version = source.removeprefix("models:/").rpartition("/")
-        return download_uri(standin, {"name": name, "version": version})
+        return download_uri(fake_mlflow, {"name": name, "version": version})
     return {"artifact_uri": source}
 
 
@@ -357,24 +359,24 @@ def key_of(uri):
     return uri.removeprefix(PROXIED)
 
 
-def create_experiment(standin, params):
-    key = str(len(standin.experiments))
-    standin.experiments[key] = params["name"]
+def create_experiment(fake_mlflow, params):
+    key = str(len(fake_mlflow.experiments))
+    fake_mlflow.experiments[key] = params["name"]
     return {"experiment_id": key}
 
 
-def search_experiments(standin, params):
+def search_experiments(fake_mlflow, params):
     rows = [
         {"experiment_id": key, "name": name, "lifecycle_stage": "active"}
-        for key, name in standin.experiments.items()
+        for key, name in fake_mlflow.experiments.items()
     ]
     return page(rows, params, 1000, "experiments")
 
 
-def create_run(standin, params):
+def create_run(fake_mlflow, params):
     run_id = uuid.uuid4().hex
     tags = mapping(params.get("tags"))
-    standin.runs[run_id] = {
+    fake_mlflow.runs[run_id] = {
         "info": {
             "run_uuid": run_id,
             "run_id": run_id,
@@ -382,8 +384,8 @@ def create_run(standin, params):
             "run_name": params.get("run_name", ""),
             "user_id": params.get("user_id", tags.get("mlflow.user", "")),
             "status": "RUNNING",
-            "start_time": int(params.get("start_time") or standin.now()),
-            "artifact_uri": f"{standin.root}/{params.get('experiment_id', '0')}/{run_id}/artifacts",
+            "start_time": int(params.get("start_time") or fake_mlflow.now()),
+            "artifact_uri": f"{fake_mlflow.root}/{params.get('experiment_id', '0')}/{run_id}/artifacts",
             "lifecycle_stage": "active",
         },
         "tags": tags,
@@ -393,7 +395,7 @@ def create_run(standin, params):
         "datasets": [],
         "outputs": [],
     }
-    return {"run": serialize_run(standin.runs[run_id])}
+    return {"run": serialize_run(fake_mlflow.runs[run_id])}
 
 
 def serialize_run(row):
@@ -423,31 +425,31 @@ def serialize_metric(row):
     }
 
 
-def run_of(standin, params):
+def run_of(fake_mlflow, params):
     run_id = params.get("run_id", "")
-    if run_id not in standin.runs:
+    if run_id not in fake_mlflow.runs:
         raise not_found(f"Run with id={run_id} not found")
-    return standin.runs[run_id]
+    return fake_mlflow.runs[run_id]
 
 
-def get_run(standin, params):
-    return {"run": serialize_run(run_of(standin, params))}
+def get_run(fake_mlflow, params):
+    return {"run": serialize_run(run_of(fake_mlflow, params))}
 
 
-def search_runs(standin, params):
+def search_runs(fake_mlflow, params):
     run_ids = {
         item.strip().strip("'") for item in params["filter"].partition("(")[2][:-1].split(",")
     }
     rows = [
         serialize_run(row)
-        for run_id, row in standin.runs.items()
+        for run_id, row in fake_mlflow.runs.items()
         if run_id in run_ids and row["info"]["experiment_id"] in params["experiment_ids"]
     ]
     return page(rows, params, 1000, "runs")
 
 
-def log_batch(standin, params):
-    row = run_of(standin, params)
+def log_batch(fake_mlflow, params):
+    row = run_of(fake_mlflow, params)
     row["tags"] |= mapping(params.get("tags"))
     row["params"] |= mapping(params.get("params"))
     for metric in params.get("metrics", []):
@@ -457,7 +459,7 @@ def log_batch(standin, params):
                 "run_id": params["run_id"],
                 "step": int(metric["step"]),
             }
-            standin.logged_models[metric["model_id"]]["data"]["metrics"].append(stored)
+            fake_mlflow.logged_models[metric["model_id"]]["data"]["metrics"].append(stored)
         row["history"].append(
             {name: metric.get(name, 0) for name in ("key", "value", "timestamp", "step")}
         )
@@ -472,7 +474,7 @@ def log_batch(standin, params):
     return {}
 
 
-def create_logged_model(standin, params):
+def create_logged_model(fake_mlflow, params):
     model_id = f"m-{uuid.uuid4().hex}"
     info = {
         "model_id": model_id,
@@ -481,65 +483,67 @@ def create_logged_model(standin, params):
         "source_run_id": params.get("source_run_id", ""),
         "creation_timestamp_ms": int(time.time() * 1000),
     }
-    standin.logged_models[model_id] = {
+    fake_mlflow.logged_models[model_id] = {
         "info": info,
         "data": {"params": params.get("params", []), "metrics": []},
     }
-    return get_logged_model(standin, model_id)
+    return get_logged_model(fake_mlflow, model_id)
 
 
-def search_logged_models(standin, params):
+def search_logged_models(fake_mlflow, params):
     rows = [
-        get_logged_model(standin, pk)["model"]
-        for pk, row in standin.logged_models.items()
+        get_logged_model(fake_mlflow, pk)["model"]
+        for pk, row in fake_mlflow.logged_models.items()
         if params["filter"] == f"source_run_id = '{row['info']['source_run_id']}'"
     ]
     return page(rows, params, 100, "models")
 
 
-def get_metric_history(standin, params):
-    rows = [row for row in run_of(standin, params)["history"] if row["key"] == params["metric_key"]]
+def get_metric_history(fake_mlflow, params):
+    rows = [
+        row for row in run_of(fake_mlflow, params)["history"] if row["key"] == params["metric_key"]
+    ]
     return page(rows, params, 0, "metrics")  # the default size of MLflow 3.4 to 3.13
 
 
-def log_outputs(standin, params):
-    run_of(standin, params)["outputs"] += params["models"]
+def log_outputs(fake_mlflow, params):
+    run_of(fake_mlflow, params)["outputs"] += params["models"]
     return {}
 
 
-def get_logged_model(standin, model_id):
-    if model_id not in standin.logged_models:
+def get_logged_model(fake_mlflow, model_id):
+    if model_id not in fake_mlflow.logged_models:
         raise not_found(f"Logged model with ID '{model_id}' not found.")
-    row = standin.logged_models[model_id]
+    row = fake_mlflow.logged_models[model_id]
     return {"model": {**row, "data": without_empty(row["data"])}}
 
 
-def list_logged_model_artifacts(standin, model_id, params):
-    get_logged_model(standin, model_id)
-    root = f"{standin.root}/0/models/{model_id}/artifacts"
-    return list_folder(standin, root, params.get("artifact_directory_path", ""))
+def list_logged_model_artifacts(fake_mlflow, model_id, params):
+    get_logged_model(fake_mlflow, model_id)
+    root = f"{fake_mlflow.root}/0/models/{model_id}/artifacts"
+    return list_folder(fake_mlflow, root, params.get("artifact_directory_path", ""))
 
 
-def list_run_artifacts(standin, params):
-    root = run_of(standin, params)["info"]["artifact_uri"]
-    return list_folder(standin, root, params.get("path", ""))
+def list_run_artifacts(fake_mlflow, params):
+    root = run_of(fake_mlflow, params)["info"]["artifact_uri"]
+    return list_folder(fake_mlflow, root, params.get("path", ""))
 
 
-def list_folder(standin, root, folder):
+def list_folder(fake_mlflow, root, folder):
     """List a folder of a run or logged model, with paths relative to its root."""
-    listing = list_files(standin, f"{key_of(root)}/{folder}".rstrip("/"))
+    listing = list_files(fake_mlflow, f"{key_of(root)}/{folder}".rstrip("/"))
     prefix = f"{folder}/" if folder else ""
     files = [{**entry, "path": f"{prefix}{entry['path']}"} for entry in listing.get("files", [])]
     return {"root_uri": root, **({"files": files} if files else {})}
 
 
-def log_inputs(standin, params):
-    run_of(standin, params)["datasets"] += params["datasets"]
+def log_inputs(fake_mlflow, params):
+    run_of(fake_mlflow, params)["datasets"] += params["datasets"]
     return {}
 
 
-def update_run(standin, params):
-    row = run_of(standin, params)
+def update_run(fake_mlflow, params):
+    row = run_of(fake_mlflow, params)
     row["info"] |= {key: params[key] for key in ("status", "end_time") if key in params}
     return {"run_info": row["info"]}
 
@@ -578,10 +582,10 @@ _CALLS = {
 }
 
 
-def list_files(standin, folder):
+def list_files(fake_mlflow, folder):
     entries = {}
     prefix = f"{folder}/" if folder else ""
-    for path, content in standin.files.items():
+    for path, content in fake_mlflow.files.items():
         if path.startswith(prefix):
             first, _, rest = path.removeprefix(prefix).partition("/")
             entries[first] = (
@@ -597,8 +601,8 @@ class Handler(BaseHTTPRequestHandler):
     disable_nagle_algorithm = True  # or each body waits 40 ms on a reused connection
 
     @property
-    def standin(self):
-        return self.server.standin
+    def fake_mlflow(self):
+        return self.server.fake_mlflow
 
     def log_message(self, *args):
         pass
@@ -616,12 +620,12 @@ class Handler(BaseHTTPRequestHandler):
                 self.send_body(501, b'{"error_code": "NOT_IMPLEMENTED"}')
         elif parts.path == "/get-artifact":
             params = dict(parse_qsl(parts.query))
-            root = key_of(run_of(self.standin, params)["info"]["artifact_uri"])
+            root = key_of(run_of(self.fake_mlflow, params)["info"]["artifact_uri"])
             self.artifact(parts._replace(path=f"{root}/{params['path']}"), body)
         elif parts.path == VERSION_ARTIFACT:
             self.file_of_version(dict(parse_qsl(parts.query)))
-        elif parts.path in self.standin.other_apis:
-            self.send_body(200, json.dumps(self.standin.other_apis[parts.path]).encode())
+        elif parts.path in self.fake_mlflow.other_apis:
+            self.send_body(200, json.dumps(self.fake_mlflow.other_apis[parts.path]).encode())
         else:
             self.send_body(404, b"Not Found", "text/plain")
 
@@ -632,30 +636,30 @@ class Handler(BaseHTTPRequestHandler):
         params = {key: values[-1] for key, values in parse_qs(parts.query).items()}
         if body:
             params |= json.loads(body)
-        self.standin.calls.append((call, params))
-        self.standin.authorizations.append(self.headers.get("authorization"))
+        self.fake_mlflow.calls.append((call, params))
+        self.fake_mlflow.authorizations.append(self.headers.get("authorization"))
         if self.inject_fault(call, params):
             return
         try:
-            status, response = 200, self.standin.answer(self.command, call, params)
+            status, response = 200, self.fake_mlflow.answer(self.command, call, params)
         except MlflowError as error:
             status, response = error.status, {"error_code": error.code, "message": str(error)}
-        for callback in list(self.standin.after):
+        for callback in list(self.fake_mlflow.after):
             callback(call, params)
         self.send_body(status, json.dumps(response, indent=2).encode())
 
     def artifact(self, parts, body):
         path = unquote(parts.path.removeprefix(FILES)).strip("/")
-        self.standin.calls.append(("artifacts", path or parts.query))
+        self.fake_mlflow.calls.append(("artifacts", path or parts.query))
         if self.inject_fault("artifacts", {"path": path}):
             return
-        files = self.standin.files
+        files = self.fake_mlflow.files
         if self.command == "PUT":
             files[path] = body
             self.send_body(200, b"{}")
         elif not path:
             folder = parse_qs(parts.query).get("path", [""])[0]
-            listing = list_files(self.standin, str(PurePosixPath(folder)))
+            listing = list_files(self.fake_mlflow, str(PurePosixPath(folder)))
             self.send_body(200, json.dumps(listing).encode())
         elif path in files:
             self.send_body(200, files[path], "application/octet-stream")
@@ -665,16 +669,16 @@ class Handler(BaseHTTPRequestHandler):
             self.send_body(404, json.dumps(response).encode())
 
     def file_of_version(self, params):
-        self.standin.calls.append(("file" if self.command == "GET" else "file headers", params))
+        self.fake_mlflow.calls.append(("file" if self.command == "GET" else "file headers", params))
         if self.inject_fault("file", params):
             return
         try:
-            root = download_uri(self.standin, params)["artifact_uri"]
+            root = download_uri(self.fake_mlflow, params)["artifact_uri"]
         except MlflowError as error:
             response = {"error_code": error.code, "message": str(error)}
             self.send_body(error.status, json.dumps(response).encode())
             return
-        content = self.standin.files.get(f"{key_of(root)}/{params['path']}")
+        content = self.fake_mlflow.files.get(f"{key_of(root)}/{params['path']}")
         if content is None:
             # MLflow reports a failure of the artifact store's client as an internal error.
             response = {
@@ -685,12 +689,14 @@ class Handler(BaseHTTPRequestHandler):
         else:
             # For a file that is not on its own disk, MLflow sends the ETag of a temporary copy.
             etag = (
-                hashlib.sha256(content).hexdigest() if self.standin.has_disk else uuid.uuid4().hex
+                hashlib.sha256(content).hexdigest()
+                if self.fake_mlflow.has_disk
+                else uuid.uuid4().hex
             )
             self.send_body(200, content, "application/octet-stream", etag=f'"{etag}"')
 
     def inject_fault(self, call, params):
-        for fault in list(self.standin.faults):
+        for fault in list(self.fake_mlflow.faults):
             override = fault(call, params)
             if override == "close":
                 self.close_connection = True

@@ -3,7 +3,7 @@ from dataclasses import replace
 import pytest
 
 from tests.audit.privacy.conftest import erased, ledger, officers  # noqa: F401 -- fixtures
-from tests.models_registry.conftest import anna, standin  # noqa: F401 -- fixtures
+from tests.models_registry.conftest import anna, fake_mlflow  # noqa: F401 -- fixtures
 from tests.support.cached_fixtures import cached_fixture
 
 
@@ -15,7 +15,7 @@ def kept_bank(kept_ground):
 
 
 @pytest.fixture
-def bank(kept_bank, standin, anna):  # noqa: F811 -- fixtures
-    standin.load(kept_bank.lab.server_data)
-    kept_bank.lab.change(tracking_url=standin.url)
+def bank(kept_bank, fake_mlflow, anna):  # noqa: F811 -- fixtures
+    fake_mlflow.load(kept_bank.model_project.server_data)
+    kept_bank.model_project.change(tracking_url=fake_mlflow.url)
     return replace(kept_bank, anna=anna)

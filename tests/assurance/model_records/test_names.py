@@ -63,7 +63,7 @@ def test_gate_applies_by_registry_name_even_after_a_rename(bank):
     assert f"{NAME} 1" in str(request.blocking)
     validate(save(bank.project, "Vendor score", risk_tier="critical"), by=person("viktor"))
     bank.anna.rename(NAME, "Vendor score")
-    bank.lab.sync()
+    bank.model_project.sync()
     bank.name = "Vendor score"
     assert (bank.record.name, bank.record.risk_tier) == ("Vendor score", "critical")
     assert bank.submit(2).state == "blocked"
@@ -73,8 +73,8 @@ def test_gate_applies_by_registry_name_even_after_a_rename(bank):
 def test_import_links_the_record_of_that_name(bank, name):
     row = save(bank.project, name.upper(), risk_tier="critical")
     bank.anna.model(name)
-    bank.lab.sync()
-    linked = bank.lab.model(name).artifact.inventory_model
+    bank.model_project.sync()
+    linked = bank.model_project.model(name).artifact.inventory_model
     assert (linked, linked.name, linked.risk_tier) == (row, name, "critical")
 
 
@@ -82,7 +82,7 @@ def test_recreated_model_takes_over_the_name_and_tier(bank):
     earlier = save(bank.project, NAME, risk_tier="critical")
     bank.anna.delete_model(NAME)
     bank.anna.model(NAME)
-    bank.lab.sync()
+    bank.model_project.sync()
     row = bank.project.artifacts.named(NAME).get().inventory_model
     assert (row != earlier, row.name, row.risk_tier) == (True, NAME, "critical")
 
@@ -175,7 +175,7 @@ def test_rename_does_not_make_a_standard_change(bank):
     request = bank.submit(2)
     assert "do not cover" not in str(evaluate(ChangeContext(request)).requirement.standard)
     bank.anna.rename(NAME, "Sandbox model")
-    bank.lab.sync()
+    bank.model_project.sync()
     assert "do not cover" in str(
         evaluate(ChangeContext(ChangeRequest.objects.get(pk=request.pk))).requirement.standard
     )

@@ -57,9 +57,9 @@ def test_record_is_complete_isolated_and_verifiable(bank, ledger, tmp_path, sett
     bank.upload("metrics", {"accuracy": 0.91, "environment": "production"})
     earlier = [{"key": "accuracy", "value": 0.476, "step": 0, "at": 1, "dataset": "holdout"}]
     EarlierMetrics.objects.create(
-        version=bank.lab.version(NAME), metrics=earlier, parameters={"max_depth": "3"}
+        version=bank.model_project.version(NAME), metrics=earlier, parameters={"max_depth": "3"}
     )
-    store_plot(bank.lab.version(NAME))
+    store_plot(bank.model_project.version(NAME))
     bank.move(2)
     bank.poll()
 

@@ -54,7 +54,9 @@ def test_controls_count_what_existed_at_the_deployment(bank):
     save(bank.project, NAME, owner=person("viktor"), by="rashid")
     checks = {"models-validated", "models-described", "models-measured", "evidence-attached"}
     assert not find_failed_checks() & checks
-    EarlierMetrics.objects.create(version=bank.lab.version(NAME), metrics=[], parameters={})
+    EarlierMetrics.objects.create(
+        version=bank.model_project.version(NAME), metrics=[], parameters={}
+    )
     assert find_exceptions("models-measured") == [
         f"{NAME} 1 was deployed without evaluation metrics."
     ]

@@ -3,7 +3,7 @@ from dataclasses import replace
 import pytest
 
 from tests.deployments.executors.gitops.conftest import forge  # noqa: F401 -- a fixture
-from tests.models_registry.conftest import standin  # noqa: F401 -- a fixture
+from tests.models_registry.conftest import fake_mlflow  # noqa: F401 -- a fixture
 from tests.support.cached_fixtures import cached_fixture
 
 
@@ -15,5 +15,5 @@ def saved_service(kept_ground):
 
 
 @pytest.fixture
-def service(saved_service, standin):  # noqa: F811 -- a fixture
-    return replace(saved_service, registry=saved_service.registry.resume(standin))
+def service(saved_service, fake_mlflow):  # noqa: F811 -- a fixture
+    return replace(saved_service, registry=saved_service.registry.resume(fake_mlflow))

@@ -57,11 +57,11 @@ def select_deploy(service, client, number):
 
 @pytest.mark.reasons("aliases_pending")
 def test_pair_is_restored_and_the_alias_follows_once_mlflow_is_back(
-    service, scenario, image, api, standin, client
+    service, scenario, image, api, fake_mlflow, client
 ):
     service.deploy(service.model(2), scenario.version())
     assert service.read_alias() == "2"
-    standin.faults.append(lambda call, params: (503, b"", "text/plain"))
+    fake_mlflow.faults.append(lambda call, params: (503, b"", "text/plain"))
     request = finish(service, rollback(scenario))
     assert_runs(api, 1, image)
     apply_pending_alias_updates(service.registry.registry.pk)
@@ -74,7 +74,7 @@ def test_pair_is_restored_and_the_alias_follows_once_mlflow_is_back(
         f"/api/v1/change-requests/{request.number}/verdict/",
     )
     assert "Not restored yet: churn@staging." in reader.get(verdict).text
-    standin.faults.clear()
+    fake_mlflow.faults.clear()
     AliasOrder.objects.update(try_at=timezone.now())
     assert service.read_alias() == "1"
     assert reader.get(verdict).json()["reasons"] == []

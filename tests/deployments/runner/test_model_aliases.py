@@ -27,33 +27,33 @@ def api(sandbox_cluster):
 
 
 @pytest.fixture
-def standin():
+def fake_mlflow():
     server = FakeMlflow()
     yield server
     server.stop()
 
 
 @pytest.fixture
-def anna(standin):
-    writer = MlflowWriter(standin.url)
+def anna(fake_mlflow):
+    writer = MlflowWriter(fake_mlflow.url)
     writer.model(MODEL)
     yield writer
     writer.close()
 
 
 @pytest.fixture
-def serving(live_worker, shared_scenario, api, standin, anna):
+def serving(live_worker, shared_scenario, api, fake_mlflow, anna):
     """Staging serves the first imported version, and the MLflow alias points to it."""
     scenario = shared_scenario
     anna.version(MODEL, source="s3://models/fraud/1", run_id=anna.run())
     create_registry(
-        scenario.project, "main", RegistrySpec(tracking_url=standin.url), by=scenario.oskar
+        scenario.project, "main", RegistrySpec(tracking_url=fake_mlflow.url), by=scenario.oskar
     )
     first = wait_for_import(1)
     scenario.on_cluster(api.url)
     scenario.bind_model(artifact=first.artifact.name)
     wait_until_deployed(scenario.request(first))
-    wait_for(lambda: mlflow_aliases(standin) == {"staging": 1})
+    wait_for(lambda: mlflow_aliases(fake_mlflow) == {"staging": 1})
     sweep_until(lambda: ModelVersion.objects.get().aliases == ["staging"])
     assert not Finding.objects.exists()
     return scenario
@@ -91,8 +91,8 @@ def wait_until_deployed(change_request):
     wait_for(is_deployed)
 
 
-def mlflow_aliases(standin):
-    return standin.models[MODEL]["aliases"]
+def mlflow_aliases(fake_mlflow):
+    return fake_mlflow.models[MODEL]["aliases"]
 
 
 def model_page(client):
@@ -104,23 +104,23 @@ def model_page(client):
 
 
 def test_mlflow_outage_does_not_fail_deployment_and_alias_is_retried(
-    serving, anna, standin, api, client
+    serving, anna, fake_mlflow, api, client
 ):
     second = add_second_version(anna)
-    standin.faults.append(lambda call, params: (503, b"", "text/plain"))
+    fake_mlflow.faults.append(lambda call, params: (503, b"", "text/plain"))
     change_request = serving.request(second)
     wait_until_deployed(change_request)
     order = AliasOrder.objects.latest("pk")
     wait_for(lambda: AliasOrder.objects.get(pk=order.pk).sentence)
     assert api.serves() == {"s3://models/fraud/2/"}
-    assert mlflow_aliases(standin) == {"staging": 1}
+    assert mlflow_aliases(fake_mlflow) == {"staging": 1}
     page = model_page(client)
     assert "Setting its alias staging failed and will be retried automatically" in page
     assert "HTTP 503" in page
 
-    standin.faults.clear()
+    fake_mlflow.faults.clear()
     AliasOrder.objects.update(try_at=timezone.now())
-    sweep_until(lambda: mlflow_aliases(standin) == {"staging": 2})
+    sweep_until(lambda: mlflow_aliases(fake_mlflow) == {"staging": 2})
     wait_for(lambda: AliasOrder.objects.get(pk=order.pk).state == "set")
     assert "will be retried automatically" not in model_page(client)
     change_request.refresh_from_db()
@@ -128,7 +128,7 @@ def test_mlflow_outage_does_not_fail_deployment_and_alias_is_retried(
     assert Event.objects.filter(type="releases.deployed").count() == 2
 
 
-def test_alias_moved_outside_gatehouse_opens_finding(serving, anna, standin):
+def test_alias_moved_outside_gatehouse_opens_finding(serving, anna, fake_mlflow):
     add_second_version(anna)
     anna.alias(MODEL, "staging", 2)
     finding = sweep_until(Finding.objects.first)

@@ -13,11 +13,11 @@ from tests import factories
 from tests.deployments.executors.gitops.scenario import turn
 from tests.deployments.scenario import DeploymentScenario
 from tests.integrations.cli.test_client import CLIENT
-from tests.models_registry.conftest import anna, standin
+from tests.models_registry.conftest import anna, fake_mlflow
 from tests.models_registry.scenario import RegistryScenario, register_trained_version
 from tests.support.wait import wait_for
 
-__all__ = ["anna", "standin"]
+__all__ = ["anna", "fake_mlflow"]
 pytestmark = [pytest.mark.django_db(transaction=True), pytest.mark.slow]
 NAME = "Crédit Risk, v2.1 (EU) a=b"
 
@@ -28,12 +28,12 @@ def environments():
 
 
 @pytest.fixture
-def scenario(environments, standin, anna):
+def scenario(environments, fake_mlflow, anna):
     for name in (NAME, "fraud"):
         anna.model(name)
         for _ in range(2):
             register_trained_version(anna, name)
-    return RegistryScenario.make(standin.url, environments.project)
+    return RegistryScenario.make(fake_mlflow.url, environments.project)
 
 
 @pytest.fixture
@@ -81,7 +81,7 @@ def test_ship_imports_the_version_and_reuses_its_release(run):
     assert "Release fraud-2" in run("ship", "staging", "--reuse", "fraud=2")[1]
 
 
-def test_ship_explains_a_version_that_is_not_imported(run, standin, anna):
+def test_ship_explains_a_version_that_is_not_imported(run, fake_mlflow, anna):
     def check(model, status, message, *options):
         code, output = run("ship", "staging", "--model", model, *options)
         assert (code, message in output) == (status, True), output
@@ -91,7 +91,7 @@ def test_ship_explains_a_version_that_is_not_imported(run, standin, anna):
     check("Fraud/1", 2, "no model named Fraud")
     register_trained_version(anna, "fraud", finished=False)
     check("fraud/3", 3, "Timed out waiting for the import", "--timeout", "1")
-    standin.faults.append(lambda *_: (503, b"{}"))
+    fake_mlflow.faults.append(lambda *_: (503, b"{}"))
     check("fraud/4", 3, "HTTP 503")
     assert not Release.objects.exists()
     assert "CR-" in run("ship", "staging", "--model", "fraud/1")[1]

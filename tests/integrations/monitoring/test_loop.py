@@ -17,7 +17,7 @@ from tests import factories
 from tests.guarantees.inputs.responsibility import is_excluded, shows_responsibility
 from tests.integrations.monitoring.scenario import MonitoredSite, finish, pass_time, run_workers
 from tests.integrations.monitoring.test_checks import EVIDENTLY
-from tests.models_registry.conftest import add_bench, anna, standin, tokens  # noqa: F401 -- fixtures
+from tests.models_registry.conftest import add_bench, anna, fake_mlflow, tokens  # noqa: F401 -- fixtures
 from tests.models_registry.retraining.test_version_linking import approve_as
 from tests.models_registry.scenario import RegistryScenario, register_trained_version
 from tests.releases.scenario import ENGINEERING
@@ -32,7 +32,7 @@ class Loop(MonitoredSite):
         assert request.state == "triggered"
         tags = {RETRAINING_TAG: request.own_id}
         register_trained_version(self.writer, "credit", tags=tags, user="tom@example.com")
-        self.lab.sync()
+        self.model_project.sync()
         run_workers()
         return ChangeRequest.objects.exclude(state="deployed").first()
 
@@ -44,15 +44,18 @@ class Loop(MonitoredSite):
 
 
 @pytest.fixture
-def loop(kept_ground, standin, anna, add_bench):  # noqa: F811 -- fixtures
+def loop(kept_ground, fake_mlflow, anna, add_bench):  # noqa: F811 -- fixtures
     kept_ground.set_executor("manual")
     loop = Loop(kept_ground)
-    loop.writer, loop.lab = anna, RegistryScenario.make(standin.url, kept_ground.project)
+    loop.writer, loop.model_project = (
+        anna,
+        RegistryScenario.make(fake_mlflow.url, kept_ground.project),
+    )
     anna.model("credit")
     register_trained_version(anna, "credit")
-    loop.lab.sync()
-    loop.bench = add_bench("webhook", loop.lab.model("credit"))
-    loop.deploy(loop.lab.version("credit").artifact_version)
+    loop.model_project.sync()
+    loop.bench = add_bench("webhook", loop.model_project.model("credit"))
+    loop.deploy(loop.model_project.version("credit").artifact_version)
     return loop
 
 
@@ -124,7 +127,7 @@ def test_version_is_submitted_only_if_the_rule_says_so(loop):
 def test_retraining_is_requested_after_the_cooldown(loop):
     earlier = loop.bench.start_run()
     register_trained_version(loop.writer, "credit", tags={RETRAINING_TAG: earlier.own_id})
-    loop.lab.sync()
+    loop.model_project.sync()
     loop.add_rule(**RETRAIN)
     loop.report({"auc": 0.51})
     assert "cooldown" in Signal.objects.get().consequence

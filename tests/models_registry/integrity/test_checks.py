@@ -35,20 +35,20 @@ def kept_lab(kept_credit):
 
 
 @pytest.fixture
-def lab(kept_lab, standin):
-    return kept_lab.resume(standin)
+def model_project(kept_lab, fake_mlflow):
+    return kept_lab.resume(fake_mlflow)
 
 
 @pytest.fixture
-def version(lab):
+def version(model_project):
     """Return an imported version whose files are on the MLflow server's disk."""
-    return lab.version("credit-risk")
+    return model_project.version("credit-risk")
 
 
 @pytest.fixture
-def staging(lab, version):
+def staging(model_project, version):
     """Return the environment that runs the version."""
-    environment = open_environment(lab.project)
+    environment = open_environment(model_project.project)
     deploy(environment, version)
     return environment
 
@@ -57,64 +57,66 @@ def key(version, path="model.skops"):
     return f"{version.source.removeprefix('mlflow-artifacts:/')}/{path}"
 
 
-def overwrite(standin, version):
+def overwrite(fake_mlflow, version):
     """Replace the weights with others of the same size."""
-    standin.files[key(version)] = standin.files[key(version)][::-1]
+    fake_mlflow.files[key(version)] = fake_mlflow.files[key(version)][::-1]
 
 
-def downloads(standin):
+def downloads(fake_mlflow):
     """Return and forget the files that were downloaded."""
-    paths = [params["path"] for call, params in standin.calls if call == "file"]
-    standin.calls.clear()
+    paths = [params["path"] for call, params in fake_mlflow.calls if call == "file"]
+    fake_mlflow.calls.clear()
     return paths
 
 
-def test_unchanged_files_are_not_read_again(lab, staging, version, standin):
-    downloads(standin)
-    assert recheck(lab.registry) == 1
-    assert downloads(standin) == []
+def test_unchanged_files_are_not_read_again(model_project, staging, version, fake_mlflow):
+    downloads(fake_mlflow)
+    assert recheck(model_project.registry) == 1
+    assert downloads(fake_mlflow) == []
     version.refresh_from_db()
     assert version.integrity == "same"
     assert version.check_summary.startswith("Compared 3 of 3 files by the store's checksums")
 
 
-def test_files_without_stable_etags_are_read_at_every_check(lab, staging, version, standin):
-    standin.has_disk = False
+def test_files_without_stable_etags_are_read_at_every_check(
+    model_project, staging, version, fake_mlflow
+):
+    fake_mlflow.has_disk = False
     for _ in range(2):
-        downloads(standin)
-        recheck(lab.registry)
-        assert len(downloads(standin)) == 3
+        downloads(fake_mlflow)
+        recheck(model_project.registry)
+        assert len(downloads(fake_mlflow)) == 3
     version.refresh_from_db()
     assert version.integrity == "same"
     assert version.check_summary.endswith("read at every check: 3.")
 
 
-def test_only_deployed_versions_are_checked_when_due(lab, staging, version, anna):
-    assert check_deployed_models(lab.registry.pk) == 0
-    request_sync(lab.registry, by=factories.person("oskar"))
-    assert check_deployed_models(lab.registry.pk) == 1
+def test_only_deployed_versions_are_checked_when_due(model_project, staging, version, anna):
+    assert check_deployed_models(model_project.registry.pk) == 0
+    request_sync(model_project.registry, by=factories.person("oskar"))
+    assert check_deployed_models(model_project.registry.pk) == 1
     register_trained_version(anna)
-    lab.sync()
-    second = lab.version("credit-risk", 2)
+    model_project.sync()
+    second = model_project.version("credit-risk", 2)
     deploy(staging, second)
-    checked_at = lab.version("credit-risk").confirmed_at
-    assert recheck(lab.registry) == 1
-    assert lab.version("credit-risk").confirmed_at == checked_at
-    lab.change(is_active=False)
-    assert recheck(lab.registry) == 0
+    checked_at = model_project.version("credit-risk").confirmed_at
+    assert recheck(model_project.registry) == 1
+    assert model_project.version("credit-risk").confirmed_at == checked_at
+    model_project.change(is_active=False)
+    assert recheck(model_project.registry) == 0
 
 
 @pytest.mark.parametrize("change", ["Changed", "Missing", "Added"])
 def test_difference_opens_one_finding_until_the_files_are_restored(
-    lab, staging, version, standin, change
+    model_project, staging, version, fake_mlflow, change
 ):
-    original, path = dict(standin.files), "extra.py" if change == "Added" else "model.skops"
+    original, path = dict(fake_mlflow.files), "extra.py" if change == "Added" else "model.skops"
     if change == "Missing":
-        del standin.files[key(version)]
+        del fake_mlflow.files[key(version)]
     else:
-        standin.files[key(version, path)] = original[key(version)][::-1]
-    recheck(lab.registry)
-    recheck(lab.registry)
+        fake_mlflow.files[key(version, path)] = original[key(version)][::-1]
+    recheck(model_project.registry)
+    recheck(model_project.registry)
     finding = Finding.objects.get()
     assert (finding.kind, finding.environment, finding.severity) == (
         "files_changed",
@@ -122,24 +124,26 @@ def test_difference_opens_one_finding_until_the_files_are_restored(
         "high",
     )
     assert f"{change}: {path}." in finding.sentence
-    standin.files.clear()
-    standin.files.update(original)
-    recheck(lab.registry)
+    fake_mlflow.files.clear()
+    fake_mlflow.files.update(original)
+    recheck(model_project.registry)
     assert Finding.objects.get().state == "settled"
-    assert lab.version("credit-risk").integrity == "same"
+    assert model_project.version("credit-risk").integrity == "same"
 
 
-def test_finding_is_critical_in_production_and_returns_if_only_resolved(lab, version, standin):
-    deploy(open_environment(lab.project, "production"), version)
-    overwrite(standin, version)
-    recheck(lab.registry)
+def test_finding_is_critical_in_production_and_returns_if_only_resolved(
+    model_project, version, fake_mlflow
+):
+    deploy(open_environment(model_project.project, "production"), version)
+    overwrite(fake_mlflow, version)
+    recheck(model_project.registry)
     resolve_model_finding(Finding.objects.get(), comment="Fine.", by=factories.person("oskar"))
-    recheck(lab.registry)
+    recheck(model_project.registry)
     assert Finding.objects.open().get().severity == "critical"
 
 
-def test_changed_version_that_is_not_deployed_is_reported_once(version, standin):
-    overwrite(standin, version)
+def test_changed_version_that_is_not_deployed_is_reported_once(version, fake_mlflow):
+    overwrite(fake_mlflow, version)
     assert check_files(version.artifact_version).is_different
     resolve_model_finding(Finding.objects.get(), comment="Known.", by=factories.person("oskar"))
     assert check_files(version.artifact_version).is_different
@@ -148,20 +152,20 @@ def test_changed_version_that_is_not_deployed_is_reported_once(version, standin)
 
 @pytest.mark.parametrize("status", [429, 503])
 @pytest.mark.parametrize("failing", ["model-versions/get", "artifacts"])
-def test_outage_is_unknown_and_does_not_undo_a_difference(version, standin, status, failing):
+def test_outage_is_unknown_and_does_not_undo_a_difference(version, fake_mlflow, status, failing):
     def fault(call, params):
         return (status, b"", "text/plain") if call.startswith(failing) else None
 
     assert check_files(version.artifact_version).is_same
-    standin.faults.append(fault)
+    fake_mlflow.faults.append(fault)
     result = check_files(version.artifact_version)
     assert result.is_unknown
     assert f"HTTP {status}" in result.message
     assert not Finding.objects.exists()
-    standin.faults.clear()
-    overwrite(standin, version)
+    fake_mlflow.faults.clear()
+    overwrite(fake_mlflow, version)
     assert check_files(version.artifact_version).is_different
-    standin.faults.append(fault)
+    fake_mlflow.faults.append(fault)
     assert check_files(version.artifact_version).is_different
     assert Finding.objects.open().count() == 1
 
@@ -171,52 +175,54 @@ def test_check_by_another_worker_is_unknown(version):
     assert check_files(version.artifact_version).is_unknown
 
 
-def test_file_replaced_around_its_download_is_not_trusted(version, standin):
-    original = standin.files[key(version)]
+def test_file_replaced_around_its_download_is_not_trusted(version, fake_mlflow):
+    original = fake_mlflow.files[key(version)]
 
     def restore_for_download(call, params):
         if call == "file":
-            standin.files[key(version)] = original
+            fake_mlflow.files[key(version)] = original
 
-    overwrite(standin, version)
-    standin.faults.append(restore_for_download)
+    overwrite(fake_mlflow, version)
+    fake_mlflow.faults.append(restore_for_download)
     assert check_files(version.artifact_version).is_same
-    standin.faults.clear()
-    overwrite(standin, version)
+    fake_mlflow.faults.clear()
+    overwrite(fake_mlflow, version)
     assert check_files(version.artifact_version).is_different
 
 
 @pytest.mark.parametrize("is_purged", [False, True])
-def test_deleted_run_opens_a_finding_and_blocks_nothing(lab, staging, version, standin, is_purged):
-    run = standin.runs[version.run_id]
+def test_deleted_run_opens_a_finding_and_blocks_nothing(
+    model_project, staging, version, fake_mlflow, is_purged
+):
+    run = fake_mlflow.runs[version.run_id]
     run["info"]["lifecycle_stage"] = "deleted"
     if is_purged:
-        del standin.runs[version.run_id]
-    recheck(lab.registry)
+        del fake_mlflow.runs[version.run_id]
+    recheck(model_project.registry)
     assert check_files(version.artifact_version).is_same
     finding = Finding.objects.get()
     assert (finding.kind, finding.environment) == ("run_deleted", staging)
-    run["info"]["lifecycle_stage"], standin.runs[version.run_id] = "active", run
-    recheck(lab.registry)
+    run["info"]["lifecycle_stage"], fake_mlflow.runs[version.run_id] = "active", run
+    recheck(model_project.registry)
     assert Finding.objects.get().state == "settled"
 
 
-def test_alias_is_not_moved_to_changed_files(lab, version, standin):
-    environment = open_environment(lab.project)
+def test_alias_is_not_moved_to_changed_files(model_project, version, fake_mlflow):
+    environment = open_environment(model_project.project)
     request = request_deployment(environment, version.artifact_version_id)
     queue_alias_updates(environment, request.release_id, change_request=request.number)
-    overwrite(standin, version)
-    registry_sync.apply_pending_alias_updates(lab.registry.pk)
-    assert standin.models["credit-risk"]["aliases"] == {}
+    overwrite(fake_mlflow, version)
+    registry_sync.apply_pending_alias_updates(model_project.registry.pk)
+    assert fake_mlflow.models["credit-risk"]["aliases"] == {}
     assert "Changed: model.skops." in AliasOrder.objects.get(state="refused").sentence
 
 
-def test_bucket_is_asked_for_etags_through_presigned_urls(version, standin, aws, settings):
-    s3, standin.has_disk = aws.client("s3"), False
+def test_bucket_is_asked_for_etags_through_presigned_urls(version, fake_mlflow, aws, settings):
+    s3, fake_mlflow.has_disk = aws.client("s3"), False
     s3.create_bucket(
         Bucket="models", CreateBucketConfiguration={"LocationConstraint": "eu-central-1"}
     )
-    for path, content in standin.files.items():
+    for path, content in fake_mlflow.files.items():
         s3.put_object(Bucket="models", Key=path, Body=content)
 
     def presign(call, params):
@@ -225,25 +231,27 @@ def test_bucket_is_asked_for_etags_through_presigned_urls(version, standin, aws,
         url = s3.generate_presigned_url("get_object", {"Bucket": "models", "Key": params["path"]})
         return 200, json.dumps({"url": url}).encode()
 
-    standin.faults.append(presign)
+    fake_mlflow.faults.append(presign)
     assert check_files(version.artifact_version).is_same
-    downloads(standin)
+    downloads(fake_mlflow)
     aws.seen.clear()
     assert check_files(version.artifact_version).is_same
-    assert downloads(standin) == []
+    assert downloads(fake_mlflow) == []
     assert ["If-None-Match" in request.headers for request in aws.seen] == [True] * 3
-    overwrite(standin, version)
-    s3.put_object(Bucket="models", Key=key(version), Body=standin.files[key(version)])
+    overwrite(fake_mlflow, version)
+    s3.put_object(Bucket="models", Key=key(version), Body=fake_mlflow.files[key(version)])
     assert check_files(version.artifact_version).is_different
-    assert downloads(standin) == ["model.skops"]
+    assert downloads(fake_mlflow) == ["model.skops"]
 
 
-def test_pages_and_api_show_the_proof_and_the_difference(lab, staging, version, standin, client):
+def test_pages_and_api_show_the_proof_and_the_difference(
+    model_project, staging, version, fake_mlflow, client
+):
     client.force_login(factories.person("oskar"))
     page = client.get(reverse("releases:artifact-version", args=[version.artifact_version_id]))
     assert "Files hashed" in page.text
-    overwrite(standin, version)
-    recheck(lab.registry)
+    overwrite(fake_mlflow, version)
+    recheck(model_project.registry)
     page = client.get(f"/model-versions/{version.pk}/")
     assert "This version no longer matches its digest" in page.text
     body = client.get(f"/api/v1/model-versions/{version.pk}/").json()
@@ -253,21 +261,21 @@ def test_pages_and_api_show_the_proof_and_the_difference(lab, staging, version, 
     assert [finding["kind"] for finding in body["findings"]] == ["files_changed"]
 
 
-def test_gate_can_require_a_digest_that_covers_the_files(lab, version, anna):
+def test_gate_can_require_a_digest_that_covers_the_files(model_project, version, anna):
     gate = {
         "name": "bytes",
         "applies_to": {"kinds": ["model"]},
         "expression": 'item.digest_proof in ["files", "pinned"]',
     }
-    environment = open_environment(lab.project, gates=[gate])
+    environment = open_environment(model_project.project, gates=[gate])
     anna.version("credit-risk", run_id=anna.run())
-    lab.sync()
-    metadata_only = lab.version("credit-risk", 2).artifact_version
+    model_project.sync()
+    metadata_only = model_project.version("credit-risk", 2).artifact_version
     assert not check_files(metadata_only).proof.covers_files
     digest = f"sha256:{'a' * 64}"
     claimed, pinned = (
         register_artifact_version(
-            lab.project, artifact=name, kind="model", version="1", digest=digest, uri=uri,
+            model_project.project, artifact=name, kind="model", version="1", digest=digest, uri=uri,
             by=factories.admin(),
         )[0]
         for name, uri in [("vendor", "s3://models/vendor/"), ("packed", f"oci://models/a@{digest}")]
@@ -280,9 +288,9 @@ def test_gate_can_require_a_digest_that_covers_the_files(lab, version, anna):
     assert request_deployment(environment, version.artifact_version_id, pinned.pk).state == "queued"
 
 
-def test_finding_url_leads_to_the_model(lab, staging, version, standin, client):
-    overwrite(standin, version)
-    recheck(lab.registry)
+def test_finding_url_leads_to_the_model(model_project, staging, version, fake_mlflow, client):
+    overwrite(fake_mlflow, version)
+    recheck(model_project.registry)
     url = f"/findings/{version.findings.get().pk}/"
     client.force_login(factories.person("oskar"))
     page = client.get(url, follow=True)
@@ -295,9 +303,9 @@ def test_finding_url_leads_to_the_model(lab, staging, version, standin, client):
     assert client.get(url).status_code == 404
 
 
-def test_added_bytecode_is_a_difference_with_an_explanation(version, standin):
+def test_added_bytecode_is_a_difference_with_an_explanation(version, fake_mlflow):
     folder = version.download_uri.removeprefix("mlflow-artifacts:/")
-    standin.files[f"{folder}/__pycache__/model.cpython-311.pyc"] = b"bytecode"
+    fake_mlflow.files[f"{folder}/__pycache__/model.cpython-311.pyc"] = b"bytecode"
     result = check_files(version.artifact_version)
     assert result.is_different
     assert "PYTHONDONTWRITEBYTECODE=1" in result.message

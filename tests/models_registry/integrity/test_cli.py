@@ -14,15 +14,15 @@ from tests.models_registry.scenario import RegistryScenario, register_trained_ve
 pytestmark = pytest.mark.django_db(transaction=True)
 
 
-def test_folder_is_compared_with_the_approved_version(standin, anna, live_server, tmp_path):
-    lab = RegistryScenario.make(standin.url)
+def test_folder_is_compared_with_the_approved_version(fake_mlflow, anna, live_server, tmp_path):
+    model_project = RegistryScenario.make(fake_mlflow.url)
     anna.model("credit-risk")
     register_trained_version(anna)
-    root = standin.versions["credit-risk", 1]["source"].removeprefix("mlflow-artifacts:/")
+    root = fake_mlflow.versions["credit-risk", 1]["source"].removeprefix("mlflow-artifacts:/")
     anna.file(f"{root}/données/empty", b"")
-    lab.sync()
-    deploy(open_environment(lab.project), lab.version("credit-risk"))
-    for path, content in standin.files.items():
+    model_project.sync()
+    deploy(open_environment(model_project.project), model_project.version("credit-risk"))
+    for path, content in fake_mlflow.files.items():
         file = tmp_path / path.removeprefix(f"{root}/")
         file.parent.mkdir(exist_ok=True)
         file.write_bytes(content)
@@ -39,7 +39,7 @@ def test_folder_is_compared_with_the_approved_version(standin, anna, live_server
         return result.returncode, json.loads(result.stdout), result.stderr
 
     status, result, error = verify()
-    assert (status, result["digest"]) == (0, lab.version("credit-risk").digest), error
+    assert (status, result["digest"]) == (0, model_project.version("credit-risk").digest), error
     assert "No approved change request for production" in verify(environment="production")[2]
     assert "match no version of fraud" in verify("--name", "fraud")[2]
     status, _, error = verify(folder=tmp_path / "modle")

@@ -35,15 +35,15 @@ def test_new_models_get_a_record_with_the_project_tier(scenario, project):
     assert tiers() == {"fraud-model": "high", "churn": "high"}
 
 
-def test_model_recreated_in_the_registry_keeps_its_tier_and_retirement(lab, anna):
+def test_model_recreated_in_the_registry_keeps_its_tier_and_retirement(model_project, anna):
     anna.model("risk")
-    lab.sync()
-    save(lab.project, "risk", risk_tier="critical", lifecycle="retired")
+    model_project.sync()
+    save(model_project.project, "risk", risk_tier="critical", lifecycle="retired")
     anna.delete_model("risk")
-    lab.sync()
+    model_project.sync()
     anna.model("risk")
-    lab.sync()
-    record = lab.model("risk").artifact.inventory_model
+    model_project.sync()
+    record = model_project.model("risk").artifact.inventory_model
     assert record.name != "risk"
     assert (record.risk_tier, record.lifecycle) == ("critical", "retired")
 

@@ -87,10 +87,10 @@ def test_deployed_model_is_compared_with_its_corrected_predecessor(team, previou
 
 
 @pytest.mark.reasons("metric_warning")
-def test_correction_waits_until_the_logged_model_is_readable(team, standin):
+def test_correction_waits_until_the_logged_model_is_readable(team, fake_mlflow):
     version = team.train()
     request = submit_as_released(team, version, 0.93)
-    hidden, standin.logged_models = standin.logged_models, {}
+    hidden, fake_mlflow.logged_models = fake_mlflow.logged_models, {}
     assert "unknown_metrics" in [risk["code"] for risk in team.poll(request).risks]
-    standin.logged_models = hidden
+    fake_mlflow.logged_models = hidden
     assert "No value was reported" in team.poll(request).blocking[0]

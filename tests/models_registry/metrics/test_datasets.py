@@ -101,10 +101,10 @@ def test_only_ci_replaces_a_value_and_only_one_without_a_dataset(
     assert len(replaced) == (2 if outcome == "pass" else 0)
 
 
-def test_zero_that_an_older_server_stored_for_nan_is_unknown(make_team, standin):
+def test_zero_that_an_older_server_stored_for_nan_is_unknown(make_team, fake_mlflow):
     team = make_team(comparison_gate(greater_is_better=False))
     version = team.train("NaN")
-    standin.logged_models[version.mlflow_model_id]["data"]["metrics"][0]["value"] = 0
+    fake_mlflow.logged_models[version.mlflow_model_id]["data"]["metrics"][0]["value"] = 0
     assert "is 0 or NaN" in team.submit(version).blocking[0]
 
 

@@ -64,7 +64,7 @@ def test_approver_sees_a_failing_value_that_was_replaced_between_two_reads(make_
     assert "accuracy on holdout (11111111) is 0.9, replacing 0.55" in team.read(request, team.ben)
 
 
-def test_failure_just_before_the_deployment_blocks_it_and_cannot_be_deleted(make_team, standin):
+def test_failure_just_before_the_deployment_blocks_it_and_cannot_be_deleted(make_team, fake_mlflow):
     team = make_team(comparison_gate())
     version = team.train(0.9)
     request = team.submit(version)
@@ -73,21 +73,21 @@ def test_failure_just_before_the_deployment_blocks_it_and_cannot_be_deleted(make
     run_deployment(request.number, worker="celery@one")
     request.refresh_from_db()
     assert request.state == "blocked"
-    standin.logged_models[version.mlflow_model_id]["data"]["metrics"].pop()
+    fake_mlflow.logged_models[version.mlflow_model_id]["data"]["metrics"].pop()
     assert team.poll(request).state == "blocked"
-    standin.logged_models.clear()
+    fake_mlflow.logged_models.clear()
     assert "is 0.5" in team.poll(request).blocking[0]
     assert "no longer readable" in get_risks(request)["unknown_metrics"]
 
 
 @pytest.mark.reasons("gate_source_unavailable", "unknown_metrics")
-def test_outage_gives_unknown_and_keeps_values_approvals_and_rollbacks(make_team, standin):
+def test_outage_gives_unknown_and_keeps_values_approvals_and_rollbacks(make_team, fake_mlflow):
     team = make_team(comparison_gate())
     first = team.ship(team.submit(team.train(0.9)))
     team.ship(team.submit(team.train(0.91)))
     approved, version = team.submit(team.train(0.92)), team.train(0.93)
     team.approve(approved, team.ben)
-    standin.faults.append(fail)
+    fake_mlflow.faults.append(fail)
     request = team.submit(version)
     assert (request.state, request.gate_results.get(name="quality").outcome) == (
         "blocked",
@@ -102,7 +102,7 @@ def test_outage_gives_unknown_and_keeps_values_approvals_and_rollbacks(make_team
     page = team.browser(team.ben).get(f"/model-versions/{version.pk}/").text
     assert "Latest metrics unknown" in page
     assert "0.93" in page
-    standin.faults.clear()
+    fake_mlflow.faults.clear()
     assert team.poll(request).state == "awaiting_approval"
     assert "unknown_metrics" not in get_risks(request)
 

@@ -70,16 +70,16 @@ def test_new_and_overwritten_plots_keep_the_approval_and_the_reviewed_image(team
     assert is_shown(newer, read_version(team, version))
 
 
-def test_unchanged_listing_is_downloaded_again_only_on_request(team, standin):
+def test_unchanged_listing_is_downloaded_again_only_on_request(team, fake_mlflow):
     version = team.train(0.9)
     log_plot(team, version.run_id)
     team.poll()
-    standin.calls.clear()
+    fake_mlflow.calls.clear()
     team.poll()
-    assert "artifacts" not in dict(standin.calls)
+    assert "artifacts" not in dict(fake_mlflow.calls)
     request_metric_refresh(version, by=team.cai)
     team.poll()
-    assert "artifacts" in dict(standin.calls)
+    assert "artifacts" in dict(fake_mlflow.calls)
     assert version.plots.count() == 1
 
 
@@ -117,13 +117,13 @@ def test_skipped_files_are_named(team):
 
 
 @pytest.mark.parametrize("failure", [(500, b"{}"), (403, b"{}"), "close"])
-def test_failed_download_blocks_nothing_and_is_retried(team, standin, failure):
+def test_failed_download_blocks_nothing_and_is_retried(team, fake_mlflow, failure):
     version = team.train(0.9)
     log_plot(team, version.run_id)
-    standin.faults.append(lambda call, _: failure if call == "artifacts" else None)
+    fake_mlflow.faults.append(lambda call, _: failure if call == "artifacts" else None)
     assert team.poll(team.submit(version)).state == "awaiting_approval"
     assert ModelVersion.objects.get().plot_remarks
-    standin.faults.clear()
+    fake_mlflow.faults.clear()
     team.poll()
     assert (version.plots.count(), ModelVersion.objects.get().plot_remarks) == (1, [])
 

@@ -56,11 +56,11 @@ def test_pages_lead_with_the_purpose_the_tier_and_the_gated_metric(make_team):
     assert all(text in page for text in ("Consumer loans", "Untested for students", "/card/"))
 
 
-def test_unchanged_model_uses_stored_metrics_during_an_outage(make_team, standin):
+def test_unchanged_model_uses_stored_metrics_during_an_outage(make_team, fake_mlflow):
     team = make_team(comparison_gate() | {"applies_to": {"kinds": ["model"]}})
     version = team.train(0.9)
     team.ship(team.submit(version))
-    standin.faults.append(lambda *_: (503, b"{}"))
+    fake_mlflow.faults.append(lambda *_: (503, b"{}"))
     request = team.poll(team.request(version.artifact_version, team.build("ann")))
     assert request.state == "awaiting_approval"
     assert "Limitations" not in team.read(request, team.ben)

@@ -30,15 +30,15 @@ def check(version):
     return rows.get()
 
 
-def finish_deployment(lab, version, environment="production"):
+def finish_deployment(model_project, version, environment="production"):
     """Do what follows a verified deployment of the version."""
     release = create_release(
-        lab.project,
+        model_project.project,
         version=f"{environment}-{version.number}",
         artifact_versions=[version.artifact_version_id],
         by=factories.person("priya"),
     )
-    target = lab.project.environments.get(name=environment)
+    target = model_project.project.environments.get(name=environment)
     queue_alias_updates(target, release.pk, change_request=7)
-    registry_sync.apply_pending_alias_updates(lab.registry.pk)
-    lab.sync()
+    registry_sync.apply_pending_alias_updates(model_project.registry.pk)
+    model_project.sync()

@@ -26,9 +26,9 @@ def connect(kept_credit, hub):
 def test_version_is_pinned_to_a_commit_without_downloading_weights(connect, hub, client):
     huge = {**WEIGHTS, "size": 10**11, "lfs": {**WEIGHTS["lfs"], "size": 10**11}}
     hub.commits[COMMIT] = (FILES, [huge])
-    lab = connect()
-    assert lab.sync().result == "succeeded"
-    version = lab.version(REPOSITORY)
+    model_project = connect()
+    assert model_project.sync().result == "succeeded"
+    version = model_project.version(REPOSITORY)
     assert version.artifact_version.uri == f"hf://{REPOSITORY}:{COMMIT}"
     assert version.digest_basis == DigestBasis.PINNED
     assert {file["path"]: file["sha256"] for file in version.files} == {
@@ -44,45 +44,47 @@ def test_version_is_pinned_to_a_commit_without_downloading_weights(connect, hub,
     for name, pk in (
         ("version", version.pk),
         ("model", version.model_id),
-        ("registry", lab.registry.pk),
+        ("registry", model_project.registry.pk),
     ):
         page = client.get(reverse(f"models_registry:{name}", args=[pk]))
         assert "mlflow" not in page.text.lower().replace("/help/integrations/mlflow/", "")
 
 
 def test_new_commit_is_a_new_version_and_a_reset_branch_is_not(connect, hub):
-    lab = connect("sentence-transformers/*")
-    lab.sync()
+    model_project = connect("sentence-transformers/*")
+    model_project.sync()
     second = hub.commit({"config.json": b"{}"})
-    lab.sync()
-    assert lab.version(REPOSITORY, 2).source.endswith(second)
-    assert lab.version(REPOSITORY, 2).card == ""
-    assert lab.version(REPOSITORY, 2).digest != lab.version(REPOSITORY, 1).digest
+    model_project.sync()
+    assert model_project.version(REPOSITORY, 2).source.endswith(second)
+    assert model_project.version(REPOSITORY, 2).card == ""
+    assert (
+        model_project.version(REPOSITORY, 2).digest != model_project.version(REPOSITORY, 1).digest
+    )
     hub.refs["main"] = COMMIT
-    assert lab.sync().sentence == "Sync complete: nothing new."
-    assert lab.findings == []
+    assert model_project.sync().sentence == "Sync complete: nothing new."
+    assert model_project.findings == []
 
 
 def test_pattern_selects_a_revision(connect, hub):
     tagged = hub.commit({"config.json": b"{}"}, ref="v2")
-    lab = connect(f"{REPOSITORY}@{COMMIT}")
-    lab.sync()
-    lab.change(name_pattern=f"{REPOSITORY}@v2")
-    lab.sync()
-    assert [lab.version(REPOSITORY, n).source[-40:] for n in (1, 2)] == [COMMIT, tagged]
-    lab.change(name_pattern=f"{REPOSITORY}@v3")
-    assert lab.sync().sentence == f"{REPOSITORY} has no revision v3 on Hugging Face."
+    model_project = connect(f"{REPOSITORY}@{COMMIT}")
+    model_project.sync()
+    model_project.change(name_pattern=f"{REPOSITORY}@v2")
+    model_project.sync()
+    assert [model_project.version(REPOSITORY, n).source[-40:] for n in (1, 2)] == [COMMIT, tagged]
+    model_project.change(name_pattern=f"{REPOSITORY}@v3")
+    assert model_project.sync().sentence == f"{REPOSITORY} has no revision v3 on Hugging Face."
 
 
 def test_squashed_commit_cannot_be_deployed(connect, hub):
-    lab = connect()
-    lab.sync()
+    model_project = connect()
+    model_project.sync()
     hub.commit({"config.json": b"{}"})
     del hub.commits[COMMIT]
-    assert "Hugging Face has no version 1" in check(lab.version(REPOSITORY)).mismatch
-    lab.sync()
-    assert lab.version(REPOSITORY).gone_at
-    assert lab.findings == ["version_deleted"]
+    assert "Hugging Face has no version 1" in check(model_project.version(REPOSITORY)).mismatch
+    model_project.sync()
+    assert model_project.version(REPOSITORY).gone_at
+    assert model_project.findings == ["version_deleted"]
 
 
 def test_gated_repository_explains_how_to_get_access(connect, hub):
@@ -97,11 +99,11 @@ def test_gated_repository_explains_how_to_get_access(connect, hub):
 def test_repository_gated_before_its_files_are_read_gets_no_digest(connect, hub, has_auth_check):
     if not has_auth_check:
         hub.rules.append(lambda r: Response(status=404) if "auth-check" in r.path else None)
-    lab = connect()
-    registry_sync.sync(lab.registry.pk)
+    model_project = connect()
+    registry_sync.sync(model_project.registry.pk)
     hub.is_gated = True
-    registry_sync.scan_pending_version_files(lab.registry.pk)
-    version = lab.version(REPOSITORY)
+    registry_sync.scan_pending_version_files(model_project.registry.pk)
+    version = model_project.version(REPOSITORY)
     assert (version.intake, "gated" in version.digest_sentence) == (Intake.WAITING, True)
 
 
@@ -111,17 +113,17 @@ def test_token_opens_a_gated_repository_and_is_not_sent_to_storage(connect, hub)
     redirect = Response(status=302, headers={"Location": f"{storage.url}/blob"})
     hub.rules.append(lambda r: redirect if r.path == f"/cache/{COMMIT}/config.json" else None)
     hub.is_gated = True
-    lab = connect(secret=TOKEN)
-    lab.sync()
+    model_project = connect(secret=TOKEN)
+    model_project.sync()
     storage.stop()
-    assert lab.version(REPOSITORY).digest
+    assert model_project.version(REPOSITORY).digest
     assert [request.headers.get("Authorization") for request in storage.seen] == [None]
 
 
 def test_missing_repository_does_not_stop_the_others(connect):
-    lab = connect(f"acme/typo, {REPOSITORY}")
-    assert "acme/typo does not exist on Hugging Face or is private" in lab.sync().sentence
-    assert lab.version(REPOSITORY).digest
+    model_project = connect(f"acme/typo, {REPOSITORY}")
+    assert "acme/typo does not exist on Hugging Face or is private" in model_project.sync().sentence
+    assert model_project.version(REPOSITORY).digest
 
 
 @pytest.mark.parametrize(
@@ -135,55 +137,55 @@ def test_missing_repository_does_not_stop_the_others(connect):
     ids=["rate-limited", "down", "html", "empty"],
 )
 def test_outage_neither_confirms_nor_deletes(connect, hub, response, message):
-    lab = connect()
-    succeeded_at = lab.sync().succeeded_at
+    model_project = connect()
+    succeeded_at = model_project.sync().succeeded_at
     hub.rules.append(lambda _: response)
-    state = lab.sync()
+    state = model_project.sync()
     assert (state.result, state.succeeded_at) == ("errored", succeeded_at)
     assert message in state.sentence
-    version = check(lab.version(REPOSITORY))
-    assert (version.confirmed_at, version.gone_at, lab.findings) == (None, None, [])
+    version = check(model_project.version(REPOSITORY))
+    assert (version.confirmed_at, version.gone_at, model_project.findings) == (None, None, [])
 
 
 def test_rate_limit_while_reading_files_postpones_the_import(connect, hub):
     hub.rules.append(lambda request: Response(status=429) if "/tree/" in request.path else None)
-    lab = connect()
-    lab.sync()
-    assert lab.version(REPOSITORY).intake == Intake.WAITING
+    model_project = connect()
+    model_project.sync()
+    assert model_project.version(REPOSITORY).intake == Intake.WAITING
     hub.rules.clear()
-    lab.make_due()
-    lab.sync()
-    assert lab.version(REPOSITORY).digest
+    model_project.make_due()
+    model_project.sync()
+    assert model_project.version(REPOSITORY).digest
 
 
 def test_sync_spends_one_request_per_repository_and_waits_if_the_next_would_not_fit(connect, hub):
     hub.copies = ["acme/a", "acme/b"]
-    lab = connect("acme/a, acme/b")
-    lab.sync()
+    model_project = connect("acme/a, acme/b")
+    model_project.sync()
     hub.api_quota = 5
     for left, delay in ((3, 60), (1, WINDOW_SECONDS)):
-        state = lab.sync()
+        state = model_project.sync()
         assert (state.result, hub.api_quota) == ("succeeded", left)
         assert (state.due_at - state.ended_at).total_seconds() >= delay
 
 
 def test_rate_limited_sync_resumes_after_the_reset(connect, hub):
     hub.copies = ["acme/a", "acme/b", "acme/c"]
-    lab = connect(", ".join(hub.copies))
-    lab.sync()
+    model_project = connect(", ".join(hub.copies))
+    model_project.sync()
     hub.api_quota = 2
-    state = lab.sync()
+    state = model_project.sync()
     assert state.result == "errored"
     assert state.due_at - state.ended_at >= timedelta(seconds=WINDOW_SECONDS)
     hub.api_quota = 2
-    assert (lab.sync().result, hub.api_quota) == ("succeeded", 1)
+    assert (model_project.sync().result, hub.api_quota) == ("succeeded", 1)
     hub.api_quota = 3
-    assert (lab.sync().result, hub.api_quota) == ("succeeded", 0)
+    assert (model_project.sync().result, hub.api_quota) == ("succeeded", 0)
 
 
 def test_deployment_writes_nothing_to_the_hub(connect, hub):
-    lab = connect()
-    lab.sync()
-    finish_deployment(lab, lab.version(REPOSITORY))
+    model_project = connect()
+    model_project.sync()
+    finish_deployment(model_project, model_project.version(REPOSITORY))
     assert not AliasOrder.objects.exists()
     assert {request.method for request in hub.seen} == {"GET"}

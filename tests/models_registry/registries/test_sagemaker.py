@@ -56,7 +56,7 @@ def account(aws):
 
 
 @pytest.fixture
-def lab(kept_credit, aws):
+def model_project(kept_credit, aws):
     return add_registry(kept_credit, "sagemaker", f"{aws.url}/{REGION}", SECRET)
 
 
@@ -64,22 +64,22 @@ def count_calls(aws, operation):
     return sum(r.headers.get("X-Amz-Target") == f"SageMaker.{operation}" for r in aws.seen)
 
 
-def test_package_is_imported_and_overwritten_data_is_detected(lab, account, aws):
-    assert lab.sync().sentence == "Sync complete: 1 new versions."
-    version = lab.version("churn")
+def test_package_is_imported_and_overwritten_data_is_detected(model_project, account, aws):
+    assert model_project.sync().sentence == "Sync complete: 1 new versions."
+    version = model_project.version("churn")
     sha256 = hashlib.sha256(b"weights").hexdigest()
     assert [(file["path"], file["sha256"]) for file in version.files] == [("model.tar.gz", sha256)]
     assert version.artifact_version.uri == "s3://models/churn/model.tar.gz"
     assert (version.stage, version.tags) == ("PendingManualApproval", {"team": "risk"})
     aws.seen.clear()
-    assert lab.sync().sentence == "Sync complete: nothing new."
+    assert model_project.sync().sentence == "Sync complete: nothing new."
     assert count_calls(aws, "DescribeModelPackage") == 0
     assert check(version).mismatch == ""
     account.put("churn/model.tar.gz", b"swapped")
     assert check(version).mismatch
 
 
-def test_prefix_excludes_its_neighbors_and_a_checksum_pins_an_object(lab, account):
+def test_prefix_excludes_its_neighbors_and_a_checksum_pins_an_object(model_project, account):
     account.put("llm/config.json", b"{}")
     account.put("llm_v2/config.json", b"other")
     source = {"S3Uri": "s3://models/llm", "S3DataType": "S3Prefix", "CompressionType": "None"}
@@ -87,60 +87,62 @@ def test_prefix_excludes_its_neighbors_and_a_checksum_pins_an_object(lab, accoun
     account.put("pinned.tar.gz", b"weights", ChecksumAlgorithm="SHA256")
     account.register(ModelDataUrl="s3://models/pinned.tar.gz")
     account.register()
-    lab.sync()
-    assert [file["path"] for file in lab.version("churn", 2).files] == ["config.json"]
-    pinned = lab.version("churn", 3)
+    model_project.sync()
+    assert [file["path"] for file in model_project.version("churn", 2).files] == ["config.json"]
+    pinned = model_project.version("churn", 3)
     assert pinned.digest_basis == DigestBasis.PINNED
     assert pinned.files[0]["sha256"] == hashlib.sha256(b"weights").hexdigest()
-    assert lab.version("churn", 4).digest_basis == DigestBasis.RECORD
+    assert model_project.version("churn", 4).digest_basis == DigestBasis.RECORD
 
 
-def test_only_production_writes_the_approval(lab, account, aws, settings):
-    lab.sync()
-    finish_deployment(lab, lab.version("churn"), "staging")
+def test_only_production_writes_the_approval(model_project, account, aws, settings):
+    model_project.sync()
+    finish_deployment(model_project, model_project.version("churn"), "staging")
     assert account.describe()["ModelApprovalStatus"] == "PendingManualApproval"
-    finish_deployment(lab, lab.version("churn"))
+    finish_deployment(model_project, model_project.version("churn"))
     package = account.describe()
-    assert package["ModelApprovalStatus"] == lab.version("churn").stage == "Approved"
+    assert package["ModelApprovalStatus"] == model_project.version("churn").stage == "Approved"
     assert package["ApprovalDescription"].endswith(f"{settings.PUBLIC_URL}/change-requests/CR-7/")
-    assert lab.model("churn").aliases == {"staging": 1, "champion": 1}
-    assert lab.findings == []
-    connect(lab.registry).record_approval("churn", 1, package["ApprovalDescription"])
+    assert model_project.model("churn").aliases == {"staging": 1, "champion": 1}
+    assert model_project.findings == []
+    connect(model_project.registry).record_approval("churn", 1, package["ApprovalDescription"])
     assert count_calls(aws, "UpdateModelPackage") == 1
 
 
-def test_approval_outside_gatehouse_opens_a_finding(lab, account):
-    lab.sync()
+def test_approval_outside_gatehouse_opens_a_finding(model_project, account):
+    model_project.sync()
     account.sagemaker.update_model_package(
         ModelPackageArn=f"{ARN}/churn/1", ModelApprovalStatus="Approved"
     )
-    lab.sync()
-    assert lab.findings == ["stage_changed"]
+    model_project.sync()
+    assert model_project.findings == ["stage_changed"]
 
 
-def test_quarantined_version_has_a_finding_until_it_is_rejected(lab, account):
-    lab.sync()
-    finish_deployment(lab, lab.version("churn"))
-    add_quarantine(lab.version("churn").artifact_version, reason="Biased.", by=get_system_user())
-    lab.sync()
-    lab.sync()
-    assert lab.findings == ["still_approved"]
+def test_quarantined_version_has_a_finding_until_it_is_rejected(model_project, account):
+    model_project.sync()
+    finish_deployment(model_project, model_project.version("churn"))
+    add_quarantine(
+        model_project.version("churn").artifact_version, reason="Biased.", by=get_system_user()
+    )
+    model_project.sync()
+    model_project.sync()
+    assert model_project.findings == ["still_approved"]
     account.sagemaker.update_model_package(
         ModelPackageArn=f"{ARN}/churn/1", ModelApprovalStatus="Rejected"
     )
-    lab.sync()
+    model_project.sync()
     assert not Finding.objects.open().exists()
 
 
-def test_author_without_an_email_address_can_be_linked_and_erased(lab, account):
-    lab.sync()
-    version, user = lab.version("churn"), factories.person("anna")
+def test_author_without_an_email_address_can_be_linked_and_erased(model_project, account):
+    model_project.sync()
+    version, user = model_project.version("churn"), factories.person("anna")
     [author] = version.artifact_version.authors
     assert author == {"mlflow": f"sagemaker:{version.registered_by}"}
     add_identity(user, kind="mlflow", value=author["mlflow"], by=get_system_user())
     record_pruned()  # Disclosures cannot be deleted without this event.
     erase(user)
-    assert lab.version("churn").registered_by == user.pseudonym
+    assert model_project.version("churn").registered_by == user.pseudonym
 
 
 @pytest.mark.parametrize(
@@ -154,22 +156,22 @@ def test_author_without_an_email_address_can_be_linked_and_erased(lab, account):
     ],
 )
 def test_session_name_leaves_an_unknown_author_unless_its_role_is_trusted(
-    lab, account, aws, settings, caller, roles
+    model_project, account, aws, settings, caller, roles
 ):
     from moto.sagemaker.models import sagemaker_backends  # noqa: PLC0415 -- slow to load
 
     settings.SAGEMAKER_TRUSTED_ROLES = ["123456789012/SSO_*"]
     for package in sagemaker_backends["123456789012"][REGION].model_packages.values():
         package.created_by = {"IamIdentity": {"Arn": f"arn:aws:{caller}"}}
-    lab.sync()
-    assert lab.version("churn").artifact_version.authors == [
+    model_project.sync()
+    assert model_project.version("churn").artifact_version.authors == [
         {"email": "anna@example.com"},
         *({"mlflow": f"sagemaker:{role}"} for role in roles),
     ]
 
 
-def test_denied_approval_is_reported(lab, account, aws):
-    lab.sync()
+def test_denied_approval_is_reported(model_project, account, aws):
+    model_project.sync()
     aws.rules.append(
         lambda request: (
             aws_error(400, "AccessDeniedException")
@@ -177,25 +179,25 @@ def test_denied_approval_is_reported(lab, account, aws):
             else None
         )
     )
-    finish_deployment(lab, lab.version("churn"))
+    finish_deployment(model_project, model_project.version("churn"))
     order = AliasOrder.objects.get()
     assert order.state == "refused"
     assert "UpdateModelPackage failed with AccessDeniedException" in order.sentence
-    assert lab.findings == []
+    assert model_project.findings == []
 
 
-def test_outage_neither_confirms_nor_deletes(lab, account, aws):
-    succeeded_at = lab.sync().succeeded_at
+def test_outage_neither_confirms_nor_deletes(model_project, account, aws):
+    succeeded_at = model_project.sync().succeeded_at
     for response in (
         aws_error(400, "ThrottlingException"),
         aws_error(500, "InternalFailure"),
         aws_error(200, "not SageMaker"),
     ):
         aws.rules[:] = [lambda _, response=response: response]
-        state = lab.sync()
+        state = model_project.sync()
         assert (state.result, state.succeeded_at) == ("errored", succeeded_at)
-        version = check(lab.version("churn"))
-        assert (version.confirmed_at, version.gone_at, lab.findings) == (None, None, [])
+        version = check(model_project.version("churn"))
+        assert (version.confirmed_at, version.gone_at, model_project.findings) == (None, None, [])
 
 
 def test_malformed_secret_is_explained_without_quoting_it(kept_credit, aws):
@@ -204,8 +206,8 @@ def test_malformed_secret_is_explained_without_quoting_it(kept_credit, aws):
     assert "hunter2" not in state.sentence
 
 
-def test_creator_card_replaced_image_and_deletion(lab):
-    client, now = connect(lab.registry), datetime(2026, 3, 1, tzinfo=UTC)
+def test_creator_card_replaced_image_and_deletion(model_project):
+    client, now = connect(model_project.registry), datetime(2026, 3, 1, tzinfo=UTC)
     group = {
         "ModelPackageGroupName": "churn",
         "ModelPackageGroupArn": f"{ARN}-group/churn",
@@ -242,8 +244,8 @@ def test_creator_card_replaced_image_and_deletion(lab):
     assert deleted is None
 
 
-def test_multipart_checksum_does_not_pin_the_content(lab):
-    client = connect(lab.registry)
+def test_multipart_checksum_does_not_pin_the_content(model_project):
+    client = connect(model_project.registry)
     with Stubber(client.s3) as stub:
         stub.add_response("head_object", {"ContentLength": 9, "ChecksumSHA256": f"{'A' * 43}=-3"})
         [file] = client.files(VersionLocation("churn", 1, "s3://models/model.tar.gz"))

@@ -34,12 +34,12 @@ TWO_APPROVALS_POLICY = {
 
 
 @pytest.fixture
-def back(lab, anna, add_bench):
+def back(model_project, anna, add_bench):
     """Return a retraining scenario whose model exists in the fake MLflow server."""
     anna.model("credit-risk")
-    lab.sync()
-    factories.member("dana", lab.project, "developer")
-    return add_bench("webhook", lab.model("credit-risk"))
+    model_project.sync()
+    factories.member("dana", model_project.project, "developer")
+    return add_bench("webhook", model_project.model("credit-risk"))
 
 
 def only_finding():
@@ -47,64 +47,64 @@ def only_finding():
 
 
 @pytest.mark.parametrize("tagged", ["run", "version"])
-def test_tagged_version_completes_request(tagged, back, lab, anna):
+def test_tagged_version_completes_request(tagged, back, model_project, anna):
     request = back.start_run()
     tag = {RETRAINING_TAG: request.own_id}
     if tagged == "run":
         register_trained_version(anna, tags=tag)
     else:
         anna.version("credit-risk", tags=[{"key": RETRAINING_TAG, "value": request.own_id}])
-    lab.sync()
+    model_project.sync()
     request = reload_request(request)
-    assert (request.state, request.version) == ("returned", lab.version("credit-risk"))
+    assert (request.state, request.version) == ("returned", model_project.version("credit-risk"))
     assert get_event_descriptions(request)[-1] == (
         f"RETRAIN-{request.pk} of credit-risk produced credit-risk 1, which needs approval "
         "like any other version."
     )
-    assert lab.findings == []
+    assert model_project.findings == []
 
 
-def test_version_tag_set_later_links_request(back, lab, anna):
+def test_version_tag_set_later_links_request(back, model_project, anna):
     request = back.start_run()
     register_trained_version(anna)
-    lab.sync()
+    model_project.sync()
     assert reload_request(request).state == "triggered"
     anna.tag("credit-risk", 1, RETRAINING_TAG, request.own_id)
-    lab.sync()
-    assert reload_request(request).version == lab.version("credit-risk")
+    model_project.sync()
+    assert reload_request(request).version == model_project.version("credit-risk")
     anna.tag("credit-risk", 1, "reviewed", "yes")
-    lab.sync()
-    assert lab.findings == []
+    model_project.sync()
+    assert model_project.findings == []
 
 
-def test_run_tag_set_before_run_ends_links_request(back, lab, anna):
+def test_run_tag_set_before_run_ends_links_request(back, model_project, anna):
     request = back.start_run()
     run_id = anna.run(finished=False)
     anna.version("credit-risk", run_id=run_id)
-    lab.sync()
+    model_project.sync()
     pair = {"key": RETRAINING_TAG, "value": request.own_id}
     anna.call("POST", "runs/log-batch", run_id=run_id, tags=[pair])
     anna.end(run_id)
-    lab.make_due()
-    lab.sync()
-    assert reload_request(request).version == lab.version("credit-risk")
+    model_project.make_due()
+    model_project.sync()
+    assert reload_request(request).version == model_project.version("credit-risk")
 
 
-def test_version_can_arrive_before_call_is_recorded(back, lab, anna):
+def test_version_can_arrive_before_call_is_recorded(back, model_project, anna):
     request = back.request()
     register_trained_version(anna, tags={RETRAINING_TAG: request.own_id})
-    lab.sync()
+    model_project.sync()
     assert reload_request(request).state == "returned"
     back.process(request)
     assert back.tool.started == []
 
 
 @pytest.mark.parametrize("state", ["failed", "expired"])
-def test_late_version_is_still_linked(state, back, lab, anna):
+def test_late_version_is_still_linked(state, back, model_project, anna):
     request = back.start_run()
     RetrainingRequest.objects.update(state=state, ended_at=timezone.now())
     register_trained_version(anna, tags={RETRAINING_TAG: request.own_id})
-    lab.sync()
+    model_project.sync()
     assert reload_request(request).state == "returned"
 
 
@@ -112,74 +112,76 @@ def test_late_version_is_still_linked(state, back, lab, anna):
     "request_id",
     ["gatehouse-00000000-0000-4000-8000-000000000000", "RETRAIN-1", "x" * 4000, "ünsinn\n<b>"],
 )
-def test_unknown_request_id_creates_finding(request_id, back, lab, anna):
+def test_unknown_request_id_creates_finding(request_id, back, model_project, anna):
     request = back.start_run()
     register_trained_version(anna, tags={RETRAINING_TAG: request_id})
-    lab.sync()
+    model_project.sync()
     assert reload_request(request).state == "triggered"
     assert "but no request has that ID. The version was not linked." in only_finding()
-    lab.sync()
-    assert len(lab.findings) == 1  # The finding is not repeated.
+    model_project.sync()
+    assert len(model_project.findings) == 1  # The finding is not repeated.
 
 
-def test_request_id_of_another_model_creates_finding(back, lab, anna):
+def test_request_id_of_another_model_creates_finding(back, model_project, anna):
     other = back.start_run()
     anna.model("fraud")
     register_trained_version(anna, "fraud", tags={RETRAINING_TAG: other.own_id})
-    lab.sync()
+    model_project.sync()
     assert reload_request(other).state == "triggered"
     assert "but that request is for another model." in only_finding()
 
 
-def test_second_project_with_the_same_model_gets_no_finding(back, lab, anna):
-    second = RegistryScenario.make(lab.registry.tracking_url, factories.staffed_project("second"))
+def test_second_project_with_the_same_model_gets_no_finding(back, model_project, anna):
+    second = RegistryScenario.make(
+        model_project.registry.tracking_url, factories.staffed_project("second")
+    )
     request = back.start_run()
     register_trained_version(anna, tags={RETRAINING_TAG: request.own_id})
     second.sync()
     assert reload_request(request).state == "triggered"
-    lab.sync()
-    assert reload_request(request).version.model == lab.model("credit-risk")
+    model_project.sync()
+    assert reload_request(request).version.model == model_project.model("credit-risk")
     assert not Finding.objects.exists()
 
 
-def test_version_older_than_request_is_not_linked(back, lab, anna):
+def test_version_older_than_request_is_not_linked(back, model_project, anna):
     register_trained_version(anna)
-    lab.sync()
+    model_project.sync()
     request = back.start_run()
     RetrainingRequest.objects.update(requested_at=timezone.now() + timedelta(hours=1))
     anna.tag("credit-risk", 1, RETRAINING_TAG, request.own_id)
-    lab.sync()
+    model_project.sync()
     assert reload_request(request).state == "triggered"
     assert f"was registered before RETRAIN-{request.pk} was created" in only_finding()
 
 
-def test_request_is_linked_to_only_one_version(back, lab, anna):
+def test_request_is_linked_to_only_one_version(back, model_project, anna):
     request = back.start_run()
     for _ in range(2):
         register_trained_version(anna, tags={RETRAINING_TAG: request.own_id})
-    lab.sync()
+    model_project.sync()
     assert reload_request(request).version.number == 1
     assert "is already linked to another version" in only_finding()
 
 
-def test_withdrawn_request_is_not_linked(back, lab, anna):
+def test_withdrawn_request_is_not_linked(back, model_project, anna):
     request = back.start_run()
     withdraw_retraining(request, comment="no", by=factories.admin())
     register_trained_version(anna, tags={RETRAINING_TAG: request.own_id})
-    lab.sync()
+    model_project.sync()
     assert reload_request(request).state == "withdrawn"
     assert "was withdrawn" in only_finding()
 
 
-def submit_version(lab, version):
+def submit_version(model_project, version):
     """Submit a change request that deploys the version to staging and needs two approvals."""
-    admin, staging = factories.admin(), lab.project.environments.get(name="staging")
+    admin, staging = factories.admin(), model_project.project.environments.get(name="staging")
     policy = create_policy(name="two-sign", by=admin)
     draft = save_policy_version(policy, document=TWO_APPROVALS_POLICY, by=admin)
     activate_policy(staging, publish_policy(draft, by=admin), by=admin)
     set_target(staging, TargetSpec(executor="manual"), by=admin)
     release = create_release(
-        lab.project, version="2026.1", artifact_versions=[version.pk], by=admin
+        model_project.project, version="2026.1", artifact_versions=[version.pk], by=admin
     )
     return submit(release, staging, reason="Trained again.", by=factories.person("priya"))
 
@@ -195,11 +197,13 @@ def approve_as(change_request, username):
 
 
 @shows_responsibility("request_retraining", "open_retraining_request")
-def test_retraining_requester_cannot_approve_new_version(back, lab, anna):
+def test_retraining_requester_cannot_approve_new_version(back, model_project, anna):
     request = back.start_run(by="tom")
     register_trained_version(anna, tags={RETRAINING_TAG: request.own_id})
-    lab.sync()
-    change_request = submit_version(lab, lab.version("credit-risk").artifact_version)
+    model_project.sync()
+    change_request = submit_version(
+        model_project, model_project.version("credit-risk").artifact_version
+    )
     assert change_request.state == "awaiting_approval"
     with pytest.raises(SelfApproval, match="requested the training of credit-risk 1"):
         approve_as(change_request, "tom")

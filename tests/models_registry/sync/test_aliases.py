@@ -20,32 +20,34 @@ from tests import factories
 from tests.support.api_clients import create_api_client
 
 
-def make_release(lab, number):
-    version = lab.version("credit-risk", number).artifact_version
+def make_release(model_project, number):
+    version = model_project.version("credit-risk", number).artifact_version
     return create_release(
-        lab.project,
+        model_project.project,
         version=f"model-{number}",
         artifact_versions=[version.pk],
         by=factories.person("priya"),
     )
 
 
-def queue_updates(lab, number, environment="production", change_request=1):
+def queue_updates(model_project, number, environment="production", change_request=1):
     """Queue the alias updates that follow a verified deployment."""
-    target = lab.project.environments.get(name=environment)
-    queue_alias_updates(target, make_release(lab, number).pk, change_request=change_request)
+    target = model_project.project.environments.get(name=environment)
+    queue_alias_updates(
+        target, make_release(model_project, number).pk, change_request=change_request
+    )
 
 
-def apply_updates(lab):
-    count = registry_sync.apply_pending_alias_updates(lab.registry.pk)
-    registry_sync.process_sync_hints(lab.registry.pk)
+def apply_updates(model_project):
+    count = registry_sync.apply_pending_alias_updates(model_project.registry.pk)
+    registry_sync.process_sync_hints(model_project.registry.pk)
     return count
 
 
-def test_alias_is_set_in_mlflow_without_finding(risk, standin):
+def test_alias_is_set_in_mlflow_without_finding(risk, fake_mlflow):
     queue_updates(risk, 2)
     assert apply_updates(risk) == 1
-    assert standin.models["credit-risk"]["aliases"] == {"champion": 2}
+    assert fake_mlflow.models["credit-risk"]["aliases"] == {"champion": 2}
     risk.sync()
     assert risk.version("credit-risk", 2).aliases == ["champion"]
     assert risk.findings == []
@@ -78,38 +80,38 @@ def test_same_deployment_queues_one_update(risk):
     assert AliasOrder.objects.count() == 1
 
 
-def test_later_deployment_supersedes_pending_update(risk, standin):
+def test_later_deployment_supersedes_pending_update(risk, fake_mlflow):
     queue_updates(risk, 1, change_request=1)
     queue_updates(risk, 2, change_request=2)
     assert apply_updates(risk) == 1
-    assert standin.models["credit-risk"]["aliases"] == {"champion": 2}
+    assert fake_mlflow.models["credit-risk"]["aliases"] == {"champion": 2}
     states = AliasOrder.objects.order_by("pk").values_list("state", flat=True)
     assert list(states) == ["overtaken", "set"]
 
 
-def test_update_is_retried_when_mlflow_is_unavailable(risk, standin):
+def test_update_is_retried_when_mlflow_is_unavailable(risk, fake_mlflow):
     queue_updates(risk, 1)
-    standin.faults.append(lambda call, params: (503, b"", "text/plain"))
+    fake_mlflow.faults.append(lambda call, params: (503, b"", "text/plain"))
     assert apply_updates(risk) == 0
     order = AliasOrder.objects.get()
     assert (order.state, order.tries) == ("setting", 1)
     assert "HTTP 503" in order.sentence
-    standin.faults.clear()
+    fake_mlflow.faults.clear()
     assert apply_updates(risk) == 0  # The retry is not due yet.
     risk.make_due()
     assert apply_updates(risk) == 1
 
 
-def test_update_waits_while_registry_is_disabled(risk, standin):
+def test_update_waits_while_registry_is_disabled(risk, fake_mlflow):
     risk.change(is_active=False)
     queue_updates(risk, 2)
     assert apply_updates(risk) == 0
-    assert standin.models["credit-risk"].get("aliases", {}) == {}
+    assert fake_mlflow.models["credit-risk"].get("aliases", {}) == {}
     [message] = describe_pending_aliases(risk.version("credit-risk", 2).model)
     assert message.endswith("Its alias champion will be set when registry main is enabled again.")
     risk.change(is_active=True)
     assert apply_updates(risk) == 1
-    assert standin.models["credit-risk"]["aliases"] == {"champion": 2}
+    assert fake_mlflow.models["credit-risk"]["aliases"] == {"champion": 2}
 
 
 def test_update_for_deleted_version_is_rejected(risk, anna):
@@ -124,7 +126,7 @@ def test_update_for_deleted_version_is_rejected(risk, anna):
     assert "models_registry.alias_refused" in risk.events()
 
 
-def test_api_lists_pending_updates_until_applied(risk, standin):
+def test_api_lists_pending_updates_until_applied(risk, fake_mlflow):
     vera = create_api_client(factories.person("vera"))
 
     def get_pending():
@@ -135,22 +137,22 @@ def test_api_lists_pending_updates_until_applied(risk, standin):
     assert get_pending() == [
         "credit-risk 1 was deployed to production (CR-1). Its alias champion will be set in MLflow shortly."
     ]
-    standin.faults.append(lambda call, params: (503, b"", "text/plain"))
+    fake_mlflow.faults.append(lambda call, params: (503, b"", "text/plain"))
     apply_updates(risk)
     (message,) = get_pending()
     assert "failed and will be retried automatically: The MLflow request" in message
-    standin.faults[:] = [lambda call, params: (403, b"{}", "application/json")]
+    fake_mlflow.faults[:] = [lambda call, params: (403, b"{}", "application/json")]
     risk.make_due()
     apply_updates(risk)
     (message,) = get_pending()
     assert "its alias champion was rejected: The MLflow request" in message
-    standin.faults.clear()
+    fake_mlflow.faults.clear()
     queue_updates(risk, 2, change_request=2)
     apply_updates(risk)
     assert get_pending() == []
 
 
-def test_updates_of_one_alias_are_not_sent_concurrently(risk, standin, monkeypatch):
+def test_updates_of_one_alias_are_not_sent_concurrently(risk, fake_mlflow, monkeypatch):
     """Otherwise the slower worker's call would arrive last and restore the previous version."""
     queue_updates(risk, 1, change_request=1)
     late = []
@@ -175,14 +177,14 @@ def test_updates_of_one_alias_are_not_sent_concurrently(risk, standin, monkeypat
     monkeypatch.setattr(registry_sync, "connect", connected)
     assert apply_updates(risk) == 2
     assert late
-    assert standin.models["credit-risk"]["aliases"] == {"champion": 2}
+    assert fake_mlflow.models["credit-risk"]["aliases"] == {"champion": 2}
     risk.sync()
     assert risk.findings == []
 
 
-def test_rejected_update_is_retried_hourly_and_audited_once(risk, standin):
+def test_rejected_update_is_retried_hourly_and_audited_once(risk, fake_mlflow):
     queue_updates(risk, 1)
-    standin.faults[:] = [lambda call, params: (403, b"{}", "application/json")]
+    fake_mlflow.faults[:] = [lambda call, params: (403, b"{}", "application/json")]
     for _ in range(2):
         apply_updates(risk)
         order = AliasOrder.objects.get()
@@ -191,9 +193,9 @@ def test_rejected_update_is_retried_hourly_and_audited_once(risk, standin):
         assert apply_updates(risk) == 0
         risk.make_due()
     assert risk.events().count("models_registry.alias_refused") == 1
-    standin.faults.clear()
+    fake_mlflow.faults.clear()
     assert apply_updates(risk) == 1
-    assert standin.models["credit-risk"]["aliases"] == {"champion": 1}
+    assert fake_mlflow.models["credit-risk"]["aliases"] == {"champion": 1}
     assert describe_pending_aliases(order.model) == []
 
 
@@ -206,20 +208,20 @@ def test_rejected_update_for_deleted_version_is_not_retried(risk, anna):
     assert not AliasOrder.objects.waiting().exists()
 
 
-def choose(lab, alias, environment="production"):
-    target = lab.project.environments.get(name=environment)
+def choose(model_project, alias, environment="production"):
+    target = model_project.project.environments.get(name=environment)
     set_environment_alias(target, alias, by=factories.person("oskar"))
 
 
-def make_rejected_update(lab, standin):
-    queue_updates(lab, 1)
-    standin.faults[:] = [lambda call, params: (403, b"{}", "application/json")]
-    apply_updates(lab)
-    standin.faults.clear()
+def make_rejected_update(model_project, fake_mlflow):
+    queue_updates(model_project, 1)
+    fake_mlflow.faults[:] = [lambda call, params: (403, b"{}", "application/json")]
+    apply_updates(model_project)
+    fake_mlflow.faults.clear()
 
 
-def test_renamed_alias_is_set_only_under_new_name(risk, standin):
-    make_rejected_update(risk, standin)
+def test_renamed_alias_is_set_only_under_new_name(risk, fake_mlflow):
+    make_rejected_update(risk, fake_mlflow)
     choose(risk, "live")
     model = risk.model("credit-risk")
     assert describe_pending_aliases(model) == [
@@ -233,50 +235,50 @@ def test_renamed_alias_is_set_only_under_new_name(risk, standin):
     assert apply_updates(risk) == 1
     risk.make_due()
     assert apply_updates(risk) == 0
-    assert standin.models["credit-risk"]["aliases"] == {"live": 1}
+    assert fake_mlflow.models["credit-risk"]["aliases"] == {"live": 1}
     assert describe_pending_aliases(model) == []
     assert risk.events().count("models_registry.alias_left") == 1
 
 
-def test_removing_environment_alias_cancels_pending_update(risk, standin):
-    make_rejected_update(risk, standin)
+def test_removing_environment_alias_cancels_pending_update(risk, fake_mlflow):
+    make_rejected_update(risk, fake_mlflow)
     choose(risk, "")
     risk.make_due()
     assert apply_updates(risk) == 0
     assert AliasOrder.objects.get().sentence == "production no longer has an alias."
-    assert standin.models["credit-risk"].get("aliases", {}) == {}
+    assert fake_mlflow.models["credit-risk"].get("aliases", {}) == {}
     assert describe_pending_aliases(risk.model("credit-risk")) == []
 
 
-def test_second_production_environment_changes_default_alias(risk, standin):
-    make_rejected_update(risk, standin)
+def test_second_production_environment_changes_default_alias(risk, fake_mlflow):
+    make_rejected_update(risk, fake_mlflow)
     create_environment(risk.project, name="us", tier="production", by=factories.admin())
     risk.make_due()
     assert apply_updates(risk) == 1
-    assert standin.models["credit-risk"]["aliases"] == {"production": 1}
+    assert fake_mlflow.models["credit-risk"]["aliases"] == {"production": 1}
 
 
-def test_alias_renamed_back_is_set(risk, standin):
-    make_rejected_update(risk, standin)
+def test_alias_renamed_back_is_set(risk, fake_mlflow):
+    make_rejected_update(risk, fake_mlflow)
     choose(risk, "live")
     choose(risk, "champion")
     assert apply_updates(risk) == 1
-    assert standin.models["credit-risk"]["aliases"] == {"champion": 1}
+    assert fake_mlflow.models["credit-risk"]["aliases"] == {"champion": 1}
 
 
-def test_superseded_version_does_not_get_renamed_alias(risk, standin):
-    make_rejected_update(risk, standin)
+def test_superseded_version_does_not_get_renamed_alias(risk, fake_mlflow):
+    make_rejected_update(risk, fake_mlflow)
     queue_updates(risk, 2, change_request=2)
     choose(risk, "live")
     assert apply_updates(risk) == 1
-    assert standin.models["credit-risk"]["aliases"] == {"live": 2}
+    assert fake_mlflow.models["credit-risk"]["aliases"] == {"live": 2}
 
 
-def test_late_update_under_old_alias_creates_no_finding(risk, standin, anna):
+def test_late_update_under_old_alias_creates_no_finding(risk, fake_mlflow, anna):
     queue_updates(risk, 1)
-    standin.faults[:] = [lambda call, params: (503, b"", "text/plain")]
+    fake_mlflow.faults[:] = [lambda call, params: (503, b"", "text/plain")]
     apply_updates(risk)
-    standin.faults.clear()
+    fake_mlflow.faults.clear()
     choose(risk, "live")
     anna.alias(
         "credit-risk", "champion", 1
@@ -289,8 +291,8 @@ def test_late_update_under_old_alias_creates_no_finding(risk, standin, anna):
     assert risk.findings == ["alias_moved"]
 
 
-def test_default_alias_is_champion_or_environment_name(lab):
-    staging, production = lab.project.environments.order_by("position")
+def test_default_alias_is_champion_or_environment_name(model_project):
+    staging, production = model_project.project.environments.order_by("position")
     assert (get_environment_alias(staging), get_environment_alias(production)) == (
         "staging",
         "champion",
@@ -309,7 +311,7 @@ def test_two_production_environments_do_not_share_champion(db):
 
 
 @pytest.mark.parametrize("alias", ["latest", "v1", "V12", "a b", "é", "x" * 101])
-def test_invalid_alias_is_rejected(lab, alias):
-    production = lab.project.environments.get(name="production")
+def test_invalid_alias_is_rejected(model_project, alias):
+    production = model_project.project.environments.get(name="production")
     with pytest.raises(InvalidInput):
         set_environment_alias(production, alias, by=factories.person("oskar"))

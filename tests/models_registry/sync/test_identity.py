@@ -39,19 +39,19 @@ MODEL = "credit-risk"
 
 
 @pytest.fixture
-def scored(lab, anna):
+def scored(model_project, anna):
     """Import one model version and set up staging with manual deployments and no approvals."""
     admin = factories.admin()
     anna.model(MODEL)
     register_trained_version(anna)
-    lab.sync()
-    lab.staging = lab.project.environments.get(name="staging")
-    set_target(lab.staging, TargetSpec(executor="manual"), by=factories.person("oskar"))
+    model_project.sync()
+    model_project.staging = model_project.project.environments.get(name="staging")
+    set_target(model_project.staging, TargetSpec(executor="manual"), by=factories.person("oskar"))
     draft = save_policy_version(
         create_policy(name="free", by=admin), document=NO_APPROVALS_POLICY, by=admin
     )
-    activate_policy(lab.staging, publish_policy(draft, by=admin), by=admin)
-    return lab
+    activate_policy(model_project.staging, publish_policy(draft, by=admin), by=admin)
+    return model_project
 
 
 @pytest.fixture
@@ -121,13 +121,13 @@ def test_files_overwritten_after_approval_are_not_deployed(queued, scored, anna)
 
 
 @pytest.mark.parametrize("fault", ["deleted", "store error", "forbidden"])
-def test_unreadable_files_block_the_deployment_until_they_are_back(queued, standin, fault):
-    files = dict(standin.files)
+def test_unreadable_files_block_the_deployment_until_they_are_back(queued, fake_mlflow, fault):
+    files = dict(fake_mlflow.files)
     if fault == "deleted":
-        standin.files.clear()
+        fake_mlflow.files.clear()
     else:
         response = (500 if fault == "store error" else 403, b"", "text/plain")
-        standin.faults.append(lambda call, params: response if call == "file" else None)
+        fake_mlflow.faults.append(lambda call, params: response if call == "file" else None)
     request = deploy(queued)
     assert request.state == "blocked"
     assert request.blocking[0].startswith(
@@ -137,8 +137,8 @@ def test_unreadable_files_block_the_deployment_until_they_are_back(queued, stand
     )
     assert not request.deployments.exists()
 
-    standin.faults.clear()
-    standin.files.update(files)
+    fake_mlflow.faults.clear()
+    fake_mlflow.files.update(files)
     age = timedelta(minutes=61 if fault == "deleted" else 2)
     ModelVersion.objects.update(confirmed_at=timezone.now() - age)
     verify_model_versions(ModelVersion.objects.due_for_recheck())
@@ -174,26 +174,26 @@ def test_deletion_found_by_sync_blocks_queued_request(queued, scored, anna):
     assert "was deleted in MLflow" in queued.blocking[0]
 
 
-def test_recent_sync_allows_deployment_while_mlflow_is_unavailable(queued, standin):
-    standin.faults.append(lambda call, params: (503, b"", "text/plain"))
+def test_recent_sync_allows_deployment_while_mlflow_is_unavailable(queued, fake_mlflow):
+    fake_mlflow.faults.append(lambda call, params: (503, b"", "text/plain"))
     assert deploy(queued).state == "deploying"
 
 
 @pytest.mark.reasons("registry_unavailable")
-def test_deployment_waits_when_mlflow_has_been_unavailable_too_long(queued, standin):
-    standin.faults.append(lambda call, params: (503, b"", "text/plain"))
+def test_deployment_waits_when_mlflow_has_been_unavailable_too_long(queued, fake_mlflow):
+    fake_mlflow.faults.append(lambda call, params: (503, b"", "text/plain"))
     Sync.objects.update(succeeded_at=timezone.now() - timedelta(hours=1))
     request = deploy(queued)
     assert request.state == "scheduled"
     assert f"cannot confirm that {MODEL} 1 is still" in request.held_by[0]
 
 
-def test_disabled_registry_is_not_checked_and_does_not_block(queued, scored, standin):
+def test_disabled_registry_is_not_checked_and_does_not_block(queued, scored, fake_mlflow):
     scored.change(is_active=False)
     Sync.objects.update(succeeded_at=timezone.now() - timedelta(hours=1))
-    standin.calls.clear()
+    fake_mlflow.calls.clear()
     assert deploy(queued).state == "deploying"
-    assert standin.calls == []
+    assert fake_mlflow.calls == []
 
 
 def test_only_one_worker_checks_the_files(queued):
@@ -214,30 +214,32 @@ def test_stale_worker_cannot_end_its_successors_check(scored):
     assert (version.confirming_until, version.mismatch) == (successor.confirming_until, "")
 
 
-def apply_alias_updates(lab, standin):
+def apply_alias_updates(model_project, fake_mlflow):
     """Apply pending alias updates and return the model's aliases in MLflow."""
     AliasOrder.objects.update(try_at=timezone.now())
-    registry_sync.apply_pending_alias_updates(lab.registry.pk)
-    return standin.models[MODEL]["aliases"]
+    registry_sync.apply_pending_alias_updates(model_project.registry.pk)
+    return fake_mlflow.models[MODEL]["aliases"]
 
 
-def test_alias_is_not_set_on_different_version_with_same_name(queued, scored, anna, standin):
+def test_alias_is_not_set_on_different_version_with_same_name(queued, scored, anna, fake_mlflow):
     queue_alias_updates(scored.staging, queued.release_id, change_request=queued.number)
     anna.delete_model(MODEL)
     anna.model(MODEL)
     register_trained_version(anna)
-    assert apply_alias_updates(scored, standin) == {}
+    assert apply_alias_updates(scored, fake_mlflow) == {}
     order = AliasOrder.objects.get()
     assert order.state == "refused"
     assert "another one has its name now" in order.sentence
 
 
-def test_quarantined_version_gets_alias_only_after_quarantine_is_removed(queued, scored, standin):
+def test_quarantined_version_gets_alias_only_after_quarantine_is_removed(
+    queued, scored, fake_mlflow
+):
     queue_alias_updates(scored.staging, queued.release_id, change_request=queued.number)
     sofia = factories.person("sofia")
     quarantine = add_quarantine(
         scored.version(MODEL).artifact_version, reason="It leaks.", by=sofia
     )
-    assert apply_alias_updates(scored, standin) == {}
+    assert apply_alias_updates(scored, fake_mlflow) == {}
     remove_quarantine(quarantine, reason="It does not.", by=sofia)
-    assert apply_alias_updates(scored, standin) == {"staging": 1}
+    assert apply_alias_updates(scored, fake_mlflow) == {"staging": 1}

@@ -27,40 +27,42 @@ READABLE = {
 }
 
 
-def import_version(lab, anna, standin, mlmodel):
+def import_version(model_project, anna, fake_mlflow, mlmodel):
     anna.model("credit-risk")
     register_trained_version(anna)
-    for path in standin.files:
+    for path in fake_mlflow.files:
         if path.endswith("MLmodel"):
-            standin.files[path] = mlmodel.encode()
-    lab.sync()
-    version = lab.version("credit-risk")
+            fake_mlflow.files[path] = mlmodel.encode()
+    model_project.sync()
+    version = model_project.version("credit-risk")
     assert (version.intake, version.digest_basis) == (Intake.COMPLETE, "files")
     return version
 
 
 @pytest.mark.parametrize("mlmodel", UNREADABLE.values(), ids=UNREADABLE)
-def test_unreadable_mlmodel_adds_warning_and_keeps_file_digest(lab, anna, standin, mlmodel):
-    version = import_version(lab, anna, standin, mlmodel)
+def test_unreadable_mlmodel_adds_warning_and_keeps_file_digest(
+    model_project, anna, fake_mlflow, mlmodel
+):
+    version = import_version(model_project, anna, fake_mlflow, mlmodel)
     assert version.remarks[-1].startswith("The MLmodel file is not valid YAML")
 
 
 @pytest.mark.parametrize("mlmodel", READABLE.values(), ids=READABLE)
-def test_unusual_mlmodel_values_are_truncated(lab, anna, standin, mlmodel):
-    version = import_version(lab, anna, standin, mlmodel)
+def test_unusual_mlmodel_values_are_truncated(model_project, anna, fake_mlflow, mlmodel):
+    version = import_version(model_project, anna, fake_mlflow, mlmodel)
     assert len(str(version.flavours)) < 2000
 
 
-def test_endless_folder_listing_is_aborted(lab, anna, standin, monkeypatch):
+def test_endless_folder_listing_is_aborted(model_project, anna, fake_mlflow, monkeypatch):
     monkeypatch.setattr("models_registry.clients.registries.mlflow.files.MAX_FILES", 50)
     anna.model("credit-risk")
     register_trained_version(anna)
     listing = (
         b'{"files": [' + b",".join(b'{"path": "%d", "is_dir": true}' % n for n in range(9)) + b"]}"
     )
-    standin.faults.append(
+    fake_mlflow.faults.append(
         lambda call, params: (200, listing, "application/json") if call == "artifacts" else None
     )
-    lab.sync()
-    assert "limit of 50 files and folders" in lab.version("credit-risk").digest_sentence
-    assert len([call for call, _ in standin.calls if call == "artifacts"]) < 10
+    model_project.sync()
+    assert "limit of 50 files and folders" in model_project.version("credit-risk").digest_sentence
+    assert len([call for call, _ in fake_mlflow.calls if call == "artifacts"]) < 10

@@ -27,18 +27,18 @@ TEXT, CONFIG = "mlflow.prompt.text", "_mlflow_prompt_model_config"
 
 
 @pytest.fixture
-def release(lab, anna):
+def release(model_project, anna):
     anna.prompt(PROMPT, NEVER, temperature=0.2)
-    lab.sync()
-    version = lab.version(PROMPT).artifact_version
+    model_project.sync()
+    version = model_project.version(PROMPT).artifact_version
     return create_release(
-        lab.project, version="1", artifact_versions=[version.pk], by=factories.admin()
+        model_project.project, version="1", artifact_versions=[version.pk], by=factories.admin()
     )
 
 
 @pytest.fixture
-def queued(lab, release):
-    admin, staging = factories.admin(), lab.project.environments.get(name="staging")
+def queued(model_project, release):
+    admin, staging = factories.admin(), model_project.project.environments.get(name="staging")
     set_target(staging, TargetSpec(executor="manual"), by=factories.person("oskar"))
     activate_policy(staging, get_or_create_preset_policy("nobody-signs", by=admin), by=admin)
     request = submit(release, staging, reason="now", by=factories.person("priya"))
@@ -46,29 +46,29 @@ def queued(lab, release):
     return request
 
 
-def register(lab, name, label, definition):
+def register(model_project, name, label, definition):
     fields = {"artifact": name, "kind": "prompt", "version": label, "definition": definition}
-    return register_artifact_version(lab.project, **fields, by=factories.admin())[0]
+    return register_artifact_version(model_project.project, **fields, by=factories.admin())[0]
 
 
 @pytest.mark.parametrize(
     "template", ["x" * 9000, [{"role": "system", "content": NEVER}]], ids=["long text", "chat"]
 )
-def test_prompt_has_the_same_digest_as_through_the_api(lab, anna, template):
+def test_prompt_has_the_same_digest_as_through_the_api(model_project, anna, template):
     anna.model("z-model")
     register_trained_version(anna, "z-model")
     anna.prompt(PROMPT, template, temperature=0.2, model_name="small")
-    lab.sync()
+    model_project.sync()
     definition = {"template": template, "model_config": {"model_name": "small", "temperature": 0.2}}
-    imported = lab.version(PROMPT).artifact_version
+    imported = model_project.version(PROMPT).artifact_version
     assert (imported.artifact.kind, imported.uri) == ("prompt", "prompts:/support/1")
-    assert imported.digest == register(lab, "copy", "1", definition).digest
-    assert lab.version("z-model").artifact_version.artifact.kind == "model"
-    assert lab.sync().sentence == "Sync complete: nothing new."
+    assert imported.digest == register(model_project, "copy", "1", definition).digest
+    assert model_project.version("z-model").artifact_version.artifact.kind == "model"
+    assert model_project.sync().sentence == "Sync complete: nothing new."
 
 
-def test_pages_say_what_the_digest_of_a_prompt_covers(lab, release, client):
-    version = lab.version(PROMPT)
+def test_pages_say_what_the_digest_of_a_prompt_covers(model_project, release, client):
+    version = model_project.version(PROMPT)
     client.force_login(factories.person("oskar"))
     for url in (f"/models/{version.model_id}/", f"/model-versions/{version.pk}/"):
         page = client.get(url, follow=True).text
@@ -76,11 +76,15 @@ def test_pages_say_what_the_digest_of_a_prompt_covers(lab, release, client):
         assert "Files hashed" not in page and "every file" not in page
 
 
-def test_webhook_hint_imports_a_version_whose_number_was_taken_through_the_api(lab, anna, release):
-    register(lab, PROMPT, "2", {"template": "Other"})
+def test_webhook_hint_imports_a_version_whose_number_was_taken_through_the_api(
+    model_project, anna, release
+):
+    register(model_project, PROMPT, "2", {"template": "Other"})
     anna.prompt(PROMPT, ALWAYS, is_new=False)
-    lab.hint(PROMPT)
-    assert lab.version(PROMPT, 2).artifact_version.definition.content["template"] == ALWAYS
+    model_project.hint(PROMPT)
+    assert (
+        model_project.version(PROMPT, 2).artifact_version.definition.content["template"] == ALWAYS
+    )
 
 
 @pytest.mark.parametrize(
@@ -102,39 +106,41 @@ def test_prompt_edited_after_approval_is_not_deployed(queued, anna, tag, value):
     assert not queued.deployments.exists()
 
 
-def test_sync_blocks_an_edited_prompt_until_the_edit_is_undone(lab, queued, anna):
+def test_sync_blocks_an_edited_prompt_until_the_edit_is_undone(model_project, queued, anna):
     for text, state in ((ALWAYS, "blocked"), (NEVER, "queued")):
         anna.tag(PROMPT, 1, TEXT, text)
-        lab.sync()
+        model_project.sync()
         assert reevaluate(queued.number, by=get_system_user()).state == state
 
 
-def test_other_tags_and_json_layout_are_not_edits(lab, queued, anna):
+def test_other_tags_and_json_layout_are_not_edits(model_project, queued, anna):
     anna.tag(PROMPT, 1, "owner", "anna")
     anna.tag(PROMPT, 1, CONFIG, '{ "temperature":0.20 }')
-    lab.sync()
+    model_project.sync()
     run_deployment(queued.number, worker="celery@one")
     queued.refresh_from_db()
-    assert (queued.state, lab.findings) == ("deploying", [])
+    assert (queued.state, model_project.findings) == ("deploying", [])
 
 
-def test_edit_of_an_unreleased_prompt_opens_no_finding(lab, anna):
+def test_edit_of_an_unreleased_prompt_opens_no_finding(model_project, anna):
     anna.prompt(PROMPT, NEVER)
-    lab.sync()
+    model_project.sync()
     anna.tag(PROMPT, 1, TEXT, ALWAYS)
-    lab.sync()
-    assert lab.version(PROMPT).mismatch
-    assert lab.findings == []
+    model_project.sync()
+    assert model_project.version(PROMPT).mismatch
+    assert model_project.findings == []
 
 
-def test_edit_after_deployment_opens_one_finding_with_the_diff(lab, release, anna, client):
-    production = lab.project.environments.get(name="production")
+def test_edit_after_deployment_opens_one_finding_with_the_diff(
+    model_project, release, anna, client
+):
+    production = model_project.project.environments.get(name="production")
     queue_alias_updates(production, release.pk, change_request=1)
-    assert registry_sync.apply_pending_alias_updates(lab.registry.pk) == 1
+    assert registry_sync.apply_pending_alias_updates(model_project.registry.pk) == 1
     anna.tag(PROMPT, 1, TEXT, ALWAYS)
-    lab.sync()
+    model_project.sync()
     anna.tag(PROMPT, 1, "owner", "anna")
-    lab.sync()
+    model_project.sync()
 
     finding = Finding.objects.get()
     assert (finding.environment, finding.severity) == (production, "critical")

@@ -32,80 +32,80 @@ def allow_only_models(call, params):
 
 
 @pytest.mark.parametrize("count", [1, 12], ids=["fetched individually", "searched for"])
-def test_versions_are_imported_when_runs_are_forbidden(lab, anna, standin, count):
+def test_versions_are_imported_when_runs_are_forbidden(model_project, anna, fake_mlflow, count):
     anna.model("credit-risk")
     for _ in range(count):
         register_trained_version(anna)
-    standin.faults.append(allow_only_models)
-    assert lab.sync().sentence == f"Sync complete: {count} new versions."
-    version = lab.version("credit-risk", count)
+    fake_mlflow.faults.append(allow_only_models)
+    assert model_project.sync().sentence == f"Sync complete: {count} new versions."
+    version = model_project.version("credit-risk", count)
     assert version.intake == Intake.COMPLETE
     assert version.remarks[0].startswith(f"Run {version.run_id} was deleted in MLflow, or")
     assert version.artifact_version.authors == []
 
 
-def test_flavors_are_imported_when_file_listing_is_forbidden(lab, anna, standin):
+def test_flavors_are_imported_when_file_listing_is_forbidden(model_project, anna, fake_mlflow):
     anna.model("credit-risk")
     register_trained_version(anna)
-    standin.faults.append(allow_only_models)
-    lab.sync()
-    version = lab.version("credit-risk")
+    fake_mlflow.faults.append(allow_only_models)
+    model_project.sync()
+    version = model_project.version("credit-risk")
     assert version.digest_basis == DigestBasis.RECORD
     assert "HTTP 403: Permission denied" in version.digest_sentence
     assert "sklearn" in version.flavours
     assert version.signature["inputs"] == [{"name": "income", "type": "double"}]
 
 
-def test_hidden_model_is_reported_and_sync_continues(lab, anna, standin):
+def test_hidden_model_is_reported_and_sync_continues(model_project, anna, fake_mlflow):
     for name in ("credit-risk", "fraud"):
         anna.model(name)
         register_trained_version(anna, name)
-    lab.sync()
+    model_project.sync()
     anna.delete_model("fraud")
     register_trained_version(anna)
-    standin.faults.append(
+    fake_mlflow.faults.append(
         lambda call, params: (
             DENIED if call == "registered-models/get" and params["name"] == "fraud" else None
         )
     )
-    state = lab.sync()
+    state = model_project.sync()
     assert state.result == "succeeded"
     assert state.sentence == (
         "Sync complete: 1 new versions. The registry's account can no longer see fraud "
         "(deleted, or access was removed). The MLflow request to "
         "mlflow/registered-models/get returned HTTP 403: Permission denied."
     )
-    assert lab.findings == []
-    assert lab.version("fraud").gone_at is None
-    assert lab.version("credit-risk", 2).intake == Intake.COMPLETE
-    lab.hint("fraud")
-    assert lab.state.result == "succeeded"
+    assert model_project.findings == []
+    assert model_project.version("fraud").gone_at is None
+    assert model_project.version("credit-risk", 2).intake == Intake.COMPLETE
+    model_project.hint("fraud")
+    assert model_project.state.result == "succeeded"
 
 
-def test_forbidden_version_is_not_marked_deleted(lab, anna, standin):
+def test_forbidden_version_is_not_marked_deleted(model_project, anna, fake_mlflow):
     anna.model("credit-risk")
     register_trained_version(anna)
     register_trained_version(anna)
-    lab.sync()
+    model_project.sync()
     anna.delete_version("credit-risk", 1)
-    standin.faults.append(denied("model-versions/get"))
-    assert "can no longer see credit-risk 1" in lab.sync().sentence
-    assert lab.findings == []
-    standin.faults.clear()
-    lab.sync(every_answer=True)
-    assert lab.findings == ["version_deleted"]
+    fake_mlflow.faults.append(denied("model-versions/get"))
+    assert "can no longer see credit-risk 1" in model_project.sync().sentence
+    assert model_project.findings == []
+    fake_mlflow.faults.clear()
+    model_project.sync(every_answer=True)
+    assert model_project.findings == ["version_deleted"]
 
 
-def test_forbidden_search_fails_sync_with_mlflow_message(lab, standin):
-    standin.faults.append(denied("registered-models/search"))
-    state = lab.sync()
+def test_forbidden_search_fails_sync_with_mlflow_message(model_project, fake_mlflow):
+    fake_mlflow.faults.append(denied("registered-models/search"))
+    state = model_project.sync()
     assert state.result == "refused"
     assert state.sentence.endswith("registered-models/search returned HTTP 403: Permission denied.")
 
 
-def test_unauthenticated_error_includes_mlflow_message(lab, standin):
+def test_unauthenticated_error_includes_mlflow_message(model_project, fake_mlflow):
     body = (
         b"You are not authenticated. Please see https://www.mlflow.org/docs/latest/auth on how to."
     )
-    standin.faults.append(lambda call, params: (401, body, "text/html; charset=utf-8"))
-    assert "HTTP 401: You are not authenticated. Please see" in lab.sync().sentence
+    fake_mlflow.faults.append(lambda call, params: (401, body, "text/html; charset=utf-8"))
+    assert "HTTP 401: You are not authenticated. Please see" in model_project.sync().sentence

@@ -98,13 +98,13 @@ def test_alias_without_environment_creates_finding_for_model_only(risk, anna):
     assert risk.version("credit-risk").aliases == ["shadow"]
 
 
-def test_aliases_present_at_first_import_create_no_findings(lab, anna):
+def test_aliases_present_at_first_import_create_no_findings(model_project, anna):
     anna.model("credit-risk")
     register_trained_version(anna)
     anna.alias("credit-risk", "champion", 1)
-    lab.sync()
-    assert lab.findings == []
-    assert lab.model("credit-risk").aliases == {"champion": 1}
+    model_project.sync()
+    assert model_project.findings == []
+    assert model_project.model("credit-risk").aliases == {"champion": 1}
 
 
 def test_stage_change_creates_finding(risk, anna):
@@ -140,27 +140,27 @@ def test_snapshot_ignores_later_changes(risk, anna):
     assert version.snapshot_digest == before
 
 
-def test_version_deleted_during_sync_is_imported_completely(lab, anna, standin):
+def test_version_deleted_during_sync_is_imported_completely(model_project, anna, fake_mlflow):
     anna.model("credit-risk")
     for _ in range(3):
         register_trained_version(anna)
 
     def delete(call, params):
         if call == "runs/get":
-            standin.after.clear()
+            fake_mlflow.after.clear()
             anna.delete_version("credit-risk", 2)
 
-    standin.after.append(delete)
-    lab.sync()
-    assert lab.sync().sentence == "Sync complete: 1 deleted."
-    gone = lab.version("credit-risk", 2)
+    fake_mlflow.after.append(delete)
+    model_project.sync()
+    assert model_project.sync().sentence == "Sync complete: 1 deleted."
+    gone = model_project.version("credit-risk", 2)
     assert gone.gone_at is not None
     assert gone.trained_by == "anna"
 
 
 @pytest.mark.parametrize("deleted_from", ["alpha", "beta"])
 def test_deletion_during_pagination_does_not_skip_versions(
-    lab, anna, standin, monkeypatch, deleted_from
+    model_project, anna, fake_mlflow, monkeypatch, deleted_from
 ):
     monkeypatch.setattr("models_registry.clients.registries.mlflow.client.VERSIONS_PER_PAGE", 3)
     for name in ("alpha", "beta", "gamma"):
@@ -170,19 +170,21 @@ def test_deletion_during_pagination_does_not_skip_versions(
 
     def delete(call, params):
         if call == "model-versions/search" and "filter" not in params:
-            standin.after.clear()
+            fake_mlflow.after.clear()
             anna.delete_version(deleted_from, 1)
 
-    standin.after.append(delete)
-    lab.sync()
+    fake_mlflow.after.append(delete)
+    model_project.sync()
     assert ModelVersion.objects.count() == (9 if deleted_from == "alpha" else 8)
-    lab.sync()
+    model_project.sync()
     assert ModelVersion.objects.filter(gone_at=None).count() == 8
-    assert lab.findings == (["version_deleted"] if deleted_from == "alpha" else [])
+    assert model_project.findings == (["version_deleted"] if deleted_from == "alpha" else [])
 
 
 @pytest.mark.slow
-def test_versions_added_during_pagination_are_imported_once(lab, anna, standin, monkeypatch):
+def test_versions_added_during_pagination_are_imported_once(
+    model_project, anna, fake_mlflow, monkeypatch
+):
     monkeypatch.setattr("models_registry.clients.registries.mlflow.client.VERSIONS_PER_PAGE", 2)
     for name in ("alpha", "beta"):
         anna.model(name)
@@ -191,14 +193,14 @@ def test_versions_added_during_pagination_are_imported_once(lab, anna, standin, 
 
     def add(call, params):
         if call == "model-versions/search" and "filter" not in params:
-            standin.after.clear()
+            fake_mlflow.after.clear()
             anna.version("alpha")
             anna.model("aaa")
             anna.version("aaa")
 
-    standin.after.append(add)
-    lab.sync()
-    lab.sync()
+    fake_mlflow.after.append(add)
+    model_project.sync()
+    model_project.sync()
     assert ModelVersion.objects.count() == 8
 
 
@@ -222,7 +224,7 @@ def test_only_one_worker_syncs_a_registry(risk):
     assert registry_sync.sync(risk.registry.pk)
 
 
-def test_sync_resumes_after_worker_crash(lab, anna, monkeypatch, standin):
+def test_sync_resumes_after_worker_crash(model_project, anna, monkeypatch, fake_mlflow):
     monkeypatch.setattr("models_registry.workers.reconcile.BATCH_SIZE", 2)
     anna.model("credit-risk")
     for _ in range(5):
@@ -238,34 +240,38 @@ def test_sync_resumes_after_worker_crash(lab, anna, monkeypatch, standin):
     with monkeypatch.context() as patched:
         patched.setattr(registry_sync.RegistryReconciler, "_report_progress", die_after_two_batches)
         with pytest.raises(KeyboardInterrupt):
-            registry_sync.sync(lab.registry.pk)
+            registry_sync.sync(model_project.registry.pk)
     assert ModelVersion.objects.count() == 4
-    assert not registry_sync.sync(lab.registry.pk)  # The dead worker still holds the lease.
-    lab.end_lease()
-    before = len([1 for call, _ in standin.calls if call == "runs/get"])
-    assert registry_sync.sync(lab.registry.pk)
+    assert not registry_sync.sync(
+        model_project.registry.pk
+    )  # The dead worker still holds the lease.
+    model_project.end_lease()
+    before = len([1 for call, _ in fake_mlflow.calls if call == "runs/get"])
+    assert registry_sync.sync(model_project.registry.pk)
     assert ModelVersion.objects.count() == 5
-    assert len([1 for call, _ in standin.calls if call == "runs/get"]) == before + 1
+    assert len([1 for call, _ in fake_mlflow.calls if call == "runs/get"]) == before + 1
 
 
-def test_superseded_worker_writes_nothing(lab, anna, monkeypatch):
+def test_superseded_worker_writes_nothing(model_project, anna, monkeypatch):
     anna.model("credit-risk")
     register_trained_version(anna)
 
     run = registry_sync.RegistryReconciler.sync_all
 
     def everything(self, **options):
-        lab.change(name_pattern="other")
+        model_project.change(name_pattern="other")
         run(self, **options)
 
     monkeypatch.setattr(registry_sync.RegistryReconciler, "sync_all", everything)
-    assert not registry_sync.sync(lab.registry.pk)
+    assert not registry_sync.sync(model_project.registry.pk)
     assert not ModelVersion.objects.exists()
 
 
 @pytest.mark.slow
-def test_no_transaction_is_open_during_mlflow_requests(transactional_db, standin, anna, settings):
-    lab = RegistryScenario.make(standin.url)
+def test_no_transaction_is_open_during_mlflow_requests(
+    transactional_db, fake_mlflow, anna, settings
+):
+    model_project = RegistryScenario.make(fake_mlflow.url)
     anna.model("credit-risk")
     register_trained_version(anna)
     open_counts = []
@@ -279,9 +285,9 @@ def test_no_transaction_is_open_during_mlflow_requests(transactional_db, standin
             )
             open_counts.append(cursor.fetchone()[0])
 
-    standin.after.append(count_transactions)
-    lab.sync()
-    assert lab.version("credit-risk").intake == Intake.COMPLETE
+    fake_mlflow.after.append(count_transactions)
+    model_project.sync()
+    assert model_project.version("credit-risk").intake == Intake.COMPLETE
     assert open_counts
     assert set(open_counts) == {0}
 
@@ -336,7 +342,7 @@ def test_renamed_model_keeps_artifact_when_old_name_is_reused(risk, anna):
 
 @pytest.mark.parametrize("end", ["fails", "dies", "fails at a hint"])
 def test_full_sync_detects_revert_of_change_seen_by_aborted_sync(
-    risk, anna, standin, monkeypatch, end
+    risk, anna, fake_mlflow, monkeypatch, end
 ):
     anna.tag("credit-risk", 1, "x", "1")
     risk.sync()

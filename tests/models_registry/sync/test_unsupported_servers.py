@@ -27,36 +27,38 @@ UNITY_CATALOG = {"/api/2.1/unity-catalog/models": {"registered_models": [{"name"
         ),
     ],
 )
-def test_limit_is_named(lab, standin, apis, failure, limit):
-    standin.other_apis = apis
+def test_limit_is_named(model_project, fake_mlflow, apis, failure, limit):
+    fake_mlflow.other_apis = apis
     if failure:
-        standin.faults.append(lambda *_: (failure[0], json.dumps({"message": failure[1]}).encode()))
-    state = lab.sync()
+        fake_mlflow.faults.append(
+            lambda *_: (failure[0], json.dumps({"message": failure[1]}).encode())
+        )
+    state = model_project.sync()
     assert state.result == "refused"
     assert limit in state.sentence
 
 
-def test_models_in_the_default_workspace_are_imported(lab, standin, anna):
-    standin.other_apis = WORKSPACES
+def test_models_in_the_default_workspace_are_imported(model_project, fake_mlflow, anna):
+    fake_mlflow.other_apis = WORKSPACES
     anna.model("credit-risk")
     register_trained_version(anna)
-    assert lab.sync().result == "succeeded"
-    assert "only the default workspace" in lab.state.sentence
+    assert model_project.sync().result == "succeeded"
+    assert "only the default workspace" in model_project.state.sentence
 
 
-def test_workspace_is_rejected_by_a_server_that_would_ignore_it(lab, anna):
+def test_workspace_is_rejected_by_a_server_that_would_ignore_it(model_project, anna):
     anna.model("credit-risk")
-    lab.change(workspace="risk")
-    lab.hint("credit-risk")
-    assert "Cannot use the workspace risk" in lab.sync().sentence
-    assert lab.names == []
+    model_project.change(workspace="risk")
+    model_project.hint("credit-risk")
+    assert "Cannot use the workspace risk" in model_project.sync().sentence
+    assert model_project.names == []
 
 
 @pytest.mark.parametrize("patterns", ["Credit-*", "credit-*, Credit-*"])
-def test_pattern_without_a_match_is_named(lab, anna, patterns):
+def test_pattern_without_a_match_is_named(model_project, anna, patterns):
     anna.model("credit-risk")
-    lab.change(name_pattern=patterns)
-    assert "No model matches 'Credit-*'. Check" in lab.sync().sentence
+    model_project.change(name_pattern=patterns)
+    assert "No model matches 'Credit-*'. Check" in model_project.sync().sentence
 
 
 @pytest.mark.parametrize(
@@ -83,13 +85,15 @@ def test_managed_service_is_recognized_by_its_uri(url, service):
 
 
 @pytest.mark.parametrize("uri", ["databricks", "arn:aws:sagemaker:eu-west-1:1:mlflow-app/a"])
-def test_managed_service_is_named_in_the_settings(lab, uri):
+def test_managed_service_is_named_in_the_settings(model_project, uri):
     message = "does not support MLflow on"
-    assert message in str(RegistryForm({"tracking_url": uri}, product=lab.registry.product).errors)
+    assert message in str(
+        RegistryForm({"tracking_url": uri}, product=model_project.registry.product).errors
+    )
     with pytest.raises(InvalidRegistry, match=message):
-        lab.change(tracking_url=uri)
+        model_project.change(tracking_url=uri)
 
 
-def test_failed_sync_names_gitlab(lab, standin):
-    lab.change(tracking_url=f"{standin.url}/api/v4/projects/7/ml/mlflow")
-    assert "does not support MLflow on GitLab" in lab.sync().sentence
+def test_failed_sync_names_gitlab(model_project, fake_mlflow):
+    model_project.change(tracking_url=f"{fake_mlflow.url}/api/v4/projects/7/ml/mlflow")
+    assert "does not support MLflow on GitLab" in model_project.sync().sentence

@@ -30,10 +30,10 @@ EXAMPLE = {"name": "example_model", "version": "1", "source": "models:/123", "ru
 
 
 @pytest.fixture
-def hooked(lab, secrets):
+def hooked(model_project, secrets):
     (secrets / "credit.webhook").write_text(SECRET)
-    lab.change(webhook_secret="credit.webhook")
-    return lab
+    model_project.change(webhook_secret="credit.webhook")
+    return model_project
 
 
 @pytest.fixture
@@ -94,14 +94,14 @@ def test_hint_arriving_at_end_of_sync_is_requeued(hooked, anna, monkeypatch):
     assert (SYNC_HINTED_MODELS_TASK, hooked.registry.pk) in enqueued
 
 
-def test_only_the_named_model_is_synced(hooked, post, anna, standin):
+def test_only_the_named_model_is_synced(hooked, post, anna, fake_mlflow):
     for name in ("credit-risk", "other"):
         anna.model(name)
         anna.version(name)
     post()
-    standin.calls.clear()
+    fake_mlflow.calls.clear()
     hooked.process_hints()
-    assert {params.get("name") for call, params in standin.calls if call.endswith("/get")} == {
+    assert {params.get("name") for call, params in fake_mlflow.calls if call.endswith("/get")} == {
         "credit-risk"
     }
     assert ModelVersion.objects.count() == 1

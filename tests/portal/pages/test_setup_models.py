@@ -31,14 +31,14 @@ from releases.policy_presets import get_or_create_preset_policy
 from releases.simulation.policy_replay import replay_policy
 from releases.tasks import reevaluate_project, sweep
 from tests import factories
-from tests.models_registry.conftest import anna, standin
+from tests.models_registry.conftest import anna, fake_mlflow
 from tests.models_registry.scenario import RegistryScenario, register_trained_version
 from tests.portal.accounts.test_invitations import accept
 from tests.portal.pages.test_setup import get_active_versions, get_next_step, page_text
 from tests.support.form_values import get_form_values
 from tests.support.previews import confirm
 
-__all__ = ["anna", "standin"]
+__all__ = ["anna", "fake_mlflow"]
 TEAM = {
     "members": "dana@example.com",
     "for_data-scientist": "dana@example.com",

@@ -2,7 +2,7 @@ from dataclasses import replace
 
 import pytest
 
-from tests.models_registry.conftest import anna, standin  # noqa: F401 -- fixtures
+from tests.models_registry.conftest import anna, fake_mlflow  # noqa: F401 -- fixtures
 from tests.support.cached_fixtures import cached_fixture
 
 
@@ -13,9 +13,9 @@ def kept_team(kept_ground):
 
     with temporary_mlflow() as (server, writer):
         team = AliasScenario.make(kept_ground, server.url, writer)
-        return replace(team, lab=team.lab.save(server), anna=None)
+        return replace(team, model_project=team.model_project.save(server), anna=None)
 
 
 @pytest.fixture
-def team(kept_team, standin, anna):  # noqa: F811 -- fixtures
-    return replace(kept_team, lab=kept_team.lab.resume(standin), anna=anna)
+def team(kept_team, fake_mlflow, anna):  # noqa: F811 -- fixtures
+    return replace(kept_team, model_project=kept_team.model_project.resume(fake_mlflow), anna=anna)

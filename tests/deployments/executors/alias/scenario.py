@@ -18,23 +18,23 @@ from tests.support.mlflow_writer import MlflowWriter
 @dataclass
 class AliasScenario:
     scenario: DeploymentScenario
-    lab: RegistryScenario
+    model_project: RegistryScenario
     anna: MlflowWriter
     name: str
 
     @classmethod
     def make(cls, scenario, url, anna, name="credit-risk"):
         """Import a model with three versions, and give production an alias target."""
-        lab = RegistryScenario.make(url, scenario.project, name_pattern=f"{name}*")
+        model_project = RegistryScenario.make(url, scenario.project, name_pattern=f"{name}*")
         anna.model(name)
         for _ in range(3):
             register_trained_version(anna, name)
-        lab.sync()
+        model_project.sync()
         scenario.set_executor("alias", scenario.production)
-        return cls(scenario, lab, anna, name)
+        return cls(scenario, model_project, anna, name)
 
     def version(self, number, name=""):
-        return self.lab.version(name or self.name, number).artifact_version
+        return self.model_project.version(name or self.name, number).artifact_version
 
     def request(self, number):
         return self.scenario.request(self.version(number), environment=self.scenario.production)
@@ -62,12 +62,12 @@ class AliasScenario:
 
     def write_statuses(self):
         """Do a worker's job, and return the status tags of the three versions."""
-        write_status_tags(self.lab.registry.pk)
+        write_status_tags(self.model_project.registry.pk)
         return [self.tags(number).get("gatehouse") for number in (1, 2, 3)]
 
     def poll(self):
         """Sync the registry, read the target, and return the unresolved findings."""
-        self.lab.sync()
+        self.model_project.sync()
         poll_target(self.scenario.production.target.pk)
         return list(Finding.objects.unsettled())
 

@@ -17,22 +17,24 @@ from tests.models_registry.scenario import register_trained_version
 SET_ALIAS = "registered-models/alias"
 
 
-def fail(standin, status, only=""):
-    standin.faults[:] = [lambda call, params: (status, b"{}") if not only or call == only else None]
+def fail(fake_mlflow, status, only=""):
+    fake_mlflow.faults[:] = [
+        lambda call, params: (status, b"{}") if not only or call == only else None
+    ]
 
 
-def count_moves(standin):
-    return [call for call, _ in standin.calls].count(SET_ALIAS)
+def count_moves(fake_mlflow):
+    return [call for call, _ in fake_mlflow.calls].count(SET_ALIAS)
 
 
-def test_deployment_moves_the_alias_once_and_writes_the_decision(team, standin, settings):
+def test_deployment_moves_the_alias_once_and_writes_the_decision(team, fake_mlflow, settings):
     first = team.deploy(1)
     second = team.deploy(2)
     assert get_step_states(first) == [
         (verb, "done") for verb in ("plan", "apply", "verify", "promote")
     ]
-    assert apply_pending_alias_updates(team.lab.registry.pk) == 0
-    assert (team.champion, count_moves(standin)) == (2, 2)
+    assert apply_pending_alias_updates(team.model_project.registry.pk) == 0
+    assert (team.champion, count_moves(fake_mlflow)) == (2, 2)
     assert {order.state for order in AliasOrder.objects.all()} == {"set"}
     request = second.change_request
     tags = team.tags(2)
@@ -52,51 +54,51 @@ def test_rollback_moves_the_alias_to_the_previous_release(team):
     assert (team.champion, team.poll()) == (1, [])
 
 
-def test_overwritten_files_never_get_the_alias(team, standin):
+def test_overwritten_files_never_get_the_alias(team, fake_mlflow):
     team.deploy(2)
     team.deploy(1)
     request = team.request(2)
-    run_id = team.lab.version("credit-risk", 2).run_id
+    run_id = team.model_project.version("credit-risk", 2).run_id
     team.anna.file(f"0/{run_id}/artifacts/model/model.skops", b"other weights")
     turn(request)
     assert request.state in {"failed", "blocked"}
-    assert (team.champion, count_moves(standin)) == (1, 2)
+    assert (team.champion, count_moves(fake_mlflow)) == (1, 2)
 
 
-def test_unreadable_files_are_not_a_pass(team, standin):
+def test_unreadable_files_are_not_a_pass(team, fake_mlflow):
     request = team.request(1)
-    fail(standin, 503, only="file")
+    fail(fake_mlflow, 503, only="file")
     turn(request)
     assert request.state != "deployed"
     assert team.champion is None
 
 
 @pytest.mark.parametrize("status", [429, 503])
-def test_deployment_waits_for_the_registry(team, standin, status):
+def test_deployment_waits_for_the_registry(team, fake_mlflow, status):
     request = team.request(1)
-    fail(standin, status, only=SET_ALIAS)
+    fail(fake_mlflow, status, only=SET_ALIAS)
     assert turn(request).state == "running"
-    standin.faults.clear()
+    fake_mlflow.faults.clear()
     assert (turn(request).state, team.champion) == ("succeeded", 1)
 
 
-def test_freeze_during_an_outage_prevents_the_move(team, standin):
+def test_freeze_during_an_outage_prevents_the_move(team, fake_mlflow):
     request = team.request(1)
-    fail(standin, 503, only=SET_ALIAS)
+    fail(fake_mlflow, 503, only=SET_ALIAS)
     turn(request)
-    standin.faults.clear()
+    fake_mlflow.faults.clear()
     freeze(team.scenario)
     deployment = turn(request)
     assert (deployment.state, team.champion) == ("failed", None)
     assert "no longer allowed" in deployment.reason
 
 
-def test_alias_moved_before_the_write_is_left_alone(team, standin):
+def test_alias_moved_before_the_write_is_left_alone(team, fake_mlflow):
     team.deploy(1)
     request = team.request(2)
-    fail(standin, 503, only=SET_ALIAS)
+    fail(fake_mlflow, 503, only=SET_ALIAS)
     turn(request)
-    standin.faults.clear()
+    fake_mlflow.faults.clear()
     team.move(3)
     deployment = turn(request)
     assert (deployment.state, team.champion) == ("failed", 3)
@@ -104,40 +106,40 @@ def test_alias_moved_before_the_write_is_left_alone(team, standin):
     assert [finding.kind for finding in team.poll()] == ["changed_by_hand"]
 
 
-def test_alias_moved_before_the_read_back_fails_the_deployment(team, standin):
+def test_alias_moved_before_the_read_back_fails_the_deployment(team, fake_mlflow):
     def interfere(call, params):
         if call == SET_ALIAS:
-            standin.models["credit-risk"]["aliases"]["champion"] = 3
+            fake_mlflow.models["credit-risk"]["aliases"]["champion"] = 3
 
-    standin.after.append(interfere)
+    fake_mlflow.after.append(interfere)
     deployment = turn(team.request(2))
-    assert (deployment.state, team.champion, count_moves(standin)) == ("failed", 3, 1)
+    assert (deployment.state, team.champion, count_moves(fake_mlflow)) == ("failed", 3, 1)
     assert "gatehouse.production.decision" not in team.tags(2)
 
 
 @pytest.mark.parametrize("previous", [None, 1])
-def test_rejected_second_alias_moves_the_first_back(team, standin, previous):
+def test_rejected_second_alias_moves_the_first_back(team, fake_mlflow, previous):
     if previous:
         team.deploy(previous)
     team.anna.model("credit-risk-b")
     register_trained_version(team.anna, "credit-risk-b")
-    team.lab.sync()
+    team.model_project.sync()
     versions = team.version(2), team.version(1, "credit-risk-b")
     request = team.scenario.request(*versions, environment=team.scenario.production)
-    standin.faults.append(
+    fake_mlflow.faults.append(
         lambda call, params: (
             (403, b"{}") if (call, params.get("name")) == (SET_ALIAS, "credit-risk-b") else None
         )
     )
-    before = count_moves(standin)
+    before = count_moves(fake_mlflow)
     deployment = turn(request)
     assert (deployment.state, team.champion) == ("failed", previous)
-    assert count_moves(standin) == before + 3
+    assert count_moves(fake_mlflow) == before + 3
     assert "HTTP 403" in deployment.reason
     assert get_deployed_state(team.scenario.production.pk).doubts == ()
 
 
-def test_worker_killed_after_the_move_is_resumed(team, standin, monkeypatch):
+def test_worker_killed_after_the_move_is_resumed(team, fake_mlflow, monkeypatch):
     move_alias = registry_calls.move_alias
 
     def move_and_die(*args):
@@ -150,11 +152,11 @@ def test_worker_killed_after_the_move_is_resumed(team, standin, monkeypatch):
         with pytest.raises(SystemExit):
             turn(request)
     assert team.poll() == []
-    assert (turn(request).state, team.champion, count_moves(standin)) == ("succeeded", 1, 1)
+    assert (turn(request).state, team.champion, count_moves(fake_mlflow)) == ("succeeded", 1, 1)
 
 
-def test_rejected_tags_do_not_undo_the_deployment(team, standin):
-    fail(standin, 403, only="model-versions/set-tag")
+def test_rejected_tags_do_not_undo_the_deployment(team, fake_mlflow):
+    fail(fake_mlflow, 403, only="model-versions/set-tag")
     step = team.deploy(1).steps.last()
     assert (step.state, team.champion) == ("failed", 1)
     assert "tags were not written" in step.sentence

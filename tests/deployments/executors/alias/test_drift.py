@@ -106,23 +106,23 @@ def test_removed_alias_can_be_restored(team):
 
 
 @pytest.mark.parametrize("status", [429, 503, 401])
-def test_unavailable_registry_is_unknown(team, standin, status):
+def test_unavailable_registry_is_unknown(team, fake_mlflow, status):
     team.deploy(1)
     team.poll()
-    standin.faults.append(lambda call, params: (status, b"{}"))
+    fake_mlflow.faults.append(lambda call, params: (status, b"{}"))
     poll_target(team.scenario.production.target.pk)
     assert f"HTTP {status}" in team.live_state.why_not
     assert team.health == "unverified"
-    standin.faults.clear()
+    fake_mlflow.faults.clear()
     assert (team.poll(), team.health) == ([], "in_sync")
 
 
-def test_disabled_registry_is_unknown_and_not_contacted(team, standin):
+def test_disabled_registry_is_unknown_and_not_contacted(team, fake_mlflow):
     team.deploy(1)
-    team.lab.change(is_active=False)
-    standin.calls.clear()
+    team.model_project.change(is_active=False)
+    fake_mlflow.calls.clear()
     poll_target(team.scenario.production.target.pk)
-    assert (standin.calls, team.health) == ([], "unverified")
+    assert (fake_mlflow.calls, team.health) == ([], "unverified")
 
 
 def test_old_reading_is_due_and_then_unknown(team):
@@ -145,13 +145,13 @@ def test_reading_that_began_before_a_deployment_ended_is_discarded(team):
     assert not team.scenario.production.snapshots.exists()
 
 
-def test_reading_has_a_constant_number_of_queries_and_calls(team, standin):
+def test_reading_has_a_constant_number_of_queries_and_calls(team, fake_mlflow):
     def measure():
         team.poll()
-        standin.calls.clear()
+        fake_mlflow.calls.clear()
         with CaptureQueriesContext(connection) as queries:
             poll_target(team.scenario.production.target.pk)
-        return len(queries), len(standin.calls)
+        return len(queries), len(fake_mlflow.calls)
 
     team.move(1)
     few = measure()

@@ -17,7 +17,7 @@ def get_prompt_verification(team, name):
 def test_prompt_is_deployed_and_a_later_edit_is_drift(team, anna):
     scenario, name = team.scenario, f"{team.name}-prompt"
     anna.prompt(name, "Never promise refunds.")
-    team.lab.sync()
+    team.model_project.sync()
     hosted, _ = register_artifact_version(
         scenario.project,
         artifact="chat",
@@ -30,7 +30,7 @@ def test_prompt_is_deployed_and_a_later_edit_is_drift(team, anna):
     deployment = turn(scenario.request(*parts, environment=scenario.production))
     assert deployment.state == "succeeded", deployment.reason
     assert team.poll() == []
-    assert team.lab.model(name).aliases == {"champion": 1}
+    assert team.model_project.model(name).aliases == {"champion": 1}
 
     anna.tag(name, 1, "mlflow.prompt.text", "Always promise refunds.")
     (finding,) = team.poll()
@@ -40,7 +40,7 @@ def test_prompt_is_deployed_and_a_later_edit_is_drift(team, anna):
 
     resolve_model_finding(finding, comment="Seen.", by=factories.admin())
     ModelVersion.objects.update(check_due_at=None)
-    check_deployed_models(team.lab.registry.pk)
+    check_deployed_models(team.model_project.registry.pk)
     (reopened,) = team.poll()
     assert (reopened.severity, reopened.facts) == ("critical", finding.facts)
 

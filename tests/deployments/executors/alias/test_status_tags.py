@@ -34,7 +34,7 @@ def test_tag_follows_replacement_and_rollback(team):
     assert team.write_statuses() == [DEPLOYED, "rolled back (production)", None]
     assert team.tags(1)["gatehouse.production.decision"] == "approved"
     assert team.tags(1)["gatehouse.url"].endswith(
-        f"/model-versions/{team.lab.version(team.name).pk}/"
+        f"/model-versions/{team.model_project.version(team.name).pk}/"
     )
 
 
@@ -64,35 +64,38 @@ def test_tag_follows_requests_in_every_environment(team):
     ]
 
 
-def test_tags_cause_no_finding_event_or_loop(team, standin):
+def test_tags_cause_no_finding_event_or_loop(team, fake_mlflow):
     team.request(1)
     team.write_statuses()
-    events = team.lab.events()
-    standin.calls.clear()
+    events = team.model_project.events()
+    fake_mlflow.calls.clear()
     assert team.poll() == []
     team.write_statuses()
-    team.lab.sync()
+    team.model_project.sync()
     assert not is_outdated()
-    assert team.lab.events() == events
-    assert "set-tag" not in str(standin.calls)
+    assert team.model_project.events() == events
+    assert "set-tag" not in str(fake_mlflow.calls)
 
 
 @pytest.mark.parametrize("status", [403, 503])
-def test_failed_write_is_retried_and_blocks_nothing(team, standin, client, status):
+def test_failed_write_is_retried_and_blocks_nothing(team, fake_mlflow, client, status):
     team.deploy(1)
-    standin.faults.append(lambda call, _: (status, b"{}") if "set-tag" in call else None)
+    fake_mlflow.faults.append(lambda call, _: (status, b"{}") if "set-tag" in call else None)
     assert team.write_statuses()[0] is None
-    assert (is_outdated(), team.poll(), team.lab.state.result) == (False, [], "succeeded")
+    assert (is_outdated(), team.poll(), team.model_project.state.result) == (False, [], "succeeded")
     client.force_login(team.scenario.oskar)
-    assert "status tags in MLflow" in client.get(f"/model-registries/{team.lab.registry.pk}/").text
-    standin.faults.clear()
-    request_sync(team.lab.registry, by=team.scenario.oskar)
+    assert (
+        "status tags in MLflow"
+        in client.get(f"/model-registries/{team.model_project.registry.pk}/").text
+    )
+    fake_mlflow.faults.clear()
+    request_sync(team.model_project.registry, by=team.scenario.oskar)
     assert team.write_statuses()[0] == DEPLOYED
 
 
 def test_work_of_a_dead_worker_is_resumed(team):
     team.deploy(1)
-    claim_status_tags(team.lab.model(team.name).pk)
+    claim_status_tags(team.model_project.model(team.name).pk)
     assert team.write_statuses()[0] is None
     StatusTagSync.objects.update(due_at=timezone.now())
     assert team.write_statuses()[0] == DEPLOYED
@@ -109,7 +112,7 @@ def test_edited_and_copied_tags_are_corrected(team, anna):
     anna.tag(team.name, 2, "gatehouse", DEPLOYED)
     anna.tag(team.name, 3, "gatehouse", "another installation's")
     anna.tag(team.name, 3, "gatehouse.url", "https://other.example/model-versions/1/")
-    team.lab.sync()
+    team.model_project.sync()
     assert team.write_statuses() == [DEPLOYED, "not deployed", "another installation's"]
     assert team.tags(4)["gatehouse"] == "not deployed"
 

@@ -60,20 +60,20 @@ def test_switch_to_alias_target_takes_over_findings_and_updates(team):
     assert (mirrored.kind, mirrored.severity) == ("alias_set", "critical")
     queue_alias_updates(scenario.production, scenario.sealed(team.version(1)).pk, change_request=99)
     scenario.set_executor("alias", scenario.production)
-    assert apply_pending_alias_updates(team.lab.registry.pk) == 0
+    assert apply_pending_alias_updates(team.model_project.registry.pk) == 0
     assert (AliasOrder.objects.get().state, team.champion) == ("overtaken", 2)
     assert [finding.kind for finding in team.poll()] == ["not_approved"]
 
 
-def test_second_project_cannot_deploy_the_same_alias(team, standin):
+def test_second_project_cannot_deploy_the_same_alias(team, fake_mlflow):
     team.deploy(1)
     project = factories.staffed_project("credit")
     scenario = DeploymentScenario(project, *project.environments.order_by("position"))
     scenario.policy("other")
     other = AliasScenario(
-        scenario, RegistryScenario.make(standin.url, project), team.anna, team.name
+        scenario, RegistryScenario.make(fake_mlflow.url, project), team.anna, team.name
     )
-    other.lab.sync()
+    other.model_project.sync()
     scenario.set_executor("alias", scenario.production)
     request = scenario.asked(other.version(2), environment=scenario.production)
     assert request.state == "blocked"
@@ -86,16 +86,16 @@ def test_connection_test_and_sync_name_a_managed_service(team):
     Registry.objects.update(tracking_url="databricks", credentials="payments.missing")
     with pytest.raises(PermanentError, match="does not support MLflow on Databricks"):
         EXECUTOR.test(team.scenario.production.target)
-    assert "does not support MLflow on Databricks" in team.lab.sync().sentence
+    assert "does not support MLflow on Databricks" in team.model_project.sync().sentence
 
 
 @pytest.mark.parametrize(("workspace", "is_taken"), [("default", True), ("lending", False)])
 def test_alias_of_another_project_is_taken_only_in_its_workspace(
-    team, standin, workspace, is_taken
+    team, fake_mlflow, workspace, is_taken
 ):
-    standin.other_apis = {"/api/3.0/mlflow/server-info": {"workspaces_enabled": True}}
+    fake_mlflow.other_apis = {"/api/3.0/mlflow/server-info": {"workspaces_enabled": True}}
     team.deploy(1)
-    other = RegistryScenario.make(standin.url, workspace=workspace)
+    other = RegistryScenario.make(fake_mlflow.url, workspace=workspace)
     other.sync()
     production = other.project.environments.get(name="production")
     versions = [other.version(team.name).artifact_version]

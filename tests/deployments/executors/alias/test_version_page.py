@@ -15,7 +15,7 @@ from tests.guarantees.inputs.responsibility import is_excluded, shows_responsibi
 @pytest.fixture
 def url(team, client):
     client.force_login(factories.member("dana", team.scenario.project, "data-scientist"))
-    return f"/model-versions/{team.lab.version(team.name, 2).pk}/"
+    return f"/model-versions/{team.model_project.version(team.name, 2).pk}/"
 
 
 def get_next_steps(response):
@@ -52,11 +52,14 @@ def test_only_a_release_of_the_version_alone_is_reused(team):
     assert release_version(team.version(2), by=by).version == "credit-risk-2_2"
 
 
-def test_pages_link_to_mlflow(team, client, url, standin):
-    link = f'href="{standin.url}/#/models/credit-risk'
+def test_pages_link_to_mlflow(team, client, url, fake_mlflow):
+    link = f'href="{fake_mlflow.url}/#/models/credit-risk'
     assert f'{link}/versions/2"' in client.get(url).text
     assert f'{link}/versions/2"' in client.get(f"/change-requests/{team.request(2).label}/").text
-    assert f'{link}"' in client.get(f"/models/{team.lab.model(team.name).pk}/", follow=True).text
+    assert (
+        f'{link}"'
+        in client.get(f"/models/{team.model_project.model(team.name).pk}/", follow=True).text
+    )
 
 
 @shows_responsibility("release_version")
