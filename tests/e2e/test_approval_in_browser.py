@@ -15,10 +15,10 @@ pytestmark = [pytest.mark.django_db(transaction=True), pytest.mark.slow]
 
 
 @pytest.fixture
-def firm(live_server, live_worker, sandbox_cluster):
-    firm = Company(live_server.url, sandbox_cluster.url)
-    yield firm.found()
-    firm.close()
+def company(live_server, live_worker, sandbox_cluster):
+    company = Company(live_server.url, sandbox_cluster.url)
+    yield company.found()
+    company.close()
 
 
 def sign_in(page, username):
@@ -32,12 +32,12 @@ def sign_in(page, username):
 
 
 @pytest.mark.parametrize("width", sample([1440, 390], in_ci=[1440]))
-def test_approver_reviews_approves_and_follows_deployment(firm, page, width):
+def test_approver_reviews_approves_and_follows_deployment(company, page, width):
     page.set_viewport_size({"width": width, "height": 900})
-    release = firm.release("1.0.0")
-    firm.bind()
-    number = firm.ask(release, "staging")["number"]
-    firm.sign(number, "tom")
+    release = company.release("1.0.0")
+    company.bind()
+    number = company.ask(release, "staging")["number"]
+    company.sign(number, "tom")
 
     sign_in(page, "sofia")
     expect(page.get_by_role("heading", level=1)).to_have_text("Inbox")
@@ -56,13 +56,13 @@ def test_approver_reviews_approves_and_follows_deployment(firm, page, width):
     expect(page.get_by_text(re.compile("^Deployed$")).first).to_be_visible(timeout=30_000)
     expect(page.get_by_text("The scan is clean.").first).to_be_visible()
     assert axe_violations(page) == []
-    assert firm.running("payments-staging") == {image["digest"] for image in release["images"]}
+    assert company.running("payments-staging") == {image["digest"] for image in release["images"]}
 
 
-def test_author_sees_why_they_cannot_approve(firm, page):
-    release = firm.release("1.0.0")
-    firm.bind()
-    number = firm.ask(release, "staging")["number"]
+def test_author_sees_why_they_cannot_approve(company, page):
+    release = company.release("1.0.0")
+    company.bind()
+    number = company.ask(release, "staging")["number"]
     sign_in(page, "dana")
     page.goto(f"/change-requests/CR-{number}/")
     expect(page.get_by_text(re.compile("authored a commit")).first).to_be_visible()

@@ -123,7 +123,7 @@ def page(browser, ingress):
 
 
 @pytest.fixture
-def firm(ingress, sandbox_cluster):
+def company(ingress, sandbox_cluster):
     with closing(Company(ingress.url, sandbox_cluster.url)) as company:
         yield company
 
@@ -146,10 +146,10 @@ def add_passkey(page, provider):
     expect(page.get_by_text("Added the passkey.")).to_be_visible(timeout=60_000)
 
 
-def set_up_project(firm, installation):
+def set_up_project(company, installation):
     installation.manage("create_admin", "root", stdin=f"{PASSWORD}\n")
     token = installation.manage("issue_token", "root").strip()
-    firm.callers["admin"] = admin = ApiClient(firm.server, token)
+    company.callers["admin"] = admin = ApiClient(company.server, token)
     admin.post("projects/", {"slug": "payments", "name": "Payments", "risk_tier": "high"})
     admin.post("people/", {"username": "dana", "full_name": "Dana", "email": "dana@example.com"})
     admin.post("projects/payments/members/", {"user": "sofia", "role": "security"})
@@ -161,14 +161,16 @@ def set_up_project(firm, installation):
         "expires_at": (timezone.now() + timedelta(days=1)).isoformat(),
     }
     issued = admin.post("service-accounts/ci-payments/tokens/", token_request)
-    firm.callers["ci"] = ApiClient(firm.server, issued["token"])
-    admin.post("clusters/", {"name": "sandbox", "server": firm.cluster, "credentials": "sandbox"})
+    company.callers["ci"] = ApiClient(company.server, issued["token"])
+    admin.post(
+        "clusters/", {"name": "sandbox", "server": company.cluster, "credentials": "sandbox"}
+    )
     admin.post("policies/", {"name": "standard", "title": "Standard"})
     admin.post("policies/standard/versions/", {"document": POLICY})
     admin.post("policies/standard/versions/1/publish/", status=200)
     for position, name in enumerate(("staging", "production"), start=1):
         path, namespace = f"projects/payments/environments/{name}", f"payments-{name}"
-        firm.namespace(namespace)
+        company.namespace(namespace)
         environment = {"name": name, "tier": name, "position": position}
         admin.post("projects/payments/environments/", environment)
         admin.put(f"{path}/policy/", {"policy": "standard", "version": 1})
@@ -176,18 +178,18 @@ def set_up_project(firm, installation):
         admin.put(f"{path}/target/", target)
 
 
-def approve_and_deploy(firm, page, release):
-    number = firm.ask(release, "staging")["number"]
-    firm.wait_for_checks(number)
-    request = firm.ci.get(f"change-requests/{number}/")
+def approve_and_deploy(company, page, release):
+    number = company.ask(release, "staging")["number"]
+    company.wait_for_checks(number)
+    request = company.ci.get(f"change-requests/{number}/")
     assert request["state"] == "awaiting_approval", request["blocking"]
     page.goto(f"/change-requests/CR-{number}/")
     page.get_by_role("button", name="Approve").click()
     use_passkey(page)
     expect(page.get_by_text("re-authenticated with a passkey").first).to_be_visible(timeout=60_000)
-    assert firm.verdict(number)["decision"] == "deployed"
+    assert company.verdict(number)["decision"] == "deployed"
     digests = {image["digest"] for image in release["images"]}
-    wait_for(lambda: firm.running("payments-staging") == digests)
+    wait_for(lambda: company.running("payments-staging") == digests)
 
 
 def download_twice(client, path):
@@ -197,10 +199,12 @@ def download_twice(client, path):
     return first
 
 
-def build_pack(firm):
-    path = f"audit/packs/{firm.admin.post('audit/packs/', {'mode': 'full'})['id']}/"
-    wait_for(lambda: firm.admin.get(path)["state"] in {"ready", "failed"}, seconds=120, every=0.5)
-    assert firm.admin.get(path)["state"] == "ready", firm.admin.get(path)["reason"]
+def build_pack(company):
+    path = f"audit/packs/{company.admin.post('audit/packs/', {'mode': 'full'})['id']}/"
+    wait_for(
+        lambda: company.admin.get(path)["state"] in {"ready", "failed"}, seconds=120, every=0.5
+    )
+    assert company.admin.get(path)["state"] == "ready", company.admin.get(path)["reason"]
     return f"{path}file/"
 
 
@@ -233,7 +237,7 @@ def check_health(installation):
 
 
 def test_company_releases_backs_up_and_restores(
-    create_installation, provider, keys, page, firm, tmp_path
+    create_installation, provider, keys, page, company, tmp_path
 ):
     original = create_installation(1)
     original.install()
@@ -242,18 +246,18 @@ def test_company_releases_backs_up_and_restores(
     VirtualAuthenticator(page)
     sign_in(page, provider)
     add_passkey(page, provider)
-    set_up_project(firm, original)
-    release = firm.release("1.0.0")
-    firm.bind()
-    report = firm.ci.upload(f"releases/{release['id']}/evidence/", "junit", junit())
+    set_up_project(company, original)
+    release = company.release("1.0.0")
+    company.bind()
+    report = company.ci.upload(f"releases/{release['id']}/evidence/", "junit", junit())
     report_path = f"evidence/{report['id']}/raw/"
-    assert download_twice(firm.ci, report_path) == junit()
-    approve_and_deploy(firm, page, release)
+    assert download_twice(company.ci, report_path) == junit()
+    approve_and_deploy(company, page, release)
 
-    pack_path = build_pack(firm)
-    pack = download_twice(firm.admin, pack_path)
+    pack_path = build_pack(company)
+    pack = download_twice(company.admin, pack_path)
     verify_pack(pack, tmp_path, keys)
-    checkpoint = firm.admin.http.get("audit/log/checkpoint").raise_for_status().content
+    checkpoint = company.admin.http.get("audit/log/checkpoint").raise_for_status().content
     (tmp_path / "checkpoint").write_bytes(checkpoint)
 
     original.run_job("backup")
@@ -268,11 +272,11 @@ def test_company_releases_backs_up_and_restores(
     restored.manage("confirm_what_runs", "--yes")
 
     # The files, the tokens, the linked identity and the passkey all work again.
-    assert download_twice(firm.ci, report_path) == junit()
-    assert download_twice(firm.admin, pack_path) == pack
+    assert download_twice(company.ci, report_path) == junit()
+    assert download_twice(company.admin, pack_path) == pack
     sign_in(page, provider, has_passkey=True)
-    approve_and_deploy(firm, page, firm.release("1.1.0"))
+    approve_and_deploy(company, page, company.release("1.1.0"))
     verify_pack(
-        download_twice(firm.admin, build_pack(firm)), tmp_path, keys, "--earlier=checkpoint"
+        download_twice(company.admin, build_pack(company)), tmp_path, keys, "--earlier=checkpoint"
     )
     check_health(restored)

@@ -7,7 +7,7 @@ import pytest
 from playwright.sync_api import expect
 
 from tests import factories
-from tests.e2e.test_approval_in_browser import firm as firm
+from tests.e2e.test_approval_in_browser import company as company
 from tests.e2e.test_approval_in_browser import sign_in
 from tests.guarantees.rules.changes import build_scan
 from tests.integrations.cli.test_client import CLIENT, git
@@ -19,25 +19,25 @@ PRODUCTION = "projects/payments/environments/production/"
 DIGEST = factories.digest("payments-api 2.0.0")
 
 
-def publish(firm, name, gates, roles):
+def publish(company, name, gates, roles):
     approvals = [{"name": role, "roles": [role], "required": 1} for role in roles]
     document = {"schema": "gatehouse.policy/v1", "gates": gates, "approvals": approvals}
-    firm.admin.post("policies/", {"name": name, "title": name.title()})
-    firm.admin.post(f"policies/{name}/versions/", {"document": document})
-    firm.admin.post(f"policies/{name}/versions/1/publish/", status=200)
+    company.admin.post("policies/", {"name": name, "title": name.title()})
+    company.admin.post(f"policies/{name}/versions/", {"document": document})
+    company.admin.post(f"policies/{name}/versions/1/publish/", status=200)
     return {"policy": name, "version": 1}
 
 
-def test_a_release_needs_the_project_and_the_baseline_approvers(firm, page, tmp_path):
-    firm.release("1.0.0")
-    firm.bind()
+def test_a_release_needs_the_project_and_the_baseline_approvers(company, page, tmp_path):
+    company.release("1.0.0")
+    company.bind()
     tests = {"name": "tests", "evidence": "junit", "expression": "evidence.failed == 0"}
     scan = {"name": "scan", "evidence": "vulnerabilities", "expression": "evidence.critical == 0"}
-    firm.admin.put(f"{PRODUCTION}policy/", publish(firm, "team", [tests], ["developer"]))
-    baseline = publish(firm, "company", [scan], ["security"])
+    company.admin.put(f"{PRODUCTION}policy/", publish(company, "team", [tests], ["developer"]))
+    baseline = publish(company, "company", [scan], ["security"])
     scope = {"tiers": ["production"], "require_protection": True}
-    firm.admin.post("baseline-policies/", baseline | scope)
-    assert firm.admin.get(PRODUCTION)["protected"]
+    company.admin.post("baseline-policies/", baseline | scope)
+    assert company.admin.get(PRODUCTION)["protected"]
 
     dana = {"GIT_AUTHOR_EMAIL": "dana@example.com", "GIT_COMMITTER_EMAIL": "dana@example.com"}
     git(tmp_path, "init", "--quiet")
@@ -46,9 +46,9 @@ def test_a_release_needs_the_project_and_the_baseline_approvers(firm, page, tmp_
     (tmp_path / "trivy.json").write_bytes(build_scan([]))
     environment = {
         "PATH": "/usr/local/bin:/usr/bin:/bin",
-        "GATEHOUSE_URL": firm.server,
+        "GATEHOUSE_URL": company.server,
         "GATEHOUSE_PROJECT": "payments",
-        "GATEHOUSE_TOKEN": firm.ci.http.headers["Authorization"].split()[1],
+        "GATEHOUSE_TOKEN": company.ci.http.headers["Authorization"].split()[1],
         "GATEHOUSE_VERSION": "2.0.0",
     }
     command = [
@@ -60,15 +60,15 @@ def test_a_release_needs_the_project_and_the_baseline_approvers(firm, page, tmp_
         command, cwd=tmp_path, env=environment, capture_output=True, text=True, check=False
     )
     assert shipped.returncode == 0, shipped.stdout + shipped.stderr
-    [request] = firm.ci.get("change-requests/")["results"]
+    [request] = company.ci.get("change-requests/")["results"]
     number = request["number"]
-    firm.wait_for_checks(number)
+    company.wait_for_checks(number)
 
-    no_approvers = publish(firm, "open", [], [])
-    assert firm.priya.put(f"{PRODUCTION}policy/", no_approvers, status=202)["config_change"]
+    no_approvers = publish(company, "open", [], [])
+    assert company.priya.put(f"{PRODUCTION}policy/", no_approvers, status=202)["config_change"]
 
     for username in ("tom", "sofia"):
-        assert firm.verdict(number, wait=0)["decision"] == "pending"
+        assert company.verdict(number, wait=0)["decision"] == "pending"
         page.context.clear_cookies()
         sign_in(page, username)
         page.wait_for_url("/")
@@ -76,4 +76,4 @@ def test_a_release_needs_the_project_and_the_baseline_approvers(firm, page, tmp_
         with page.expect_response(lambda response: response.request.method == "POST"):
             page.get_by_role("button", name="Approve").click()
     expect(page.locator("#cr-state")).to_contain_text("Deployed", timeout=60_000)
-    assert firm.running("payments-production") == {DIGEST}
+    assert company.running("payments-production") == {DIGEST}

@@ -9,16 +9,16 @@ pytestmark = [pytest.mark.django_db(transaction=True), pytest.mark.slow]
 
 
 @pytest.fixture
-def firm(live_server, live_worker, sandbox_cluster):
-    firm = Company(live_server.url, sandbox_cluster.url)
-    yield firm.found()
-    firm.close()
+def company(live_server, live_worker, sandbox_cluster):
+    company = Company(live_server.url, sandbox_cluster.url)
+    yield company.found()
+    company.close()
 
 
-def test_release_reaches_production_after_three_groups_approve(firm):
-    first = firm.release("1.0.0", metrics=False)
-    firm.bind()
-    request = firm.ask(first, "staging")
+def test_release_reaches_production_after_three_groups_approve(company):
+    first = company.release("1.0.0", metrics=False)
+    company.bind()
+    request = company.ask(first, "staging")
     number = request["number"]
     assert request["state"] == "blocked"
     assert {gate["name"]: gate["outcome"] for gate in request["gates"]}[
@@ -28,10 +28,11 @@ def test_release_reaches_production_after_three_groups_approve(firm):
 
     # Uploading the missing evidence reevaluates the request automatically.
     for image in first["images"]:
-        firm.measure(image)
+        company.measure(image)
     waiting = wait_for(
         lambda: (
-            (current := firm.ci.get(f"change-requests/{number}/"))["state"] == "awaiting_approval"
+            (current := company.ci.get(f"change-requests/{number}/"))["state"]
+            == "awaiting_approval"
             and current
         )
     )
@@ -41,62 +42,62 @@ def test_release_reaches_production_after_three_groups_approve(firm):
     ]
 
     # The author has the role but is denied with a reason. A non-member gets a 404.
-    error = firm.sign(number, "dana", status=403)
+    error = company.sign(number, "dana", status=403)
     assert "authored a commit" in error["detail"]
-    firm.olga.get(f"change-requests/{number}/", status=404)
+    company.olga.get(f"change-requests/{number}/", status=404)
 
-    firm.sign(number, "tom", "sofia")
-    assert firm.verdict(number)["decision"] == "deployed"
+    company.sign(number, "tom", "sofia")
+    assert company.verdict(number)["decision"] == "deployed"
     digests = {image["digest"] for image in first["images"]}
-    assert firm.running("payments-staging") == digests
+    assert company.running("payments-staging") == digests
 
-    promoted = firm.ask(first, "production")["number"]
-    firm.sign(promoted, "tom", "sofia")
-    assert firm.verdict(promoted, wait=0)["decision"] == "pending"
-    firm.sign(promoted, "rashid")
-    assert firm.verdict(promoted)["decision"] == "deployed"
-    assert firm.running("payments-production") == digests
+    promoted = company.ask(first, "production")["number"]
+    company.sign(promoted, "tom", "sofia")
+    assert company.verdict(promoted, wait=0)["decision"] == "pending"
+    company.sign(promoted, "rashid")
+    assert company.verdict(promoted)["decision"] == "deployed"
+    assert company.running("payments-production") == digests
 
-    environment = firm.ci.get("projects/payments/environments/production/")
+    environment = company.ci.get("projects/payments/environments/production/")
     assert digests <= {
         digest for digest in str(environment).replace("'", " ").split() if digest in digests
     }
 
 
-def test_production_is_blocked_until_release_is_verified_in_staging(firm):
-    release = firm.release("1.0.0")
-    firm.bind()
-    request = firm.ask(release, "production")
+def test_production_is_blocked_until_release_is_verified_in_staging(company):
+    release = company.release("1.0.0")
+    company.bind()
+    request = company.ask(release, "production")
     assert request["state"] == "blocked"
     assert "has not been deployed to staging" in " ".join(request["blocking"])
 
 
 @pytest.mark.usefixtures("short_grace_period")
-def test_crashing_image_fails_and_previous_release_is_restored(firm):
-    good = firm.release("1.0.0")
-    firm.bind()
-    number = firm.ask(good, "staging")["number"]
-    firm.sign(number, "tom", "sofia")
-    assert firm.verdict(number)["decision"] == "deployed"
+def test_crashing_image_fails_and_previous_release_is_restored(company):
+    good = company.release("1.0.0")
+    company.bind()
+    number = company.ask(good, "staging")["number"]
+    company.sign(number, "tom", "sofia")
+    assert company.verdict(number)["decision"] == "deployed"
 
-    bad = firm.release("1.1.0", fault="broken-crash-")
-    number = firm.ask(bad, "staging")["number"]
-    firm.sign(number, "tom", "sofia")
-    verdict = firm.verdict(number)
+    bad = company.release("1.1.0", fault="broken-crash-")
+    number = company.ask(bad, "staging")["number"]
+    company.sign(number, "tom", "sofia")
+    verdict = company.verdict(number)
     assert verdict["decision"] == "failed"
-    assert firm.ci.get(f"change-requests/{number}/")["state"] == "failed"
+    assert company.ci.get(f"change-requests/{number}/")["state"] == "failed"
     assert "CrashLoopBackOff" in " ".join(verdict["reasons"])
     digests = {image["digest"] for image in good["images"]}
-    wait_for(lambda: firm.running("payments-staging") == digests)
+    wait_for(lambda: company.running("payments-staging") == digests)
 
 
-def test_audit_log_records_the_request_lifecycle_in_order(firm):
-    release = firm.release("1.0.0")
-    firm.bind()
-    number = firm.ask(release, "staging")["number"]
-    firm.sign(number, "tom", "sofia")
-    firm.verdict(number)
-    page = firm.admin.get("audit/events/", stream=f"change-request/{number}")
+def test_audit_log_records_the_request_lifecycle_in_order(company):
+    release = company.release("1.0.0")
+    company.bind()
+    number = company.ask(release, "staging")["number"]
+    company.sign(number, "tom", "sofia")
+    company.verdict(number)
+    page = company.admin.get("audit/events/", stream=f"change-request/{number}")
     types = [event["type"] for event in page["results"]]
     lifecycle = [
         "releases.submitted",

@@ -8,78 +8,78 @@ LOG_TAIL_LENGTH = 8_000
 
 
 @pytest.fixture(scope="session")
-def _house():
+def _stack():
     from tests.support.full_stack import FullStack  # noqa: PLC0415 -- needs Django
 
-    house = FullStack.create()
+    stack = FullStack.create()
     try:
-        house.set_up()
-        house.start(*SERVICES)
-        yield house
+        stack.set_up()
+        stack.start(*SERVICES)
+        yield stack
     finally:
-        house.close()
+        stack.close()
 
 
 @pytest.fixture(scope="session")
-def _firm(_house, django_db_blocker):
+def _company(_stack, django_db_blocker):
     from tests.faults.company_setup import FaultInjectingCompany  # noqa: PLC0415 -- needs Django
 
-    firm = FaultInjectingCompany(_house.url, _house.cluster)
-    with django_db_blocker.unblock(), _house.here():
-        firm.found()
-        firm.sign_in("priya")
-    firm.release("0.1.0")
-    firm.bind()
-    yield firm
-    firm.close()
+    company = FaultInjectingCompany(_stack.url, _stack.cluster)
+    with django_db_blocker.unblock(), _stack.here():
+        company.found()
+        company.sign_in("priya")
+    company.release("0.1.0")
+    company.bind()
+    yield company
+    company.close()
 
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_makereport(item, call):
     """Attach each process's log to the report of a failed test."""
     report = yield
-    house = item.funcargs.get("house")
-    if report.failed and house is not None:
-        for name in house.processes:
-            report.sections.append((f"{name} log", house.log(name)[-LOG_TAIL_LENGTH:]))
+    stack = item.funcargs.get("stack")
+    if report.failed and stack is not None:
+        for name in stack.processes:
+            report.sections.append((f"{name} log", stack.log(name)[-LOG_TAIL_LENGTH:]))
     return report
 
 
 @pytest.fixture
-def house(_house):
+def stack(_stack):
     """Gatehouse in separate processes, restored after each test. See `tests.support.full_stack`."""
-    yield _house
+    yield _stack
     for name in SERVICES:
-        _house.thaw(name)
+        _stack.thaw(name)
     for name in ("beat", "another"):
-        if _house.alive(name):
-            _house.kill(name)
-    _house.start(*SERVICES)
+        if _stack.alive(name):
+            _stack.kill(name)
+    _stack.start(*SERVICES)
 
 
 @pytest.fixture
-def firm(_firm, house):
+def company(_company, stack):
     """A company on that stack with both images bound. Cluster faults are cleared after each test."""
-    yield _firm
-    house.start("cluster")
-    _firm.resume_rollouts()
-    _firm.lift()
+    yield _company
+    stack.start("cluster")
+    _company.resume_rollouts()
+    _company.lift()
 
 
 @pytest.fixture
-def almost(firm, house):
+def almost(company, stack):
     """Return a function that creates a request that needs one more approval.
 
     The function returns the request's number and its statement digest.
     """
 
     def create(version, fault=""):
-        number = firm.ask(firm.release(version, fault), "staging")["number"]
-        house.sweep()  # the web process enqueues nothing while it considers the broker unavailable
-        firm.wait_for_checks(number)
-        request = firm.ci.get(f"change-requests/{number}/")
+        number = company.ask(company.release(version, fault), "staging")["number"]
+        stack.sweep()  # the web process enqueues nothing while it considers the broker unavailable
+        company.wait_for_checks(number)
+        request = company.ci.get(f"change-requests/{number}/")
         assert request["state"] == "awaiting_approval", (request["blocking"], request["gates"])
-        firm.sign(number, "tom")
-        return number, firm.sofia.get(f"change-requests/{number}/")["statement_digest"]
+        company.sign(number, "tom")
+        return number, company.sofia.get(f"change-requests/{number}/")["statement_digest"]
 
     return create

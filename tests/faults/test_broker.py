@@ -11,23 +11,23 @@ pytestmark = pytest.mark.slow
 
 
 @pytest.fixture(scope="module", autouse=True)
-def _restart_web_afterward(_house):
+def _restart_web_afterward(_stack):
     """Restart the web process, which enqueues nothing for a few seconds after an outage.
 
     The tests of the next module rely on enqueued tasks.
     """
     yield
-    _house.kill("web")
-    _house.start("web")
+    _stack.kill("web")
+    _stack.start("web")
 
 
 MAX_BLOCKED_SECONDS = 4.0
 """The broker client's usual socket timeout would be 30 seconds."""
 
 
-def approve(firm, number, digest):
+def approve(company, number, digest):
     payload = {"statement_digest": digest, "comment": "read it"}
-    return firm.sofia.post(f"change-requests/{number}/approve/", payload, status=200)
+    return company.sofia.post(f"change-requests/{number}/approve/", payload, status=200)
 
 
 def read_busy_seconds():
@@ -48,10 +48,10 @@ def seconds_blocked(call):
     return elapsed - sum(busy - before.get(key, 0) for key, busy in read_busy_seconds().items())
 
 
-def assert_deployed_once(house, firm, number):
-    verdict = firm.verdict(number)
+def assert_deployed_once(stack, company, number):
+    verdict = company.verdict(number)
     assert verdict["decision"] == "deployed", verdict
-    events = house.rows.events(number)
+    events = stack.rows.events(number)
     for event_type in ("releases.queued", "releases.deploying", "deployments.started"):
         assert events.count(event_type) == 1
     assert events.count("deployments.applied") == 2  # one for each workload
@@ -59,81 +59,82 @@ def assert_deployed_once(house, firm, number):
 
 
 @pytest.mark.parametrize("how", ["kill", "freeze"])
-def test_approvals_work_during_broker_outage_and_beat_recovers_queue(house, firm, almost, how):
+def test_approvals_work_during_broker_outage_and_beat_recovers_queue(stack, company, almost, how):
     number, digest = almost(f"1.0.0-{how}")
-    getattr(house, how)("valkey")
-    assert seconds_blocked(lambda: approve(firm, number, digest)) < 2 * MAX_BLOCKED_SECONDS
+    getattr(stack, how)("valkey")
+    assert seconds_blocked(lambda: approve(company, number, digest)) < 2 * MAX_BLOCKED_SECONDS
     assert (
-        seconds_blocked(lambda: firm.sofia.get(f"change-requests/{number}/")) < MAX_BLOCKED_SECONDS
+        seconds_blocked(lambda: company.sofia.get(f"change-requests/{number}/"))
+        < MAX_BLOCKED_SECONDS
     )
-    assert seconds_blocked(lambda: firm.page("priya", "/")) < 2 * MAX_BLOCKED_SECONDS
-    assert house.rows.state(number) == "queued"
-    ready = firm.sofia.http.get(f"{house.url}/readyz")
+    assert seconds_blocked(lambda: company.page("priya", "/")) < 2 * MAX_BLOCKED_SECONDS
+    assert stack.rows.state(number) == "queued"
+    ready = company.sofia.http.get(f"{stack.url}/readyz")
     assert (ready.status_code, ready.json()["parts"]["broker"]) == (503, "not responding")
-    house.thaw("valkey")
-    house.start("valkey", "beat")
-    assert_deployed_once(house, firm, number)
+    stack.thaw("valkey")
+    stack.start("valkey", "beat")
+    assert_deployed_once(stack, company, number)
 
 
-def test_hung_broker_delays_request_only_once(house, firm):
+def test_hung_broker_delays_request_only_once(stack, company):
     """One report affects several change requests. Each is flagged in its row instead of enqueued."""
-    release = firm.release("1.1.0", metrics=False)
-    numbers = [firm.ask(release, name)["number"] for name in ("staging", "production")]
-    house.freeze("valkey")
-    assert seconds_blocked(lambda: firm.measure(release["images"][0])) < 2 * MAX_BLOCKED_SECONDS
-    firm.measure(release["images"][1])
-    house.thaw("valkey")
-    house.sweep()
-    firm.until(lambda: house.rows.state(numbers[0]) == "awaiting_approval")
+    release = company.release("1.1.0", metrics=False)
+    numbers = [company.ask(release, name)["number"] for name in ("staging", "production")]
+    stack.freeze("valkey")
+    assert seconds_blocked(lambda: company.measure(release["images"][0])) < 2 * MAX_BLOCKED_SECONDS
+    company.measure(release["images"][1])
+    stack.thaw("valkey")
+    stack.sweep()
+    company.until(lambda: stack.rows.state(numbers[0]) == "awaiting_approval")
 
 
-def test_sweep_recovers_flushed_queue(house, firm, almost):
+def test_sweep_recovers_flushed_queue(stack, company, almost):
     number, digest = almost("1.2.0")
-    house.kill("worker")
-    approve(firm, number, digest)
-    house.send(
+    stack.kill("worker")
+    approve(company, number, digest)
+    stack.send(
         "deployments.carry_out", number
     )  # in case the web process still considers the broker unavailable
-    assert house.broker.llen("carry_out") in {1, 2}, "the task is queued"
-    house.broker.flushall()
-    house.start("worker")
-    assert house.rows.state(number) == "queued"
-    house.sweep()
-    assert_deployed_once(house, firm, number)
+    assert stack.broker.llen("carry_out") in {1, 2}, "the task is queued"
+    stack.broker.flushall()
+    stack.start("worker")
+    assert stack.rows.state(number) == "queued"
+    stack.sweep()
+    assert_deployed_once(stack, company, number)
 
 
-def test_deployment_survives_broker_restart_with_data_loss(house, firm, almost):
+def test_deployment_survives_broker_restart_with_data_loss(stack, company, almost):
     number, digest = almost("1.3.0")
-    firm.pause_rollouts()
-    approve(firm, number, digest)
-    house.send(
+    company.pause_rollouts()
+    approve(company, number, digest)
+    stack.send(
         "deployments.carry_out", number
     )  # in case the web process still considers the broker unavailable
-    firm.until(lambda: "deployments.applied" in house.rows.events(number))
-    house.kill("valkey")
-    for file in (house.valkey.data / "appendonlydir").glob("*"):
+    company.until(lambda: "deployments.applied" in stack.rows.events(number))
+    stack.kill("valkey")
+    for file in (stack.valkey.data / "appendonlydir").glob("*"):
         file.unlink()
-    house.start("valkey")
-    firm.resume_rollouts()
+    stack.start("valkey")
+    company.resume_rollouts()
     # The message for the next step may have been among the lost ones.
-    firm.until(lambda: house.sweep() or house.rows.state(number) == "deployed", every=0.3)
-    assert_deployed_once(house, firm, number)
+    company.until(lambda: stack.sweep() or stack.rows.state(number) == "deployed", every=0.3)
+    assert_deployed_once(stack, company, number)
     # The worker must also take the next task. Celery 5.7.0 exited when its current task finished.
     number, digest = almost("1.3.1")
-    approve(firm, number, digest)
-    firm.until(lambda: house.sweep() or house.rows.state(number) == "deployed", every=0.3)
-    assert house.alive("worker")
+    approve(company, number, digest)
+    company.until(lambda: stack.sweep() or stack.rows.state(number) == "deployed", every=0.3)
+    assert stack.alive("worker")
 
 
-def test_duplicate_tasks_on_two_workers_create_one_deployment(house, firm, almost):
+def test_duplicate_tasks_on_two_workers_create_one_deployment(stack, company, almost):
     number, digest = almost("1.4.0")
-    house.start("another")
-    approve(firm, number, digest)
+    stack.start("another")
+    approve(company, number, digest)
     for _ in range(20):
-        house.send("deployments.carry_out", number)
-    assert_deployed_once(house, firm, number)
-    firm.until(lambda: house.broker.llen("carry_out") == 0)
-    assert house.rows.events(number).count("deployments.started") == 1
-    assert house.rows.one(
+        stack.send("deployments.carry_out", number)
+    assert_deployed_once(stack, company, number)
+    company.until(lambda: stack.broker.llen("carry_out") == 0)
+    assert stack.rows.events(number).count("deployments.started") == 1
+    assert stack.rows.one(
         "SELECT count(*) FROM deployments_deployment WHERE change_request_id = %s", number
     ) == 1  # fmt: skip

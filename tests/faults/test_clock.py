@@ -18,13 +18,13 @@ def stamp(timestamp):
     return timestamp.isoformat().replace("+00:00", "Z")
 
 
-def expire_token(house, pk):
-    house.rows.one("UPDATE catalog_apitoken SET expires_at = now() WHERE id = %s RETURNING id", pk)
+def expire_token(stack, pk):
+    stack.rows.one("UPDATE catalog_apitoken SET expires_at = now() WHERE id = %s RETURNING id", pk)
 
 
-def move_to_present(house, timestamp):
+def move_to_present(stack, timestamp):
     """Make everything that was to happen at the given time due now. No trigger notices the change."""
-    with psycopg.connect(house.postgres.url("postgres", DATABASE)) as connection:
+    with psycopg.connect(stack.postgres.url("postgres", DATABASE)) as connection:
         connection.execute("SET session_replication_role = replica")
         for table, column in (
             ("releases_evidence", "valid_until"),
@@ -36,85 +36,87 @@ def move_to_present(house, timestamp):
 
 
 @pytest.fixture
-def mona(house, firm, django_db_blocker):
+def mona(stack, company, django_db_blocker):
     """A second security approver whose membership expires at a given time."""
 
     def add_member(until):
-        firm.admin.post("people/", {"username": "mona", "full_name": "Mona"})
+        company.admin.post("people/", {"username": "mona", "full_name": "Mona"})
         member = {"user": "mona", "role": "security", "expires_at": stamp(until)}
-        firm.admin.post("projects/payments/members/", member)
-        with django_db_blocker.unblock(), house.here():
-            firm.callers["mona"] = ApiClient(house.url, factories.token(factories.person("mona")))
-        return firm.mona
+        company.admin.post("projects/payments/members/", member)
+        with django_db_blocker.unblock(), stack.here():
+            company.callers["mona"] = ApiClient(
+                stack.url, factories.token(factories.person("mona"))
+            )
+        return company.mona
 
     return add_member
 
 
-def with_evidence_until(firm, version, timestamp):
-    image = firm.build("payments-api", version)
+def with_evidence_until(company, version, timestamp):
+    image = company.build("payments-api", version)
     path = f"artifact-versions/{image['id']}/evidence/"
-    firm.ci.upload(path, "junit", junit())
+    company.ci.upload(path, "junit", junit())
     metrics = {"coverage": 90, "critical": 0}
     evidence = {"kind": "metrics", "document": metrics, "valid_until": stamp(timestamp)}
-    firm.ci.post(path, evidence)
+    company.ci.post(path, evidence)
     release = {"version": version, "artifact_versions": [image["id"]]}
-    return {**firm.ci.post("projects/payments/releases/", release), "images": [image]}
+    return {**company.ci.post("projects/payments/releases/", release), "images": [image]}
 
 
-def test_queued_request_is_not_started_after_evidence_or_membership_expires(house, firm, mona):
+def test_queued_request_is_not_started_after_evidence_or_membership_expires(stack, company, mona):
     until = datetime.now(UTC) + timedelta(hours=1)
     mona(until)
-    release = with_evidence_until(firm, "5.0.0", until)
-    stale = firm.awaiting(release)
-    orphaned = firm.awaiting(firm.release("5.1.0"))
-    house.kill("worker")
-    firm.sign(stale, "tom", "sofia")
-    firm.sign(orphaned, "tom", "mona")
-    assert [house.rows.state(n) for n in (stale, orphaned)] == ["queued", "queued"]
-    move_to_present(house, until)
+    release = with_evidence_until(company, "5.0.0", until)
+    stale = company.awaiting(release)
+    orphaned = company.awaiting(company.release("5.1.0"))
+    stack.kill("worker")
+    company.sign(stale, "tom", "sofia")
+    company.sign(orphaned, "tom", "mona")
+    assert [stack.rows.state(n) for n in (stale, orphaned)] == ["queued", "queued"]
+    move_to_present(stack, until)
 
-    house.start("worker")
-    firm.until(lambda: house.sweep() or house.rows.state(stale) == "blocked", every=0.3)
-    firm.until(
-        lambda: house.sweep() or house.rows.state(orphaned) == "awaiting_approval", every=0.3
+    stack.start("worker")
+    company.until(lambda: stack.sweep() or stack.rows.state(stale) == "blocked", every=0.3)
+    company.until(
+        lambda: stack.sweep() or stack.rows.state(orphaned) == "awaiting_approval", every=0.3
     )
     for number in (stale, orphaned):
-        events = house.rows.events(number)
+        events = stack.rows.events(number)
         assert events.count("releases.approvals_voided") == 1
         assert "deployments.started" not in events
-    blocking = " ".join(firm.ci.get(f"change-requests/{stale}/")["blocking"])
+    blocking = " ".join(company.ci.get(f"change-requests/{stale}/")["blocking"])
     assert "metrics" in blocking
-    waiting = firm.ci.get(f"change-requests/{orphaned}/")
+    waiting = company.ci.get(f"change-requests/{orphaned}/")
     assert [(rule["name"], rule["missing"]) for rule in waiting["rules"]] == [
         ("engineering", 0),
         ("security", 1),
     ]
 
     # Both requests proceed: one with new evidence and approvals, the other with another approver.
-    firm.measure(release["images"][0])
-    firm.until(lambda: house.rows.state(stale) == "awaiting_approval")
-    firm.sign(stale, "tom", "sofia")
-    firm.sign(orphaned, "sofia")
+    company.measure(release["images"][0])
+    company.until(lambda: stack.rows.state(stale) == "awaiting_approval")
+    company.sign(stale, "tom", "sofia")
+    company.sign(orphaned, "sofia")
     for number in (stale, orphaned):
-        assert firm.verdict(number)["decision"] == "deployed"
-        assert house.rows.events(number).count("deployments.started") == 1
+        assert company.verdict(number)["decision"] == "deployed"
+        assert stack.rows.events(number).count("deployments.started") == 1
 
 
 @pytest.mark.parametrize("how", ["expires", "is revoked"])
-def test_long_poll_ends_when_token_expires_or_is_revoked(house, firm, how):
-    number = firm.awaiting(firm.release(f"5.2.{len(how)}"))
+def test_long_poll_ends_when_token_expires_or_is_revoked(stack, company, how):
+    number = company.awaiting(company.release(f"5.2.{len(how)}"))
     until = datetime.now(UTC) + timedelta(hours=1)
     body = {"name": how, "scopes": ["read"], "expires_at": stamp(until)}
-    issued = firm.admin.post("service-accounts/ci-payments/tokens/", body)
-    caller = ApiClient(house.url, issued["token"])
+    issued = company.admin.post("service-accounts/ci-payments/tokens/", body)
+    caller = ApiClient(stack.url, issued["token"])
     last_used = "SELECT last_used_at FROM catalog_apitoken WHERE id = %s"
     with ThreadPoolExecutor() as threads:
         poll = threads.submit(caller.get, f"change-requests/{number}/verdict/", status=401, wait=20)
-        firm.until(lambda: house.rows.one(last_used, issued["id"]))  # the poll has authenticated
+        company.until(lambda: stack.rows.one(last_used, issued["id"]))  # the poll has authenticated
         if how == "is revoked":
-            firm.admin.post(f"tokens/{issued['id']}/revoke/", status=200)
+            company.admin.post(f"tokens/{issued['id']}/revoke/", status=200)
         else:
-            expire_token(house, issued["id"])
+            expire_token(stack, issued["id"])
         response = poll.result(timeout=10)
     assert response["code"] == "not_authenticated"
     caller.http.close()

@@ -9,15 +9,15 @@ pytestmark = pytest.mark.slow
 FINAL_EVENTS = {"deployments.succeeded", "deployments.failed", "deployments.errored"}
 
 
-def approve(firm, number, digest):
+def approve(company, number, digest):
     payload = {"statement_digest": digest, "comment": "read it"}
-    firm.sofia.post(f"change-requests/{number}/approve/", payload, status=200)
+    company.sofia.post(f"change-requests/{number}/approve/", payload, status=200)
 
 
-def sweep_until(house, firm, number, state):
+def sweep_until(stack, company, number, state):
     """Sweep until the request reaches the state, and assert that the deployment ended once."""
-    firm.until(lambda: house.sweep() or house.rows.state(number) == state, every=0.3)
-    events = house.rows.events(number)
+    company.until(lambda: stack.sweep() or stack.rows.state(number) == state, every=0.3)
+    events = stack.rows.events(number)
     assert [event for event in events if event in FINAL_EVENTS] == [
         {"deployed": "deployments.succeeded"}.get(state, f"deployments.{state}")
     ]
@@ -25,57 +25,57 @@ def sweep_until(house, firm, number, state):
     return events
 
 
-def wait_until_applied(house, firm, number):
+def wait_until_applied(stack, company, number):
     """Sweep until both workloads are applied. A task message can be lost (docs/adr/0006)."""
-    firm.until(
-        lambda: house.sweep() or house.rows.events(number).count("deployments.applied") == 2,
+    company.until(
+        lambda: stack.sweep() or stack.rows.events(number).count("deployments.applied") == 2,
         every=0.3,
     )
 
 
 @pytest.fixture
-def before(house, firm, almost):
+def before(stack, company, almost):
     """Return a function that deploys a version and returns its digests."""
 
     def deploy(version):
         number, digest = almost(version)
-        approve(firm, number, digest)
-        sweep_until(house, firm, number, "deployed")
-        return firm.digests_of(version)
+        approve(company, number, digest)
+        sweep_until(stack, company, number, "deployed")
+        return company.digests_of(version)
 
     return deploy
 
 
-def test_deployment_completes_after_cluster_restarts_during_rollout(house, firm, almost):
+def test_deployment_completes_after_cluster_restarts_during_rollout(stack, company, almost):
     number, digest = almost("4.0.0")
-    firm.pause_rollouts()
-    approve(firm, number, digest)
-    wait_until_applied(house, firm, number)
-    house.kill("cluster")
-    firm.until(lambda: house.sweep() or "deployments.no_answer" in house.rows.events(number))
-    house.start("cluster")
-    events = sweep_until(house, firm, number, "deployed")
+    company.pause_rollouts()
+    approve(company, number, digest)
+    wait_until_applied(stack, company, number)
+    stack.kill("cluster")
+    company.until(lambda: stack.sweep() or "deployments.no_answer" in stack.rows.events(number))
+    stack.start("cluster")
+    events = sweep_until(stack, company, number, "deployed")
     assert events.count("deployments.applied") == 2
-    assert firm.running("payments-staging") == firm.digests_of("4.0.0")
+    assert company.running("payments-staging") == company.digests_of("4.0.0")
 
 
 def test_permanent_cluster_outage_errors_and_previous_version_keeps_running(
-    house, firm, almost, before
+    stack, company, almost, before
 ):
     running = before("4.1.0")
     number, digest = almost("4.1.1")
-    firm.pause_rollouts()
-    approve(firm, number, digest)
-    wait_until_applied(house, firm, number)
-    house.kill("cluster")
-    house.rows.expire_deployment(number)
-    events = sweep_until(house, firm, number, "errored")
+    company.pause_rollouts()
+    approve(company, number, digest)
+    wait_until_applied(stack, company, number)
+    stack.kill("cluster")
+    stack.rows.expire_deployment(number)
+    events = sweep_until(stack, company, number, "errored")
     assert "releases.failed" not in events
-    verdict = firm.ci.get(f"change-requests/{number}/verdict/")
+    verdict = company.ci.get(f"change-requests/{number}/verdict/")
     assert verdict["decision"] == "failed"
     assert "its live state is unknown" in " ".join(verdict["reasons"])
-    house.start("cluster")
-    assert running <= firm.running("payments-staging")
+    stack.start("cluster")
+    assert running <= company.running("payments-staging")
 
 
 @pytest.mark.parametrize(
@@ -87,41 +87,41 @@ def test_permanent_cluster_outage_errors_and_previous_version_keeps_running(
     ],
     ids=["500", "429", "connection closed"],
 )
-def test_transient_cluster_errors_end_as_errored(house, firm, almost, fault):
+def test_transient_cluster_errors_end_as_errored(stack, company, almost, fault):
     number, digest = almost(f"4.2.{fault.get('status', 0)}")
-    firm.fault(**fault)
-    approve(firm, number, digest)
-    events = sweep_until(house, firm, number, "errored")
+    company.fault(**fault)
+    approve(company, number, digest)
+    events = sweep_until(stack, company, number, "errored")
     assert events.count("deployments.no_answer") > 1, "the call was retried"
     assert "deployments.applied" not in events
 
 
-def test_deployment_survives_expired_resource_version(house, firm, almost):
+def test_deployment_survives_expired_resource_version(stack, company, almost):
     """The API server returns 410 when a resource version is too old."""
     number, digest = almost("4.3.0")
-    firm.pause_rollouts()
-    approve(firm, number, digest)
-    wait_until_applied(house, firm, number)
-    firm.fault("error", status=410, method="GET", requests=3)
-    firm.resume_rollouts()
-    events = sweep_until(house, firm, number, "deployed")
+    company.pause_rollouts()
+    approve(company, number, digest)
+    wait_until_applied(stack, company, number)
+    company.fault("error", status=410, method="GET", requests=3)
+    company.resume_rollouts()
+    events = sweep_until(stack, company, number, "deployed")
     assert events.count("deployments.applied") == 2
 
 
-def test_deployment_waits_for_slow_cluster(house, firm, almost):
+def test_deployment_waits_for_slow_cluster(stack, company, almost):
     number, digest = almost("4.4.0")
-    firm.fault("slow", delay=SHORT_LEASE_SECONDS / 10)
-    approve(firm, number, digest)
-    events = sweep_until(house, firm, number, "deployed")
+    company.fault("slow", delay=SHORT_LEASE_SECONDS / 10)
+    approve(company, number, digest)
+    events = sweep_until(stack, company, number, "deployed")
     assert "deployments.taken_over" not in events, "the lease was renewed during the wait"
 
 
-def test_crash_after_transient_error_ends_as_failed(house, firm, almost, before):
+def test_crash_after_transient_error_ends_as_failed(stack, company, almost, before):
     running = before("4.5.0")
     number, digest = almost("4.5.1", fault="broken-crash-")
-    firm.fault("error", status=503, requests=2)
-    approve(firm, number, digest)
-    events = sweep_until(house, firm, number, "failed")
+    company.fault("error", status=503, requests=2)
+    approve(company, number, digest)
+    events = sweep_until(stack, company, number, "failed")
     assert "deployments.no_answer" in events
     assert "releases.errored" not in events
-    firm.until(lambda: firm.running("payments-staging") == running)
+    company.until(lambda: company.running("payments-staging") == running)

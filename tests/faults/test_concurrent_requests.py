@@ -21,12 +21,12 @@ def run_concurrently(*calls):
 
 
 @pytest.fixture
-def waiting(firm):
+def waiting(company):
     """Return a function that creates a request needing two approvals, as (number, statement digest)."""
 
     def create(version):
-        number = firm.awaiting(firm.release(version))
-        return number, firm.ci.get(f"change-requests/{number}/")["statement_digest"]
+        number = company.awaiting(company.release(version))
+        return number, company.ci.get(f"change-requests/{number}/")["statement_digest"]
 
     return create
 
@@ -38,40 +38,40 @@ def decision_call(caller, number, digest, action="approve", **headers):
     )
 
 
-def approvers_of(firm, number):
-    document = firm.ci.get(f"change-requests/{number}/")
+def approvers_of(company, number):
+    document = company.ci.get(f"change-requests/{number}/")
     return sorted(approval["person"]["username"] for approval in document["approvals"])
 
 
 @pytest.mark.parametrize("turn", range(3))
-def test_concurrent_approvals_queue_request_once(house, firm, waiting, turn):
+def test_concurrent_approvals_queue_request_once(stack, company, waiting, turn):
     number, digest = waiting(f"8.0.{turn}")
     responses = run_concurrently(
-        *(decision_call(caller, number, digest) for caller in (firm.tom, firm.sofia))
+        *(decision_call(caller, number, digest) for caller in (company.tom, company.sofia))
     )
     assert [response.status_code for response in responses] == [200, 200]
-    assert firm.verdict(number)["decision"] == "deployed"
-    events = house.rows.events(number)
+    assert company.verdict(number)["decision"] == "deployed"
+    events = stack.rows.events(number)
     assert events.count("releases.approved") == 2
     assert events.count("releases.all_rules_met") == events.count("releases.queued") == 1
     assert events.count("deployments.started") == 1
-    assert approvers_of(firm, number) == ["sofia", "tom"]
+    assert approvers_of(company, number) == ["sofia", "tom"]
 
 
-def test_double_click_approves_once_and_returns_conflict(house, firm, waiting):
+def test_double_click_approves_once_and_returns_conflict(stack, company, waiting):
     number, digest = waiting("8.1.0")
-    responses = run_concurrently(*[decision_call(firm.tom, number, digest)] * 4)
+    responses = run_concurrently(*[decision_call(company.tom, number, digest)] * 4)
     assert sorted(response.status_code for response in responses) == [200, 409, 409, 409]
     codes = {response.json()["code"] for response in responses if response.status_code == 409}
     assert codes == {"already_decided"}
-    assert house.rows.events(number).count("releases.approved") == 1
-    assert approvers_of(firm, number) == ["tom"]
-    decision_call(firm.ci, number, digest, "withdraw")
+    assert stack.rows.events(number).count("releases.approved") == 1
+    assert approvers_of(company, number) == ["tom"]
+    decision_call(company.ci, number, digest, "withdraw")
 
 
-def test_double_click_with_idempotency_key_replays_response(house, firm, waiting):
+def test_double_click_with_idempotency_key_replays_response(stack, company, waiting):
     number, digest = waiting("8.2.0")
-    click = decision_call(firm.tom, number, digest, **{"Idempotency-Key": f"click-{number}"})
+    click = decision_call(company.tom, number, digest, **{"Idempotency-Key": f"click-{number}"})
     responses = run_concurrently(*[click] * 4)
     assert {response.status_code for response in responses} <= {200, 409}
     assert 200 in {response.status_code for response in responses}
@@ -81,20 +81,20 @@ def test_double_click_with_idempotency_key_replays_response(house, firm, waiting
     assert (later.status_code, later.headers["idempotency-replayed"]) == (200, "true")
     bodies = [response.content for response in responses if response.status_code == 200]
     assert set(bodies) == {later.content}
-    assert house.rows.events(number).count("releases.approved") == 1
+    assert stack.rows.events(number).count("releases.approved") == 1
 
 
 @pytest.mark.parametrize("turn", range(3))
-def test_final_approval_races_with_withdrawal(house, firm, waiting, turn):
+def test_final_approval_races_with_withdrawal(stack, company, waiting, turn):
     number, digest = waiting(f"8.3.{turn}")
-    firm.sign(number, "tom")
-    withdraw = lambda: firm.ci.http.post(  # noqa: E731 -- passed to run_concurrently
+    company.sign(number, "tom")
+    withdraw = lambda: company.ci.http.post(  # noqa: E731 -- passed to run_concurrently
         f"change-requests/{number}/withdraw/", json={"comment": "not today"}
     )
-    approval, withdrawal = run_concurrently(decision_call(firm.sofia, number, digest), withdraw)
+    approval, withdrawal = run_concurrently(decision_call(company.sofia, number, digest), withdraw)
     assert {approval.status_code, withdrawal.status_code} <= {200, 409}
-    verdict = firm.verdict(number)
-    events = house.rows.events(number)
+    verdict = company.verdict(number)
+    events = stack.rows.events(number)
     if withdrawal.status_code == 200:
         assert verdict["state"] == "withdrawn"
         assert not {"deployments.started", "releases.deploying"} & set(events)
@@ -105,15 +105,16 @@ def test_final_approval_races_with_withdrawal(house, firm, waiting, turn):
     assert events.count("releases.approved") == (2 if approval.status_code == 200 else 1)
 
 
-def test_final_approval_races_with_rejection(house, firm, waiting):
+def test_final_approval_races_with_rejection(stack, company, waiting):
     number, digest = waiting("8.4.0")
-    firm.sign(number, "tom")
+    company.sign(number, "tom")
     _, rejection = run_concurrently(
-        decision_call(firm.sofia, number, digest), decision_call(firm.tom, number, digest, "reject")
+        decision_call(company.sofia, number, digest),
+        decision_call(company.tom, number, digest, "reject"),
     )
-    verdict = firm.verdict(number)
+    verdict = company.verdict(number)
     if rejection.status_code == 200:
         assert (verdict["decision"], verdict["state"]) == ("rejected", "rejected")
-        assert "deployments.started" not in house.rows.events(number)
+        assert "deployments.started" not in stack.rows.events(number)
     else:
         assert (rejection.status_code, verdict["decision"]) == (409, "deployed")

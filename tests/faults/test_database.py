@@ -12,12 +12,12 @@ from tests import factories
 pytestmark = pytest.mark.slow
 
 
-def kill_the_postmaster(house):
-    house.kill("postgres", with_children=False)
+def kill_the_postmaster(stack):
+    stack.kill("postgres", with_children=False)
 
 
-def shut_down_immediately(house):
-    house.stop("postgres", signal.SIGQUIT)
+def shut_down_immediately(stack):
+    stack.stop("postgres", signal.SIGQUIT)
 
 
 def image(n):
@@ -32,37 +32,37 @@ def image(n):
 
 @pytest.mark.parametrize("stop_database", [kill_the_postmaster, shut_down_immediately])
 def test_deployment_resumes_after_database_restart_and_finishes_once(
-    house, firm, almost, stop_database
+    stack, company, almost, stop_database
 ):
     number, digest = almost(f"2.0.0-{stop_database.__name__[:4]}")
-    firm.pause_rollouts()
-    firm.sofia.post(
+    company.pause_rollouts()
+    company.sofia.post(
         f"change-requests/{number}/approve/",
         {"statement_digest": digest, "comment": ""},
         status=200,
     )
-    firm.until(lambda: house.rows.events(number).count("deployments.applied") == 2)
-    before = house.rows.events(number)
-    logged = len(house.log("worker"))
-    stop_database(house)
-    firm.until(lambda: "OperationalError" in house.log("worker")[logged:])
-    house.start("postgres")
-    assert house.rows.events(number)[: len(before)] == before, "committed events survive"
-    firm.resume_rollouts()
-    firm.until(lambda: house.sweep() or house.rows.state(number) == "deployed", every=0.5)
-    events = house.rows.events(number)
+    company.until(lambda: stack.rows.events(number).count("deployments.applied") == 2)
+    before = stack.rows.events(number)
+    logged = len(stack.log("worker"))
+    stop_database(stack)
+    company.until(lambda: "OperationalError" in stack.log("worker")[logged:])
+    stack.start("postgres")
+    assert stack.rows.events(number)[: len(before)] == before, "committed events survive"
+    company.resume_rollouts()
+    company.until(lambda: stack.sweep() or stack.rows.state(number) == "deployed", every=0.5)
+    events = stack.rows.events(number)
     assert events.count("deployments.started") == events.count("deployments.succeeded") == 1
     assert events.count("deployments.applied") == events.count("deployments.verified") == 2
     assert events.count("releases.deployed") == 1
     assert not {"deployments.failed", "deployments.errored"} & set(events)
-    assert house.alive("web") and house.alive("worker"), "no restart was needed"
+    assert stack.alive("web") and stack.alive("worker"), "no restart was needed"
 
 
-def test_calls_during_outage_return_503_and_confirmed_writes_survive(house, firm):
+def test_calls_during_outage_return_503_and_confirmed_writes_survive(stack, company):
     responses, in_progress = {}, threading.Event()
 
     def register(n):
-        response = firm.ci.http.post(
+        response = company.ci.http.post(
             "projects/payments/artifact-versions/",
             json=image(n),
             headers={"Idempotency-Key": f"database-{n}"},
@@ -74,7 +74,7 @@ def test_calls_during_outage_return_503_and_confirmed_writes_survive(house, firm
     with ThreadPoolExecutor(4) as calls:
         futures = [calls.submit(register, n) for n in range(60)]
         in_progress.wait(30)
-        kill_the_postmaster(house)
+        kill_the_postmaster(stack)
         for future in futures:
             future.result(60)
     failed = {n: response for n, response in responses.items() if response.status_code != 201}
@@ -83,14 +83,14 @@ def test_calls_during_outage_return_503_and_confirmed_writes_survive(house, firm
         assert response.status_code == 503, response.text
         assert response.headers["content-type"] == "application/problem+json"
         assert response.json()["code"] == "unavailable"
-    house.start("postgres")
-    stored = {row[0] for row in house.rows.all("SELECT version FROM catalog_artifactversion")}
+    stack.start("postgres")
+    stored = {row[0] for row in stack.rows.all("SELECT version FROM catalog_artifactversion")}
     assert {image(n)["version"] for n in responses.keys() - failed.keys()} <= stored
 
     for n in failed:  # retry, as a pipeline would
-        retry = firm.ci.http.post("projects/payments/artifact-versions/", json=image(n))
+        retry = company.ci.http.post("projects/payments/artifact-versions/", json=image(n))
         assert retry.status_code in {200, 201}, retry.text
-    events = house.rows.one(
+    events = stack.rows.one(
         "SELECT count(*) FROM audit_event WHERE type = 'catalog.artifact_version_registered' "
         "AND facts -> 'data' ->> 'digest' = ANY(%s)",
         [image(n)["digest"] for n in responses],
@@ -98,25 +98,27 @@ def test_calls_during_outage_return_503_and_confirmed_writes_survive(house, firm
     assert (events, len(responses)) == (60, 60), "each version was registered once"
 
 
-def test_web_recovers_all_connections_without_restart(house, firm):
-    pid = house.processes["web"].pid
+def test_web_recovers_all_connections_without_restart(stack, company):
+    pid = stack.processes["web"].pid
     with ThreadPoolExecutor(8) as calls:  # a connection in each of the web's threads
-        list(calls.map(lambda _: firm.ci.get("projects/"), range(16)))
-    kill_the_postmaster(house)
-    assert firm.ci.http.get("projects/").status_code == 503
-    assert firm.ci.http.get(f"{house.url}/livez").status_code == 200, (
+        list(calls.map(lambda _: company.ci.get("projects/"), range(16)))
+    kill_the_postmaster(stack)
+    assert company.ci.http.get("projects/").status_code == 503
+    assert company.ci.http.get(f"{stack.url}/livez").status_code == 200, (
         "otherwise the process would be restarted"
     )
-    ready = firm.ci.http.get(f"{house.url}/readyz")
+    ready = company.ci.http.get(f"{stack.url}/readyz")
     assert (ready.status_code, ready.json()["parts"]["database"]) == (503, "not responding")
-    page = firm.page("priya", "/", status=503)
+    page = company.page("priya", "/", status=503)
     assert "Database unavailable" in page.text
     assert page.headers["retry-after"] == "5"
-    house.start("postgres")
+    stack.start("postgres")
     with ThreadPoolExecutor(8) as calls:
-        statuses = list(calls.map(lambda _: firm.ci.http.get("projects/").status_code, range(16)))
+        statuses = list(
+            calls.map(lambda _: company.ci.http.get("projects/").status_code, range(16))
+        )
     assert statuses == [200] * 16
-    firm.page("priya", "/")
+    company.page("priya", "/")
     os.kill(pid, 0)
 
 

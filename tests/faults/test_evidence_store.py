@@ -15,22 +15,22 @@ def suite(cases, name="ok"):
 
 
 @pytest.fixture
-def evidence_url(firm):
+def evidence_url(company):
     """Return a function that registers an image and returns its evidence URL."""
 
     def path(version):
-        return f"artifact-versions/{firm.build('payments-api', version)['id']}/evidence/"
+        return f"artifact-versions/{company.build('payments-api', version)['id']}/evidence/"
 
     return path
 
 
 @pytest.fixture
-def limit_files(house):
+def limit_files(stack):
     """Return a function that limits the size of files that the web processes can write."""
     import psutil  # noqa: PLC0415 -- only here
 
     def web_processes():
-        master = psutil.Process(house.processes["web"].pid)
+        master = psutil.Process(stack.processes["web"].pid)
         return [master, *master.children(recursive=True)]
 
     unlimited = (resource.RLIM_INFINITY, resource.RLIM_INFINITY)
@@ -44,12 +44,12 @@ def limit_files(house):
         resource.prlimit(process.pid, resource.RLIMIT_FSIZE, unlimited)
 
 
-def files(house):
-    return {str(path) for path in house.evidence.rglob("*") if path.is_file()}
+def files(stack):
+    return {str(path) for path in stack.evidence.rglob("*") if path.is_file()}
 
 
-def upload(firm, path, content, **headers):
-    return firm.ci.http.post(
+def upload(company, path, content, **headers):
+    return company.ci.http.post(
         path, data={"kind": "junit"}, files={"file": ("junit.xml", content)}, headers=headers
     )
 
@@ -60,26 +60,26 @@ def upload(firm, path, content, **headers):
     ids=["while storing", "while receiving"],
 )
 def test_full_disk_returns_507_and_stores_nothing(
-    house, firm, evidence_url, limit_files, cases, code
+    stack, company, evidence_url, limit_files, cases, code
 ):
     path, content = evidence_url(f"6.0.{cases}"), suite(cases)
-    rows, stored = house.rows.counts(), files(house)
+    rows, stored = stack.rows.counts(), files(stack)
     limit_files(10_000)
-    response = upload(firm, path, content, **{"Idempotency-Key": f"full-{cases}"})
+    response = upload(company, path, content, **{"Idempotency-Key": f"full-{cases}"})
     assert (response.status_code, response.json()["code"]) == (507, code), response.text
     assert response.headers["content-type"] == "application/problem+json"
-    assert house.rows.counts() == rows
-    assert files(house) == stored
+    assert stack.rows.counts() == rows
+    assert files(stack) == stored
     limit_files(resource.RLIM_INFINITY)
-    retry = upload(firm, path, content, **{"Idempotency-Key": f"full-{cases}"})
+    retry = upload(company, path, content, **{"Idempotency-Key": f"full-{cases}"})
     assert retry.status_code == 201, "the idempotency key was not consumed"
 
 
-def test_connection_is_reusable_after_507(house, firm, evidence_url, limit_files):
+def test_connection_is_reusable_after_507(stack, company, evidence_url, limit_files):
     limit_files(10_000)
-    connection = http.client.HTTPConnection("127.0.0.1", house.port, timeout=30)
+    connection = http.client.HTTPConnection("127.0.0.1", stack.port, timeout=30)
     headers = {
-        "Authorization": firm.ci.http.headers["authorization"],
+        "Authorization": company.ci.http.headers["authorization"],
         "Content-Type": "multipart/form-data; boundary=x",
         "Idempotency-Key": "no-room",
     }
@@ -94,37 +94,37 @@ def test_connection_is_reusable_after_507(house, firm, evidence_url, limit_files
     connection.close()
 
 
-def test_unwritable_store_returns_507_and_records_nothing(house, firm, evidence_url):
+def test_unwritable_store_returns_507_and_records_nothing(stack, company, evidence_url):
     path = evidence_url("6.1.0")
-    rows = house.rows.counts()
-    aside = house.evidence.with_name("aside")
-    house.evidence.rename(aside)
-    house.evidence.write_text("in the way")
+    rows = stack.rows.counts()
+    aside = stack.evidence.with_name("aside")
+    stack.evidence.rename(aside)
+    stack.evidence.write_text("in the way")
     try:
-        response = upload(firm, path, suite(5))
+        response = upload(company, path, suite(5))
     finally:
-        house.evidence.unlink()
-        aside.rename(house.evidence)
+        stack.evidence.unlink()
+        aside.rename(stack.evidence)
     assert (response.status_code, response.json()["code"]) == (507, "evidence_not_kept")
-    assert house.rows.counts() == rows
-    assert upload(firm, path, suite(5)).status_code == 201
+    assert stack.rows.counts() == rows
+    assert upload(company, path, suite(5)).status_code == 201
 
 
 @pytest.mark.parametrize("loss", ["vanished", "other bytes"])
-def test_lost_or_corrupted_report_returns_410(house, firm, evidence_url, loss):
+def test_lost_or_corrupted_report_returns_410(stack, company, evidence_url, loss):
     path, content = evidence_url(f"6.2.{len(loss)}"), suite(7, name=loss[:3])
-    evidence = upload(firm, path, content).json()
+    evidence = upload(company, path, content).json()
     name = evidence["sha256"]
-    file = house.evidence / name[:2] / name[2:4] / name
+    file = stack.evidence / name[:2] / name[2:4] / name
     raw = f"evidence/{evidence['id']}/raw/"
-    assert firm.ci.http.get(raw).content == content
+    assert company.ci.http.get(raw).content == content
     file.unlink()
     if loss == "other bytes":
         file.write_bytes(content.replace(b"unit", b"tinu"))
-    lost = firm.ci.http.get(raw)
+    lost = company.ci.http.get(raw)
     assert (lost.status_code, lost.json()["code"]) == (410, "evidence_lost")
     assert name in lost.json()["detail"]
-    firm.page("priya", f"/evidence/{evidence['id']}/raw/", status=404)
-    assert firm.ci.get(f"evidence/{evidence['id']}/")["facts"], "the parsed facts remain"
-    assert upload(firm, path, content).status_code == 201
-    assert firm.ci.http.get(raw).content == content, "uploading the same file restores it"
+    company.page("priya", f"/evidence/{evidence['id']}/raw/", status=404)
+    assert company.ci.get(f"evidence/{evidence['id']}/")["facts"], "the parsed facts remain"
+    assert upload(company, path, content).status_code == 201
+    assert company.ci.http.get(raw).content == content, "uploading the same file restores it"

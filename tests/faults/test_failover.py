@@ -90,7 +90,7 @@ class ReplicatedStack(FullStack):
 
 
 @pytest.fixture
-def house():
+def stack():
     stack = ReplicatedStack.create()
     try:
         stack.set_up()
@@ -102,9 +102,9 @@ def house():
 
 
 @pytest.fixture
-def firm(house, django_db_blocker):
-    company = FaultInjectingCompany(house.url, house.cluster)
-    with django_db_blocker.unblock(), house.here():
+def company(stack, django_db_blocker):
+    company = FaultInjectingCompany(stack.url, stack.cluster)
+    with django_db_blocker.unblock(), stack.here():
         company.found()
     company.release("0.1.0")
     company.bind()
@@ -112,29 +112,29 @@ def firm(house, django_db_blocker):
     company.close()
 
 
-def approve(firm, release, environment):
-    number = firm.awaiting(release, environment)
-    firm.sign(number, "tom", "sofia", *(["rashid"] if environment == "production" else []))
+def approve(company, release, environment):
+    number = company.awaiting(release, environment)
+    company.sign(number, "tom", "sofia", *(["rashid"] if environment == "production" else []))
     return number
 
 
-def wait_until_deployed(house, *numbers):
+def wait_until_deployed(stack, *numbers):
     def is_done():
-        house.sweep()
-        return all(house.rows.state(number) == "deployed" for number in numbers)
+        stack.sweep()
+        return all(stack.rows.state(number) == "deployed" for number in numbers)
 
     wait_for(is_done, 180, every=1)
 
 
-def test_failover_loses_no_acknowledged_write_and_deploys_nothing_twice(house, firm):
-    first, second, third = (firm.release(f"1.{minor}.0") for minor in range(3))
-    wait_until_deployed(house, approve(firm, first, "staging"))
+def test_failover_loses_no_acknowledged_write_and_deploys_nothing_twice(stack, company):
+    first, second, third = (company.release(f"1.{minor}.0") for minor in range(3))
+    wait_until_deployed(stack, approve(company, first, "staging"))
     statuses, numbers, stopping = {}, itertools.count(), threading.Event()
 
     def register_versions():
         while not stopping.wait(0.05):
             n = next(numbers)
-            statuses[n] = firm.ci.http.post(
+            statuses[n] = company.ci.http.post(
                 "projects/payments/artifact-versions/", json=image(n)
             ).status_code
 
@@ -142,48 +142,48 @@ def test_failover_loses_no_acknowledged_write_and_deploys_nothing_twice(house, f
         return list(statuses.values()).count(status)
 
     # When the primary dies, one deployment is rolling out, one is queued and one is starting.
-    firm.pause_rollouts()
-    rolling = approve(firm, second, "staging")
-    wait_for(lambda: house.rows.events(rolling).count("deployments.applied") == 2)
-    queued = approve(firm, third, "staging")
+    company.pause_rollouts()
+    rolling = approve(company, second, "staging")
+    wait_for(lambda: stack.rows.events(rolling).count("deployments.applied") == 2)
+    queued = approve(company, third, "staging")
     with ThreadPoolExecutor(3) as pool:
         writers = [pool.submit(register_versions) for _ in range(3)]
         try:
             wait_for(lambda: count(201) >= 20)
-            starting = approve(firm, first, "production")
-            wait_for(lambda: "deployments.started" in house.rows.events(starting), every=0.01)
-            events = house.rows.all("SELECT uid FROM audit_event")
-            house.kill("postgres")
+            starting = approve(company, first, "production")
+            wait_for(lambda: "deployments.started" in stack.rows.events(starting), every=0.01)
+            events = stack.rows.all("SELECT uid FROM audit_event")
+            stack.kill("postgres")
             wait_for(lambda: count(503) >= 5)
             acknowledged = count(201)
-            house.promote()
-            firm.resume_rollouts()
+            stack.promote()
+            company.resume_rollouts()
             wait_for(lambda: count(201) >= acknowledged + 20)
         finally:
             stopping.set()
         for writer in writers:
             writer.result()
-    wait_until_deployed(house, rolling, queued, starting)
+    wait_until_deployed(stack, rolling, queued, starting)
 
     assert set(statuses.values()) == {201, 503}
     stored = {
-        version for (version,) in house.rows.all("SELECT version FROM catalog_artifactversion")
+        version for (version,) in stack.rows.all("SELECT version FROM catalog_artifactversion")
     }
     assert {image(n)["version"] for n, status in statuses.items() if status == 201} <= stored
-    assert set(events) <= set(house.rows.all("SELECT uid FROM audit_event"))
+    assert set(events) <= set(stack.rows.all("SELECT uid FROM audit_event"))
     for number in (rolling, queued, starting):
-        types = house.rows.events(number)
+        types = stack.rows.events(number)
         assert types.count("deployments.started") == types.count("deployments.succeeded") == 1
         assert types.count("deployments.applied") == len(WORKLOADS)
     for environment, version, rollouts in (("staging", "1.2.0", 3), ("production", "1.0.0", 1)):
         namespace = f"payments-{environment}"
-        wait_for(lambda: firm.running(namespace) == firm.digests_of(version))  # noqa: B023 -- called at once
-        url = f"{house.cluster}/apis/apps/v1/namespaces/{namespace}/deployments"
+        wait_for(lambda: company.running(namespace) == company.digests_of(version))  # noqa: B023 -- called at once
+        url = f"{stack.cluster}/apis/apps/v1/namespaces/{namespace}/deployments"
         generations = [item["metadata"]["generation"] for item in httpx.get(url).json()["items"]]
         assert generations == [rollouts] * len(WORKLOADS)
 
-    size = house.rows.one("SELECT count(*) FROM audit_event")
-    wait_for(lambda: house.rows.one("SELECT max(size) FROM audit_checkpoint") >= size, 60)
-    assert house.rows.one("SELECT count(*) FROM audit_halt") == 0
-    assert all(house.alive(name) for name in PROCESSES), "no restart was needed"
+    size = stack.rows.one("SELECT count(*) FROM audit_event")
+    wait_for(lambda: stack.rows.one("SELECT max(size) FROM audit_checkpoint") >= size, 60)
+    assert stack.rows.one("SELECT count(*) FROM audit_halt") == 0
+    assert all(stack.alive(name) for name in PROCESSES), "no restart was needed"
     print(f"{count(201)} writes acknowledged, {count(503)} refused, {size} events signed")  # noqa: T201 -- the drill's result

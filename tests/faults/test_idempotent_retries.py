@@ -16,11 +16,11 @@ COUNT_LOCK_WAITERS = "SELECT count(*) FROM pg_locks WHERE relation = %s::regclas
 
 
 @contextmanager
-def unreadable(house, table):
+def unreadable(stack, table):
     """Lock the table so that readers block until the context exits."""
-    with psycopg.connect(house.postgres.url("postgres", DATABASE)) as superuser:
+    with psycopg.connect(stack.postgres.url("postgres", DATABASE)) as superuser:
         superuser.execute(f"LOCK TABLE {table} IN ACCESS EXCLUSIVE MODE")
-        yield lambda: house.rows.one(COUNT_LOCK_WAITERS, table)
+        yield lambda: stack.rows.one(COUNT_LOCK_WAITERS, table)
 
 
 @contextmanager
@@ -37,9 +37,9 @@ def in_background(call):
     sender.join()
 
 
-def test_change_request_is_created_once_when_web_process_is_killed(house, firm):
+def test_change_request_is_created_once_when_web_process_is_killed(stack, company):
     def submit():
-        return firm.ci.http.post(
+        return company.ci.http.post(
             "projects/payments/change-requests/",
             json={"release": release, "environment": "staging", "reason": reason},
             headers={"Idempotency-Key": reason},
@@ -47,23 +47,23 @@ def test_change_request_is_created_once_when_web_process_is_killed(house, firm):
 
     def killed_before_its_commit():
         # The response needs this table, so the request blocks after writing and before committing.
-        with unreadable(house, "deployments_deployment") as count_waiters, in_background(submit):
-            firm.until(count_waiters)
-            house.kill("web")
+        with unreadable(stack, "deployments_deployment") as count_waiters, in_background(submit):
+            company.until(count_waiters)
+            stack.kill("web")
 
     def killed_after_its_commit():
         with in_background(submit):
-            firm.until(lambda: house.rows.one(COUNT_REQUESTS, reason), every=0)
-            house.kill("web")
+            company.until(lambda: stack.rows.one(COUNT_REQUESTS, reason), every=0)
+            stack.kill("web")
 
     for kill in (killed_before_its_commit, killed_after_its_commit):
         reason = kill.__name__
-        release = firm.release(f"once-{reason}")["version"]
+        release = company.release(f"once-{reason}")["version"]
         kill()
-        house.start("web")
-        response = firm.until(
+        stack.start("web")
+        response = company.until(
             lambda: (attempt := submit()).status_code != 409 and attempt, seconds=10
         )
         assert response.status_code == 201, response.text
         assert submit().json() == response.json()
-        assert house.rows.one(COUNT_REQUESTS, reason) == 1
+        assert stack.rows.one(COUNT_REQUESTS, reason) == 1

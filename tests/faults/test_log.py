@@ -26,12 +26,12 @@ INSERT = "INSERT INTO audit_event (stream, body) VALUES (%s, %s) RETURNING uid::
 
 @pytest.fixture
 def server():
-    house = FullStack.create()
+    stack = FullStack.create()
     try:
-        house.set_up()
-        yield house
+        stack.set_up()
+        yield stack
     finally:
-        house.close()
+        stack.close()
 
 
 class Writer(threading.Thread):

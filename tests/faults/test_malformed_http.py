@@ -22,30 +22,30 @@ BOMB = b"""<?xml version="1.0"?><!DOCTYPE t [<!ENTITY a "aaaaaaaaaa">
 
 
 @pytest.fixture(scope="module")
-def reports(_firm):
+def reports(_company):
     """The evidence URL of one image."""
-    return f"artifact-versions/{_firm.build('payments-api', 'wire')['id']}/evidence/"
+    return f"artifact-versions/{_company.build('payments-api', 'wire')['id']}/evidence/"
 
 
 @pytest.fixture
-def untouched(house):
+def untouched(stack):
     """Assert that the test writes no rows."""
-    before = house.rows.counts()
+    before = stack.rows.counts()
     yield
-    assert house.rows.counts() == before
+    assert stack.rows.counts() == before
 
 
-def web_processes(house):
-    master = psutil.Process(house.processes["web"].pid)
+def web_processes(stack):
+    master = psutil.Process(stack.processes["web"].pid)
     return [master, *master.children(recursive=True)]
 
 
-def memory_of(house):
-    return sum(process.memory_info().rss for process in web_processes(house))
+def memory_of(stack):
+    return sum(process.memory_info().rss for process in web_processes(stack))
 
 
-def cpu_seconds_of(house):
-    return sum(sum(process.cpu_times()[:2]) for process in web_processes(house))
+def cpu_seconds_of(stack):
+    return sum(sum(process.cpu_times()[:2]) for process in web_processes(stack))
 
 
 @pytest.mark.usefixtures("untouched")
@@ -68,15 +68,15 @@ def cpu_seconds_of(house):
     ],
     ids=lambda value: repr(value[:20]),
 )
-def test_invalid_report_is_rejected_and_not_stored(house, firm, reports, kind, content, field):
-    files = {path for path in house.evidence.rglob("*") if path.is_file()}
-    spent = cpu_seconds_of(house)
-    response = firm.ci.http.post(
+def test_invalid_report_is_rejected_and_not_stored(stack, company, reports, kind, content, field):
+    files = {path for path in stack.evidence.rglob("*") if path.is_file()}
+    spent = cpu_seconds_of(stack)
+    response = company.ci.http.post(
         reports, data={"kind": kind}, files={"file": ("report.xml", content)}
     )
     assert field in assert_problem(response, 400)["errors"]
-    assert cpu_seconds_of(house) - spent < 10
-    assert {path for path in house.evidence.rglob("*") if path.is_file()} == files
+    assert cpu_seconds_of(stack) - spent < 10
+    assert {path for path in stack.evidence.rglob("*") if path.is_file()} == files
 
 
 def multipart(size):
@@ -90,7 +90,7 @@ def multipart(size):
 
 @pytest.mark.usefixtures("untouched")
 @pytest.mark.parametrize("how", ["with its length", "in chunks", "with a key", "as JSON"])
-def test_oversized_body_is_rejected_in_bounded_memory(house, firm, reports, how):
+def test_oversized_body_is_rejected_in_bounded_memory(stack, company, reports, how):
     size = 200 * MEGABYTE
     headers = {"content-type": "multipart/form-data; boundary=x"}
     if how == "as JSON":
@@ -99,32 +99,32 @@ def test_oversized_body_is_rejected_in_bounded_memory(house, firm, reports, how)
         headers["content-length"] = str(sum(map(len, multipart(0))) + size)
     if how == "with a key":
         headers["idempotency-key"] = "huge"
-    before = memory_of(house)
-    response = firm.ci.http.post(reports, content=multipart(size), headers=headers)
+    before = memory_of(stack)
+    response = company.ci.http.post(reports, content=multipart(size), headers=headers)
     problem = assert_problem(response, *([400, 413] if how == "in chunks" else [413]))
     assert how == "in chunks" or "exceeds the limit of" in problem["detail"]
-    assert memory_of(house) - before < 60 * MEGABYTE
-    assert firm.ci.get("projects/"), "the connection is still usable"
+    assert memory_of(stack) - before < 60 * MEGABYTE
+    assert company.ci.get("projects/"), "the connection is still usable"
 
 
 @pytest.mark.usefixtures("untouched")
-def test_oversized_anonymous_body_is_rejected_unread(house, firm, reports):
-    before, spent = memory_of(house), cpu_seconds_of(house)
+def test_oversized_anonymous_body_is_rejected_unread(stack, company, reports):
+    before, spent = memory_of(stack), cpu_seconds_of(stack)
     headers = {
         "content-type": "multipart/form-data; boundary=x",
         "content-length": str(sum(map(len, multipart(0))) + 200 * MEGABYTE),
     }
     try:
         response = httpx.post(
-            f"{house.url}/api/v1/{reports}", content=multipart(200 * MEGABYTE), headers=headers
+            f"{stack.url}/api/v1/{reports}", content=multipart(200 * MEGABYTE), headers=headers
         )
     except httpx.TransportError:
         pass  # the server closed the connection during the upload
     else:
         assert_problem(response, 401, 413)
-    assert cpu_seconds_of(house) - spent < 10
-    assert memory_of(house) - before < 60 * MEGABYTE
-    assert firm.ci.get("projects/")
+    assert cpu_seconds_of(stack) - spent < 10
+    assert memory_of(stack) - before < 60 * MEGABYTE
+    assert company.ci.get("projects/")
 
 
 @pytest.mark.usefixtures("untouched")
@@ -138,10 +138,10 @@ def test_oversized_anonymous_body_is_rejected_unread(house, firm, reports):
         "Bearer gh_\x01",
     ],
 )
-def test_invalid_token_is_rejected(house, header):
+def test_invalid_token_is_rejected(stack, header):
     response = plain_http.request(
         "POST",
-        f"{house.url}/api/v1/projects/",
+        f"{stack.url}/api/v1/projects/",
         timeout=40,
         json={"slug": "new", "name": "New", "risk_tier": "low"},
         headers={"authorization": header},
@@ -150,37 +150,37 @@ def test_invalid_token_is_rejected(house, header):
 
 
 @pytest.mark.parametrize("how", ["expired", "was revoked"])
-def test_expired_or_revoked_token_is_rejected(house, firm, how):
+def test_expired_or_revoked_token_is_rejected(stack, company, how):
     until = datetime.now(UTC) + timedelta(days=1)
     body = {"name": how, "scopes": ["read", "artifacts"], "expires_at": until.isoformat()}
-    issued = firm.admin.post("service-accounts/ci-payments/tokens/", body)
-    caller = ApiClient(house.url, issued["token"])
+    issued = company.admin.post("service-accounts/ci-payments/tokens/", body)
+    caller = ApiClient(stack.url, issued["token"])
     if how == "was revoked":
-        firm.admin.post(f"tokens/{issued['id']}/revoke/", status=200)
+        company.admin.post(f"tokens/{issued['id']}/revoke/", status=200)
     else:
-        expire_token(house, issued["id"])
-    before = house.rows.counts()
+        expire_token(stack, issued["id"])
+    before = stack.rows.counts()
     problem = caller.post("projects/payments/artifact-versions/", {"artifact": "a"}, status=401)
     assert problem["code"] == "not_authenticated"
     assert issued["token"] not in str(problem)
-    assert house.rows.counts() == before
+    assert stack.rows.counts() == before
     caller.http.close()
 
 
-def test_secrets_are_not_logged(house, firm):
+def test_secrets_are_not_logged(stack, company):
     """Check the logs after this file's other requests and a failed sign-in."""
     password = "correct-horse-battery-staple"
-    with httpx.Client(base_url=house.url, timeout=40) as browser:
+    with httpx.Client(base_url=stack.url, timeout=40) as browser:
         page = browser.get("/accounts/login/")
         form = {"login": "priya", "password": password, "csrfmiddlewaretoken": _csrf(page.text)}
         assert browser.post("/accounts/login/", data=form).status_code == 200
-    firm.admin.http.post("people/", json={"username": "paul", "password": password})
-    firm.admin.http.get("projects/", params={"token": "gh_" + "q" * 43})
-    logs = house.log("web") + house.log("worker")
-    for name, caller in firm.callers.items():
+    company.admin.http.post("people/", json={"username": "paul", "password": password})
+    company.admin.http.get("projects/", params={"token": "gh_" + "q" * 43})
+    logs = stack.log("web") + stack.log("worker")
+    for name, caller in company.callers.items():
         token = caller.http.headers["authorization"].removeprefix("Bearer ")
         assert token not in logs, name
-    for secret in (password, "gh_" + "q" * 43, "gh_" + "a" * 43, *firm.sessions.values()):
+    for secret in (password, "gh_" + "q" * 43, "gh_" + "a" * 43, *company.sessions.values()):
         assert secret not in logs
 
 

@@ -63,7 +63,7 @@ class FullStack:
     @classmethod
     def create(cls) -> "FullStack":
         """Create the directories and start only the watcher. `close()` stops all processes."""
-        home = Path(tempfile.mkdtemp(prefix="gatehouse-house-"))
+        home = Path(tempfile.mkdtemp(prefix="gatehouse-stack-"))
         (home / "pids").mkdir()
         # Gatehouse sets synchronous_commit itself, so its commits reach the operating system and
         # survive any process. These tests do not simulate a machine crash.
@@ -73,9 +73,9 @@ class FullStack:
             durable=False,
         )
         valkey = ValkeyServer(home / "valkey", free_port(), "only-for-tests")
-        house = cls(home, postgres, valkey, free_port(), free_port())
-        house._watch()
-        return house
+        stack = cls(home, postgres, valkey, free_port(), free_port())
+        stack._watch()
+        return stack
 
     def set_up(self) -> None:
         """Start the servers and migrate. Start Gatehouse's own processes with `start()`."""
@@ -183,7 +183,7 @@ class FullStack:
             case _:
                 queues = ["-Q", "default,carry_out", "-c", "2", "-l", "INFO"]
                 queues += ["--without-gossip", "--without-mingle"]
-                return [*celery, "worker", "-n", f"{name}@house", *queues]
+                return [*celery, "worker", "-n", f"{name}@stack", *queues]
 
     def start(self, *names: str) -> None:
         """Start the processes that are not running, and wait until they are ready."""
@@ -233,7 +233,7 @@ class FullStack:
             case "beat":
                 return True
             case _:
-                return f"{name}@house ready." in self.log(name)[self.log_offsets[name] :]
+                return f"{name}@stack ready." in self.log(name)[self.log_offsets[name] :]
 
     def alive(self, name: str) -> bool:
         process = self.processes.get(name)
@@ -307,11 +307,11 @@ class FullStack:
 class Rows:
     """Direct SQL access to committed rows, which works even when Gatehouse is down."""
 
-    def __init__(self, house: FullStack) -> None:
-        self.house = house
+    def __init__(self, stack: FullStack) -> None:
+        self.stack = stack
 
     def all(self, statement: str, *values: object) -> list[tuple]:
-        with psycopg.connect(self.house.postgres.url("postgres", DATABASE)) as connection:
+        with psycopg.connect(self.stack.postgres.url("postgres", DATABASE)) as connection:
             return connection.execute(statement, values).fetchall()
 
     def one(self, statement: str, *values: object):
@@ -331,7 +331,7 @@ class Rows:
 
     def expire_deployment(self, number: int) -> None:
         """Move the deployment's deadline one hour into the past."""
-        with psycopg.connect(self.house.postgres.url("postgres", DATABASE)) as connection:
+        with psycopg.connect(self.stack.postgres.url("postgres", DATABASE)) as connection:
             connection.execute(
                 "UPDATE deployments_deployment SET give_up_at = give_up_at - interval '1 hour' "
                 "WHERE change_request_id = %s",

@@ -12,7 +12,7 @@ from pathlib import Path
 
 from xdist.scheduler import LoadScopeScheduling
 
-SHARED_FIXTURE = "_house"
+SHARED_FIXTURE = "_stack"
 """Starts a whole Gatehouse installation. All files that use it run in the same process."""
 
 
