@@ -45,9 +45,9 @@ CRASHES = {"replicas": 2, "hook": "broken-crash", "deadline": 1}
 
 
 @pytest.fixture
-def app(kept_ground, real_cluster, kubectl, namespace, tmp_path):
+def app(cached_scenario, real_cluster, kubectl, namespace, tmp_path):
     with FakeForge(tmp_path) as forge:
-        yield Application(kept_ground, real_cluster, forge, kubectl, namespace)
+        yield Application(cached_scenario, real_cluster, forge, kubectl, namespace)
         kubectl("delete", "applications", "--all", "-n", NAMESPACE)
 
 

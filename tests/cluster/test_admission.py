@@ -138,10 +138,10 @@ def reference(version):
 
 
 @pytest.fixture
-def site(kept_ground, real_cluster, namespace, kubectl, settings):
+def site(cached_scenario, real_cluster, namespace, kubectl, settings):
     """A Deployment that uses a tag and an idle CronJob, with the policy installed in warn mode."""
     settings.CARRY_OUT_STEADY_SECONDS = 0
-    site = Site(kept_ground, namespace, real_cluster, kubectl)
+    site = Site(cached_scenario, namespace, real_cluster, kubectl)
     site.kubectl("create", "deployment", "api", f"--image={TAGGED}")
     site.kubectl("create", "cronjob", "report", f"--image={IDLE}", "--schedule=0 0 29 2 *")
     site.kubectl("create", "serviceaccount", "gatehouse")
@@ -154,7 +154,7 @@ def site(kept_ground, real_cluster, namespace, kubectl, settings):
     site.set_target("pipeline")
     site.set_mode("warn")
     site.check_until("not_installed")
-    site.kubectl("apply", "-f", "-", stdin=build_download(kept_ground.staging).content.decode())
+    site.kubectl("apply", "-f", "-", stdin=build_download(cached_scenario.staging).content.decode())
     account = f"--serviceaccount={namespace}:gatehouse"
     site.kubectl("create", "rolebinding", "admission", "--role=gatehouse-admission", account)
     site.kubectl("create", "rolebinding", "view", "--clusterrole=view", account)

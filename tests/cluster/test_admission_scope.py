@@ -123,9 +123,9 @@ def test_missing_crd_affects_only_labeled_namespaces(plane):
 
 
 def test_outdated_policies_are_reported_until_they_are_applied_again(
-    plane, kept_ground, settings, tmp_path, client
+    plane, cached_scenario, settings, tmp_path, client
 ):
-    scenario, settings.KUBERNETES_CREDENTIALS_DIR = kept_ground, tmp_path
+    scenario, settings.KUBERNETES_CREDENTIALS_DIR = cached_scenario, tmp_path
     shutil.copy(plane.server.kubeconfig, tmp_path / "kubeconfig")
     cluster = Cluster.objects.create(name="real", credentials="kubeconfig")
     scenario.set_executor("pipeline", cluster=cluster, namespace="shop")

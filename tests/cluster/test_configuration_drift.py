@@ -30,14 +30,14 @@ SETTINGS = {
 
 
 @pytest.fixture
-def place(kept_ground, real_cluster, namespace, kubectl):
-    place = WatchedNamespace(kept_ground, real_cluster, namespace, kubectl)
+def place(cached_scenario, real_cluster, namespace, kubectl):
+    place = WatchedNamespace(cached_scenario, real_cluster, namespace, kubectl)
     template = pod_template(
         env=[{"name": "LOG_LEVEL", "value": "quietly"}],
         envFrom=[{"configMapRef": {"name": "settings"}}],
     )
     place.create(SETTINGS, workload(template=template))
-    kept_ground.bind(adopt=True)
+    cached_scenario.bind(adopt=True)
     place.deploy()
     yield place
     place.watcher.stop_watches()

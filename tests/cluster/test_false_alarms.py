@@ -36,8 +36,8 @@ ROLLOUT = {
 
 
 @pytest.fixture
-def place(kept_ground, real_cluster, namespace, kubectl):
-    place = WatchedNamespace(kept_ground, real_cluster, namespace, kubectl)
+def place(cached_scenario, real_cluster, namespace, kubectl):
+    place = WatchedNamespace(cached_scenario, real_cluster, namespace, kubectl)
     yield place
     place.watcher.stop_watches()
 

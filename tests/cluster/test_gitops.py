@@ -96,10 +96,10 @@ def sync(apply, report, forge, resource):
 
 
 @pytest.fixture
-def configure(kept_ground, real_cluster, namespace, forge, reconciler):
+def configure(cached_scenario, real_cluster, namespace, forge, reconciler):
     watch = {"cluster": real_cluster, "namespace": namespace, "reconciler_name": f"{namespace}/api"}
     return lambda **fields: use_repository(
-        kept_ground, forge.url, reconciler=reconciler, **watch, **fields
+        cached_scenario, forge.url, reconciler=reconciler, **watch, **fields
     )
 
 
@@ -108,9 +108,9 @@ def get_waiting_message(request):
 
 
 @pytest.fixture
-def pushed(kept_ground, configure, sync):
+def pushed(cached_scenario, configure, sync):
     configure()
-    request = kept_ground.request()
+    request = cached_scenario.request()
     assert "to apply commit" in get_waiting_message(request)
     return request
 
@@ -179,55 +179,57 @@ def test_failing_reconciler_is_reported_at_once(pushed, sync):
 
 
 @in_ci("flux")
-def test_suspended_reconciler_blocks_a_request(kept_ground, configure, apply, resource, reconciler):
+def test_suspended_reconciler_blocks_a_request(
+    cached_scenario, configure, apply, resource, reconciler
+):
     paused = {"syncPolicy": {"automated": {"enabled": False}}}
     resource["spec"] |= paused if reconciler == "argocd" else {"suspend": True}
     apply(json.dumps(resource))
     configure()
-    request = kept_ground.asked()
+    request = cached_scenario.asked()
     assert request.state == "blocked"
     assert "is suspended: spec." in " ".join(request.blocking)
 
 
 @pytest.mark.parametrize("reconciler", ["flux"])
 def test_suspended_and_failing_reconciler_allows_an_import_and_a_rollback(
-    kept_ground, configure, sync, resource, kubectl, namespace
+    cached_scenario, configure, sync, resource, kubectl, namespace
 ):
     kubectl("rollout", "status", "-n", namespace, "deployment/api", "--timeout=60s")
     resource["spec"]["suspend"] = True
     sync("failed", "Not ready.")
-    assert finish(submit_import(kept_ground, configure())).state == "succeeded"
+    assert finish(submit_import(cached_scenario, configure())).state == "succeeded"
     resource["spec"]["suspend"] = False
     sync()
-    request = kept_ground.request()
+    request = cached_scenario.request()
     assert "to apply commit" in get_waiting_message(request)
     sync()
     assert finish(request).state == "succeeded"
 
     resource["spec"]["suspend"] = True
     sync("failed", "Not ready.")
-    rollback = roll_back(kept_ground.staging, reason="Errors.", by=factories.person("priya"))
-    assert "is suspended" in get_waiting_message(kept_ground.complete_dry_run(rollback.number))
+    rollback = roll_back(cached_scenario.staging, reason="Errors.", by=factories.person("priya"))
+    assert "is suspended" in get_waiting_message(cached_scenario.complete_dry_run(rollback.number))
     resource["spec"]["suspend"] = False
     sync()
     assert finish(rollback).state == "succeeded"
 
 
-def test_changed_hook_needs_a_sync(kept_ground, configure, sync, forge):
+def test_changed_hook_needs_a_sync(cached_scenario, configure, sync, forge):
     hook = DEPLOYMENT.replace("apps/v1", "batch/v1").replace("Deployment", "Job")
     hook = hook.replace(
         "name: api", "name: migrate\n  annotations: {argocd.argoproj.io/hook: PreSync}"
     )
     forge.repository.commit({"plain/hook.yaml": hook, "plain/unapplied/api.yaml": DEPLOYMENT})
     configure()
-    request = kept_ground.request()
+    request = cached_scenario.request()
     turn(request)
     assert forge.repository.read("plain/unapplied/api.yaml") == DEPLOYMENT
     sync("compared")
     assert "Only hooks differ" in get_waiting_message(request)
 
 
-def test_diff_has_objects_that_depend_on_a_crd(kept_ground, configure, sync, forge):
+def test_diff_has_objects_that_depend_on_a_crd(cached_scenario, configure, sync, forge):
     template = """{{ if .Capabilities.APIVersions.Has "argoproj.io/v1alpha1" }}
 apiVersion: v1
 kind: ConfigMap
@@ -236,7 +238,7 @@ data: {a: "{{ .Values.replicas }}"}
 {{ end }}"""
     forge.repository.commit({"chart/templates/extra.yaml": template})
     configure(**HELM)
-    request = kept_ground.request(values={"replicas": 3})
+    request = cached_scenario.request(values={"replicas": 3})
     assert "extra" in [item["name"] for item in request.diffs.get().content["objects"]]
 
 
@@ -247,13 +249,15 @@ data: {a: "{{ .Values.replicas }}"}
         in_ci=[("flux_helm", ""), ("argocd", "parameters")],
     ),
 )
-def test_edited_object_is_applied(kept_ground, configure, apply, report, forge, namespace, field):
+def test_edited_object_is_applied(
+    cached_scenario, configure, apply, report, forge, namespace, field
+):
     text = application(forge.url, VALUES[field], namespace) if field else RELEASE
     forge.repository.commit({"apps/api.yaml": text})
     report(apply(text), "1.0.0")
     configure(**APPLICATION_FILE, chart_path="chart")
-    version = kept_ground.version(version="1.0")
-    request = kept_ground.request(version, values={"replicas": 1, "note": "010"})
+    version = cached_scenario.version(version="1.0")
+    request = cached_scenario.request(version, values={"replicas": 1, "note": "010"})
     assert "to apply commit" in get_waiting_message(request)
     live = apply(forge.repository.read("apps/api.yaml"))
     assert version.digest in yaml.safe_dump(live["spec"], width=1000)

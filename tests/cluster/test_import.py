@@ -110,9 +110,9 @@ def find_findings():
 
 @pytest.mark.smoke
 def test_import_then_upgrade_and_roll_back(
-    kept_ground, read_only_cluster, namespace, kubectl, helm_upgrade
+    cached_scenario, read_only_cluster, namespace, kubectl, helm_upgrade
 ):
-    scenario, priya = kept_ground, factories.person("priya")
+    scenario, priya = cached_scenario, factories.person("priya")
 
     def list_objects():
         path = "jsonpath={range .items[*]}{.metadata.uid} {.metadata.generation} {end}"

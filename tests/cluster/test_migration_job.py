@@ -24,14 +24,14 @@ drill = pytest.mark.skipif("GATEHOUSE_TORTURE" not in os.environ, reason="runs i
 
 
 @pytest.fixture
-def scenario(kept_ground, real_cluster, kubectl, namespace, tmp_path):
+def scenario(cached_scenario, real_cluster, kubectl, namespace, tmp_path):
     rules = [*read_role_rules("kubernetes.md"), JOB_RULE]
     use_account(kubectl, tmp_path / "kubeconfig", namespace, rules)
-    kept_ground.set_executor(
+    cached_scenario.set_executor(
         "kubernetes", cluster=real_cluster, namespace=namespace, migration=MIGRATION
     )
-    kept_ground.bind(adopt=True)
-    return kept_ground
+    cached_scenario.bind(adopt=True)
+    return cached_scenario
 
 
 @pytest.fixture

@@ -55,7 +55,7 @@ class RealApiPlatform(SeldonPlatform):
 
 
 @pytest.fixture
-def team(kept_ground, real_cluster, kubectl, namespace, settings):
+def team(cached_scenario, real_cluster, kubectl, namespace, settings):
     def scoped(*arguments, **options):
         return kubectl(f"--namespace={namespace}", *arguments, **options)
 
@@ -69,7 +69,7 @@ def team(kept_ground, real_cluster, kubectl, namespace, settings):
     config = json.loads(kubectl("config", "view", "--flatten", "--minify", "-o", "json").stdout)
     config["users"][0]["user"] = {"token": scoped("create", "token", "gatehouse").stdout.strip()}
     (Path(settings.KUBERNETES_CREDENTIALS_DIR) / "kubeconfig").write_text(json.dumps(config))
-    team = Team(kept_ground, RealApiPlatform(real_cluster, scoped))
+    team = Team(cached_scenario, RealApiPlatform(real_cluster, scoped))
     team.set_target(namespace=namespace)
     return team
 

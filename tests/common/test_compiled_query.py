@@ -15,40 +15,40 @@ def describe(row):
     return row and {key: value for key, value in vars(row).items() if key != "_state"}
 
 
-def test_rows_equal_those_of_the_queryset(kept_payments, django_assert_num_queries):
+def test_rows_equal_those_of_the_queryset(cached_payments, django_assert_num_queries):
     def find(project, usernames):
         rows = Membership.objects.filter(project=project, user__username__in=usernames)
         return rows.annotate(granted=F("role__permissions")).order_by("pk")
 
     load = compiled_query("user", "team", "role", "project", "project__created_by")(find)
     with django_assert_num_queries(1):
-        rows = load(kept_payments.pk, usernames=["tom", "sofia", "' OR true --"])
+        rows = load(cached_payments.pk, usernames=["tom", "sofia", "' OR true --"])
         related = [(row.user, row.team, row.role, row.project.created_by) for row in rows]
-    expected = list(find(kept_payments.pk, ["tom", "sofia"]))
+    expected = list(find(cached_payments.pk, ["tom", "sofia"]))
     assert len(rows) == 2
     assert list(map(describe, rows)) == list(map(describe, expected))
     for loaded, row in zip(related, expected, strict=True):
         wanted = (row.user, row.team, row.role, row.project.created_by)
         assert list(map(describe, loaded)) == list(map(describe, wanted))
-    assert load(kept_payments.pk, []) == []
+    assert load(cached_payments.pk, []) == []
 
 
-def test_json_columns_and_percent_signs_in_constants(kept_payments):
-    version = factories.version(kept_payments)
+def test_json_columns_and_percent_signs_in_constants(cached_payments):
+    version = factories.version(cached_payments)
     load = compiled_query()(lambda pk: ArtifactVersion.objects.filter(pk=pk, uri__contains="api"))
     [row] = load(version.pk)
     assert describe(row) == describe(ArtifactVersion.objects.get(pk=version.pk))
     assert row.authors[0]["email"] == "wanda@example.com"
 
 
-def test_values_equal_those_of_the_queryset(kept_payments):
+def test_values_equal_those_of_the_queryset(cached_payments):
     def find(project, usernames):
         rows = Membership.objects.filter(project=project, user__username__in=usernames)
         return rows.order_by("pk").values_list("user__username", "role__permissions", "created_at")
 
-    rows = compiled_values(find)(kept_payments.pk, usernames=["tom", "sofia"])
+    rows = compiled_values(find)(cached_payments.pk, usernames=["tom", "sofia"])
     assert len(rows) == 2
-    assert rows == list(find(kept_payments.pk, ["tom", "sofia"]))
+    assert rows == list(find(cached_payments.pk, ["tom", "sofia"]))
 
 
 def test_current_time_cannot_be_compiled_in(db):
@@ -58,12 +58,12 @@ def test_current_time_cannot_be_compiled_in(db):
 
 
 def test_missing_reverse_one_to_one_relation_needs_no_query(
-    kept_payments, django_assert_num_queries
+    cached_payments, django_assert_num_queries
 ):
     load = compiled_query("target")(lambda pk: Environment.objects.filter(project=pk))
     with django_assert_num_queries(1):
-        found = {row.pk: hasattr(row, "target") for row in load(kept_payments.pk)}
-    assert found == {row.pk: hasattr(row, "target") for row in kept_payments.environments.all()}
+        found = {row.pk: hasattr(row, "target") for row in load(cached_payments.pk)}
+    assert found == {row.pk: hasattr(row, "target") for row in cached_payments.environments.all()}
     assert False in found.values()
 
 
@@ -121,14 +121,14 @@ def test_default_value_is_rejected(db):
         compiled_query()(lambda team=None: Membership.objects.filter(team=team))()
 
 
-def test_none_in_a_list_is_ignored_as_in_the_orm(kept_payments):
+def test_none_in_a_list_is_ignored_as_in_the_orm(cached_payments):
     def find(usernames):
         return User.objects.exclude(username__in=usernames).order_by("pk")
 
     assert compiled_query()(find)(["tom", None]) == list(find(["tom", None])) != []
 
 
-def test_only_limits_the_columns_as_in_the_orm(kept_payments):
+def test_only_limits_the_columns_as_in_the_orm(cached_payments):
     def find():
         return Membership.objects.only("user__username", "role").order_by("pk")
 

@@ -2,18 +2,18 @@ import pytest
 
 from tests.support.cached_fixtures import cached_fixture
 
-SAVED_SCENARIOS = {"kept_deployed_image", "kept_deployed_bundle", "kept_failed_rollback"}
+SAVED_SCENARIOS = {"cached_deployed_image", "cached_deployed_bundle", "cached_failed_rollback"}
 
 
 @pytest.fixture
-def scenario(kept_ground):
-    return kept_ground
+def scenario(cached_scenario):
+    return cached_scenario
 
 
 @pytest.fixture
-def shared_scenario(transactional_db, kept_ground):
+def shared_scenario(transactional_db, cached_scenario):
     """The scenario with real commits, so that threads and workers see each other's changes."""
-    return kept_ground
+    return cached_scenario
 
 
 @pytest.fixture
@@ -49,19 +49,19 @@ def payments(scenario, api):
 
 
 @cached_fixture
-def kept_deployed_image(kept_ground):
+def cached_deployed_image(cached_scenario):
     from tests.deployments.saved_scenarios import save_deployed_image  # noqa: PLC0415 -- needs Django
 
-    return save_deployed_image(kept_ground)
+    return save_deployed_image(cached_scenario)
 
 
 @pytest.fixture
-def deployed(kept_deployed_image, api):
+def deployed(cached_deployed_image, api):
     """Like ``payments``, after a first version was deployed."""
-    return kept_deployed_image.resume(api.url)
+    return cached_deployed_image.resume(api.url)
 
 
 @pytest.fixture
-def before(kept_deployed_image):
+def before(cached_deployed_image):
     """The version that runs in the ``deployed`` scenario."""
-    return kept_deployed_image.result
+    return cached_deployed_image.result

@@ -12,7 +12,7 @@ IMAGE = "/help/images/change-request.png"
 
 
 @pytest.fixture
-def reader(client, kept_payments):
+def reader(client, cached_payments):
     client.force_login(User.objects.get(username="tom"))
     return client
 

@@ -4,11 +4,11 @@ import pytest
 
 
 @pytest.fixture
-def world(kept_payments):
+def world(cached_payments):
     """The payments project, with API clients for its users and its CI."""
     from tests.support.api_scenario import ApiScenario  # noqa: PLC0415 -- needs Django
 
-    return ApiScenario(kept_payments)
+    return ApiScenario(cached_payments)
 
 
 @pytest.fixture

@@ -4,9 +4,9 @@ import pytest
 
 
 @pytest.fixture
-def world(kept_world):
+def world(cached_world):
     """The project ``payments``, which ``oskar`` administers."""
-    return kept_world
+    return cached_world
 
 
 @pytest.fixture

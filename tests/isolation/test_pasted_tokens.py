@@ -259,8 +259,8 @@ def test_file_name_stays_a_name_and_is_offered_afterwards(world, lena, client):
     assert "workers-only" not in client.get("/projects/lending/repositories/").text
 
 
-def test_value_for_a_protected_target_waits_for_the_reviewer(kept_site, client):
-    site = kept_site
+def test_value_for_a_protected_target_waits_for_the_reviewer(cached_site, client):
+    site = cached_site
 
     def paste(environment, value, **fields):
         url = f"/projects/{site.project.slug}/environments/{environment.name}/target/"
@@ -352,8 +352,8 @@ def test_file_with_a_random_name_keeps_working(world, repository, secrets, serve
 
 
 @pytest.mark.parametrize("after", [{"credentials": TOKEN}, {"checks": [CHECK]}])
-def test_only_the_migration_reads_proposals(kept_site, after):
-    site = kept_site
+def test_only_the_migration_reads_proposals(cached_site, after):
+    site = cached_site
     site.protect()
     proposed(lambda: connect_ci_system(site.project, **PIPELINE, credentials="key", by=site.admin))
     ConfigChange.objects.pending().update(diff=build_diff({}, after))

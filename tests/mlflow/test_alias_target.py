@@ -15,10 +15,10 @@ from tests.deployments.executors.gitops.scenario import turn
 
 
 @pytest.fixture
-def team(kept_ground, tracking_url, anna, settings):
+def team(cached_scenario, tracking_url, anna, settings):
     settings.OUTGOING_ALLOWED_HOSTS = ["127.0.0.1"]
     settings.CARRY_OUT_LEASE_SECONDS = 120
-    return AliasScenario.make(kept_ground, tracking_url, anna, f"alias-{uuid4().hex[:8]}")
+    return AliasScenario.make(cached_scenario, tracking_url, anna, f"alias-{uuid4().hex[:8]}")
 
 
 def test_deploy_restore_and_roll_back(team):

@@ -87,10 +87,10 @@ def test_library_accepts_the_recorded_hub(tmp_path, monkeypatch):
 @pytest.mark.skipif(
     not os.environ.get("GATEHOUSE_TORTURE"), reason="Downloads a model:  make drills"
 )
-def test_digest_matches_what_the_library_downloads(kept_credit, settings, tmp_path):
+def test_digest_matches_what_the_library_downloads(cached_credit, settings, tmp_path):
     settings.OUTGOING_ALLOWED_HOSTS = ["huggingface.co"]  # a mirror may have a private address
     model_project = add_registry(
-        kept_credit, "huggingface", "https://huggingface.co", name_pattern=REPOSITORY
+        cached_credit, "huggingface", "https://huggingface.co", name_pattern=REPOSITORY
     )
     state = model_project.sync()
     assert state.result == "succeeded", state.sentence

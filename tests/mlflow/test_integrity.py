@@ -66,9 +66,9 @@ def check_hosted_version(url, project):
     return model_project
 
 
-def test_files_on_the_servers_disk(real_mlflow, kept_credit, settings):
+def test_files_on_the_servers_disk(real_mlflow, cached_credit, settings):
     settings.OUTGOING_ALLOWED_HOSTS = ["127.0.0.1"]
-    check_hosted_version(real_mlflow.url, kept_credit)
+    check_hosted_version(real_mlflow.url, cached_credit)
 
 
 @pytest.mark.drill
@@ -76,11 +76,11 @@ def test_files_on_the_servers_disk(real_mlflow, kept_credit, settings):
 @pytest.mark.skipif(
     not PYTHON or not os.environ.get("GATEHOUSE_TORTURE"), reason="A drill:  make drills"
 )
-def test_files_in_s3(aws, s3, kept_credit, tmp_path):
+def test_files_in_s3(aws, s3, cached_credit, tmp_path):
     options = ["--artifacts-destination", "s3://models/proxied"]
     with serve_mlflow(tmp_path, *options, **aws_variables(aws)) as server:
         model_project, anna = (
-            check_hosted_version(server.url, kept_credit),
+            check_hosted_version(server.url, cached_credit),
             MlflowWriter(server.url),
         )
         experiment = anna.call(

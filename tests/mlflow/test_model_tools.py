@@ -49,7 +49,7 @@ def upload(version, content):
     return add_evidence(version, stream=io.BytesIO(content), by=factories.admin())
 
 
-@pytest.mark.usefixtures("kept_credit")
+@pytest.mark.usefixtures("cached_credit")
 @pytest.mark.parametrize(
     ("files", "outcome", "summary"),
     [
@@ -68,7 +68,7 @@ def test_modelscan(run_tool, files, outcome, summary):
     assert evaluate_presets(evidence) == [outcome, outcome]
 
 
-def test_model_signing(run_tool, kept_credit, tmp_path):
+def test_model_signing(run_tool, cached_credit, tmp_path):
     signer = KeySigner()
     pem = signer.key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption())
     (tmp_path / "key.pem").write_bytes(pem)
@@ -79,11 +79,11 @@ def test_model_signing(run_tool, kept_credit, tmp_path):
     )
     assert upload(version, signature).summary == "Not signed by a trusted signer."
     admin = factories.admin()
-    add_trusted_signer(kept_credit, name="other", public_key=KeySigner().public_key, by=admin)
+    add_trusted_signer(cached_credit, name="other", public_key=KeySigner().public_key, by=admin)
     with pytest.raises(EvidenceRefused, match="does not match the key other"):
         upload(version, signature)
     add_trusted_signer(
-        kept_credit, name="training pipeline", public_key=signer.public_key, by=admin
+        cached_credit, name="training pipeline", public_key=signer.public_key, by=admin
     )
     evidence = upload(version, signature)
     assert evidence.facts == {"verified": True, "files": 2, "files_match": True}

@@ -24,23 +24,23 @@ NAME = "credit-monitored"
 
 
 @pytest.mark.reasons("retrained", "unconfirmed_credential")
-def test_breach_leads_to_a_new_champion(kept_ground, tracking_url, anna, add_bench):  # noqa: F811 -- fixtures
-    team = AliasScenario.make(kept_ground, tracking_url, anna, NAME)
+def test_breach_leads_to_a_new_champion(cached_scenario, tracking_url, anna, add_bench):  # noqa: F811 -- fixtures
+    team = AliasScenario.make(cached_scenario, tracking_url, anna, NAME)
     team.deploy(3)
     bench = add_bench("webhook", team.model_project.model(NAME))
-    kept_ground.policy("one-approval", approvals=[ENGINEERING])
-    update_environment(kept_ground.production, protected=True, by=factories.admin())
+    cached_scenario.policy("one-approval", approvals=[ENGINEERING])
+    update_environment(cached_scenario.production, protected=True, by=factories.admin())
     spec = RuleSpec(**FLOOR | {"artifact": NAME}, reaction="retraining", open_change_request=True)
-    create_rule(kept_ground.production, spec, by=kept_ground.oskar)
+    create_rule(cached_scenario.production, spec, by=cached_scenario.oskar)
 
-    MonitoredSite(kept_ground, team.version(3)).report({"auc": 0.51})
+    MonitoredSite(cached_scenario, team.version(3)).report({"auc": 0.51})
     assert "auc is 0.51" in Finding.objects.open().get().sentence
     retraining = bench.process(RetrainingRequest.objects.get())
     tags = {RETRAINING_TAG: retraining.own_id}
     register_trained_version(anna, NAME, tags=tags, user="tom@example.com")
     team.model_project.sync()
     run_workers()
-    request = kept_ground.complete_dry_run(ChangeRequest.objects.latest("number").number)
+    request = cached_scenario.complete_dry_run(ChangeRequest.objects.latest("number").number)
     assert (request.state, team.champion) == ("awaiting_approval", 3)
 
     with pytest.raises(SelfApproval):

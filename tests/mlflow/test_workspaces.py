@@ -35,18 +35,18 @@ def register(writer, workspace):
         writer.version(NAME, source=source, run_id=run)
 
 
-def test_registry_reads_and_writes_only_its_workspace(kept_ground, writer, settings):
+def test_registry_reads_and_writes_only_its_workspace(cached_scenario, writer, settings):
     settings.CARRY_OUT_LEASE_SECONDS = 120
     register(writer, "default")
     register(writer, "risk")
-    scenario = RegistryScenario.make(writer.url, kept_ground.project, workspace="risk")
+    scenario = RegistryScenario.make(writer.url, cached_scenario.project, workspace="risk")
     assert scenario.sync().sentence == "Sync complete: 3 new versions."
     version = scenario.version(NAME)
     assert (version.parameters, version.digest_basis) == ({"workspace": "risk"}, "files")
     assert version.registry_url.endswith("/#/models/Credit%20Risk/versions/1?workspace=risk")
 
-    kept_ground.set_executor("alias", kept_ground.production)
-    team = AliasScenario(kept_ground, scenario, writer, NAME)
+    cached_scenario.set_executor("alias", cached_scenario.production)
+    team = AliasScenario(cached_scenario, scenario, writer, NAME)
     team.deploy(1)
     assert (team.champion, team.write_statuses()[0], team.poll()) == (
         1,

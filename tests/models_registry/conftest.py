@@ -30,24 +30,24 @@ def secrets(settings, tmp_path):
 
 
 @pytest.fixture
-def model_project(kept_credit, fake_mlflow):
+def model_project(cached_credit, fake_mlflow):
     """Return a project with members and a registry that points to the fake server."""
     from tests.models_registry.scenario import RegistryScenario  # noqa: PLC0415 -- needs Django
 
-    return RegistryScenario.make(fake_mlflow.url, kept_credit)
+    return RegistryScenario.make(fake_mlflow.url, cached_credit)
 
 
 @cached_fixture
-def kept_risk(kept_credit):
+def cached_imported_model(cached_credit):
     from tests.models_registry.scenario import save_imported_model  # noqa: PLC0415 -- needs Django
 
-    return save_imported_model(kept_credit, versions=2)
+    return save_imported_model(cached_credit, versions=2)
 
 
 @pytest.fixture
-def risk(kept_risk, fake_mlflow):
+def risk(cached_imported_model, fake_mlflow):
     """Like ``model_project``, after importing a model with two versions."""
-    return kept_risk.resume(fake_mlflow)
+    return cached_imported_model.resume(fake_mlflow)
 
 
 @pytest.fixture
@@ -76,7 +76,7 @@ def add_bench(db, tokens):
 
 
 @cached_fixture
-def kept_model():
+def cached_model():
     """A model in the project ``credit``."""
     from tests.models_registry.retraining_scenario import make_model  # noqa: PLC0415 -- needs Django
 
@@ -84,9 +84,9 @@ def kept_model():
 
 
 @pytest.fixture
-def make_bench(kept_model, add_bench):
+def make_bench(cached_model, add_bench):
     """Like ``add_bench``, for the cached model."""
-    return lambda kind="airflow": add_bench(kind, kept_model)
+    return lambda kind="airflow": add_bench(kind, cached_model)
 
 
 @pytest.fixture

@@ -4,16 +4,16 @@ from tests.support.cached_fixtures import cached_fixture
 
 
 @cached_fixture
-def scene(kept_scene):
-    return kept_scene
+def scene(cached_scene):
+    return cached_scene
 
 
 @pytest.fixture
-def shared_scene(transactional_db, kept_scene):
+def shared_scene(transactional_db, cached_scene):
     """The scenario with committed data, for tests of races and commit-time triggers."""
-    return kept_scene
+    return cached_scene
 
 
 @cached_fixture
-def cards(kept_cards):
-    return kept_cards
+def cards(cached_cards):
+    return cached_cards

@@ -84,9 +84,9 @@ def text_of(response):
 
 
 @cached_fixture
-def names(kept_payments):
+def names(cached_payments):
     """URL parameter values for the objects of the payments project."""
-    objects = create_sample_objects(ApiScenario(kept_payments))
+    objects = create_sample_objects(ApiScenario(cached_payments))
     return {
         **MISSING, **{f"{word}/pk": objects[name] for word, name in PKS.items()},
         "projects/slug": "payments", "teams/slug": "team", "roles/slug": "custom",

@@ -71,5 +71,5 @@ def ledger(signing, settings, tmp_path):
 
 
 @pytest.fixture
-def world(transactional_db, kept_world):
-    return kept_world
+def world(transactional_db, cached_world):
+    return cached_world

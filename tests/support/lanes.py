@@ -60,7 +60,7 @@ _LANES_BY_FIXTURE = {
     "_renderers": "programs",
 }
 """The first match wins."""
-_DATABASE_FIXTURES = {"django_db_setup", "kept", "kept_full"}
+_DATABASE_FIXTURES = {"django_db_setup", "sample_pack", "full_pack"}
 """The sample evidence packs request the database when they are first built."""
 _LEFT_OUT = pytest.StashKey[dict[str, int]]()
 

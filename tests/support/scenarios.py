@@ -6,7 +6,7 @@ from tests.support.cached_fixtures import cached_fixture
 
 
 @cached_fixture
-def kept_payments():
+def cached_payments():
     """The payments project with all sample users."""
     from catalog.models import Project
     from tests import factories
@@ -15,7 +15,7 @@ def kept_payments():
 
 
 @cached_fixture
-def kept_world():
+def cached_world():
     """The sample project for page tests."""
     from tests.portal.pages.sample_project import World
 
@@ -24,7 +24,7 @@ def kept_world():
 
 
 @cached_fixture
-def kept_ground():
+def cached_scenario():
     """The scenario for deployment tests."""
     from tests.deployments.scenario import DeploymentScenario
 
@@ -33,42 +33,42 @@ def kept_ground():
 
 
 @cached_fixture
-def kept_scene():
+def cached_scene():
     from tests.releases.scenario import make_scene
 
     return make_scene()
 
 
 @cached_fixture
-def kept_cards():
+def cached_cards():
     from tests.releases.model_card_scenario import make_card_scene
 
     return make_card_scene()
 
 
 @cached_fixture
-def kept_fleet():
+def cached_fleet():
     from tests.deployments.trains.scenario import Fleet
 
     return Fleet.make()
 
 
 @cached_fixture
-def kept_site():
+def cached_site():
     from tests.catalog.protection.site import Site
 
     return Site()
 
 
 @cached_fixture
-def kept_credit():
+def cached_credit():
     from tests.models_registry.scenario import RegistryScenario
 
     return RegistryScenario.make_project()
 
 
 @cached_fixture
-def kept_company():
+def cached_company():
     from tests.portal.search.company import make_company
 
     return make_company()

@@ -13,8 +13,8 @@ calls = []
 
 
 @pytest.mark.parametrize("time", ["first", "second"])
-def test_changes_are_rolled_back_between_tests(kept_payments, time):
-    assert kept_payments.name == "Payments"
+def test_changes_are_rolled_back_between_tests(cached_payments, time):
+    assert cached_payments.name == "Payments"
     assert Project.objects.count() == 1
     events = Event.objects.count()
     Project.objects.update(name="Changed")
@@ -28,10 +28,10 @@ def test_database_is_empty_without_fixture():
 
 
 @cached_fixture
-def lending(kept_payments):
+def lending(cached_payments):
     calls.append("lending")
-    kept_payments.sibling = factories.project("lending")
-    return kept_payments.sibling
+    cached_payments.sibling = factories.project("lending")
+    return cached_payments.sibling
 
 
 def test_fixture_is_created_once_for_a_file_however_long_it_runs(lending, request):
@@ -43,16 +43,16 @@ def test_fixture_is_created_once_for_a_file_however_long_it_runs(lending, reques
 
 
 @pytest.mark.parametrize("time", ["first", "second"])
-def test_fixture_builds_on_another(lending, kept_payments, time):
-    assert kept_payments.sibling is lending
+def test_fixture_builds_on_another(lending, cached_payments, time):
+    assert cached_payments.sibling is lending
     assert lending.name == "Lending"
     assert Project.objects.count() == 2
     lending.name = "Changed"
 
 
-def test_fixture_is_invisible_to_tests_of_its_base(kept_payments):
+def test_fixture_is_invisible_to_tests_of_its_base(cached_payments):
     assert Project.objects.count() == 1
-    assert not hasattr(kept_payments, "sibling")
+    assert not hasattr(cached_payments, "sibling")
 
 
 @pytest.mark.parametrize("time", ["first", "second"])
@@ -64,18 +64,18 @@ def test_committed_fixture_builds_on_another(transactional_db, lending, time):
 
 
 @pytest.mark.parametrize("time", ["first", "second"])
-def test_closed_connection_does_not_affect_next_test(kept_payments, time):
+def test_closed_connection_does_not_affect_next_test(cached_payments, time):
     assert Project.objects.count() == 1
     connection.close()
 
 
-def test_transactional_test_does_not_use_open_transaction(transactional_db, kept_payments):
+def test_transactional_test_does_not_use_open_transaction(transactional_db, cached_payments):
     assert fixture_cache.layers == []
-    assert kept_payments.name == "Payments"
+    assert cached_payments.name == "Payments"
 
 
 @pytest.mark.parametrize("time", ["first", "second", "third"])
-def test_committed_changes_are_reset_between_tests(transactional_db, kept_payments, time):
+def test_committed_changes_are_reset_between_tests(transactional_db, cached_payments, time):
     assert list(Project.objects.values_list("pk", "name")) == [(1, "Payments")]
     events = Event.objects.count()
     other = create_project(slug="other", name="Other", risk_tier="low", by=factories.admin())

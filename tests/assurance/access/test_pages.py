@@ -18,9 +18,9 @@ from tests.support.cached_fixtures import cached_fixture
 
 
 @cached_fixture
-def project(transactional_db, kept_payments):
+def project(transactional_db, cached_payments):
     factories.project("lending")
-    return kept_payments
+    return cached_payments
 
 
 @cached_fixture

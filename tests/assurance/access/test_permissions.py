@@ -18,8 +18,8 @@ pytestmark = pytest.mark.core
 
 
 @pytest.fixture
-def world(transactional_db, kept_world):
-    return kept_world
+def world(transactional_db, cached_world):
+    return cached_world
 
 
 def get_grants(world, username):

@@ -34,8 +34,8 @@ from tests.support.cached_fixtures import cached_fixture
 
 
 @cached_fixture
-def project(transactional_db, kept_payments):
-    return kept_payments
+def project(transactional_db, cached_payments):
+    return cached_payments
 
 
 @cached_fixture

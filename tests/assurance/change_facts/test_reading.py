@@ -65,8 +65,8 @@ def test_only_the_changes_with_the_latest_records_are_evaluated(team):
     assert stored.counts["requester-did-not-sign", True] == 2
 
 
-def test_every_scope_matches_a_fresh_evaluation(kept_world):
-    world = kept_world
+def test_every_scope_matches_a_fresh_evaluation(cached_world):
+    world = cached_world
     slow = world.request(environment=world.production)
     first = world.deployed(world.request())
     world.deployed(world.request(first.release, world.production), result="failed")

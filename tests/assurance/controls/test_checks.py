@@ -25,8 +25,8 @@ pytestmark = pytest.mark.django_db(transaction=True)
 
 
 @pytest.fixture
-def world(transactional_db, kept_world):
-    return kept_world
+def world(transactional_db, cached_world):
+    return cached_world
 
 
 def run_check(name, *, whole=True, **filters):

@@ -23,8 +23,8 @@ DATASETS = {"schema": "gatehouse.datasets/v1", "datasets": [TABLE]}
 
 
 @pytest.fixture
-def world(transactional_db, kept_world):
-    return kept_world
+def world(transactional_db, cached_world):
+    return cached_world
 
 
 @pytest.fixture

@@ -14,8 +14,8 @@ URL = "/api/v1/audit/controls/"
 
 
 @pytest.fixture
-def world(transactional_db, kept_world):
-    return kept_world
+def world(transactional_db, cached_world):
+    return cached_world
 
 
 def client_for(username):

@@ -28,8 +28,8 @@ PAYMENTS = ControlScope(projects=("payments",))
 
 
 @pytest.fixture
-def world(kept_world):
-    return kept_world
+def world(cached_world):
+    return cached_world
 
 
 def check(name, scope=PAYMENTS):

@@ -61,10 +61,10 @@ def record_second_deployment(change, *before):
 
 
 @pytest.fixture
-def reports(transactional_db, kept_world, settings, tmp_path):
+def reports(transactional_db, cached_world, settings, tmp_path):
     """Return the world and a function that counts unapproved deployments in all four reports."""
     settings.LOG_ROOT, settings.WITNESS_POLICY_FILE = tmp_path / "published", ""
-    world, ledger = kept_world, PackBuilder(settings.LOG_ROOT)
+    world, ledger = cached_world, PackBuilder(settings.LOG_ROOT)
 
     def count_violations():
         check = approved_before_deployment.APPROVED_BEFORE_DEPLOYMENT_CHECK.name

@@ -33,9 +33,9 @@ URLS = (
 
 
 @pytest.fixture
-def world(kept_world, client):
-    client.force_login(kept_world.tom)
-    return kept_world
+def world(cached_world, client):
+    client.force_login(cached_world.tom)
+    return cached_world
 
 
 def add_history(world, *changes, days_ago=3, environment=None):

@@ -8,14 +8,14 @@ from tests.support.cached_fixtures import cached_fixture
 
 
 @cached_fixture
-def kept_bank(kept_ground):
+def cached_bank(cached_scenario):
     from tests.assurance.model_records.scenario import Bank  # noqa: PLC0415 -- needs Django
 
-    return Bank.create(kept_ground)
+    return Bank.create(cached_scenario)
 
 
 @pytest.fixture
-def bank(kept_bank, fake_mlflow, anna):  # noqa: F811 -- fixtures
-    fake_mlflow.load(kept_bank.model_project.server_data)
-    kept_bank.model_project.change(tracking_url=fake_mlflow.url)
-    return replace(kept_bank, anna=anna)
+def bank(cached_bank, fake_mlflow, anna):  # noqa: F811 -- fixtures
+    fake_mlflow.load(cached_bank.model_project.server_data)
+    cached_bank.model_project.change(tracking_url=fake_mlflow.url)
+    return replace(cached_bank, anna=anna)

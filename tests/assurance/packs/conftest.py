@@ -13,9 +13,9 @@ def ledger(transactional_db, settings, tmp_path):
 
 
 @pytest.fixture
-def world(transactional_db, kept_world):
+def world(transactional_db, cached_world):
     """Return the sample payments project."""
-    return kept_world
+    return cached_world
 
 
 @pytest.fixture
@@ -46,20 +46,20 @@ def _get_cached_pack(request, mode):
 
 
 @pytest.fixture
-def kept(request):
+def sample_pack(request):
     """Return a cached partial pack and its keys. Using it needs no database."""
     return _get_cached_pack(request, "part")
 
 
 @pytest.fixture
-def kept_full(request):
+def full_pack(request):
     """Return a cached pack in full mode and its keys."""
     return _get_cached_pack(request, "full")
 
 
 @pytest.fixture
-def folder(kept, tmp_path):
+def folder(sample_pack, tmp_path):
     """Return the directory of the extracted pack."""
     from tests.assurance.packs.pack_builder import extract_pack  # noqa: PLC0415 -- needs Django
 
-    return extract_pack(kept.data, tmp_path / "pack")
+    return extract_pack(sample_pack.data, tmp_path / "pack")

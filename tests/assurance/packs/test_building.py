@@ -47,27 +47,27 @@ def read_rows(folder, name):
     return list(verifier.read_csv_rows(verifier.FolderSource(str(folder)), name))
 
 
-def test_pack_verifies_as_zip_and_as_folder(kept, folder, tmp_path):
+def test_pack_verifies_as_zip_and_as_folder(sample_pack, folder, tmp_path):
     path = tmp_path / "pack.zip"
-    path.write_bytes(kept.data)
+    path.write_bytes(sample_pack.data)
     for location in (path, folder):
-        status, output = run_verifier(location, "--log-key", kept.vkey)
+        status, output = run_verifier(location, "--log-key", sample_pack.vkey)
         assert status == verifier.VERIFIED, output
     assert "3 rows match the entries" in output
     assert "The 1 deployments in the entries match the list" in output
 
 
-def test_full_pack_lets_verifier_rebuild_population(kept_full, tmp_path):
+def test_full_pack_lets_verifier_rebuild_population(full_pack, tmp_path):
     status, output = run_verifier(
-        extract_pack(kept_full.data, tmp_path / "pack"), "--log-key", kept_full.vkey
+        extract_pack(full_pack.data, tmp_path / "pack"), "--log-key", full_pack.vkey
     )
     assert status == verifier.VERIFIED, output
     assert "has the same 3 changes" in output
     assert "limit whole log" not in output
 
 
-def test_zip_members_are_sorted_with_fixed_timestamps(kept):
-    with zipfile.ZipFile(io.BytesIO(kept.data)) as archive:
+def test_zip_members_are_sorted_with_fixed_timestamps(sample_pack):
+    with zipfile.ZipFile(io.BytesIO(sample_pack.data)) as archive:
         assert archive.testzip() is None
         names = archive.namelist()
         assert names == sorted(names)

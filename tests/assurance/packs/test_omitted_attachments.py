@@ -80,10 +80,10 @@ def test_report_that_may_contain_secrets_is_not_called_missing(world):
         assert find_omission_reason(snapshot, evidence.sha256) == "not_stored"
 
 
-def test_pack_from_an_earlier_release_verifies_and_names_the_gap(kept, folder):
+def test_pack_from_an_earlier_release_verifies_and_names_the_gap(sample_pack, folder):
     next(folder.glob("samples/*/attachments/*")).unlink()
 
-    status, output = run_verifier(resign_manifest(folder, kept.pack_key))
+    status, output = run_verifier(resign_manifest(folder, sample_pack.pack_key))
 
     assert status == verifier.VERIFIED, output
     assert "1 attachment is omitted: the pack does not say why" in output

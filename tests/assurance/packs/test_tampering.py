@@ -40,8 +40,8 @@ def failed_checks(output):
     }
 
 
-def verify_expecting_failure(folder, kept):
-    status, output = run_verifier(folder, "--log-key", kept.vkey)
+def verify_expecting_failure(folder, sample_pack):
+    status, output = run_verifier(folder, "--log-key", sample_pack.vkey)
     assert status == verifier.FAILED, output
     return output
 
@@ -79,72 +79,72 @@ def edit_rows(path, change):
         "formats/events.csv", "formats/ocsf.jsonl", "samples/CR-1/summary.txt", "log/checkpoint",
     ],
 )  # fmt: skip
-def test_modified_file_fails_manifest_check(folder, kept, name):
+def test_modified_file_fails_manifest_check(folder, sample_pack, name):
     data = bytearray((folder / name).read_bytes())
     data[len(data) // 2] ^= 1
     (folder / name).write_bytes(data)
-    assert "manifest" in failed_checks(verify_expecting_failure(folder, kept))
+    assert "manifest" in failed_checks(verify_expecting_failure(folder, sample_pack))
 
 
-def test_added_file_fails_manifest_check(folder, kept):
+def test_added_file_fails_manifest_check(folder, sample_pack):
     (folder / "samples/CR-1/attachments" / ("0" * 64)).write_bytes(b"x")
-    assert "manifest" in failed_checks(verify_expecting_failure(folder, kept))
+    assert "manifest" in failed_checks(verify_expecting_failure(folder, sample_pack))
 
 
-def test_removed_file_fails_manifest_check(folder, kept):
+def test_removed_file_fails_manifest_check(folder, sample_pack):
     (folder / "samples/CR-1/timeline.csv").unlink()
-    assert "manifest" in failed_checks(verify_expecting_failure(folder, kept))
+    assert "manifest" in failed_checks(verify_expecting_failure(folder, sample_pack))
 
 
-def test_modified_manifest_fails_signature_check(folder, kept):
+def test_modified_manifest_fails_signature_check(folder, sample_pack):
     path = folder / "README.txt"
     path.write_text(path.read_text() + "Nothing to see here.\n")
     signature = (folder / "MANIFEST.sha256.sig").read_bytes()
-    resign_manifest(folder, kept.pack_key)
+    resign_manifest(folder, sample_pack.pack_key)
     (folder / "MANIFEST.sha256.sig").write_bytes(signature)
-    assert failed_checks(verify_expecting_failure(folder, kept)) == {"manifest signature"}
+    assert failed_checks(verify_expecting_failure(folder, sample_pack)) == {"manifest signature"}
 
 
-def test_manifest_signed_by_unknown_key_fails_with_trusted_signers(folder, kept, tmp_path):
+def test_manifest_signed_by_unknown_key_fails_with_trusted_signers(folder, sample_pack, tmp_path):
     signers_file = tmp_path / "signers"
     signers_file.write_bytes((folder / "allowed_signers").read_bytes())
     unknown_key = PackSigningKey(Ed25519PrivateKey.generate())
     (folder / "README.txt").write_text("Trust me.\n")
     (folder / "allowed_signers").write_bytes(unknown_key.allowed_signers("log.example/gatehouse"))
     resign_manifest(folder, unknown_key)
-    assert run_verifier(folder, "--log-key", kept.vkey)[0] == verifier.VERIFIED
-    status, output = run_verifier(folder, "--log-key", kept.vkey, "--signers", signers_file)
+    assert run_verifier(folder, "--log-key", sample_pack.vkey)[0] == verifier.VERIFIED
+    status, output = run_verifier(folder, "--log-key", sample_pack.vkey, "--signers", signers_file)
     assert status == verifier.FAILED
     assert "not one of the allowed signers" in output
 
 
-def test_signature_with_wrong_namespace_is_rejected(folder, kept):
+def test_signature_with_wrong_namespace_is_rejected(folder, sample_pack):
     path = folder / "MANIFEST.sha256.sig"
     path.write_bytes(path.read_bytes().replace(b"Z2F0ZWhvdXNl", b"Z2F0ZWhvdXNm", 1))
-    assert "manifest signature" in failed_checks(verify_expecting_failure(folder, kept))
+    assert "manifest signature" in failed_checks(verify_expecting_failure(folder, sample_pack))
 
 
 # Edits under a re-signed manifest are detected by the log
 
 
-def test_modified_sample_entry_fails_inclusion_proof(folder, kept):
+def test_modified_sample_entry_fails_inclusion_proof(folder, sample_pack):
     path = find_entry(folder, "releases.approved")
     path.write_bytes(path.read_bytes().replace(b'"outcome":"success"', b'"outcome":"failure"'))
-    output = verify_expecting_failure(resign_manifest(folder, kept.pack_key), kept)
+    output = verify_expecting_failure(resign_manifest(folder, sample_pack.pack_key), sample_pack)
     assert failed_checks(output) == {"sample CR-1"}
     assert "does not match the root hash" in output
 
 
-def test_modified_event_fails_leaf_hash_check(folder, kept):
+def test_modified_event_fails_leaf_hash_check(folder, sample_pack):
     path = folder / "formats/events.jsonl"
     path.write_bytes(
         path.read_bytes().replace(b'"type":"releases.rejected"', b'"type":"releases.approved"')
     )
-    output = verify_expecting_failure(resign_manifest(folder, kept.pack_key), kept)
+    output = verify_expecting_failure(resign_manifest(folder, sample_pack.pack_key), sample_pack)
     assert "does not match its leaf hash" in output
 
 
-def test_modified_event_with_matching_hash_fails_tile_check(folder, kept):
+def test_modified_event_with_matching_hash_fails_tile_check(folder, sample_pack):
     path = folder / "formats/events.jsonl"
     lines = path.read_bytes().splitlines()
     number = next(n for n, line in enumerate(lines) if b'"type":"releases.rejected"' in line)
@@ -155,101 +155,101 @@ def test_modified_event_with_matching_hash_fails_tile_check(folder, kept):
     leaf = verifier.leaf_hash(raw).hex().encode()
     lines[number] = b'{"entry":%b,"index":%d,"leaf_hash":"%b"}' % (raw, event.index, leaf)
     path.write_bytes(b"\n".join(lines) + b"\n")
-    output = verify_expecting_failure(resign_manifest(folder, kept.pack_key), kept)
+    output = verify_expecting_failure(resign_manifest(folder, sample_pack.pack_key), sample_pack)
     assert f"Entry {event.index} does not match the log." in output
 
 
-def test_removed_event_fails_sequence_check(folder, kept):
+def test_removed_event_fails_sequence_check(folder, sample_pack):
     path = folder / "formats/events.jsonl"
     lines = path.read_bytes().splitlines(keepends=True)
     number = next(n for n, line in enumerate(lines) if b'"type":"releases.approved"' in line)
     del lines[number]
     path.write_bytes(b"".join(lines))
-    output = verify_expecting_failure(resign_manifest(folder, kept.pack_key), kept)
+    output = verify_expecting_failure(resign_manifest(folder, sample_pack.pack_key), sample_pack)
     assert {"streams", "statement of completeness", "change requests"} <= failed_checks(output)
 
 
-def test_truncated_stream_fails_count_check(folder, kept):
+def test_truncated_stream_fails_count_check(folder, sample_pack):
     path = folder / "formats/events.jsonl"
     lines = path.read_bytes().splitlines(keepends=True)
     number = max(n for n, line in enumerate(lines) if b'"s":"change-request/2"' in line)
     del lines[number]
     path.write_bytes(b"".join(lines))
-    output = verify_expecting_failure(resign_manifest(folder, kept.pack_key), kept)
+    output = verify_expecting_failure(resign_manifest(folder, sample_pack.pack_key), sample_pack)
     assert "CR-2: the row lists" in output
 
 
-def test_reordered_events_are_rejected(folder, kept):
+def test_reordered_events_are_rejected(folder, sample_pack):
     path = folder / "formats/events.jsonl"
     lines = path.read_bytes().splitlines(keepends=True)
     lines[3], lines[4] = lines[4], lines[3]
     path.write_bytes(b"".join(lines))
     assert "not in log order" in verify_expecting_failure(
-        resign_manifest(folder, kept.pack_key), kept
+        resign_manifest(folder, sample_pack.pack_key), sample_pack
     )
 
 
-def test_modified_tile_does_not_match_signed_root(folder, kept):
+def test_modified_tile_does_not_match_signed_root(folder, sample_pack):
     [path] = (folder / "log/tile/0").rglob("*.p/*")
     path.write_bytes(bytes(32) + path.read_bytes()[32:])
-    output = verify_expecting_failure(resign_manifest(folder, kept.pack_key), kept)
+    output = verify_expecting_failure(resign_manifest(folder, sample_pack.pack_key), sample_pack)
     assert "tiles" in failed_checks(output)
     assert "which is not the signed root" in output
 
 
-def test_modified_name_fails_commitment_check(folder, kept):
+def test_modified_name_fails_commitment_check(folder, sample_pack):
     path = folder / "samples/CR-1/disclosures.json"
     path.write_bytes(path.read_bytes().replace(b"Sofia Marino", b"Olga Petrova"))
-    output = verify_expecting_failure(resign_manifest(folder, kept.pack_key), kept)
+    output = verify_expecting_failure(resign_manifest(folder, sample_pack.pack_key), sample_pack)
     assert failed_checks(output) == {"sample CR-1"}
     assert "does not match its commitment" in output
 
 
-def test_value_moved_to_another_field_fails_commitment_check(folder, kept):
+def test_value_moved_to_another_field_fails_commitment_check(folder, sample_pack):
     path = folder / "samples/CR-1/disclosures.json"
     disclosures = json.loads(path.read_bytes())
     uid = next(uid for uid, values in disclosures.items() if "reason" in values)
     disclosures[uid]["actor"] = disclosures[uid]["reason"]
     path.write_text(json.dumps(disclosures))
     assert "does not match its commitment" in verify_expecting_failure(
-        resign_manifest(folder, kept.pack_key), kept
+        resign_manifest(folder, sample_pack.pack_key), sample_pack
     )
 
 
-def test_replaced_attachment_fails_hash_check(folder, kept):
+def test_replaced_attachment_fails_hash_check(folder, sample_pack):
     [path] = (folder / "samples/CR-1/attachments").iterdir()
     path.write_bytes(b"<testsuite/>")
-    output = verify_expecting_failure(resign_manifest(folder, kept.pack_key), kept)
+    output = verify_expecting_failure(resign_manifest(folder, sample_pack.pack_key), sample_pack)
     assert f"The attachment {path.name} does not match its hash" in output
 
 
-def test_unreferenced_attachment_is_rejected(folder, kept):
+def test_unreferenced_attachment_is_rejected(folder, sample_pack):
     name = hashlib.sha256(b"better").hexdigest()
     (folder / "samples/CR-1/attachments" / name).write_bytes(b"better")
     assert "No entry in the sample refers to the attachment" in verify_expecting_failure(
-        resign_manifest(folder, kept.pack_key), kept
+        resign_manifest(folder, sample_pack.pack_key), sample_pack
     )
 
 
-def test_proof_of_another_entry_is_rejected(folder, kept):
+def test_proof_of_another_entry_is_rejected(folder, sample_pack):
     first, second, *_ = sample_entries(folder)
     proofs = folder / "samples/CR-1/proofs"
     shutil.copy(proofs / f"{second.stem}.tlog-proof", proofs / f"{first.stem}.tlog-proof")
     assert "does not match the root hash" in verify_expecting_failure(
-        resign_manifest(folder, kept.pack_key), kept
+        resign_manifest(folder, sample_pack.pack_key), sample_pack
     )
 
 
-def test_proof_for_second_tree_with_same_key_is_rejected(folder, kept):
+def test_proof_for_second_tree_with_same_key_is_rejected(folder, sample_pack):
     """An attacker with the log key signs a private tree that contains one forged entry."""
     path = find_entry(folder, "releases.approved")
     forged = path.read_bytes().replace(b'"outcome":"success"', b'"outcome":"failure"')
     path.write_bytes(forged)
-    second = Checkpoint(kept.key.name, 1, verifier.leaf_hash(forged))
-    note = bytes(sign_checkpoint(second, [kept.key], at=0))
+    second = Checkpoint(sample_pack.key.name, 1, verifier.leaf_hash(forged))
+    note = bytes(sign_checkpoint(second, [sample_pack.key], at=0))
     proof = folder / f"samples/CR-1/proofs/{path.stem}.tlog-proof"
     proof.write_bytes(bytes(InclusionProof(0, (), note)))
-    output = verify_expecting_failure(resign_manifest(folder, kept.pack_key), kept)
+    output = verify_expecting_failure(resign_manifest(folder, sample_pack.pack_key), sample_pack)
     assert failed_checks(output) == {"sample CR-1"}
     assert "uses a different checkpoint than the pack" in output
 
@@ -272,24 +272,24 @@ def sign_with_unknown_key(note, name):
         (sign_with_unknown_key, "not signed by a trusted key"),
     ],
 )
-def test_proof_must_be_valid_on_its_own(folder, kept, forged, message):
+def test_proof_must_be_valid_on_its_own(folder, sample_pack, forged, message):
     path = folder / f"samples/CR-1/proofs/{sample_entries(folder)[0].stem}.tlog-proof"
     head, gap, note = path.read_bytes().partition(b"\n\n")
-    path.write_bytes(head + gap + forged(note, kept.key.name))
-    output = verify_expecting_failure(resign_manifest(folder, kept.pack_key), kept)
+    path.write_bytes(head + gap + forged(note, sample_pack.key.name))
+    output = verify_expecting_failure(resign_manifest(folder, sample_pack.pack_key), sample_pack)
     assert failed_checks(output) == {"sample CR-1"}
     assert "is not valid on its own" in output
     assert message in output
 
 
-def test_proof_without_witness_quorum_is_rejected(folder, kept, tmp_path):
+def test_proof_without_witness_quorum_is_rejected(folder, sample_pack, tmp_path):
     witness = SigningKey.generate("witness.example/w", SignatureType.ED25519_COSIGNATURE)
     note = Note.parse((folder / "log/checkpoint").read_bytes())
     line = Signature(witness.name, witness.verifier.key_id, witness.sign(note.text, at=9))
     (folder / "log/checkpoint").write_bytes(bytes(note.with_signatures([line])))
     policy = tmp_path / "policy"
-    policy.write_text(f"log {kept.vkey}\nwitness w {witness.verifier}\nquorum w\n")
-    status, output = run_verifier(resign_manifest(folder, kept.pack_key), "--policy", policy)
+    policy.write_text(f"log {sample_pack.vkey}\nwitness w {witness.verifier}\nquorum w\n")
+    status, output = run_verifier(resign_manifest(folder, sample_pack.pack_key), "--policy", policy)
     assert status == verifier.FAILED, output
     assert (
         "is not valid on its own: The witness quorum w is not met. Cosigned by no witness."
@@ -297,18 +297,20 @@ def test_proof_without_witness_quorum_is_rejected(folder, kept, tmp_path):
     )
 
 
-def test_sample_with_missing_entry_is_rejected(folder, kept):
+def test_sample_with_missing_entry_is_rejected(folder, sample_pack):
     path = find_entry(folder, "releases.approved")
     path.unlink()
     (folder / f"samples/CR-1/proofs/{path.stem}.tlog-proof").unlink()
     assert "sample CR-1" in failed_checks(
-        verify_expecting_failure(resign_manifest(folder, kept.pack_key), kept)
+        verify_expecting_failure(resign_manifest(folder, sample_pack.pack_key), sample_pack)
     )
 
 
-def test_removed_sample_fails_selection_check(folder, kept):
+def test_removed_sample_fails_selection_check(folder, sample_pack):
     shutil.rmtree(folder / "samples/CR-2")
-    status, output = run_verifier(resign_manifest(folder, kept.pack_key), "--log-key", kept.vkey)
+    status, output = run_verifier(
+        resign_manifest(folder, sample_pack.pack_key), "--log-key", sample_pack.vkey
+    )
     assert status == verifier.FAILED, output
     assert "samples differ from the expected selection" in output
 
@@ -316,29 +318,29 @@ def test_removed_sample_fails_selection_check(folder, kept):
 # A forged log is detected by the trusted key
 
 
-def test_checkpoint_signed_by_untrusted_key_is_rejected(folder, kept):
+def test_checkpoint_signed_by_untrusted_key_is_rejected(folder, sample_pack):
     note = Note.parse((folder / "log/checkpoint").read_bytes())
-    attacker_key = SigningKey.generate(kept.key.name)
+    attacker_key = SigningKey.generate(sample_pack.key.name)
     forged = sign_checkpoint(Checkpoint.from_text(note.text), [attacker_key], at=0)
     (folder / "log/checkpoint").write_bytes(bytes(forged))
     (folder / "log.vkey").write_text(f"{attacker_key.verifier}\n")
-    output = verify_expecting_failure(resign_manifest(folder, kept.pack_key), kept)
+    output = verify_expecting_failure(resign_manifest(folder, sample_pack.pack_key), sample_pack)
     assert "not signed by a trusted key" in output
 
 
-def test_witness_policy_from_pack_is_reported_as_limitation(folder, kept, tmp_path):
+def test_witness_policy_from_pack_is_reported_as_limitation(folder, sample_pack, tmp_path):
     """A made-up witness under a made-up policy meets the quorum but proves nothing."""
     invented = SigningKey.generate("witness.example/w", SignatureType.ED25519_COSIGNATURE)
     note = Note.parse((folder / "log/checkpoint").read_bytes())
     line = Signature(invented.name, invented.verifier.key_id, invented.sign(note.text, at=9))
-    policy = f"log {kept.vkey}\nwitness w {invented.verifier}\nquorum w\n"
+    policy = f"log {sample_pack.vkey}\nwitness w {invented.verifier}\nquorum w\n"
     (folder / "policy.tlog").write_text(policy)
     cosigned = bytes(note.with_signatures([line]))
     for path in (folder / "log/checkpoint", *(folder / "samples").rglob("*.tlog-proof")):
         path.write_bytes(path.read_bytes().replace(bytes(note), cosigned))
-    resign_manifest(folder, kept.pack_key)
+    resign_manifest(folder, sample_pack.pack_key)
     limit = "limit witnesses: The witness policy was taken from the pack"
-    assert limit in run_verifier(folder, "--log-key", kept.vkey)[1]
+    assert limit in run_verifier(folder, "--log-key", sample_pack.vkey)[1]
     (tmp_path / "mine").write_text(policy)
     assert limit not in run_verifier(folder, "--policy", tmp_path / "mine")[1]
 
@@ -354,41 +356,49 @@ def test_witness_policy_from_pack_is_reported_as_limitation(folder, kept, tmp_pa
         ("cert-authority", verifier.NOT_CHECKED, "has options that only ssh-keygen supports"),
     ],
 )  # fmt: skip
-def test_allowed_signer_options_are_respected(folder, kept, tmp_path, options, status, message):
+def test_allowed_signer_options_are_respected(
+    folder, sample_pack, tmp_path, options, status, message
+):
     signers_file = tmp_path / "signers"
-    signers_file.write_text(f"# auditors\nauditor {options} {kept.pack_key.public_line}\n")
-    actual_status, output = run_verifier(folder, "--log-key", kept.vkey, "--signers", signers_file)
+    signers_file.write_text(f"# auditors\nauditor {options} {sample_pack.pack_key.public_line}\n")
+    actual_status, output = run_verifier(
+        folder, "--log-key", sample_pack.vkey, "--signers", signers_file
+    )
     assert actual_status == status, output
     assert message in output
 
 
-def test_modified_tree_size_fails_checkpoint_signature(folder, kept):
+def test_modified_tree_size_fails_checkpoint_signature(folder, sample_pack):
     path = folder / "log/checkpoint"
     lines = path.read_text().split("\n")
     lines[1] = str(int(lines[1]) + 1)
     path.write_text("\n".join(lines))
     assert "checkpoint" in failed_checks(
-        verify_expecting_failure(resign_manifest(folder, kept.pack_key), kept)
+        verify_expecting_failure(resign_manifest(folder, sample_pack.pack_key), sample_pack)
     )
 
 
 @pytest.mark.parametrize("name", ["log/checkpoint.body", "log/checkpoint.sig", "log.pem"])
-def test_openssl_files_must_match_checkpoint(folder, kept, name):
+def test_openssl_files_must_match_checkpoint(folder, sample_pack, name):
     replacements = {"log/checkpoint.body": b"x\n", "log/checkpoint.sig": bytes(64)}
     pem = (folder / "log.pem").read_bytes().replace(b"MCowBQYDK2VwAyEA", b"MCowBQYDK2VwAyEB")
     (folder / name).write_bytes(replacements.get(name, pem))
     assert failed_checks(
-        verify_expecting_failure(resign_manifest(folder, kept.pack_key), kept)
+        verify_expecting_failure(resign_manifest(folder, sample_pack.pack_key), sample_pack)
     ) == {"openssl files"}
 
 
-def test_log_must_be_consistent_with_earlier_checkpoint(folder, kept, tmp_path):
+def test_log_must_be_consistent_with_earlier_checkpoint(folder, sample_pack, tmp_path):
     size = verifier.Checkpoint.from_text(
         Note.parse((folder / "log/checkpoint").read_bytes()).text
     ).size
-    replacements = sign_checkpoint(Checkpoint(kept.key.name, size - 5, bytes(32)), [kept.key], at=0)
+    replacements = sign_checkpoint(
+        Checkpoint(sample_pack.key.name, size - 5, bytes(32)), [sample_pack.key], at=0
+    )
     (tmp_path / "earlier").write_bytes(bytes(replacements))
-    status, output = run_verifier(folder, "--log-key", kept.vkey, "--earlier", tmp_path / "earlier")
+    status, output = run_verifier(
+        folder, "--log-key", sample_pack.vkey, "--earlier", tmp_path / "earlier"
+    )
     assert status == verifier.FAILED
     assert "The log was rewritten" in output
 
@@ -404,12 +414,12 @@ def test_log_must_be_consistent_with_earlier_checkpoint(folder, kept, tmp_path):
         ("events", "3"), ("unsealed_events", "1"),
     ],
 )  # fmt: skip
-def test_modified_row_does_not_match_entries(folder, kept, column, value):
+def test_modified_row_does_not_match_entries(folder, sample_pack, column, value):
     edit_rows(
         folder / "population/change_requests.csv",
         lambda row: {**row, column: value} if row["change_request"] == "CR-1" else row,
     )
-    output = verify_expecting_failure(resign_manifest(folder, kept.pack_key), kept)
+    output = verify_expecting_failure(resign_manifest(folder, sample_pack.pack_key), sample_pack)
     assert "wrong change requests: CR-1: " in output
 
 
@@ -432,9 +442,9 @@ KEY_COLUMNS = {
 """Columns that identify or count a row. Changing one makes it a different row."""
 
 
-def test_every_column_is_verified_or_reported_as_unverifiable(folder, kept, monkeypatch):
+def test_every_column_is_verified_or_reported_as_unverifiable(folder, sample_pack, monkeypatch):
     monkeypatch.setattr(verifier, "MAX_FAILURES_PER_CHECK", 10_000)
-    _, output = run_verifier(folder, "--log-key", kept.vkey)
+    _, output = run_verifier(folder, "--log-key", sample_pack.vkey)
     [unverifiable_line] = [
         line
         for line in output.splitlines()
@@ -451,7 +461,7 @@ def test_every_column_is_verified_or_reported_as_unverifiable(folder, kept, monk
             path,
             lambda row: {k: v if k in KEY_COLUMNS else different_value(v) for k, v in row.items()},
         )
-    output = verify_expecting_failure(resign_manifest(folder, kept.pack_key), kept)
+    output = verify_expecting_failure(resign_manifest(folder, sample_pack.pack_key), sample_pack)
     for path in (folder / "population").glob("*.csv"):
         header, *rows = csv.reader(io.StringIO(path.read_text(), newline=""))
         if path.stem in {"columns", "reconciliation"} or not rows:
@@ -489,7 +499,7 @@ def test_self_approval_cannot_be_hidden(world, ledger, tmp_path, monkeypatch):
     ],
 )  # fmt: skip
 @pytest.mark.parametrize("update_hash", [False, True])
-def test_one_modified_entry_causes_one_failure(folder, kept, kind, number, update_hash):
+def test_one_modified_entry_causes_one_failure(folder, sample_pack, kind, number, update_hash):
     path = folder / "formats/events.jsonl"
     lines = path.read_bytes().splitlines()
     at = [n for n, line in enumerate(lines) if f'"type":"{kind}"'.encode() in line][number]
@@ -504,110 +514,114 @@ def test_one_modified_entry_causes_one_failure(folder, kept, kind, number, updat
         tail = b',"index":%d,"leaf_hash":"%b"}' % (event.index, leaf)
     lines[at] = b'{"entry":' + raw + tail
     path.write_bytes(b"\n".join(lines) + b"\n")
-    output = verify_expecting_failure(resign_manifest(folder, kept.pack_key), kept)
+    output = verify_expecting_failure(resign_manifest(folder, sample_pack.pack_key), sample_pack)
     failures = [line for line in output.splitlines() if line.startswith("wrong ")]
     assert len(failures) == 1, failures
     assert f"ntry {event.index} " in failures[0] or f"index {event.index} " in failures[0]
 
 
-def test_newer_checkpoint_is_not_reported_as_log_truncation(folder, kept, tmp_path):
+def test_newer_checkpoint_is_not_reported_as_log_truncation(folder, sample_pack, tmp_path):
     now = verifier.Checkpoint.from_text(Note.parse((folder / "log/checkpoint").read_bytes()).text)
-    newer = sign_checkpoint(Checkpoint(kept.key.name, now.size + 7, bytes(32)), [kept.key], at=0)
+    newer = sign_checkpoint(
+        Checkpoint(sample_pack.key.name, now.size + 7, bytes(32)), [sample_pack.key], at=0
+    )
     (tmp_path / "kept").write_bytes(bytes(newer))
-    status, output = run_verifier(folder, "--log-key", kept.vkey, "--earlier", tmp_path / "kept")
+    status, output = run_verifier(
+        folder, "--log-key", sample_pack.vkey, "--earlier", tmp_path / "kept"
+    )
     assert status == verifier.NOT_CHECKED
     assert f"({now.size + 7} entries) is newer than the pack" in output
     assert "shrank" not in output
 
 
-def test_unsealed_events_do_not_exempt_closed_change(folder, kept):
+def test_unsealed_events_do_not_exempt_closed_change(folder, sample_pack):
     path = folder / "population/change_requests.csv"
     more = {"approver_is_sealer": "Y", "unsealed_events": "1"}
     edit_rows(path, lambda row: {**row, **more, "events": str(int(row["events"]) + 1)})
-    output = verify_expecting_failure(resign_manifest(folder, kept.pack_key), kept)
+    output = verify_expecting_failure(resign_manifest(folder, sample_pack.pack_key), sample_pack)
     assert "CR-1: approver_is_sealer is 'Y', but the entries have 'N'" in output
 
 
 @pytest.mark.parametrize("name", ["approvals", "deployments"])
-def test_row_without_entry_is_rejected(folder, kept, name):
+def test_row_without_entry_is_rejected(folder, sample_pack, name):
     no_entry = {"event": "", "leaf_index": ""}
     edit_rows(folder / f"population/{name}.csv", lambda row: {**row, **no_entry})
-    output = verify_expecting_failure(resign_manifest(folder, kept.pack_key), kept)
+    output = verify_expecting_failure(resign_manifest(folder, sample_pack.pack_key), sample_pack)
     assert f"{name}, row 1: its entry is not in the pack" in output
 
 
-def test_removed_change_row_fails_entry_and_completeness_checks(folder, kept):
+def test_removed_change_row_fails_entry_and_completeness_checks(folder, sample_pack):
     edit_rows(
         folder / "population/change_requests.csv",
         lambda row: None if row["change_request"] == "CR-2" else row,
     )
-    output = verify_expecting_failure(resign_manifest(folder, kept.pack_key), kept)
+    output = verify_expecting_failure(resign_manifest(folder, sample_pack.pack_key), sample_pack)
     assert "CR-2 is in the log but is missing from the list" in output
     assert "statement of completeness" in failed_checks(output)
 
 
-def test_invented_change_row_is_rejected(folder, kept):
+def test_invented_change_row_is_rejected(folder, sample_pack):
     path = folder / "population/change_requests.csv"
     row = path.read_text().splitlines()[1].replace("CR-1", "CR-77", 1)
     path.write_text(path.read_text() + row + "\r\n")
     assert "CR-77: its 14 entries are not in the pack" in verify_expecting_failure(
-        resign_manifest(folder, kept.pack_key), kept
+        resign_manifest(folder, sample_pack.pack_key), sample_pack
     )
 
 
 @pytest.mark.parametrize(
     ("name", "check"), [("approvals", "approvals"), ("deployments", "deployments")]
 )
-def test_removed_approval_or_deployment_row_is_detected(folder, kept, name, check):
+def test_removed_approval_or_deployment_row_is_detected(folder, sample_pack, name, check):
     seen = []
     edit_rows(
         folder / f"population/{name}.csv",
         lambda row: (seen.append(row), None if len(seen) == 1 else row)[1],
     )
-    output = verify_expecting_failure(resign_manifest(folder, kept.pack_key), kept)
+    output = verify_expecting_failure(resign_manifest(folder, sample_pack.pack_key), sample_pack)
     assert check in failed_checks(output)
     assert "is not in the list" in output
 
 
-def test_approval_attributed_to_another_user_is_detected(folder, kept):
+def test_approval_attributed_to_another_user_is_detected(folder, sample_pack):
     edit_rows(folder / "population/approvals.csv", lambda row: {**row, "person": "usr_somebody"})
     assert "approvals" in failed_checks(
-        verify_expecting_failure(resign_manifest(folder, kept.pack_key), kept)
+        verify_expecting_failure(resign_manifest(folder, sample_pack.pack_key), sample_pack)
     )
 
 
-def test_completeness_statement_for_another_checkpoint_is_rejected(folder, kept):
+def test_completeness_statement_for_another_checkpoint_is_rejected(folder, sample_pack):
     path = folder / "ipe_statement.json"
     statement = json.loads(path.read_bytes())
     statement["log"]["size"] += 1
     path.write_text(json.dumps(statement))
     assert "refers to a different checkpoint" in verify_expecting_failure(
-        resign_manifest(folder, kept.pack_key), kept
+        resign_manifest(folder, sample_pack.pack_key), sample_pack
     )
 
 
-def test_narrowed_scope_is_rejected(folder, kept):
+def test_narrowed_scope_is_rejected(folder, sample_pack):
     path = folder / "scope.json"
     scope = json.loads(path.read_bytes())
     scope["environment"] = "production"
     path.write_text(json.dumps(scope))
     assert "refers to a different scope" in verify_expecting_failure(
-        resign_manifest(folder, kept.pack_key), kept
+        resign_manifest(folder, sample_pack.pack_key), sample_pack
     )
 
 
-def test_self_reported_count_mismatch_fails_verification(folder, kept):
+def test_self_reported_count_mismatch_fails_verification(folder, sample_pack):
     path = folder / "ipe_statement.json"
     statement = json.loads(path.read_bytes())
     statement["reconciliation"][0] |= {"actual": 1, "result": "different"}
     path.write_text(json.dumps(statement))
     assert "Gatehouse reported a mismatch" in verify_expecting_failure(
-        resign_manifest(folder, kept.pack_key), kept
+        resign_manifest(folder, sample_pack.pack_key), sample_pack
     )
 
 
-def test_full_pack_detects_change_removed_from_all_lists(kept_full, tmp_path):
-    folder = extract_pack(kept_full.data, tmp_path / "pack")
+def test_full_pack_detects_change_removed_from_all_lists(full_pack, tmp_path):
+    folder = extract_pack(full_pack.data, tmp_path / "pack")
     edit_rows(
         folder / "population/change_requests.csv",
         lambda row: None if row["change_request"] == "CR-2" else row,
@@ -633,6 +647,6 @@ def test_full_pack_detects_change_removed_from_all_lists(kept_full, tmp_path):
     for item in statement["files"]:
         item["rows"] = counts.get(item["path"], item["rows"])
     (folder / "ipe_statement.json").write_text(json.dumps(statement))
-    output = verify_expecting_failure(resign_manifest(folder, kept_full.pack_key), kept_full)
+    output = verify_expecting_failure(resign_manifest(folder, full_pack.pack_key), full_pack)
     assert "CR-2 is in the log and in scope but is missing from the list" in output
     assert failed_checks(output) == {"whole log"}

@@ -110,22 +110,22 @@ def test_openssl_rejects_timestamp_of_modified_checkpoint(folder):
 
 
 @requires_program("unzip")
-def test_unzip_accepts_the_pack(kept, tmp_path):
-    (tmp_path / "pack.zip").write_bytes(kept.data)
+def test_unzip_accepts_the_pack(sample_pack, tmp_path):
+    (tmp_path / "pack.zip").write_bytes(sample_pack.data)
     result = run("unzip", "-tq", "pack.zip", cwd=tmp_path)
     assert result.returncode == 0, result.stdout + result.stderr
 
 
-def test_zipfile_accepts_the_pack(kept, tmp_path):
-    (tmp_path / "pack.zip").write_bytes(kept.data)
+def test_zipfile_accepts_the_pack(sample_pack, tmp_path):
+    (tmp_path / "pack.zip").write_bytes(sample_pack.data)
     with zipfile.ZipFile(tmp_path / "pack.zip") as archive:
         assert archive.testzip() is None
         assert len(archive.namelist()) == len(set(archive.namelist()))
 
 
-def test_tlog_scales_verifies_the_checkpoint_and_every_proof(folder, kept):
+def test_tlog_scales_verifies_the_checkpoint_and_every_proof(folder, sample_pack):
     checkpoint = Checkpoint.from_text((folder / "log/checkpoint").read_text())
-    checkpoint.verify(scales.Vkey.from_string(kept.vkey))
+    checkpoint.verify(scales.Vkey.from_string(sample_pack.vkey))
     proofs = sorted((folder / "samples").rglob("*.tlog-proof"))
     assert len(proofs) > 20
     for path in proofs:
@@ -138,8 +138,8 @@ def test_tlog_scales_verifies_the_checkpoint_and_every_proof(folder, kept):
         InclusionProof(index, checkpoint.size, hashes).check(leaf, checkpoint.root_hash)
 
 
-def test_tlog_scales_reads_the_tiles_of_a_full_pack(kept_full, tmp_path):
-    folder = extract_pack(kept_full.data, tmp_path / "pack") / "log"
+def test_tlog_scales_reads_the_tiles_of_a_full_pack(full_pack, tmp_path):
+    folder = extract_pack(full_pack.data, tmp_path / "pack") / "log"
 
     class Backend:
         def get(self, *path):
@@ -162,7 +162,7 @@ def test_leaf_hash_is_sha256_of_zero_byte_and_entry(folder):
     assert result.stdout.split()[0].decode() == line[-1]
 
 
-def test_approval_attestation_is_signed_and_names_its_subject(folder, kept):
+def test_approval_attestation_is_signed_and_names_its_subject(folder, sample_pack):
     """Verify the DSSE envelope in the same way as in-toto's verifiers."""
     lines = (folder / "formats/approvals.intoto.jsonl").read_text().splitlines()
     assert len(lines) == 4
@@ -172,7 +172,7 @@ def test_approval_attestation_is_signed_and_names_its_subject(folder, kept):
         kind = envelope["payloadType"]
         signed = f"DSSEv1 {len(kind)} {kind} {len(payload)} ".encode() + payload
         [signature] = envelope["signatures"]
-        public = kept.pack_key.private.public_key()
+        public = sample_pack.pack_key.private.public_key()
         public.verify(base64.b64decode(signature["sig"]), signed)
         statement = json.loads(payload)
         assert statement["_type"] == "https://in-toto.io/Statement/v1"

@@ -2,9 +2,9 @@ import pytest
 
 
 @pytest.fixture
-def world(kept_world):
+def world(cached_world):
     """Return a sample project with manual deployments."""
-    return kept_world
+    return cached_world
 
 
 @pytest.fixture

@@ -30,8 +30,8 @@ pytestmark = [pytest.mark.django_db(transaction=True), pytest.mark.slow]
 
 
 @pytest.fixture
-def world(transactional_db, kept_world):
-    return kept_world
+def world(transactional_db, cached_world):
+    return cached_world
 
 
 def test_events_recovered_after_restore_need_no_rows(db):

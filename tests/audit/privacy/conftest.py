@@ -25,8 +25,8 @@ def ledger(transactional_db, settings, tmp_path):
 
 
 @pytest.fixture
-def world(kept_world):
-    return kept_world
+def world(cached_world):
+    return cached_world
 
 
 @pytest.fixture

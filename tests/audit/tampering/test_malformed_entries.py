@@ -97,9 +97,9 @@ def kinds():
 
 
 @cached_fixture
-def world(kept_world):
+def world(cached_world):
     """A project with data for every list in an evidence pack."""
-    world = kept_world
+    world = cached_world
     world.change = world.deployed()
     model = create_model(world.project)
     finding = Finding.objects.create(model=model, kind="alias_moved", sentence="It was moved.")

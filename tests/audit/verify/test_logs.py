@@ -22,13 +22,13 @@ def log():
 
 
 @pytest.fixture(scope="module")
-def kept(log, tmp_path_factory):
+def log_dir(log, tmp_path_factory):
     return log.publish(tmp_path_factory.mktemp("log"))
 
 
 @pytest.fixture
-def folder(kept, tmp_path):
-    return shutil.copytree(kept, tmp_path / "log")
+def folder(log_dir, tmp_path):
+    return shutil.copytree(log_dir, tmp_path / "log")
 
 
 def run_verifier(path, *options):

@@ -22,8 +22,8 @@ def day(number):
 
 
 @pytest.fixture
-def payments(kept_payments):
-    return kept_payments
+def payments(cached_payments):
+    return cached_payments
 
 
 @pytest.fixture

@@ -41,29 +41,29 @@ def in_another_connection(function):
 
 @pytest.mark.core
 @pytest.mark.parametrize("fill", [sweep_derived_tables, lambda: get_grid(factories.admin())])
-def test_missing_rows_are_filled_after_an_upgrade(kept_world, fill):
-    deploy(kept_world, trivy(LOG4SHELL))
+def test_missing_rows_are_filled_after_an_upgrade(cached_world, fill):
+    deploy(cached_world, trivy(LOG4SHELL))
     StaleMark.objects.all().delete()
 
     fill()
-    assert get_critical(kept_world) == [LOG4SHELL]
+    assert get_critical(cached_world) == [LOG4SHELL]
     assert INVENTORY.get_stale_keys() == set()
 
 
-def test_nightly_comparison_reports_and_corrects_a_wrong_row(kept_world, caplog):
-    deploy(kept_world, trivy(LOG4SHELL))
+def test_nightly_comparison_reports_and_corrects_a_wrong_row(cached_world, caplog):
+    deploy(cached_world, trivy(LOG4SHELL))
     sweep_derived_tables()
     EnvironmentSummary.objects.update(critical=[], has_problem=False)
 
     compare_derived_tables()
-    assert (get_status(), get_critical(kept_world)) == ("notice", [LOG4SHELL])
+    assert (get_status(), get_critical(cached_world)) == ("notice", [LOG4SHELL])
     assert "The table inventory differed for 1 keys" in caplog.text
     compare_derived_tables()
     assert get_status() == "good"
 
 
-def test_command_rebuilds_or_compares(kept_world):
-    deploy(kept_world, trivy(LOG4SHELL))
+def test_command_rebuilds_or_compares(cached_world):
+    deploy(cached_world, trivy(LOG4SHELL))
     output = io.StringIO()
     call_command("rebuild_derived_tables", stdout=output)
     call_command("rebuild_derived_tables", "--compare", stdout=output)

@@ -4,5 +4,5 @@ from tests.support.cached_fixtures import cached_fixture
 
 
 @cached_fixture
-def site(kept_site):
-    return kept_site
+def site(cached_site):
+    return cached_site

@@ -47,8 +47,8 @@ def build(scenario, **policy):
 
 
 @cached_fixture
-def site(kept_ground):
-    site = build(kept_ground, gates=[TESTS_PASS | {"require_ci": True}])
+def site(cached_scenario):
+    site = build(cached_scenario, gates=[TESTS_PASS | {"require_ci": True}])
     site.protect()
     return site
 
@@ -190,8 +190,8 @@ def test_confirmation_page_lists_what_the_credential_did(site):
     assert f"CR-{number}: 7 to production (blocked)" in page
 
 
-def test_pages_do_not_call_a_report_from_an_unconfirmed_token_manual(kept_ground):
-    site = build(kept_ground, gates=[TESTS_PASS])
+def test_pages_do_not_call_a_report_from_an_unconfirmed_token_manual(cached_scenario):
+    site = build(cached_scenario, gates=[TESTS_PASS])
     site.protect()
     version = site.version()
     send_report(bearer(issue(site)["token"]), version)
@@ -235,8 +235,8 @@ def test_rejected_or_revoked_token_never_becomes_ci(
     assert link not in view(site, f"/change-requests/{earlier.label}/")
 
 
-def test_credentials_from_before_protection_are_confirmed(kept_ground):
-    site = build(kept_ground)
+def test_credentials_from_before_protection_are_confirmed(cached_scenario):
+    site = build(cached_scenario)
     token = issue(site)
     site.protect()
     listed = site.api.get(f"/api/v1/tokens/{token['id']}/").json()
@@ -279,9 +279,9 @@ def fire(site, monitor):
 
 
 @shows_responsibility("create_alert_source", "receive_alerts", "open_automatic_request")
-def test_request_of_unconfirmed_alert_source_counts_as_its_issuers(kept_ground):
-    site = deploy_twice(kept_ground, rollback={"approvals": [SECURITY]})
-    monitor = Monitor(kept_ground, reaction="rollback")
+def test_request_of_unconfirmed_alert_source_counts_as_its_issuers(cached_scenario):
+    site = deploy_twice(cached_scenario, rollback={"approvals": [SECURITY]})
+    monitor = Monitor(cached_scenario, reaction="rollback")
     rollback = fire(site, monitor)
     with pytest.raises(SelfApproval):
         site.approve(rollback, by=site.oskar)
@@ -292,9 +292,9 @@ def test_request_of_unconfirmed_alert_source_counts_as_its_issuers(kept_ground):
 
 
 @pytest.mark.parametrize(("confirms", "state"), [(False, "awaiting_approval"), (True, "queued")])
-def test_alert_source_is_no_way_around_permission_to_roll_back(kept_ground, confirms, state):
-    site = deploy_twice(kept_ground)
-    monitor = Monitor(kept_ground, reaction="rollback")
+def test_alert_source_is_no_way_around_permission_to_roll_back(cached_scenario, confirms, state):
+    site = deploy_twice(cached_scenario)
+    monitor = Monitor(cached_scenario, reaction="rollback")
     if confirms:
         approve_config_change(ConfigChange.objects.pending().get(), by=site.priya)
     assert fire(site, monitor).state == state
@@ -306,8 +306,8 @@ def test_alert_source_that_opens_no_requests_is_confirmed(site):
 
 @pytest.mark.parametrize("cause", ["rule", "threshold", "report"])
 @shows_responsibility("create_rule")
-def test_person_behind_monitoring_rollback_cannot_approve_it(kept_ground, cause):
-    site = deploy_twice(kept_ground, rollback={"approvals": [SECURITY]})
+def test_person_behind_monitoring_rollback_cannot_approve_it(cached_scenario, cause):
+    site = deploy_twice(cached_scenario, rollback={"approvals": [SECURITY]})
     settings = {
         "name": "floor",
         "artifact": "payments-api",

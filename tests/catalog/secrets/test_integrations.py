@@ -137,8 +137,8 @@ def store_key(site, value, name="key"):
     return set_secret(site.project, name=name, value=value, hosts=["ci.example.com"], by=site.admin)
 
 
-def test_protected_targets_key_changes_only_with_a_second_person(kept_site):
-    site = kept_site
+def test_protected_targets_key_changes_only_with_a_second_person(cached_site):
+    site = cached_site
     store_key(site, "first")
     target = set_target(site.production, WEBHOOK, by=site.admin)
     site.protect()
@@ -157,8 +157,8 @@ def test_protected_targets_key_changes_only_with_a_second_person(kept_site):
     store_key(site, "unrelated", name="other")
 
 
-def test_replacing_a_protected_targets_file_needs_a_second_person(kept_site):
-    site, name = kept_site, f"{kept_site.project.slug}.key"
+def test_replacing_a_protected_targets_file_needs_a_second_person(cached_site):
+    site, name = cached_site, f"{cached_site.project.slug}.key"
     spec = TargetSpec(executor="webhook", webhook_url=URL, webhook_secret=name)
     set_target(site.production, spec, by=site.admin)
     site.protect()
@@ -166,8 +166,8 @@ def test_replacing_a_protected_targets_file_needs_a_second_person(kept_site):
 
 
 @pytest.mark.parametrize("gate", ["ci", "ticket"])
-def test_protected_gates_secret_changes_only_with_a_second_person(kept_site, gate):
-    site = kept_site
+def test_protected_gates_secret_changes_only_with_a_second_person(cached_site, gate):
+    site = cached_site
     store_key(site, "first")
     site.protect()
     add_subscription(site.project, site.admin, "key", URL, "webhook")

@@ -111,14 +111,14 @@ def test_reencryption_names_secrets_that_no_key_decrypts(world, settings):
         reencrypt()
 
 
-def test_proposal_approved_during_a_rotation_uses_the_new_key(kept_site, settings):
-    store_key(kept_site, "first")
-    target = set_target(kept_site.production, WEBHOOK, by=kept_site.admin)
-    kept_site.protect()
-    change = proposed(lambda: store_key(kept_site, "second"))
+def test_proposal_approved_during_a_rotation_uses_the_new_key(cached_site, settings):
+    store_key(cached_site, "first")
+    target = set_target(cached_site.production, WEBHOOK, by=cached_site.admin)
+    cached_site.protect()
+    change = proposed(lambda: store_key(cached_site, "second"))
     settings.PRIVACY_KEY = f"{NEW} {settings.PRIVACY_KEY}"
     reencrypt()
-    approve_config_change(change, by=kept_site.ada)
+    approve_config_change(change, by=cached_site.ada)
     settings.PRIVACY_KEY = NEW
     assert get_signing_key(target) == b"second"
 

@@ -9,12 +9,12 @@ from tests.support.programs import find_program
 
 
 @pytest.fixture
-def shop(kept_ground, real_cluster, namespace, tmp_path, monkeypatch):
+def shop(cached_scenario, real_cluster, namespace, tmp_path, monkeypatch):
     """A Helm target with the cluster administrator's credentials."""
     from tests.cluster.helm.scenario import HelmScenario  # noqa: PLC0415 -- needs Django
 
     monkeypatch.setenv("PATH", str(Path(find_program("helm")).parent), prepend=os.pathsep)
-    scenario = HelmScenario(kept_ground, namespace, tmp_path)
+    scenario = HelmScenario(cached_scenario, namespace, tmp_path)
     scenario.set_target(real_cluster)
     return scenario
 

@@ -13,8 +13,8 @@ from tests.support.api_clients import create_api_client
 URL = "/api/v1/projects/payments/environments/staging/enforcement/review/"
 
 
-def test_person_who_broke_glass_and_their_delegate_cannot_review(kept_ground):
-    row = BreakGlass.objects.create(environment=kept_ground.staging, ended_at=timezone.now())
+def test_person_who_broke_glass_and_their_delegate_cannot_review(cached_scenario):
+    row = BreakGlass.objects.create(environment=cached_scenario.staging, ended_at=timezone.now())
     delegate(SimpleNamespace(admin=admin()), person("priya"), "release-manager", person("vera"))
 
     def review(username, bypassed_by):

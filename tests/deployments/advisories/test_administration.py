@@ -10,7 +10,7 @@ API, PAGE, JSON = "/api/v1/advisory-feeds/", "/advisory-feeds/", "application/js
 
 
 @pytest.fixture
-def fields(kept_world, client, mirror):
+def fields(cached_world, client, mirror):
     client.force_login(factories.admin())
     return {"enabled": True, "osv_url": mirror.osv_url, "kev_url": mirror.kev_url}
 
@@ -63,8 +63,8 @@ def test_page(client, fields, index, mirror):
     assert "Failed" not in client.get(PAGE).text
 
 
-def test_only_superusers(client, fields, kept_world):
-    client.force_login(kept_world.sofia)
+def test_only_superusers(client, fields, cached_world):
+    client.force_login(cached_world.sofia)
     responses = [
         client.get(API),
         client.put(API, fields, JSON),

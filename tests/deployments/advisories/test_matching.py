@@ -244,10 +244,10 @@ def test_report_from_before_the_upgrade(index, mirror, is_pruned):
     assert (matches(), gaps(report)) == (["A-1", "A-2"], [])
 
 
-def test_matches_are_visible_only_with_the_report(index, mirror, kept_world):
+def test_matches_are_visible_only_with_the_report(index, mirror, cached_world):
     index("pkg:npm/a@1.0.0")
     mirror.publish(record("A-1", "npm", "a"))
     mirror.sync()
 
-    assert Match.objects.visible_to(kept_world.sofia).exists()
+    assert Match.objects.visible_to(cached_world.sofia).exists()
     assert not Match.objects.visible_to(factories.person("outsider")).exists()

@@ -8,10 +8,10 @@ from tests.support.cached_fixtures import cached_fixture
 
 
 @cached_fixture
-def saved_service(kept_ground):
+def saved_service(cached_scenario):
     from tests.deployments.delivery.scenario import ModelService  # noqa: PLC0415 -- needs Django
 
-    return ModelService.create(kept_ground)
+    return ModelService.create(cached_scenario)
 
 
 @pytest.fixture

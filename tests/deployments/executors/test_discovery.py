@@ -29,8 +29,8 @@ def _letters(monkeypatch):
 
 
 @pytest.fixture
-def world(kept_world, _letters):
-    return kept_world
+def world(cached_world, _letters):
+    return cached_world
 
 
 def test_built_in_executors_keep_their_order():

@@ -30,9 +30,9 @@ TOKEN = "a" * 32
 
 
 @pytest.fixture
-def world(kept_world):
-    set_target(kept_world.staging, TargetSpec(executor="pipeline"), by=factories.admin())
-    return kept_world
+def world(cached_world):
+    set_target(cached_world.staging, TargetSpec(executor="pipeline"), by=factories.admin())
+    return cached_world
 
 
 @pytest.fixture

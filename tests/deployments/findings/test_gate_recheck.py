@@ -17,8 +17,8 @@ from tests.support.broker import capture_tasks, get_keys
 
 
 @pytest.fixture
-def world(kept_world):
-    return kept_world
+def world(cached_world):
+    return cached_world
 
 
 def open_findings(environment):

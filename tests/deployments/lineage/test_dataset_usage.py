@@ -33,8 +33,8 @@ def pipeline(raw, features, name="features"):
 
 
 @pytest.fixture
-def scene(kept_scene):
-    return kept_scene
+def scene(cached_scene):
+    return cached_scene
 
 
 def train_model(scene, md5=ONE, artifact="credit"):

@@ -40,8 +40,8 @@ NOW = "2026-11-01T00:00:00Z"
 
 
 @pytest.fixture
-def scene(kept_scene):
-    return kept_scene
+def scene(cached_scene):
+    return cached_scene
 
 
 # Building the graph

@@ -29,14 +29,14 @@ BLOCK = {"unknown_authors": "block"}
 
 
 @cached_fixture
-def governed(kept_ground):
+def governed(cached_scenario):
     """Manual environments that need one engineer's approval. ``dana`` and ``tom`` are developers."""
-    factories.member("omar", kept_ground.project, "operator")
-    factories.member("dana", kept_ground.project, "developer")
-    kept_ground.set_executor("manual")
-    kept_ground.set_executor("manual", kept_ground.production)
-    kept_ground.policy("one-engineer", approvals=[ENGINEERING])
-    return kept_ground
+    factories.member("omar", cached_scenario.project, "operator")
+    factories.member("dana", cached_scenario.project, "developer")
+    cached_scenario.set_executor("manual")
+    cached_scenario.set_executor("manual", cached_scenario.production)
+    cached_scenario.policy("one-engineer", approvals=[ENGINEERING])
+    return cached_scenario
 
 
 def authors_named(*names):

@@ -24,12 +24,12 @@ SECURITY = {"name": "security", "title": "Security", "roles": ["security"], "req
 
 
 @cached_fixture
-def governed(kept_ground):
+def governed(cached_scenario):
     """Manual staging where every change needs Sofia's approval."""
-    factories.member("omar", kept_ground.project, "operator")
-    kept_ground.set_executor("manual")
-    kept_ground.policy("security-signs", approvals=[SECURITY])
-    return kept_ground
+    factories.member("omar", cached_scenario.project, "operator")
+    cached_scenario.set_executor("manual")
+    cached_scenario.policy("security-signs", approvals=[SECURITY])
+    return cached_scenario
 
 
 def approve_request(request):

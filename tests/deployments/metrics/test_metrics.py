@@ -15,8 +15,8 @@ API = "payments-api"
 
 
 @pytest.fixture
-def world(kept_world):
-    return kept_world
+def world(cached_world):
+    return cached_world
 
 
 def add_metrics(world, version, *, minutes_ago, **values):

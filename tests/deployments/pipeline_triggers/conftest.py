@@ -16,8 +16,8 @@ def tool(kind):
 
 
 @pytest.fixture
-def world(kept_world, tool, kind):
+def world(cached_world, tool, kind):
     from tests.deployments.pipeline_triggers.scenario import add_trigger  # noqa: PLC0415 -- needs Django
 
-    add_trigger(kept_world.staging, tool, kind)
-    return kept_world
+    add_trigger(cached_world.staging, tool, kind)
+    return cached_world

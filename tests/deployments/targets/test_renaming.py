@@ -22,8 +22,8 @@ from tests.releases.scenario import in_an_hour
 
 
 @pytest.fixture
-def world(kept_world):
-    return kept_world
+def world(cached_world):
+    return cached_world
 
 
 def rename(world, name="rehearsal"):

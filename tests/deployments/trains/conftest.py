@@ -2,5 +2,5 @@ import pytest
 
 
 @pytest.fixture
-def fleet(kept_fleet):
-    return kept_fleet
+def fleet(cached_fleet):
+    return cached_fleet

@@ -65,8 +65,8 @@ def test_the_recorder_reports_an_undeclared_write(db, monkeypatch):
     )
 
 
-def test_the_recorder_reports_a_new_input(kept_ground, monkeypatch):
-    kept_ground.set_executor("manual")
+def test_the_recorder_reports_a_new_input(cached_scenario, monkeypatch):
+    cached_scenario.set_executor("manual")
     monkeypatch.setattr(recorder, "INPUT_TABLES", INPUT_TABLES - {"releases_lock"})
-    kept_ground.request()
+    cached_scenario.request()
     assert any("evaluate reads releases_lock." in line for line in recorder.take_problems())

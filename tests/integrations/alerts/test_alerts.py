@@ -32,8 +32,8 @@ LABELS = {"alertname": "Errors", "severity": "critical", "gatehouse_environment"
 
 
 @pytest.fixture
-def scenario(kept_ground):
-    return kept_ground
+def scenario(cached_scenario):
+    return cached_scenario
 
 
 @pytest.fixture

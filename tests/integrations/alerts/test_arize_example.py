@@ -12,11 +12,11 @@ SECTION = PAGE.split("### Arize\n")[1].split("\n## ")[0]
 MAPPING, PAYLOAD = map(json.loads, re.findall(r"```json\n(.*?)```", SECTION, re.DOTALL))
 
 
-def test_monitor_opens_and_closes_a_finding(kept_ground):
-    arize = Monitor(kept_ground, name="arize", kind="mapping", mapping=MAPPING)
+def test_monitor_opens_and_closes_a_finding(cached_scenario):
+    arize = Monitor(cached_scenario, name="arize", kind="mapping", mapping=MAPPING)
     assert arize.post(PAYLOAD).status_code == 202
     finding = Finding.objects.get()
-    assert finding.environment == kept_ground.staging
+    assert finding.environment == cached_scenario.staging
     assert "Prediction drift" in finding.sentence
     for status, state in (("No Data", "open"), ("Healthy", "settled")):
         arize.post({"monitor": PAYLOAD["monitor"] | {"status": status}})

@@ -48,28 +48,28 @@ def wait_two_days():
         ("wandb", {}, {"event": "RUN_METRIC", "project": "credit/scoring"}, "closed"),
     ],
 )
-def test_silence_closes_alert_depending_on_source(kept_ground, kind, mapping, body, state):
-    Monitor(kept_ground, kind=kind, mapping=mapping).post(body)
+def test_silence_closes_alert_depending_on_source(cached_scenario, kind, mapping, body, state):
+    Monitor(cached_scenario, kind=kind, mapping=mapping).post(body)
     wait_two_days()
     assert not close_stale_alert(Signal.objects.get().pk)
     assert Signal.objects.get().state == state
 
 
-def test_silent_alert_of_disabled_source_is_closed(kept_ground):
-    monitor = Monitor(kept_ground, kind="datadog")
+def test_silent_alert_of_disabled_source_is_closed(cached_scenario):
+    monitor = Monitor(cached_scenario, kind="datadog")
     monitor.post(datadog("Triggered"))
     disable_source(monitor.source, by=factories.person("oskar"))
     wait_two_days()
     assert Finding.objects.get().state == "settled"
 
 
-def test_invalid_repeats_value_is_rejected(kept_ground):
+def test_invalid_repeats_value_is_rejected(cached_scenario):
     with pytest.raises(InvalidAlertSource, match="Set repeats to yes or no"):
-        Monitor(kept_ground, kind="mapping", mapping={**MAPPING, "repeats": "never"})
+        Monitor(cached_scenario, kind="mapping", mapping={**MAPPING, "repeats": "never"})
 
 
-def test_datadog_warning_escalates_when_triggered(kept_ground):
-    monitor = Monitor(kept_ground, kind="datadog")
+def test_datadog_warning_escalates_when_triggered(cached_scenario):
+    monitor = Monitor(cached_scenario, kind="datadog")
     for transition, severity in [
         ("Warn", "medium"),
         ("Renotify", "medium"),
@@ -90,17 +90,17 @@ def test_datadog_warning_escalates_when_triggered(kept_ground):
     assert Finding.objects.get().state == "settled"
 
 
-def test_escalation_reopens_accepted_finding(kept_ground):
-    monitor = Monitor(kept_ground, kind="datadog")
+def test_escalation_reopens_accepted_finding(cached_scenario):
+    monitor = Monitor(cached_scenario, kind="datadog")
     monitor.post(datadog("Warn"))
-    operator = factories.member("olga", kept_ground.project, "operator")
+    operator = factories.member("olga", cached_scenario.project, "operator")
     accept_finding(Finding.objects.get(), reason="Only a warning.", by=operator)
     monitor.post(datadog("Triggered"))
     assert Finding.objects.get().state == "open"
 
 
-def test_generic_alert_escalates_only_with_stated_severity(kept_ground):
-    monitor = Monitor(kept_ground, kind="mapping", mapping=MAPPING)
+def test_generic_alert_escalates_only_with_stated_severity(cached_scenario):
+    monitor = Monitor(cached_scenario, kind="mapping", mapping=MAPPING)
     for level, severity in [("low", "low"), (None, "low"), ("critical", "critical")]:
         monitor.post({**GENERIC, "level": level})
         assert Signal.objects.get().severity == severity

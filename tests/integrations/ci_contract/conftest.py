@@ -10,12 +10,12 @@ __all__ = ["fake_api", "github", "secrets"]
 
 
 @pytest.fixture
-def world(kept_world, settings):
+def world(cached_world, settings):
     from deployments.actions.set_target import TargetSpec, set_target  # noqa: PLC0415 -- needs Django
 
     settings.PUBLIC_URL = AUDIENCE
-    set_target(kept_world.staging, TargetSpec(executor="pipeline"), by=kept_world.oskar)
-    return kept_world
+    set_target(cached_world.staging, TargetSpec(executor="pipeline"), by=cached_world.oskar)
+    return cached_world
 
 
 @pytest.fixture(scope="module")

@@ -4,8 +4,8 @@ import pytest
 
 
 @pytest.fixture
-def world(kept_world):
-    return kept_world
+def world(cached_world):
+    return cached_world
 
 
 @pytest.fixture

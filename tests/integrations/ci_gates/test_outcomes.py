@@ -19,9 +19,9 @@ DEPLOYMENT = f"GET {test_gitlab.PROJECT}/deployments/42"
 
 
 @pytest.fixture
-def world(kept_world):
-    set_target(kept_world.staging, TargetSpec(executor="pipeline"), by=factories.admin())
-    return kept_world
+def world(cached_world):
+    set_target(cached_world.staging, TargetSpec(executor="pipeline"), by=factories.admin())
+    return cached_world
 
 
 def approve(world, commit):

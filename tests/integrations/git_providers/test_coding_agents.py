@@ -25,9 +25,9 @@ ONLY_BOTS = (
 
 
 @cached_fixture
-def site(kept_ground):
+def site(cached_scenario):
     site = Production(
-        kept_ground,
+        cached_scenario,
         approvals=[ENGINEERING],
         standard=None,
         separation_of_duties={"unknown_authors": "block"},

@@ -16,9 +16,9 @@ pytestmark = pytest.mark.usefixtures("secrets")
 
 
 @cached_fixture
-def change(kept_world):
+def change(cached_world):
     """A request to deploy ``HEAD`` over ``BASE``, with a commit reported by the pipeline."""
-    world = kept_world
+    world = cached_world
     world.deployed(world.request(world.release(world.version(commit=BASE, repository=""))))
     reported = [{"id": "d" * 40, "title": "As the pipeline saw it"}]
     version = world.version(commit=HEAD, commits=reported, repository="")

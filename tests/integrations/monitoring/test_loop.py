@@ -44,12 +44,12 @@ class Loop(MonitoredSite):
 
 
 @pytest.fixture
-def loop(kept_ground, fake_mlflow, anna, add_bench):  # noqa: F811 -- fixtures
-    kept_ground.set_executor("manual")
-    loop = Loop(kept_ground)
+def loop(cached_scenario, fake_mlflow, anna, add_bench):  # noqa: F811 -- fixtures
+    cached_scenario.set_executor("manual")
+    loop = Loop(cached_scenario)
     loop.writer, loop.model_project = (
         anna,
-        RegistryScenario.make(fake_mlflow.url, kept_ground.project),
+        RegistryScenario.make(fake_mlflow.url, cached_scenario.project),
     )
     anna.model("credit")
     register_trained_version(anna, "credit")

@@ -15,11 +15,11 @@ def reauthenticate(client, idp, challenge):
     return client.get(idp.authorize(get_provider_url(client.get(challenge.url))), follow=True)
 
 
-def test_user_without_a_password_approves_after_a_new_login(kept_scene, client, idp, provider):
+def test_user_without_a_password_approves_after_a_new_login(cached_scene, client, idp, provider):
     sign_in(client, idp)
-    kept_scene.person("ada", "security")
-    kept_scene.use_policy(reauthentication="any")
-    request = kept_scene.request()
+    cached_scene.person("ada", "security")
+    cached_scene.use_policy(reauthentication="any")
+    request = cached_scene.request()
     fields = {"statement_digest": request.statement.digest, "comment": "Fine."}
     challenge = client.post(f"/change-requests/{request.label}/approve/", fields)
     suspended = reauthenticate(client, idp, challenge).context["suspended"]

@@ -6,8 +6,8 @@ CHANGES = "/api/sn_chg_rest/change"
 
 
 @pytest.fixture
-def world(kept_world):
-    return kept_world
+def world(cached_world):
+    return cached_world
 
 
 @pytest.fixture

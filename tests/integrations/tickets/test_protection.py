@@ -12,9 +12,9 @@ from tests.catalog.protection.helpers import proposed
 
 
 @pytest.fixture
-def site(kept_site, secrets):
-    kept_site.protect()
-    return kept_site
+def site(cached_site, secrets):
+    cached_site.protect()
+    return cached_site
 
 
 @pytest.fixture

@@ -30,13 +30,13 @@ __all__ = ["aws"]
 
 
 @cached_fixture
-def kept_lab(kept_credit):
-    return save_imported_model(kept_credit, versions=1, has_disk=True)
+def cached_model_project(cached_credit):
+    return save_imported_model(cached_credit, versions=1, has_disk=True)
 
 
 @pytest.fixture
-def model_project(kept_lab, fake_mlflow):
-    return kept_lab.resume(fake_mlflow)
+def model_project(cached_model_project, fake_mlflow):
+    return cached_model_project.resume(fake_mlflow)
 
 
 @pytest.fixture

@@ -2,11 +2,11 @@ import pytest
 
 
 @pytest.fixture
-def project(kept_ground):
+def project(cached_scenario):
     """The staffed project "payments", with the risk tier high and a policy without approvals."""
-    return kept_ground.project
+    return cached_scenario.project
 
 
 @pytest.fixture
-def scenario(kept_ground):
-    return kept_ground
+def scenario(cached_scenario):
+    return cached_scenario

@@ -16,9 +16,9 @@ from tests.support.wsgi_server import WsgiServer
 
 
 @pytest.fixture
-def connect(kept_credit, hub):
+def connect(cached_credit, hub):
     def add(pattern=REPOSITORY, secret=""):
-        return add_registry(kept_credit, "huggingface", hub.url, secret, name_pattern=pattern)
+        return add_registry(cached_credit, "huggingface", hub.url, secret, name_pattern=pattern)
 
     return add
 

@@ -56,8 +56,8 @@ def account(aws):
 
 
 @pytest.fixture
-def model_project(kept_credit, aws):
-    return add_registry(kept_credit, "sagemaker", f"{aws.url}/{REGION}", SECRET)
+def model_project(cached_credit, aws):
+    return add_registry(cached_credit, "sagemaker", f"{aws.url}/{REGION}", SECRET)
 
 
 def count_calls(aws, operation):
@@ -200,8 +200,8 @@ def test_outage_neither_confirms_nor_deletes(model_project, account, aws):
         assert (version.confirmed_at, version.gone_at, model_project.findings) == (None, None, [])
 
 
-def test_malformed_secret_is_explained_without_quoting_it(kept_credit, aws):
-    state = add_registry(kept_credit, "sagemaker", f"{aws.url}/{REGION}", "hunter2").sync()
+def test_malformed_secret_is_explained_without_quoting_it(cached_credit, aws):
+    state = add_registry(cached_credit, "sagemaker", f"{aws.url}/{REGION}", "hunter2").sync()
     assert "ACCESS_KEY_ID:SECRET_ACCESS_KEY" in state.sentence
     assert "hunter2" not in state.sentence
 

@@ -10,9 +10,9 @@ from tests.support.api_clients import create_api_client
 pytestmark = pytest.mark.core
 
 
-def test_page_adds_and_edits_the_selected_kind(kept_credit, client):
+def test_page_adds_and_edits_the_selected_kind(cached_credit, client):
     client.force_login(factories.person("oskar"))
-    url = reverse("models_registry:new-registry", args=[kept_credit.slug])
+    url = reverse("models_registry:new-registry", args=[cached_credit.slug])
     assert client.get(f"{url}?kind=other").status_code == 404
     assert "webhook_secret" not in client.get(f"{url}?kind=huggingface").text
     fields = {"tracking_url": "https://hub.example.com", "name_pattern": "acme/a@v1"}
@@ -22,7 +22,7 @@ def test_page_adds_and_edits_the_selected_kind(kept_credit, client):
     assert Registry.objects.values_list("kind", "name_pattern").get() == ("huggingface", "acme/*")
 
 
-def test_api_validates_the_settings_for_the_kind(kept_credit):
+def test_api_validates_the_settings_for_the_kind(cached_credit):
     api = create_api_client(factories.person("oskar"))
 
     def post(**fields):

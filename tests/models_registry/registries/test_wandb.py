@@ -13,10 +13,10 @@ pytestmark = pytest.mark.core
 
 
 @pytest.fixture
-def model_project(kept_credit, wandb):
+def model_project(cached_credit, wandb):
     wandb.log({"model.json": b"first"})
     wandb.log({"model.json": b"second"})
-    model_project = add_registry(kept_credit, "wandb", f"{wandb.url}/{ENTITY}/{PROJECT}", API_KEY)
+    model_project = add_registry(cached_credit, "wandb", f"{wandb.url}/{ENTITY}/{PROJECT}", API_KEY)
     assert model_project.sync().sentence == "Sync complete: 2 new versions."
     return model_project
 

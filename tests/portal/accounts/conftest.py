@@ -6,10 +6,10 @@ __all__ = ["admin", "events", "make"]
 
 
 @pytest.fixture
-def scene(kept_scene):
+def scene(cached_scene):
     """The release scenario, in which Tom has a password."""
     from tests.factories import PASSWORD  # noqa: PLC0415 -- needs Django
 
-    kept_scene.tom.set_password(PASSWORD)
-    kept_scene.tom.save(update_fields=["password"])
-    return kept_scene
+    cached_scene.tom.set_password(PASSWORD)
+    cached_scene.tom.save(update_fields=["password"])
+    return cached_scene

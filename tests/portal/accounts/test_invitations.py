@@ -42,7 +42,7 @@ AUTHOR = [("email", ADA)]
 
 
 @pytest.fixture
-def oskar(kept_payments):
+def oskar(cached_payments):
     """A project administrator who can create accounts."""
     return set_global_permissions(
         factories.person("oskar"), permissions=["manage_people"], by=factories.admin()
@@ -50,9 +50,9 @@ def oskar(kept_payments):
 
 
 @pytest.fixture
-def link(kept_payments, oskar):
+def link(cached_payments, oskar):
     return create_invitation(
-        email=ADA, project=kept_payments, role=Role.objects.get(slug="developer"), by=oskar
+        email=ADA, project=cached_payments, role=Role.objects.get(slug="developer"), by=oskar
     )
 
 
@@ -138,8 +138,8 @@ def test_invitations_end_separately(link, oskar, cause):
     assert get_roles() == ["security"]
 
 
-def test_each_invited_role_is_reviewed(link, oskar, kept_payments):
-    protect_production(kept_payments, by=oskar)
+def test_each_invited_role_is_reviewed(link, oskar, cached_payments):
+    protect_production(cached_payments, by=oskar)
     assert "A reviewer must approve" in text_of(preview(oskar, ADA, "security"))
     accept(invite_again(oskar).url)
     assert get_roles() == []
@@ -249,8 +249,8 @@ def test_copied_link_does_not_collect_the_role_from_another_inviter(link):
     assert get_roles() == []
 
 
-def test_role_is_reviewed_if_the_project_was_protected_meanwhile(link, oskar, kept_payments):
-    protect_production(kept_payments, by=oskar)
+def test_role_is_reviewed_if_the_project_was_protected_meanwhile(link, oskar, cached_payments):
+    protect_production(cached_payments, by=oskar)
     assert "is waiting for review" in text_of(accept(link.url))
     change = ConfigChange.objects.get()
     assert (change.proposed_by, get_roles()) == (oskar, [])

@@ -6,9 +6,9 @@ from tests.support.cached_fixtures import cached_fixture
 
 
 @cached_fixture
-def payments(kept_payments):
+def payments(cached_payments):
     """The project in which each sample user has their role."""
-    return kept_payments
+    return cached_payments
 
 
 @pytest.fixture

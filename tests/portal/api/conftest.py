@@ -27,8 +27,8 @@ def nobody(db):
 
 
 @cached_fixture
-def world(kept_payments):
+def world(cached_payments):
     """The payments project, with API clients for its users and its CI service account."""
     from tests.support.api_scenario import ApiScenario  # noqa: PLC0415 -- needs Django
 
-    return ApiScenario(kept_payments)
+    return ApiScenario(cached_payments)

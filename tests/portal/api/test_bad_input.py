@@ -207,9 +207,9 @@ def create(scenario, path, body, method="POST", caller="admin"):
 
 
 @cached_fixture
-def scenario(kept_payments):
+def scenario(cached_payments):
     """Tokens are created on first use, so each caller is used before rows are counted."""
-    scenario = ApiScenario(kept_payments)
+    scenario = ApiScenario(cached_payments)
     for username in ("sofia", "priya", "olga"):
         scenario.as_(username)
     for environment in ("staging", "production"):

@@ -32,11 +32,11 @@ while cursor is not None:
 
 
 def test_generated_client_pages_through_filtered_list(
-    transactional_db, kept_world, live_server, tmp_path
+    transactional_db, cached_world, live_server, tmp_path
 ):
-    first = kept_world.request().pk
-    kept_world.request(environment=kept_world.production)
-    second, third = kept_world.request().pk, kept_world.request().pk
+    first = cached_world.request().pk
+    cached_world.request(environment=cached_world.production)
+    second, third = cached_world.request().pk, cached_world.request().pk
     (tmp_path / "config.yaml").write_text("post_hooks: []\nliteral_enums: true\n")
 
     def run(*command):

@@ -61,8 +61,8 @@ def test_unknown_names_are_encoded_and_bounded(api):
     assert header == f"a%2C%0D%0A%C3%A9, {'x' * 40}*, b, c, d, e, f, g, h, i, *"
 
 
-def test_period_includes_its_start_and_whole_days(kept_world):
-    client, request = create_api_client(factories.admin()), kept_world.deployed()
+def test_period_includes_its_start_and_whole_days(cached_world):
+    client, request = create_api_client(factories.admin()), cached_world.deployed()
     deployment, event = request.deployments.get(), Event.objects.earliest("pk")
     for path, key, pk, at in [
         ("change-requests/", "number", request.pk, request.requested_at),
@@ -85,9 +85,9 @@ def test_period_includes_its_start_and_whole_days(kept_world):
             assert list(response.json()["errors"]) == ["until"], (path, until)
 
 
-def test_lists_take_the_filters_of_their_pages(kept_world):
-    client, deployed = create_api_client(factories.admin()), kept_world.deployed().pk
-    waiting = kept_world.request(environment=kept_world.production).pk
+def test_lists_take_the_filters_of_their_pages(cached_world):
+    client, deployed = create_api_client(factories.admin()), cached_world.deployed().pk
+    waiting = cached_world.request(environment=cached_world.production).pk
     for query, expected in [
         ({"tier": "staging", "risk": "high"}, [deployed]),
         ({"risk": "low"}, []),
@@ -115,9 +115,9 @@ def test_lists_take_the_filters_of_their_pages(kept_world):
         assert list_values(outsider, path, tier="staging") == []
 
 
-def test_audit_page_opens_with_people_but_searches_everything(kept_world, client):
-    account = factories.service_account(kept_world.project, "builder").user
-    kept_world.version(by=account)
+def test_audit_page_opens_with_people_but_searches_everything(cached_world, client):
+    account = factories.service_account(cached_world.project, "builder").user
+    cached_world.version(by=account)
     client.force_login(factories.admin())
     for query, is_listed in (("", False), ("actors=all", True), ("project=payments", True)):
         events = client.get(f"/audit/?{query}").context["log"].events

@@ -612,9 +612,9 @@ WRITES = PROJECT_WRITES | GLOBAL_WRITES
 
 
 @cached_fixture
-def furnished(kept_payments):
+def furnished(cached_payments):
     """Create one object of every kind and return the values for the URL placeholders."""
-    return create_sample_objects(ApiScenario(kept_payments))
+    return create_sample_objects(ApiScenario(cached_payments))
 
 
 def send(client, call, names):

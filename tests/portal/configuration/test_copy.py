@@ -56,14 +56,14 @@ def get_production(slug="billing"):
     return Environment.objects.get(project__slug=slug, name="production")
 
 
-def test_copies_ship_to_production_after_one_review(kept_world):
-    update_environment(kept_world.production, protected=True, by=factories.admin())
+def test_copies_ship_to_production_after_one_review(cached_world):
+    update_environment(cached_world.production, protected=True, by=factories.admin())
     sign_in("oskar")
     policies = Policy.objects.count()
     result = copy(f"Billing {URL}\nSearch")
     assert (get_production().protected, Policy.objects.count()) == (True, policies)
     assert ConfigChange.objects.count() == 2
-    approve_all(result, kept_world.oskar)
+    approve_all(result, cached_world.oskar)
     assert not ApiToken.objects.exclude(confirmation_ids=[]).exists()
     ci = APIClient(headers={"Authorization": f"Bearer {result.copies[0].token}"})
     assert [row["slug"] for row in ci.get("/api/v1/projects/").json()["results"]] == ["billing"]
@@ -80,15 +80,15 @@ def test_destinations_are_left_out_and_protection_waits_for_a_reviewer(oskar):
     assert (get_production().protected, get_production().protect_after_setup) == (False, True)
 
 
-def test_baseline_that_requires_protection_adds_to_the_same_review(kept_world):
+def test_baseline_that_requires_protection_adds_to_the_same_review(cached_world):
     version = get_or_create_preset_policy("nobody-signs", by=factories.admin())
     activate_baseline(version, tiers=["production"], require_protection=True, by=factories.admin())
-    approve_all(copy("Billing"), kept_world.oskar)
+    approve_all(copy("Billing"), cached_world.oskar)
     assert get_production().policy_activations.exists()
     assert Target.objects.filter(environment=get_production()).exists()
 
 
-def test_error_creates_nothing(kept_world):
+def test_error_creates_nothing(cached_world):
     factories.person("search-ci")
     assert "Line 2: A project with the slug" in copy("Billing\nPayments", status=422)
     assert "Line 2: An account named" in copy("Billing\nSearch", status=422)
@@ -96,10 +96,10 @@ def test_error_creates_nothing(kept_world):
     assert not Project.objects.filter(slug="billing").exists()
 
 
-def test_report_only_is_offered_and_follows_the_source(kept_world):
-    for environment in (kept_world.staging, kept_world.production):
+def test_report_only_is_offered_and_follows_the_source(cached_world):
+    for environment in (cached_world.staging, cached_world.production):
         set_target(environment, TargetSpec(executor="pipeline"), by=factories.admin())
-    update_environment(kept_world.production, protected=True, by=factories.admin())
+    update_environment(cached_world.production, protected=True, by=factories.admin())
     assert copy("Billing", report_only="on").review is None
     copy("Search", source="billing")
     assert (get_production("search").report_only, get_production("search").protected) == (
@@ -108,7 +108,7 @@ def test_report_only_is_offered_and_follows_the_source(kept_world):
     )
 
 
-def test_copying_needs_access_and_grants_no_roles_to_oneself(kept_world):
+def test_copying_needs_access_and_grants_no_roles_to_oneself(cached_world):
     copy("Billing", by="tom", status=403)
     for username in ("olga", "tom"):
         set_global_permissions(
@@ -118,11 +118,11 @@ def test_copying_needs_access_and_grants_no_roles_to_oneself(kept_world):
     assert "The role developer for you" in str(copy("Billing", by="tom").left_out)
 
 
-def test_trust_is_for_the_new_repository(kept_world):
+def test_trust_is_for_the_new_repository(cached_world):
     shared = {"repository_owner_id": "7", "ref": "refs/tags/*"}
     shared["job_workflow_ref"] = "acme/payments-ci/build.yml@main"
     create_oidc_trust(
-        factories.service_account(kept_world.project, "builder"),
+        factories.service_account(cached_world.project, "builder"),
         issuer="https://git.example.test/_services/token",
         claims=shared | {"repository_id": "1", "workflow_ref": "acme/payments/ci.yml@main"},
         keys={"keys": [Signer().public]},
@@ -146,35 +146,35 @@ def test_trust_is_for_the_new_repository(kept_world):
     assert copy("Search", use_tokens="on").copies[0].token
 
 
-def test_snippet_has_the_ci_system_but_not_the_running_version_of_the_source(kept_world):
+def test_snippet_has_the_ci_system_but_not_the_running_version_of_the_source(cached_world):
     shared = {"system": "gitlab", "build_output": "dist/app.zip"}
     set_pipeline_settings(
-        kept_world.project, **shared, running_version="v9.9.9", by=factories.admin()
+        cached_world.project, **shared, running_version="v9.9.9", by=factories.admin()
     )
     copy("Billing\nSearch, running=v1.4.2")
     assert get_production().project.pipeline_settings == shared | {"running_version": ""}
     assert "v1.4.2" in sign_in("admin").get("/projects/search/pipeline/").text
 
 
-def test_build_output_is_named_after_the_copy(kept_world):
+def test_build_output_is_named_after_the_copy(cached_world):
     values = {"system": "shell", "running_version": "", "build_output": "prepayments/payments.tgz"}
-    set_pipeline_settings(kept_world.project, **values, by=factories.admin())
+    set_pipeline_settings(cached_world.project, **values, by=factories.admin())
     result = copy("acme/billing")
     assert result.copies[0].project.pipeline_settings["build_output"] == "prepayments/billing.tgz"
     assert "Git provider" not in str(result.notes)
 
 
-def test_preview_creates_nothing_and_ends_when_the_source_changes(kept_world):
+def test_preview_creates_nothing_and_ends_when_the_source_changes(cached_world):
     page = preview(f"Repos:\nBilling\tCore team\t{URL}")
     assert page.context["preview"].rows == [("Billing", "billing", URL, "", "Token")]
     assert [row.text for row in page.context["preview"].ignored] == ["Repos:", "Core team"]
     assert "git.example.test are not added" in page.text
-    factories.member("olga", kept_world.project, "developer")
+    factories.member("olga", cached_world.project, "developer")
     assert confirm(page).context["is_outdated"]
     assert not Project.objects.filter(slug="billing").exists()
 
 
-def test_preview_has_a_constant_query_count(kept_world):
+def test_preview_has_a_constant_query_count(cached_world):
     counts = []
     for size in (1, 1, 25):
         with CaptureQueriesContext(connection) as queries:
@@ -190,10 +190,10 @@ def activate_in_production(world, **document):
     activate_policy(world.production, publish_policy(draft, by=admin), by=admin)
 
 
-def test_copy_reaches_production_after_the_source_renamed_an_environment(kept_world):
-    activate_in_production(kept_world, requires={"verified_in": ["staging"]})
-    kept_world.deployed(kept_world.request(environment=kept_world.staging))
-    rename_environment(kept_world.staging, name="preview", by=factories.admin())
+def test_copy_reaches_production_after_the_source_renamed_an_environment(cached_world):
+    activate_in_production(cached_world, requires={"verified_in": ["staging"]})
+    cached_world.deployed(cached_world.request(environment=cached_world.staging))
+    rename_environment(cached_world.staging, name="preview", by=factories.admin())
     assert not preview("Billing").context["preview"].warnings
     copy("Billing")
     project = copy("Search", source="billing").copies[0].project
@@ -203,12 +203,12 @@ def test_copy_reaches_production_after_the_source_renamed_an_environment(kept_wo
     assert world.deployed(request).state == "deployed"
 
 
-def test_preview_warns_about_policy_names_that_a_copy_lacks(kept_world):
+def test_preview_warns_about_policy_names_that_a_copy_lacks(cached_world):
     gate = {
         "name": "labeled",
         "expression": "item.version != ''",
         "applies_to": {"artifacts": ["payments-*"]},
     }
-    activate_in_production(kept_world, requires={"verified_in": ["qa"]}, gates=[gate])
+    activate_in_production(cached_world, requires={"verified_in": ["qa"]}, gates=[gate])
     page = preview("Billing").text
     assert "requires a deployment to qa" in page and "names payments-*" in page

@@ -32,9 +32,9 @@ projects:
 
 
 @pytest.fixture
-def fleet(transactional_db, kept_fleet):
+def fleet(transactional_db, cached_fleet):
     factories.person("newcomer")
-    return kept_fleet
+    return cached_fleet
 
 
 @contextmanager

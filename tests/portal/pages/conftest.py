@@ -4,14 +4,14 @@ from tests.support.cached_fixtures import cached_fixture
 
 
 @cached_fixture
-def world(kept_world):
-    return kept_world
+def world(cached_world):
+    return cached_world
 
 
 @pytest.fixture
-def shared_world(transactional_db, kept_world):
+def shared_world(transactional_db, cached_world):
     """The sample project, visible to a live server."""
-    return kept_world
+    return cached_world
 
 
 @pytest.fixture

@@ -22,9 +22,9 @@ SHEET = 'Project;Name;Risk tier;Purpose;Owner\r\npayments;Bonität €;High;"a; 
 
 
 @pytest.fixture
-def project(kept_ground, client):
+def project(cached_scenario, client):
     client.force_login(person("ines"))
-    return kept_ground.project
+    return cached_scenario.project
 
 
 def upload(client, content):

@@ -56,7 +56,7 @@ def step_submitter(client):
 
 
 @pytest.fixture
-def set_up(kept_payments, as_):
+def set_up(cached_payments, as_):
     client = as_("admin")
     new = {"name": "Orders", "slug": "orders", "risk_tier": "medium"}
     client.post(reverse("catalog:new-project"), new)

@@ -97,7 +97,7 @@ class Wizard:
 
 
 @pytest.fixture
-def start(kept_payments, as_, anna):
+def start(cached_payments, as_, anna):
     """Return a function that follows the wizard up to the team step."""
     factories.person("rita")
 

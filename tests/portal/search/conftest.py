@@ -2,8 +2,8 @@ import pytest
 
 
 @pytest.fixture
-def world(kept_company):
-    return kept_company
+def world(cached_company):
+    return cached_company
 
 
 @pytest.fixture

@@ -42,8 +42,8 @@ NO_RULES = {"approvals": [], "standard": None, "rollback": None}
 
 
 @cached_fixture
-def site(kept_ground):
-    site = Production(kept_ground)
+def site(cached_scenario):
+    site = Production(cached_scenario)
     site.first = site.deploy(site.submit())
     return site
 
@@ -109,8 +109,8 @@ def test_delegate_of_delegate_of_author_is_involved(site):
 
 
 @pytest.mark.parametrize("kind", ["rollback", "emergency"])
-def test_self_service_ends_approval_free_rollback_and_emergency(kept_ground, kind):
-    site = Production(kept_ground, emergency={"approvals": []})
+def test_self_service_ends_approval_free_rollback_and_emergency(cached_scenario, kind):
+    site = Production(cached_scenario, emergency={"approvals": []})
     good = site.deploy(site.submit())
     site.deploy(site.submit())
     remove_quarantine(quarantine(site, good.release), reason="Needed.", by=site.priya)
@@ -126,8 +126,8 @@ def test_rollback_needs_no_approver_for_removal_that_was_approved(site):
     assert site.submit(release=good.release, kind="rollback", by=site.priya).state == "queued"
 
 
-def test_removal_needs_second_person_if_no_approval_rule_applies(kept_ground):
-    site = Production(kept_ground, **NO_RULES)
+def test_removal_needs_second_person_if_no_approval_rule_applies(cached_scenario):
+    site = Production(cached_scenario, **NO_RULES)
     version = site.version()
     release = site.release(version, by=site.priya)
     ban = quarantine(site, version)
@@ -138,8 +138,8 @@ def test_removal_needs_second_person_if_no_approval_rule_applies(kept_ground):
     assert site.submit(release=release, by=site.priya).state == "queued"
 
 
-def test_becoming_involved_after_removal_needs_independent_review(kept_ground):
-    site = Production(kept_ground, **NO_RULES)
+def test_becoming_involved_after_removal_needs_independent_review(cached_scenario):
+    site = Production(cached_scenario, **NO_RULES)
     version = site.version()
     remove_quarantine(quarantine(site, version), reason="Not mine yet.", by=site.priya)
     request = site.submit(version, by=site.priya)
@@ -150,8 +150,8 @@ def test_becoming_involved_after_removal_needs_independent_review(kept_ground):
 
 
 @pytest.mark.parametrize("has_failed", [True, False])
-def test_manual_report_that_unblocks_patch_needs_approver(kept_ground, has_failed):
-    site = Production(kept_ground, gates=[TESTS_PASS])
+def test_manual_report_that_unblocks_patch_needs_approver(cached_scenario, has_failed):
+    site = Production(cached_scenario, gates=[TESTS_PASS])
     first, version = site.version(), site.version()
     site.upload(first)
     site.deploy(site.submit(first))
@@ -175,8 +175,10 @@ def test_manual_report_that_unblocks_patch_needs_approver(kept_ground, has_faile
         ([("ci", 1), ("tom", 0), ("tom", 0)], "blocked"),
     ],
 )
-def test_manual_report_adds_no_step_to_rollback_if_it_hides_nothing(kept_ground, uploads, state):
-    site = Production(kept_ground, gates=[{**TESTS_PASS, "require_ci": True}])
+def test_manual_report_adds_no_step_to_rollback_if_it_hides_nothing(
+    cached_scenario, uploads, state
+):
+    site = Production(cached_scenario, gates=[{**TESTS_PASS, "require_ci": True}])
     versions = [site.version(), site.version()]
     for version in versions:
         site.upload(version)
@@ -202,13 +204,13 @@ def test_person_cannot_supply_missing_authors_with_new_label(site):
 
 
 @pytest.fixture
-def rejected(kept_ground):
+def rejected(cached_scenario):
     """A patch of a model that Rashid, its validator, has rejected. Priya requested it."""
 
-    factories.member("priya", kept_ground.project, "product-owner")
+    factories.member("priya", cached_scenario.project, "product-owner")
 
     def build(**policy):
-        site = Production(kept_ground, gates=[GATE], **policy)
+        site = Production(cached_scenario, gates=[GATE], **policy)
         first, version = site.model(), site.model()
         site.record = create_record(site.project, "fraud-model", validator=site.rashid)
         validate(site.record, by=site.rashid)
@@ -261,8 +263,8 @@ def test_replacing_validator_needs_second_person_if_no_approval_rule_applies(rej
 
 
 @shows_responsibility("resolve_validator_finding")
-def test_requester_who_resolves_finding_needs_approver(kept_ground):
-    site = Production(kept_ground, gates=[GATE])
+def test_requester_who_resolves_finding_needs_approver(cached_scenario):
+    site = Production(cached_scenario, gates=[GATE])
     first, version = site.model(), site.model()
     record = create_record(site.project, "fraud-model")
     validate(record, by=site.rashid)
@@ -289,11 +291,11 @@ def test_lifted_restrictions_are_shown_but_need_no_approver(site):
 
 
 @pytest.mark.reasons("first_deployment")
-def test_own_report_of_earlier_deployment_is_shown(kept_ground):
-    site = Production(kept_ground, protect=False)
-    kept_ground.set_executor("manual")
+def test_own_report_of_earlier_deployment_is_shown(cached_scenario):
+    site = Production(cached_scenario, protect=False)
+    cached_scenario.set_executor("manual")
     release = site.release(site.version())
-    site.deploy(site.refresh(submit(release, kept_ground.staging, reason="Try.", by=site.ci)))
+    site.deploy(site.refresh(submit(release, cached_scenario.staging, reason="Try.", by=site.ci)))
     document = policy_document(gates=[], requires={"verified_in": ["staging"]})
     admin = factories.admin()
     draft = save_policy_version(Policy.objects.get(name="governed"), document=document, by=admin)
@@ -314,8 +316,8 @@ def test_erasure_removes_name_from_notices(site):
 
 
 @pytest.mark.reasons("not_a_promotion")
-def test_author_may_approve_rollback_but_requester_may_not(kept_ground):
-    site = Production(kept_ground, rollback={"approvals": [ENGINEERING]})
+def test_author_may_approve_rollback_but_requester_may_not(cached_scenario):
+    site = Production(cached_scenario, rollback={"approvals": [ENGINEERING]})
     authors = [{"email": site.tom.email}, {"email": site.priya.email}]
     good = site.deploy(site.submit(release=site.release(site.version(authors=authors), site.tom)))
     site.deploy(site.submit())
@@ -326,8 +328,8 @@ def test_author_may_approve_rollback_but_requester_may_not(kept_ground):
     assert list(rollback.contributors.values_list("person", flat=True)) == [site.priya.pk]
 
 
-def test_author_may_not_approve_rollback_to_content_quarantined_since(kept_ground):
-    site = Production(kept_ground, rollback={"approvals": [ENGINEERING]})
+def test_author_may_not_approve_rollback_to_content_quarantined_since(cached_scenario):
+    site = Production(cached_scenario, rollback={"approvals": [ENGINEERING]})
     good = site.deploy(site.submit())
     site.deploy(site.submit())
     remove_quarantine(quarantine(site, good.release), reason="Needed.", by=site.priya)
@@ -336,9 +338,9 @@ def test_author_may_not_approve_rollback_to_content_quarantined_since(kept_groun
 
 
 @pytest.mark.reasons("not_from_ci")
-def test_report_is_not_late_because_another_item_was_requested(kept_ground):
-    site = Production(kept_ground, gates=[{**TESTS_PASS, "applies_to": {"kinds": ["image"]}}])
+def test_report_is_not_late_because_another_item_was_requested(cached_scenario):
+    site = Production(cached_scenario, gates=[{**TESTS_PASS, "applies_to": {"kinds": ["image"]}}])
     chart, image = site.version(artifact="chart", kind="chart"), site.version()
-    site.submit(release=kept_ground.sealed(chart, site.version()))
+    site.submit(release=cached_scenario.sealed(chart, site.version()))
     site.upload(image, by=site.priya)
-    assert get_acts(site.submit(release=kept_ground.sealed(chart, image), by=site.priya)) == []
+    assert get_acts(site.submit(release=cached_scenario.sealed(chart, image), by=site.priya)) == []

@@ -4,10 +4,10 @@ from tests.support.cached_fixtures import cached_fixture
 
 
 @cached_fixture
-def scenario(kept_ground):
+def scenario(cached_scenario):
     """Staging is deployed manually and needs no approvals."""
-    kept_ground.set_executor("manual")
-    return kept_ground
+    cached_scenario.set_executor("manual")
+    return cached_scenario
 
 
 @pytest.fixture

@@ -17,11 +17,11 @@ pytestmark = pytest.mark.core
 SOC_2 = get_policy_presets()["soc-2"]["document"]
 
 
-def test_older_preset_offers_an_update_that_keeps_other_edits(kept_world, client):
+def test_older_preset_offers_an_update_that_keeps_other_edits(cached_world, client):
     edits = {"request_ttl_hours": 24}
     old = get_former_document(SOC_2) | edits
     assert {tuple(gate["applies_to"]["kinds"]) for gate in old["gates"]} == {("image",)}
-    kept_world.policy("ours", **old)
+    cached_world.policy("ours", **old)
     client.force_login(factories.admin())
     assert client.get("/policies/").text.count("Update available") == 1
     assert '+          "package",' in client.get("/policies/ours/").context["preset_diff"]
@@ -43,13 +43,13 @@ def test_current_presets_need_no_update():
     assert not any(get_preset_update(row["document"]) for row in get_policy_presets().values())
 
 
-def test_editor_and_plan_warn_about_a_gate_that_matches_no_artifact(kept_world, client):
-    kept_world.policy("ours", **get_former_document(SOC_2))
+def test_editor_and_plan_warn_about_a_gate_that_matches_no_artifact(cached_world, client):
+    cached_world.policy("ours", **get_former_document(SOC_2))
     client.force_login(factories.admin())
     admin, warning = Caller("admin"), "The gate tests matches none of the artifacts of payments"
     for kind, warns in ((None, False), ("file", True), ("image", False)):
         if kind:
-            kept_world.version(f"orders-{kind}", kind=kind)
+            cached_world.version(f"orders-{kind}", kind=kind)
         assert (warning in client.get("/policies/ours/edit/").text) == warns
         assert (warning in str(admin.send("plan", admin.export())["warnings"])) == warns
 
@@ -73,8 +73,8 @@ def test_widening_a_gate_tightens_and_narrowing_does_not(narrow, wide):
 
 
 @pytest.mark.parametrize("name", ["no-approvals", "nobody-signs"])
-def test_preset_without_approvals_reuses_a_policy_of_its_former_name(kept_world, name):
+def test_preset_without_approvals_reuses_a_policy_of_its_former_name(cached_world, name):
     if name == "nobody-signs":
-        kept_world.policy(name)
+        cached_world.policy(name)
     for _ in range(2):
         assert get_or_create_preset_policy("nobody-signs", by=factories.admin()).policy.name == name

@@ -2,8 +2,8 @@ import pytest
 
 
 @pytest.fixture
-def scenario(kept_ground):
-    return kept_ground
+def scenario(cached_scenario):
+    return cached_scenario
 
 
 @pytest.fixture

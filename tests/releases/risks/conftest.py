@@ -2,7 +2,7 @@ import pytest
 
 
 @pytest.fixture
-def project(kept_world):
+def project(cached_world):
     from tests.releases.risks.project import Project  # noqa: PLC0415 -- needs Django
 
-    return Project(kept_world)
+    return Project(cached_world)

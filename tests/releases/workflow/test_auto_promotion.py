@@ -30,9 +30,9 @@ from tests.support.cached_fixtures import cached_fixture
 
 
 @cached_fixture
-def world(kept_world):
-    update_environment(kept_world.production, auto_promote=True, by=kept_world.oskar)
-    return kept_world
+def world(cached_world):
+    update_environment(cached_world.production, auto_promote=True, by=cached_world.oskar)
+    return cached_world
 
 
 def run_worker():

@@ -31,9 +31,9 @@ COMMIT = "a" * 40
 
 
 @pytest.fixture
-def world(kept_world):
-    kept_world.ci = factories.service_account(kept_world.project).user
-    return kept_world
+def world(cached_world):
+    cached_world.ci = factories.service_account(cached_world.project).user
+    return cached_world
 
 
 def register(world, content, **fields):

@@ -18,8 +18,8 @@ from tests.support.api_clients import create_api_client
 
 
 @pytest.fixture
-def world(kept_world):
-    return kept_world
+def world(cached_world):
+    return cached_world
 
 
 def in_days(days):

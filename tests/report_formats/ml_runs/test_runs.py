@@ -37,8 +37,8 @@ PACKAGES = {
 
 
 @pytest.fixture
-def version(kept_credit):
-    return factories.version(kept_credit, "scorer", kind="model")
+def version(cached_credit):
+    return factories.version(cached_credit, "scorer", kind="model")
 
 
 def upload(version, content):

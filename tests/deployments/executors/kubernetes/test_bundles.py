@@ -32,20 +32,20 @@ def empty(scenario, api):
 
 
 @cached_fixture
-def kept_deployed_bundle(kept_ground):
-    return save_deployed_bundle(kept_ground)
+def cached_deployed_bundle(cached_scenario):
+    return save_deployed_bundle(cached_scenario)
 
 
 @pytest.fixture
-def bundle(kept_deployed_bundle, api):
+def bundle(cached_deployed_bundle, api):
     """Staging after an image and a model were deployed together."""
-    return kept_deployed_bundle.resume(api.url)
+    return cached_deployed_bundle.resume(api.url)
 
 
 @pytest.fixture
-def first(kept_deployed_bundle):
+def first(cached_deployed_bundle):
     """The image and the model that run in the ``bundle`` scenario."""
-    return kept_deployed_bundle.result
+    return cached_deployed_bundle.result
 
 
 def test_bundle_deploys_image_and_model_together(empty, api):
@@ -214,26 +214,26 @@ def test_deployment_retries_when_cluster_fails_between_applies(bundle, api, monk
 
 
 @cached_fixture
-def kept_failed_rollback(kept_ground):
-    return save_failed_rollback(kept_ground)
+def cached_failed_rollback(cached_scenario):
+    return save_failed_rollback(cached_scenario)
 
 
 @pytest.fixture
-def unknown(kept_failed_rollback, api):
+def unknown(cached_failed_rollback, api):
     """Staging after a second bundle failed, and the cluster refused to roll back its image."""
-    return kept_failed_rollback.resume(api.url)
+    return cached_failed_rollback.resume(api.url)
 
 
 @pytest.fixture
-def failed(kept_failed_rollback):
+def failed(cached_failed_rollback):
     """The change request of that bundle."""
-    return ChangeRequest.objects.get(pk=kept_failed_rollback.result[2])
+    return ChangeRequest.objects.get(pk=cached_failed_rollback.result[2])
 
 
 def test_partial_rollback_reports_failed_workload_and_restores_the_rest(
-    unknown, api, kept_failed_rollback, failed
+    unknown, api, cached_failed_rollback, failed
 ):
-    image, model, _ = kept_failed_rollback.result
+    image, model, _ = cached_failed_rollback.result
     deployment = failed.deployments.get()
     assert (failed.state, deployment.state) == ("failed", "failed")
     assert "api could not be rolled back: The cluster rejected" in deployment.reason
