@@ -1,4 +1,4 @@
-"""Test data factories. They call the real actions and share one set of sample users (``CAST``)."""
+"""Test data factories. They call the real actions and share one set of sample users (``SAMPLE_USERS``)."""
 
 import hashlib
 from datetime import timedelta
@@ -17,7 +17,7 @@ from common.db.compiled_query import compiled_query
 
 PASSWORD = "three-quiet-harbours"
 
-CAST = {
+SAMPLE_USERS = {
     # username: (full name, role in a staffed project)
     "priya": ("Priya Raman", "release-manager"),
     "tom": ("Tom Becker", "developer"),
@@ -52,7 +52,7 @@ def admin() -> User:
 def person(username: str) -> User:
     """Get or create a user, without assigning a role."""
     user = next(iter(_find_users(username)), None)
-    full_name = CAST.get(username, (username.title(), ""))[0]
+    full_name = SAMPLE_USERS.get(username, (username.title(), ""))[0]
     return user or create_user(
         username=username,
         full_name=full_name,
@@ -74,17 +74,17 @@ def project(slug: str = "payments", *, risk_tier: str = "high", environments=Non
 
 
 def member(username: str, project: Project, role: str = "", **limits) -> User:
-    """Assign a role in the project to a user. The default is the user's role in ``CAST``."""
+    """Assign a role in the project to a user. The default is the user's role in ``SAMPLE_USERS``."""
     user = person(username)
-    role = Role.objects.get(slug=role or CAST[username][1])
+    role = Role.objects.get(slug=role or SAMPLE_USERS[username][1])
     grant_membership(project, role=role, user=user, by=admin(), **limits)
     return user
 
 
 def staffed_project(slug: str = "payments", **options) -> Project:
-    """Create a project in which each user in ``CAST`` has their role."""
+    """Create a project in which each user in ``SAMPLE_USERS`` has their role."""
     new_project = project(slug, **options)
-    for username, (_, role) in CAST.items():
+    for username, (_, role) in SAMPLE_USERS.items():
         if role:
             member(username, new_project)
     return new_project
@@ -121,7 +121,7 @@ def digest(text: str) -> str:
 
 
 def version(project: Project, artifact="payments-api", version="1.0.0", *, by=None, **fields):
-    """Register a container image version whose author is not in ``CAST``."""
+    """Register a container image version whose author is not in ``SAMPLE_USERS``."""
     facts = {
         "kind": "image",
         "digest": digest(f"{artifact}:{version}"),

@@ -71,7 +71,7 @@ def signing(tmp_path, transactional_db):
 
 
 @pytest.fixture
-def superuser_does(transactional_db):
+def run_as_superuser(transactional_db):
     """Return a function that runs SQL as a superuser with the audit triggers disabled."""
     from tests.support.audit_log import url  # noqa: PLC0415 -- needs Django
 
@@ -106,7 +106,7 @@ def signed(signing):
 
 
 @pytest.fixture
-def restored(signed, superuser_does):
+def restored(signed, run_as_superuser):
     """Return a function that simulates restoring the database to a smaller tree size."""
 
     from tests.support.audit_log import rows  # noqa: PLC0415 -- needs Django
@@ -115,7 +115,7 @@ def restored(signed, superuser_does):
         leaves = rows("SELECT leaf_hash FROM audit_leaf WHERE idx < %s ORDER BY idx", size)
         frontier = MerkleFrontier()
         frontier.extend(leaf for (leaf,) in leaves)
-        superuser_does(
+        run_as_superuser(
             *(statement.format(size) for statement in TRUNCATE_LOG),
             SET_TREE.format(size, pg_array(frontier.hashes), frontier.root().hex()),
         )

@@ -30,17 +30,17 @@ SETTINGS = {
 
 
 @pytest.fixture
-def place(cached_scenario, real_cluster, namespace, kubectl):
-    place = WatchedNamespace(cached_scenario, real_cluster, namespace, kubectl)
+def watched(cached_scenario, real_cluster, namespace, kubectl):
+    watched = WatchedNamespace(cached_scenario, real_cluster, namespace, kubectl)
     template = pod_template(
         env=[{"name": "LOG_LEVEL", "value": "quietly"}],
         envFrom=[{"configMapRef": {"name": "settings"}}],
     )
-    place.create(SETTINGS, workload(template=template))
+    watched.create(SETTINGS, workload(template=template))
     cached_scenario.bind(adopt=True)
-    place.deploy()
-    yield place
-    place.watcher.stop_watches()
+    watched.deploy()
+    yield watched
+    watched.watcher.stop_watches()
 
 
 def rows(finding, user="priya"):
@@ -48,21 +48,21 @@ def rows(finding, user="priya"):
     return {row.name: (row.old, row.new, row.manager) for row in diff.rows}
 
 
-def patch_config_map(place, text):
-    place.kubectl("patch", "configmap/settings", "-p", json.dumps({"data": {"app.ini": text}}))
+def patch_config_map(watched, text):
+    watched.kubectl("patch", "configmap/settings", "-p", json.dumps({"data": {"app.ini": text}}))
 
 
-def test_changes_open_findings_without_disclosing_values(place, client):
-    assert place.observe() == []
-    place.kubectl("rollout", "restart", "deployment/api")
-    place.kubectl("scale", "deployment/api", "--replicas=2")
-    place.kubectl("create", "configmap", "unrelated", "--from-literal=a=b")
-    patch_config_map(place, "region=north\nlimit=unlimited\n")
-    config_map = place.finding(kind=DRIFT)
+def test_changes_open_findings_without_disclosing_values(watched, client):
+    assert watched.observe() == []
+    watched.kubectl("rollout", "restart", "deployment/api")
+    watched.kubectl("scale", "deployment/api", "--replicas=2")
+    watched.kubectl("create", "configmap", "unrelated", "--from-literal=a=b")
+    patch_config_map(watched, "region=north\nlimit=unlimited\n")
+    config_map = watched.finding(kind=DRIFT)
     assert rows(config_map) == {"data.app.ini": ("limit=ten", "limit=unlimited", "kubectl-patch")}
 
-    place.kubectl("set", "env", "deployment/api", "LOG_LEVEL=loudly", "DB_PASSWORD=hunter2")
-    variables = place.finding(place="Deployment api")
+    watched.kubectl("set", "env", "deployment/api", "LOG_LEVEL=loudly", "DB_PASSWORD=hunter2")
+    variables = watched.finding(place="Deployment api")
     assert Finding.objects.filter(kind=DRIFT).count() == 2
     assert variables.sentence.startswith("kubectl-set changed the configuration of Deployment api")
     assert rows(variables) == {
@@ -96,10 +96,10 @@ def test_changes_open_findings_without_disclosing_values(place, client):
         "securityContext": {"allowPrivilegeEscalation": True},
     }
     pod = {"containers": [container], "securityContext": {"runAsUser": 0}}
-    place.kubectl(
+    watched.kubectl(
         "patch", "deployment/api", "-p", json.dumps({"spec": {"template": {"spec": pod}}})
     )
-    changed = rows(place.finding(place="Deployment api"))
+    changed = rows(watched.finding(place="Deployment api"))
     assert changed["containers[app].command"] == (None, '["sh"]', "kubectl-patch")
     assert changed["containers[app].securityContext.allowPrivilegeEscalation"] == (
         None,
@@ -109,52 +109,52 @@ def test_changes_open_findings_without_disclosing_values(place, client):
     assert changed["securityContext.runAsUser"] == (None, "0", "kubectl-patch")
     assert changed["containers[app].env[LOG_LEVEL].value"][2] == "kubectl-set"
 
-    patch_config_map(place, SETTINGS["data"]["app.ini"])
-    place.watch_until(Finding.objects.filter(pk=config_map.pk, state="settled").exists)
+    patch_config_map(watched, SETTINGS["data"]["app.ini"])
+    watched.watch_until(Finding.objects.filter(pk=config_map.pk, state="settled").exists)
 
 
-def test_deployment_does_not_absorb_drift(place):
-    place.observe()
-    place.kubectl("set", "env", "deployment/api", "LOG_LEVEL-")
-    removal = place.finding(kind=DRIFT)
-    place.watcher.stop_watches()
-    place.deploy()
-    patch_config_map(place, "changed before the watcher returned")
-    drift = [finding for finding in place.observe() if finding.kind == DRIFT]
+def test_deployment_does_not_absorb_drift(watched):
+    watched.observe()
+    watched.kubectl("set", "env", "deployment/api", "LOG_LEVEL-")
+    removal = watched.finding(kind=DRIFT)
+    watched.watcher.stop_watches()
+    watched.deploy()
+    patch_config_map(watched, "changed before the watcher returned")
+    drift = [finding for finding in watched.observe() if finding.kind == DRIFT]
     assert [finding.place for finding in drift] == ["Deployment api", "ConfigMap settings"]
     assert drift[0] == removal
-    place.kubectl("set", "env", "deployment/api", "LOG_LEVEL=quietly")
-    place.watch_until(Finding.objects.filter(pk=removal.pk, state="settled").exists)
+    watched.kubectl("set", "env", "deployment/api", "LOG_LEVEL=quietly")
+    watched.watch_until(Finding.objects.filter(pk=removal.pk, state="settled").exists)
 
 
-def test_debug_container_and_short_lived_job_are_reported(place):
-    place.observe()
+def test_debug_container_and_short_lived_job_are_reported(watched):
+    watched.observe()
     (pod,) = [
         pod["metadata"]["name"]
-        for pod in place.get("pods")["items"]
+        for pod in watched.get("pods")["items"]
         if "deletionTimestamp" not in pod["metadata"]
     ]
-    place.kubectl("debug", pod, "--image=busybox:1", "--container=shell", "--profile=general")
-    debug = place.finding(kind="debug_container")
+    watched.kubectl("debug", pod, "--image=busybox:1", "--container=shell", "--profile=general")
+    debug = watched.finding(kind="debug_container")
     assert debug.sentence == f"kubectl added a debug container with busybox:1 to Pod {pod}."
     assert rows(debug)["ephemeralContainers[shell].image"] == (None, "busybox:1", "kubectl")
 
     # The watcher's loop does not run while the Job exists.
-    place.kubectl("create", "job", "cleanup", "--image=busybox:1")
-    place.kubectl("wait", "job/cleanup", "--for=jsonpath={.status.ready}=1")
-    place.kubectl("delete", "job/cleanup", "--cascade=foreground")
-    job = place.watch_until(Finding.objects.filter(kind="unapproved_job").first)
+    watched.kubectl("create", "job", "cleanup", "--image=busybox:1")
+    watched.kubectl("wait", "job/cleanup", "--for=jsonpath={.status.ready}=1")
+    watched.kubectl("delete", "job/cleanup", "--cascade=foreground")
+    job = watched.watch_until(Finding.objects.filter(kind="unapproved_job").first)
     assert (job.state, job.place) == ("settled", "Job cleanup")
     assert "busybox:1" in job.sentence
     assert job.sentence.endswith("without approval.")
     outside = {row.finding: row.result for row in read_rows() if row.kind == "outside"}
     assert outside.items() >= {(debug.pk, "open"), (job.pk, "resolved")}
 
-    place.kubectl("delete", "pod", pod)
-    place.watch_until(Finding.objects.filter(pk=debug.pk, state="settled").exists)
+    watched.kubectl("delete", "pod", pod)
+    watched.watch_until(Finding.objects.filter(pk=debug.pk, state="settled").exists)
 
 
-def test_role_without_config_maps_names_the_unavailable_check(place, settings, client):
+def test_role_without_config_maps_names_the_unavailable_check(watched, settings, client):
     def grant(*, without=""):
         rules = [
             {"apiGroups": [group], "resources": [resource], "verbs": [verb]}
@@ -162,29 +162,33 @@ def test_role_without_config_maps_names_the_unavailable_check(place, settings, c
             if resource != without
         ]
         role = {"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "Role", "rules": rules}
-        place.kubectl("apply", "-f", "-", stdin=json.dumps({**role, "metadata": {"name": "gate"}}))
+        watched.kubectl(
+            "apply", "-f", "-", stdin=json.dumps({**role, "metadata": {"name": "gate"}})
+        )
 
     grant(without="configmaps")
-    account = f"--serviceaccount={place.namespace}:default"
-    place.kubectl("create", "rolebinding", "gate", "--role=gate", account)
+    account = f"--serviceaccount={watched.namespace}:default"
+    watched.kubectl("create", "rolebinding", "gate", "--role=gate", account)
     path = Path(settings.KUBERNETES_CREDENTIALS_DIR) / "kubeconfig"
     kubeconfig = yaml.safe_load(path.read_text())
-    kubeconfig["users"][0]["user"] = {"token": place.kubectl("create", "token", "default").strip()}
+    kubeconfig["users"][0]["user"] = {
+        "token": watched.kubectl("create", "token", "default").strip()
+    }
     path.write_text(yaml.safe_dump(kubeconfig))
-    client.force_login(place.scenario.oskar)
+    client.force_login(watched.scenario.oskar)
 
-    assert place.observe() == []
+    assert watched.observe() == []
     assert "Changes to ConfigMaps are not detected" in client.get(PAGE).text
-    place.kubectl("set", "env", "deployment/api", "LOG_LEVEL=loudly")
-    place.finding(kind=DRIFT)
+    watched.kubectl("set", "env", "deployment/api", "LOG_LEVEL=loudly")
+    watched.finding(kind=DRIFT)
 
     grant()
-    place.observe(lambda observation: not observation.denied_kinds)
+    watched.observe(lambda observation: not observation.denied_kinds)
     page = client.get(PAGE).text
     assert "Changes to ConfigMaps are not detected" not in page
     assert "Earlier configuration changes were not detected" in page
-    patch_config_map(place, "changed")
-    finding = place.finding(place="ConfigMap settings")
+    patch_config_map(watched, "changed")
+    finding = watched.finding(place="ConfigMap settings")
 
     grant(without="configmaps")
-    assert finding in place.observe(lambda observation: observation.denied_kinds)
+    assert finding in watched.observe(lambda observation: observation.denied_kinds)

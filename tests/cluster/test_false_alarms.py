@@ -36,27 +36,27 @@ ROLLOUT = {
 
 
 @pytest.fixture
-def place(cached_scenario, real_cluster, namespace, kubectl):
-    place = WatchedNamespace(cached_scenario, real_cluster, namespace, kubectl)
-    yield place
-    place.watcher.stop_watches()
+def watched(cached_scenario, real_cluster, namespace, kubectl):
+    watched = WatchedNamespace(cached_scenario, real_cluster, namespace, kubectl)
+    yield watched
+    watched.watcher.stop_watches()
 
 
-def test_idle_cron_job_is_healthy(place):
-    place.kubectl("create", "cronjob", "api", f"--image={OLD_IMAGE}", "--schedule=0 3 29 2 *")
-    place.scenario.bind(workload_kind="CronJob", container="api", adopt=True)
-    place.deploy()
-    assert place.observe() == []
+def test_idle_cron_job_is_healthy(watched):
+    watched.kubectl("create", "cronjob", "api", f"--image={OLD_IMAGE}", "--schedule=0 3 29 2 *")
+    watched.scenario.bind(workload_kind="CronJob", container="api", adopt=True)
+    watched.deploy()
+    assert watched.observe() == []
 
 
-def test_zero_replicas_are_healthy_only_with_an_autoscaler(place):
-    place.create(workload(replicas=0), KEDA_AUTOSCALER)
-    place.scenario.bind(adopt=True)
-    place.deploy()
-    assert place.get("deployment/api")["spec"]["replicas"] == 0
-    assert place.observe() == []
-    place.kubectl("delete", "hpa", "keda-hpa-api")
-    findings = place.observe(lambda observation: not observation.workloads[0].may_idle)
+def test_zero_replicas_are_healthy_only_with_an_autoscaler(watched):
+    watched.create(workload(replicas=0), KEDA_AUTOSCALER)
+    watched.scenario.bind(adopt=True)
+    watched.deploy()
+    assert watched.get("deployment/api")["spec"]["replicas"] == 0
+    assert watched.observe() == []
+    watched.kubectl("delete", "hpa", "keda-hpa-api")
+    findings = watched.observe(lambda observation: not observation.workloads[0].may_idle)
     assert [finding.kind for finding in findings] == ["not_running"]
 
 
@@ -65,36 +65,36 @@ def test_zero_replicas_are_healthy_only_with_an_autoscaler(place):
     [({"type": "OnDelete"}, "OnDelete"), ({"rollingUpdate": {"partition": 1}}, "partition 1")],
     ids=["on-delete", "partition"],
 )
-def test_update_strategy_is_explained_before_approval(place, client, strategy, expected):
-    place.create(workload("StatefulSet", updateStrategy=strategy))
-    place.scenario.bind(workload_kind="StatefulSet", adopt=True)
-    request = place.scenario.asked()
-    client.force_login(place.scenario.oskar)
+def test_update_strategy_is_explained_before_approval(watched, client, strategy, expected):
+    watched.create(workload("StatefulSet", updateStrategy=strategy))
+    watched.scenario.bind(workload_kind="StatefulSet", adopt=True)
+    request = watched.scenario.asked()
+    client.force_login(watched.scenario.oskar)
     page = client.get(f"/change-requests/{request.number}/").text
     assert expected in page
     assert "The deployment waits until someone" in page
 
 
-def reconcile_rollout(place):
+def reconcile_rollout(watched):
     """Do what Argo's controller does once the referenced Deployment has changed."""
-    wait_for(lambda: OLD_IMAGE not in str(place.get("deployment/api")["spec"]), every=0.2)
-    source, rollout = place.get("deployment/api"), place.get("rollout/canary")
+    wait_for(lambda: OLD_IMAGE not in str(watched.get("deployment/api")["spec"]), every=0.2)
+    source, rollout = watched.get("deployment/api"), watched.get("rollout/canary")
     labels = {**LABELS, "rollouts-pod-template-hash": "new"}
     template = {**source["spec"]["template"], "metadata": {"labels": labels}}
     replica_set = workload("ReplicaSet", template, selector={"matchLabels": labels})
     owner = {key: ROLLOUT[key] for key in ("apiVersion", "kind")}
     owner |= {"name": "canary", "uid": rollout["metadata"]["uid"], "controller": True}
-    place.create(
+    watched.create(
         {
             **replica_set,
             "metadata": {"name": "canary-new", "labels": labels, "ownerReferences": [owner]},
         }
     )
-    place.kubectl("wait", "replicaset/canary-new", "--for=jsonpath={.status.readyReplicas}=1")
-    report_healthy(place, "new", source["metadata"]["generation"])
+    watched.kubectl("wait", "replicaset/canary-new", "--for=jsonpath={.status.readyReplicas}=1")
+    report_healthy(watched, "new", source["metadata"]["generation"])
 
 
-def report_healthy(place, revision, generation):
+def report_healthy(watched, revision, generation):
     status = {
         "phase": "Healthy",
         "observedGeneration": "1",
@@ -104,30 +104,30 @@ def report_healthy(place, revision, generation):
         "readyReplicas": 1,
     }
     patch = json.dumps({"status": status})
-    place.kubectl("patch", "rollout/canary", "--subresource=status", "--type=merge", "-p", patch)
+    watched.kubectl("patch", "rollout/canary", "--subresource=status", "--type=merge", "-p", patch)
 
 
-def test_rollout_with_workload_ref_is_deployed_through_its_deployment(place):
-    place.create(workload(replicas=0), ROLLOUT)
-    report_healthy(place, "old", 1)
-    place.scenario.bind(workload_kind="Rollout", workload="canary", adopt=True)
-    version = place.scenario.version()
+def test_rollout_with_workload_ref_is_deployed_through_its_deployment(watched):
+    watched.create(workload(replicas=0), ROLLOUT)
+    report_healthy(watched, "old", 1)
+    watched.scenario.bind(workload_kind="Rollout", workload="canary", adopt=True)
+    version = watched.scenario.version()
     with ThreadPoolExecutor(1) as threads:
-        controller = threads.submit(reconcile_rollout, place)
+        controller = threads.submit(reconcile_rollout, watched)
         try:
-            place.deploy(version)
+            watched.deploy(version)
         finally:
             controller.result()
-    assert version.digest in str(place.get("deployment/api")["spec"])
-    assert place.get("rollout/canary")["spec"] == ROLLOUT["spec"]
-    assert place.observe() == []
-    place.kubectl("set", "env", "deployment/api", "DEBUG=1")
-    assert place.finding(kind="configuration_drift").place == "Rollout canary"
-    cluster = get_cluster_client(place.scenario.staging.target)
-    assert not cluster.rollout(Workload(place.namespace, "canary", WorkloadKind.ROLLOUT)).done
+    assert version.digest in str(watched.get("deployment/api")["spec"])
+    assert watched.get("rollout/canary")["spec"] == ROLLOUT["spec"]
+    assert watched.observe() == []
+    watched.kubectl("set", "env", "deployment/api", "DEBUG=1")
+    assert watched.finding(kind="configuration_drift").place == "Rollout canary"
+    cluster = get_cluster_client(watched.scenario.staging.target)
+    assert not cluster.rollout(Workload(watched.namespace, "canary", WorkloadKind.ROLLOUT)).done
 
 
-def test_binding_the_referenced_deployment_names_the_rollout(place):
-    place.create(workload(template=pod_template(), replicas=0), ROLLOUT)
-    place.scenario.bind(adopt=True)
-    assert "Bind the artifact to that Rollout" in " ".join(place.scenario.asked().blocking)
+def test_binding_the_referenced_deployment_names_the_rollout(watched):
+    watched.create(workload(template=pod_template(), replicas=0), ROLLOUT)
+    watched.scenario.bind(adopt=True)
+    assert "Bind the artifact to that Rollout" in " ".join(watched.scenario.asked().blocking)

@@ -74,7 +74,7 @@ def mode(request):
 
 
 @pytest.fixture
-def made(cluster, service, mode):
+def existing(cluster, service, mode):
     """A service created by Gatehouse, with its first model loaded."""
     cluster.serve(service, ServingSpec(predictor(BEFORE), mode))
     status = wait_for_rollout(cluster, service, predictor(BEFORE))
@@ -103,82 +103,83 @@ def test_missing_service_is_reported(cluster, service):
         cluster.serving_rollout(service, predictor(BEFORE))
 
 
-def test_created_service_reports_its_model(cluster, made, mode):
-    state = cluster.serving(made)
+def test_created_service_reports_its_model(cluster, existing, mode):
+    state = cluster.serving(existing)
     assert state.mode is mode
     assert state.is_managed
     assert state.predictor.storage_uri == BEFORE
     assert state.predictor.digest == f"sha256:{'a' * 64}"
-    backends = cluster.get_backends(made)
+    backends = cluster.get_backends(existing)
     assert {pod.storage_uri for pod in backends.pods} == {BEFORE}
     assert {pod.digest for pod in backends.pods} == {f"sha256:{'a' * 64}"}
     assert backends.other_traffic == ()
 
 
-def test_repeated_apply_changes_nothing(contract, cluster, made, mode):
+def test_repeated_apply_changes_nothing(contract, cluster, existing, mode):
     kind = contract.kind("InferenceService", "serving.kserve.io/v1beta1")
-    first = kind.get(name=made.name, namespace=made.namespace).metadata.generation
-    cluster.serve(made, ServingSpec(predictor(BEFORE), mode))
-    assert kind.get(name=made.name, namespace=made.namespace).metadata.generation == first
+    first = kind.get(name=existing.name, namespace=existing.namespace).metadata.generation
+    cluster.serve(existing, ServingSpec(predictor(BEFORE), mode))
+    assert kind.get(name=existing.name, namespace=existing.namespace).metadata.generation == first
 
 
-def test_update_is_not_done_while_previous_model_serves(cluster, made, mode):
+def test_update_is_not_done_while_previous_model_serves(cluster, existing, mode):
     desired = predictor(AFTER, "b")
-    cluster.serve(made, ServingSpec(desired, mode))
-    assert not cluster.serving_rollout(made, desired).done
-    assert wait_for_rollout(cluster, made, desired).done
-    eventually(lambda: storage_uris(cluster, made) == {AFTER}, seconds=TIMEOUT_SECONDS)
+    cluster.serve(existing, ServingSpec(desired, mode))
+    assert not cluster.serving_rollout(existing, desired).done
+    assert wait_for_rollout(cluster, existing, desired).done
+    eventually(lambda: storage_uris(cluster, existing) == {AFTER}, seconds=TIMEOUT_SECONDS)
 
 
-def test_challenger_receives_canary_traffic_then_all_traffic(cluster, made, mode):
+def test_challenger_receives_canary_traffic_then_all_traffic(cluster, existing, mode):
     challenger = predictor(AFTER, "b", "b" if mode is ServingMode.STANDARD else "")
     for percent in (0, 20):
-        cluster.serve(made, ServingSpec(predictor(BEFORE), mode, challenger, percent))
-        status = wait_for_rollout(cluster, made, challenger, beside=True)
+        cluster.serve(existing, ServingSpec(predictor(BEFORE), mode, challenger, percent))
+        status = wait_for_rollout(cluster, existing, challenger, beside=True)
         assert status.done, status
         share = percent if mode in SPLITS else 0
         eventually(
-            lambda share=share: cluster.traffic(made, challenger) == share, seconds=TIMEOUT_SECONDS
+            lambda share=share: cluster.traffic(existing, challenger) == share,
+            seconds=TIMEOUT_SECONDS,
         )
-    assert cluster.serving(made).canaries == 1
-    assert cluster.get_backends(made).other_traffic
-    cluster.serve(made, ServingSpec(challenger, mode))
-    assert wait_for_rollout(cluster, made, challenger).done
+    assert cluster.serving(existing).canaries == 1
+    assert cluster.get_backends(existing).other_traffic
+    cluster.serve(existing, ServingSpec(challenger, mode))
+    assert wait_for_rollout(cluster, existing, challenger).done
     eventually(
         lambda: (
-            storage_uris(cluster, made) == {AFTER}
-            and cluster.get_backends(made).other_traffic == ()
+            storage_uris(cluster, existing) == {AFTER}
+            and cluster.get_backends(existing).other_traffic == ()
         ),
         seconds=TIMEOUT_SECONDS,
     )
-    assert cluster.serving(made).canaries == 0
+    assert cluster.serving(existing).canaries == 0
 
 
-def test_challenger_can_be_removed(cluster, made, mode):
+def test_challenger_can_be_removed(cluster, existing, mode):
     challenger = predictor(AFTER, "b", "b" if mode is ServingMode.STANDARD else "")
-    cluster.serve(made, ServingSpec(predictor(BEFORE), mode, challenger, 20))
-    assert wait_for_rollout(cluster, made, challenger, beside=True).done
+    cluster.serve(existing, ServingSpec(predictor(BEFORE), mode, challenger, 20))
+    assert wait_for_rollout(cluster, existing, challenger, beside=True).done
     if mode is ServingMode.KNATIVE:
-        cluster.serve(made, ServingSpec(challenger, mode, predictor(BEFORE), 0))
-        assert wait_for_rollout(cluster, made, predictor(BEFORE), beside=True).done
-    cluster.serve(made, ServingSpec(predictor(BEFORE), mode))
-    assert wait_for_rollout(cluster, made, predictor(BEFORE)).done
+        cluster.serve(existing, ServingSpec(challenger, mode, predictor(BEFORE), 0))
+        assert wait_for_rollout(cluster, existing, predictor(BEFORE), beside=True).done
+    cluster.serve(existing, ServingSpec(predictor(BEFORE), mode))
+    assert wait_for_rollout(cluster, existing, predictor(BEFORE)).done
     eventually(
         lambda: (
-            storage_uris(cluster, made) == {BEFORE}
-            and cluster.get_backends(made).other_traffic == ()
+            storage_uris(cluster, existing) == {BEFORE}
+            and cluster.get_backends(existing).other_traffic == ()
         ),
         seconds=TIMEOUT_SECONDS,
     )
 
 
-def test_missing_model_fails_and_previous_model_keeps_serving(cluster, made, mode):
+def test_missing_model_fails_and_previous_model_keeps_serving(cluster, existing, mode):
     desired = predictor(MISSING, "c")
-    cluster.serve(made, ServingSpec(desired, mode))
-    status = wait_for_rollout(cluster, made, desired, patience=NO_GRACE_PERIOD)
+    cluster.serve(existing, ServingSpec(desired, mode))
+    status = wait_for_rollout(cluster, existing, desired, patience=NO_GRACE_PERIOD)
     assert status.failed
     assert status.reason
-    ready = {pod.storage_uri for pod in cluster.get_backends(made).pods if pod.ready}
+    ready = {pod.storage_uri for pod in cluster.get_backends(existing).pods if pod.ready}
     assert ready == {BEFORE}
 
 
@@ -193,15 +194,15 @@ def test_unsupported_format_fails_with_reason(cluster, service):
     assert "NoSupportingRuntime" in status.reason
 
 
-def test_dry_run_changes_nothing(cluster, made, mode):
-    cluster.serve(made, ServingSpec(predictor(AFTER, "b"), mode), dry_run=True)
-    assert cluster.serving(made).predictor.storage_uri == BEFORE
+def test_dry_run_changes_nothing(cluster, existing, mode):
+    cluster.serve(existing, ServingSpec(predictor(AFTER, "b"), mode), dry_run=True)
+    assert cluster.serving(existing).predictor.storage_uri == BEFORE
 
 
-def test_serving_mode_is_immutable(cluster, made, mode):
+def test_serving_mode_is_immutable(cluster, existing, mode):
     other = next(candidate for candidate in ServingMode if candidate is not mode)
     with pytest.raises(ClusterRejected, match="deploymentMode"):
-        cluster.serve(made, ServingSpec(predictor(BEFORE), other), dry_run=True)
+        cluster.serve(existing, ServingSpec(predictor(BEFORE), other), dry_run=True)
 
 
 def test_unsupported_uri_scheme_fails_with_reason(cluster, service):
@@ -213,12 +214,12 @@ def test_unsupported_uri_scheme_fails_with_reason(cluster, service):
     assert "not supported" in status.reason
 
 
-def test_challenger_can_have_more_replicas_than_predictor(cluster, made, mode):
+def test_challenger_can_have_more_replicas_than_predictor(cluster, existing, mode):
     name = "b" if mode is ServingMode.STANDARD else ""
     challenger = replace(predictor(AFTER, "b", name), replicas=2)
-    cluster.serve(made, ServingSpec(predictor(BEFORE), mode, challenger, 0))
-    assert wait_for_rollout(cluster, made, challenger, beside=True).done
-    assert cluster.serving(made).predictor.replicas == (1 if name else 2)
+    cluster.serve(existing, ServingSpec(predictor(BEFORE), mode, challenger, 0))
+    assert wait_for_rollout(cluster, existing, challenger, beside=True).done
+    assert cluster.serving(existing).predictor.replicas == (1 if name else 2)
 
 
 @pytest.mark.skipif(len(MODES) == 1, reason="This cluster has one of KServe's modes only.")
@@ -263,9 +264,9 @@ def test_model_owned_by_another_manager_requires_force(contract, cluster, servic
     assert cluster.serving(service).predictor.storage_uri == AFTER
 
 
-def test_a_stopped_service_has_no_pods_and_comes_back(cluster, made, mode):
-    cluster.serve(made, ServingSpec(predictor(BEFORE), mode, stopped=True))
-    eventually(lambda: not storage_uris(cluster, made), seconds=TIMEOUT_SECONDS)
-    assert cluster.serving(made).stopped
-    cluster.serve(made, ServingSpec(predictor(BEFORE), mode))
-    assert wait_for_rollout(cluster, made, predictor(BEFORE)).done
+def test_a_stopped_service_has_no_pods_and_comes_back(cluster, existing, mode):
+    cluster.serve(existing, ServingSpec(predictor(BEFORE), mode, stopped=True))
+    eventually(lambda: not storage_uris(cluster, existing), seconds=TIMEOUT_SECONDS)
+    assert cluster.serving(existing).stopped
+    cluster.serve(existing, ServingSpec(predictor(BEFORE), mode))
+    assert wait_for_rollout(cluster, existing, predictor(BEFORE)).done

@@ -12,7 +12,7 @@ from tests.contract.support import deployment, eventually
 
 
 @pytest.fixture
-def many(contract, namespace):
+def five_deployments(contract, namespace):
     for number in range(5):
         body = deployment(f"d{number}", replicas=0)
         body["metadata"]["labels"] = {
@@ -44,14 +44,19 @@ def names(contract, namespace, **selectors):
         ("nothing=x", []),
     ],
 )
-def test_label_selector_filters_list(contract, many, selector, found):
-    assert names(contract, many, label_selector=selector) == found
+def test_label_selector_filters_list(contract, five_deployments, selector, found):
+    assert names(contract, five_deployments, label_selector=selector) == found
 
 
-def test_field_selector_filters_list(contract, many):
-    assert names(contract, many, field_selector="metadata.name=d3") == ["d3"]
-    assert names(contract, many, field_selector="metadata.name!=d3") == ["d0", "d1", "d2", "d4"]
-    selector = f"metadata.namespace={many}"
+def test_field_selector_filters_list(contract, five_deployments):
+    assert names(contract, five_deployments, field_selector="metadata.name=d3") == ["d3"]
+    assert names(contract, five_deployments, field_selector="metadata.name!=d3") == [
+        "d0",
+        "d1",
+        "d2",
+        "d4",
+    ]
+    selector = f"metadata.namespace={five_deployments}"
     everywhere = contract.deployments.get(field_selector=selector)
     assert len(everywhere.items) == 5
 
@@ -64,32 +69,34 @@ def test_field_selector_filters_list(contract, many):
         {"field_selector": "spec.replicas=1"},
     ],
 )
-def test_invalid_selector_is_rejected(contract, many, selectors):
+def test_invalid_selector_is_rejected(contract, five_deployments, selectors):
     with pytest.raises(DynamicApiError) as error:
-        names(contract, many, **selectors)
+        names(contract, five_deployments, **selectors)
     assert error.value.status == 400
     assert json.loads(error.value.body)["reason"] == "BadRequest"
 
 
-def test_pages_come_from_one_consistent_snapshot(contract, many):
-    first = contract.deployments.get(namespace=many, limit=2)
+def test_pages_come_from_one_consistent_snapshot(contract, five_deployments):
+    first = contract.deployments.get(namespace=five_deployments, limit=2)
     assert [item.metadata.name for item in first.items] == ["d0", "d1"]
     assert first.metadata.remainingItemCount == 3
-    contract.deployments.delete(name="d3", namespace=many)
-    contract.deployments.create(body=deployment("d2b", replicas=0), namespace=many)
+    contract.deployments.delete(name="d3", namespace=five_deployments)
+    contract.deployments.create(body=deployment("d2b", replicas=0), namespace=five_deployments)
 
     token = first.metadata["continue"]
-    second = contract.deployments.get(namespace=many, limit=2, _continue=token)
-    rest = contract.deployments.get(namespace=many, limit=2, _continue=second.metadata["continue"])
+    second = contract.deployments.get(namespace=five_deployments, limit=2, _continue=token)
+    rest = contract.deployments.get(
+        namespace=five_deployments, limit=2, _continue=second.metadata["continue"]
+    )
     paged = [item.metadata.name for item in itertools.chain(second.items, rest.items)]
     assert paged == ["d2", "d3", "d4"]
     assert "continue" not in rest.metadata.to_dict()
     assert second.metadata.resourceVersion == first.metadata.resourceVersion
 
 
-def test_invalid_continue_token_is_rejected(contract, many):
+def test_invalid_continue_token_is_rejected(contract, five_deployments):
     with pytest.raises(DynamicApiError) as error:
-        contract.deployments.get(namespace=many, limit=2, _continue="broken")
+        contract.deployments.get(namespace=five_deployments, limit=2, _continue="broken")
     assert error.value.status == 400
 
 
@@ -111,23 +118,25 @@ def test_watch_delivers_events_after_resource_version(contract, namespace):
     assert {kind for kind, _ in events[1:-1]} <= {"MODIFIED"}
 
 
-def test_watch_without_resource_version_starts_with_existing_objects(contract, many):
-    events = collect_events(contract, many, None, label_selector="parity=odd", seconds=1)
+def test_watch_without_resource_version_starts_with_existing_objects(contract, five_deployments):
+    events = collect_events(
+        contract, five_deployments, None, label_selector="parity=odd", seconds=1
+    )
     assert ("ADDED", "d1") in events
     assert ("ADDED", "d3") in events
     assert ("ADDED", "d2") not in events
 
 
-def test_object_that_stops_matching_selector_is_reported_deleted(contract, many):
-    since = contract.deployments.get(namespace=many).metadata.resourceVersion
+def test_object_that_stops_matching_selector_is_reported_deleted(contract, five_deployments):
+    since = contract.deployments.get(namespace=five_deployments).metadata.resourceVersion
     for labels in ({"tier": "web"}, {"tier": None}):
         contract.deployments.patch(
             name="d0",
-            namespace=many,
+            namespace=five_deployments,
             body={"metadata": {"labels": labels}},
             content_type="application/merge-patch+json",
         )
-    events = collect_events(contract, many, since, label_selector="tier=web")
+    events = collect_events(contract, five_deployments, since, label_selector="tier=web")
     event_types = [kind for kind, name in events if name == "d0"]
     assert (event_types[0], event_types[-1]) == ("ADDED", "DELETED")
 
@@ -149,11 +158,11 @@ def raw_watch(contract, path, **query):
     return response.status, [json.loads(line) for line in response.read().splitlines()]
 
 
-def test_bookmarks_contain_only_resource_version(contract, many):
-    path = f"/apis/apps/v1/namespaces/{many}/deployments"
-    since = contract.deployments.get(namespace=many).metadata.resourceVersion
+def test_bookmarks_contain_only_resource_version(contract, five_deployments):
+    path = f"/apis/apps/v1/namespaces/{five_deployments}/deployments"
+    since = contract.deployments.get(namespace=five_deployments).metadata.resourceVersion
     contract.kind("Namespace").patch(
-        name=many,
+        name=five_deployments,
         body={"metadata": {"annotations": {"touched": "yes"}}},
         content_type="application/merge-patch+json",
     )

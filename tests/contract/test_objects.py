@@ -6,20 +6,20 @@ from tests.contract.support import AFTER, BEFORE, deployment, eventually, expect
 
 
 @pytest.fixture
-def made(contract, namespace):
+def existing(contract, namespace):
     return contract.deployments.create(body=deployment("api", replicas=0), namespace=namespace)
 
 
-def test_server_assigns_metadata_to_new_object(made):
-    metadata = made.metadata
+def test_server_assigns_metadata_to_new_object(existing):
+    metadata = existing.metadata
     assert metadata.uid
     assert metadata.resourceVersion.isdecimal()
     assert metadata.creationTimestamp
     assert metadata.generation == 1
 
 
-def test_omitted_fields_get_defaults(made):
-    spec = made.to_dict()["spec"]
+def test_omitted_fields_get_defaults(existing):
+    spec = existing.to_dict()["spec"]
     assert spec["strategy"]["rollingUpdate"] == {"maxSurge": "25%", "maxUnavailable": "25%"}
     assert spec["progressDeadlineSeconds"] == 600
     assert spec["revisionHistoryLimit"] == 10
@@ -28,7 +28,7 @@ def test_omitted_fields_get_defaults(made):
     assert spec["template"]["spec"]["restartPolicy"] == "Always"
 
 
-def test_duplicate_name_is_rejected(contract, namespace, made):
+def test_duplicate_name_is_rejected(contract, namespace, existing):
     status = expect_rejection(
         contract.deployments.create, body=deployment("api"), namespace=namespace
     )
@@ -60,8 +60,8 @@ def test_generated_name_starts_with_prefix(contract, namespace):
     assert len(name) > len("api-")
 
 
-def test_replace_with_stale_resource_version_conflicts(contract, namespace, made):
-    stale = made.to_dict()
+def test_replace_with_stale_resource_version_conflicts(contract, namespace, existing):
+    stale = existing.to_dict()
     contract.deployments.patch(
         name="api",
         namespace=namespace,
@@ -73,7 +73,7 @@ def test_replace_with_stale_resource_version_conflicts(contract, namespace, made
     assert "the object has been modified; please apply your changes" in status["message"]
 
 
-def test_generation_counts_spec_and_annotation_changes(contract, namespace, made):
+def test_generation_counts_spec_and_annotation_changes(contract, namespace, existing):
     deployments = contract.deployments
 
     def patch(body):
@@ -97,7 +97,7 @@ def test_generation_counts_spec_and_annotation_changes(contract, namespace, made
     assert observed.metadata.generation == 3
 
 
-def test_merge_patch_removes_nulls_and_replaces_lists(contract, namespace, made):
+def test_merge_patch_removes_nulls_and_replaces_lists(contract, namespace, existing):
     patched = contract.deployments.patch(
         name="api",
         namespace=namespace,
@@ -113,7 +113,7 @@ def test_merge_patch_removes_nulls_and_replaces_lists(contract, namespace, made)
     ] == ["other"]
 
 
-def test_strategic_patch_merges_containers_by_name(contract, namespace, made):
+def test_strategic_patch_merges_containers_by_name(contract, namespace, existing):
     pod = {"containers": [{"name": "side", "image": AFTER}]}
     patched = contract.deployments.patch(
         name="api",
@@ -139,7 +139,7 @@ def test_strategic_patch_merges_containers_by_name(contract, namespace, made):
     ] == ["main"]
 
 
-def test_dry_run_changes_nothing(contract, namespace, made):
+def test_dry_run_changes_nothing(contract, namespace, existing):
     deployments = contract.deployments
     preview = deployments.create(
         body=deployment("other"), namespace=namespace, query_params=[("dryRun", "All")]
@@ -180,7 +180,7 @@ def test_deleting_deployment_deletes_its_pods(contract, namespace):
     eventually(lambda: not pods.get(namespace=namespace, label_selector="app=api").items)
 
 
-def test_delete_checks_uid_precondition(contract, namespace, made):
+def test_delete_checks_uid_precondition(contract, namespace, existing):
     status = expect_rejection(
         contract.deployments.delete,
         name="api",
@@ -191,7 +191,7 @@ def test_delete_checks_uid_precondition(contract, namespace, made):
     assert "the UID in the precondition (somebody-else) does not match" in status["message"]
 
 
-def test_deleted_namespace_terminates_and_disappears(contract, namespace, made):
+def test_deleted_namespace_terminates_and_disappears(contract, namespace, existing):
     namespaces = contract.kind("Namespace")
     namespaces.delete(name=namespace)
     terminating = [item for item in namespaces.get().items if item.metadata.name == namespace]
@@ -203,7 +203,7 @@ def test_deleted_namespace_terminates_and_disappears(contract, namespace, made):
     eventually(is_gone, seconds=60)
 
 
-def test_strategic_patch_supports_replace_and_delete_directives(contract, namespace, made):
+def test_strategic_patch_supports_replace_and_delete_directives(contract, namespace, existing):
     def patch(body):
         return contract.deployments.patch(
             name="api",
@@ -226,9 +226,9 @@ def test_strategic_patch_supports_replace_and_delete_directives(contract, namesp
     assert not patch({"metadata": {"labels": {"only": None}}})["metadata"].get("labels")
 
 
-def test_status_is_written_through_subresource(contract, namespace, made):
+def test_status_is_written_through_subresource(contract, namespace, existing):
     """A write to the object ignores its status, and a write to the status ignores the spec."""
-    body = made.to_dict()
+    body = existing.to_dict()
     body["status"] = {"replicas": 7}
     body["spec"]["minReadySeconds"] = 3
     del body["metadata"]["resourceVersion"]

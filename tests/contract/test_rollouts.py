@@ -20,7 +20,7 @@ NO_GRACE_PERIOD = timedelta(0)
 
 
 @pytest.fixture
-def made(contract, workload, cluster):
+def existing(contract, workload, cluster):
     """A rolled-out Deployment that is managed by Helm and replaces one pod at a time."""
     contract.deployments.server_side_apply(
         body=deployment(
@@ -68,47 +68,47 @@ def test_missing_workload_is_reported(cluster, workload):
         cluster.apply(workload, {"main": BEFORE})
 
 
-def test_current_state_is_read(cluster, made):
-    state = cluster.current(made)
+def test_current_state_is_read(cluster, existing):
+    state = cluster.current(existing)
     assert state.exists
     assert state.images == {"main": BEFORE}
     assert state.replicas == 2
     assert state.generation == state.observed_generation == 1
 
 
-def test_image_owned_by_another_manager_requires_force(cluster, made):
+def test_image_owned_by_another_manager_requires_force(cluster, existing):
     with pytest.raises(ClusterRejected, match="is owned by 'helm'") as error:
-        cluster.apply(made, {"main": AFTER})
+        cluster.apply(existing, {"main": AFTER})
     field = '.spec.template.spec.containers[name="main"].image'
     assert error.value.conflicts == (FieldConflict("helm", field),)
-    assert cluster.current(made).images == {"main": BEFORE}
+    assert cluster.current(existing).images == {"main": BEFORE}
 
 
-def test_rollout_ends_with_approved_digest_running(cluster, made):
-    applied = take_over(cluster, made)
+def test_rollout_ends_with_approved_digest_running(cluster, existing):
+    applied = take_over(cluster, existing)
     assert applied.images == {"main": AFTER}
     assert applied.annotations[ANNOTATION_CHANGE_REQUEST] == "CR-12"
-    assert not cluster.rollout(made).done
-    status = wait_for_rollout(cluster, made)
+    assert not cluster.rollout(existing).done
+    status = wait_for_rollout(cluster, existing)
     assert status.done, status
     assert (status.desired, status.updated, status.available) == (2, 2, 2)
     digest = AFTER.rpartition("@")[2]
-    new = cluster.running_digests(made).new
+    new = cluster.running_digests(existing).new
     assert len(new) == 2
     assert {container.digest for container in new} == {digest}
     assert all(container.ready and container.started_at for container in new)
-    eventually(lambda: get_container_digests(cluster.running_digests(made), "main") == {digest})
+    eventually(lambda: get_container_digests(cluster.running_digests(existing), "main") == {digest})
 
 
-def test_repeated_apply_changes_nothing(cluster, made):
-    first = take_over(cluster, made)
-    again = take_over(cluster, made)
+def test_repeated_apply_changes_nothing(cluster, existing):
+    first = take_over(cluster, existing)
+    again = take_over(cluster, existing)
     assert again.generation == first.generation
 
 
-def test_gatehouse_owns_only_images_and_its_annotations(contract, cluster, made):
-    take_over(cluster, made)
-    live = contract.deployments.get(name=made.name, namespace=made.namespace).to_dict()
+def test_gatehouse_owns_only_images_and_its_annotations(contract, cluster, existing):
+    take_over(cluster, existing)
+    live = contract.deployments.get(name=existing.name, namespace=existing.namespace).to_dict()
     (owned_fields,) = [
         entry["fieldsV1"]
         for entry in live["metadata"]["managedFields"]
@@ -126,69 +126,71 @@ def test_gatehouse_owns_only_images_and_its_annotations(contract, cluster, made)
     }
 
 
-def test_other_managers_keep_their_fields(contract, cluster, made):
-    take_over(cluster, made)
-    body = deployment(made.name, replicas=3)
+def test_other_managers_keep_their_fields(contract, cluster, existing):
+    take_over(cluster, existing)
+    body = deployment(existing.name, replicas=3)
     del body["spec"]["template"]["spec"]["containers"][0]["image"]
     contract.deployments.server_side_apply(
-        body=body, name=made.name, namespace=made.namespace, field_manager="helm"
+        body=body, name=existing.name, namespace=existing.namespace, field_manager="helm"
     )
-    state = cluster.current(made)
+    state = cluster.current(existing)
     assert state.replicas == 3
     assert state.images == {"main": AFTER}
 
 
-def test_dry_run_returns_result_without_saving(cluster, made):
-    assert take_over(cluster, made, dry_run=True).images == {"main": AFTER}
-    assert cluster.current(made).images == {"main": BEFORE}
+def test_dry_run_returns_result_without_saving(cluster, existing):
+    assert take_over(cluster, existing, dry_run=True).images == {"main": AFTER}
+    assert cluster.current(existing).images == {"main": BEFORE}
     with pytest.raises(ClusterRejected, match="is owned by 'helm'"):
-        cluster.apply(made, {"main": AFTER}, dry_run=True)
+        cluster.apply(existing, {"main": AFTER}, dry_run=True)
 
 
-def test_missing_image_fails_and_old_pods_keep_running(cluster, made):
-    take_over(cluster, made, image=MISSING)
-    status = wait_for_rollout(cluster, made, patience=NO_GRACE_PERIOD)
+def test_missing_image_fails_and_old_pods_keep_running(cluster, existing):
+    take_over(cluster, existing, image=MISSING)
+    status = wait_for_rollout(cluster, existing, patience=NO_GRACE_PERIOD)
     assert status.failed
     assert "ErrImagePull" in status.reason or "ImagePullBackOff" in status.reason
     (problem,) = {problem.container for problem in status.problems}
     assert problem == "main"
     eventually(
-        lambda: any("pull image" in warning for warning in cluster.rollout(made).warnings),
+        lambda: any("pull image" in warning for warning in cluster.rollout(existing).warnings),
         seconds=60,
     )
-    old = cluster.running_digests(made).old
+    old = cluster.running_digests(existing).old
     assert len([container for container in old if container.ready]) == 2
     assert {container.digest for container in old} == {BEFORE.rpartition("@")[2]}
 
 
-def test_start_failure_is_tolerated_during_grace_period(cluster, made):
-    take_over(cluster, made, image=MISSING)
+def test_start_failure_is_tolerated_during_grace_period(cluster, existing):
+    take_over(cluster, existing, image=MISSING)
     status = eventually(
-        lambda: (current := cluster.rollout(made, patience=timedelta(hours=1))).problems and current
+        lambda: (
+            (current := cluster.rollout(existing, patience=timedelta(hours=1))).problems and current
+        )
     )
     assert status.phase is RolloutPhase.PROGRESSING
     assert "is not running" in status.reason
 
 
-def test_progress_deadline_fails_rollout(contract, cluster, made):
+def test_progress_deadline_fails_rollout(contract, cluster, existing):
     contract.deployments.patch(
-        name=made.name,
-        namespace=made.namespace,
+        name=existing.name,
+        namespace=existing.namespace,
         body={"spec": {"progressDeadlineSeconds": 2}},
         content_type="application/merge-patch+json",
     )
-    take_over(cluster, made, image=MISSING)
-    status = wait_for_rollout(cluster, made, patience=timedelta(hours=1))
+    take_over(cluster, existing, image=MISSING)
+    status = wait_for_rollout(cluster, existing, patience=timedelta(hours=1))
     assert status.failed
     assert "ProgressDeadlineExceeded" in status.reason
 
 
-def test_rollback_after_failure_completes(cluster, made):
-    take_over(cluster, made, image=MISSING)
-    assert wait_for_rollout(cluster, made, patience=NO_GRACE_PERIOD).failed
-    take_over(cluster, made, image=BEFORE)
-    assert wait_for_rollout(cluster, made, patience=NO_GRACE_PERIOD).done
-    new = cluster.running_digests(made).new
+def test_rollback_after_failure_completes(cluster, existing):
+    take_over(cluster, existing, image=MISSING)
+    assert wait_for_rollout(cluster, existing, patience=NO_GRACE_PERIOD).failed
+    take_over(cluster, existing, image=BEFORE)
+    assert wait_for_rollout(cluster, existing, patience=NO_GRACE_PERIOD).done
+    new = cluster.running_digests(existing).new
     assert {container.digest for container in new} == {BEFORE.rpartition("@")[2]}
 
 
@@ -214,11 +216,11 @@ def test_missing_workload_is_created_from_template(contract, cluster, workload):
     assert wait_for_rollout(cluster, workload).done
 
 
-def test_unknown_container_is_named_in_error(cluster, made):
+def test_unknown_container_is_named_in_error(cluster, existing):
     with pytest.raises(
         ClusterRejected, match=r"no container 'mian'\. Bind one of its containers: main"
     ):
-        cluster.apply(made, {"mian": AFTER}, force=True)
+        cluster.apply(existing, {"mian": AFTER}, force=True)
 
 
 def test_invalid_template_is_rejected_with_cluster_message(cluster, workload):

@@ -13,7 +13,7 @@ from tests.contract.support import (
 
 
 @pytest.fixture
-def made(contract, namespace):
+def existing(contract, namespace):
     return contract.deployments.create(body=deployment("api", replicas=0), namespace=namespace)
 
 
@@ -47,8 +47,8 @@ def test_selector_must_match_template(contract, namespace):
     assert "`selector` does not match template `labels`" in status["message"]
 
 
-def test_selector_is_immutable(contract, namespace, made):
-    body = made.to_dict()
+def test_selector_is_immutable(contract, namespace, existing):
+    body = existing.to_dict()
     body["spec"]["selector"] = {"matchLabels": {"app": "other"}}
     body["spec"]["template"]["metadata"]["labels"] = {"app": "other"}
     del body["metadata"]["resourceVersion"]

@@ -67,7 +67,7 @@ def company(_company, stack):
 
 
 @pytest.fixture
-def almost(company, stack):
+def make_pending_request(company, stack):
     """Return a function that creates a request that needs one more approval.
 
     The function returns the request's number and its statement digest.

@@ -59,8 +59,10 @@ def assert_deployed_once(stack, company, number):
 
 
 @pytest.mark.parametrize("how", ["kill", "freeze"])
-def test_approvals_work_during_broker_outage_and_beat_recovers_queue(stack, company, almost, how):
-    number, digest = almost(f"1.0.0-{how}")
+def test_approvals_work_during_broker_outage_and_beat_recovers_queue(
+    stack, company, make_pending_request, how
+):
+    number, digest = make_pending_request(f"1.0.0-{how}")
     getattr(stack, how)("valkey")
     assert seconds_blocked(lambda: approve(company, number, digest)) < 2 * MAX_BLOCKED_SECONDS
     assert (
@@ -88,8 +90,8 @@ def test_hung_broker_delays_request_only_once(stack, company):
     company.until(lambda: stack.rows.state(numbers[0]) == "awaiting_approval")
 
 
-def test_sweep_recovers_flushed_queue(stack, company, almost):
-    number, digest = almost("1.2.0")
+def test_sweep_recovers_flushed_queue(stack, company, make_pending_request):
+    number, digest = make_pending_request("1.2.0")
     stack.kill("worker")
     approve(company, number, digest)
     stack.send(
@@ -103,8 +105,8 @@ def test_sweep_recovers_flushed_queue(stack, company, almost):
     assert_deployed_once(stack, company, number)
 
 
-def test_deployment_survives_broker_restart_with_data_loss(stack, company, almost):
-    number, digest = almost("1.3.0")
+def test_deployment_survives_broker_restart_with_data_loss(stack, company, make_pending_request):
+    number, digest = make_pending_request("1.3.0")
     company.pause_rollouts()
     approve(company, number, digest)
     stack.send(
@@ -120,14 +122,14 @@ def test_deployment_survives_broker_restart_with_data_loss(stack, company, almos
     company.until(lambda: stack.sweep() or stack.rows.state(number) == "deployed", every=0.3)
     assert_deployed_once(stack, company, number)
     # The worker must also take the next task. Celery 5.7.0 exited when its current task finished.
-    number, digest = almost("1.3.1")
+    number, digest = make_pending_request("1.3.1")
     approve(company, number, digest)
     company.until(lambda: stack.sweep() or stack.rows.state(number) == "deployed", every=0.3)
     assert stack.alive("worker")
 
 
-def test_duplicate_tasks_on_two_workers_create_one_deployment(stack, company, almost):
-    number, digest = almost("1.4.0")
+def test_duplicate_tasks_on_two_workers_create_one_deployment(stack, company, make_pending_request):
+    number, digest = make_pending_request("1.4.0")
     stack.start("another")
     approve(company, number, digest)
     for _ in range(20):

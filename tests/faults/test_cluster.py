@@ -34,11 +34,11 @@ def wait_until_applied(stack, company, number):
 
 
 @pytest.fixture
-def before(stack, company, almost):
+def before(stack, company, make_pending_request):
     """Return a function that deploys a version and returns its digests."""
 
     def deploy(version):
-        number, digest = almost(version)
+        number, digest = make_pending_request(version)
         approve(company, number, digest)
         sweep_until(stack, company, number, "deployed")
         return company.digests_of(version)
@@ -46,8 +46,10 @@ def before(stack, company, almost):
     return deploy
 
 
-def test_deployment_completes_after_cluster_restarts_during_rollout(stack, company, almost):
-    number, digest = almost("4.0.0")
+def test_deployment_completes_after_cluster_restarts_during_rollout(
+    stack, company, make_pending_request
+):
+    number, digest = make_pending_request("4.0.0")
     company.pause_rollouts()
     approve(company, number, digest)
     wait_until_applied(stack, company, number)
@@ -60,10 +62,10 @@ def test_deployment_completes_after_cluster_restarts_during_rollout(stack, compa
 
 
 def test_permanent_cluster_outage_errors_and_previous_version_keeps_running(
-    stack, company, almost, before
+    stack, company, make_pending_request, before
 ):
     running = before("4.1.0")
-    number, digest = almost("4.1.1")
+    number, digest = make_pending_request("4.1.1")
     company.pause_rollouts()
     approve(company, number, digest)
     wait_until_applied(stack, company, number)
@@ -87,8 +89,8 @@ def test_permanent_cluster_outage_errors_and_previous_version_keeps_running(
     ],
     ids=["500", "429", "connection closed"],
 )
-def test_transient_cluster_errors_end_as_errored(stack, company, almost, fault):
-    number, digest = almost(f"4.2.{fault.get('status', 0)}")
+def test_transient_cluster_errors_end_as_errored(stack, company, make_pending_request, fault):
+    number, digest = make_pending_request(f"4.2.{fault.get('status', 0)}")
     company.fault(**fault)
     approve(company, number, digest)
     events = sweep_until(stack, company, number, "errored")
@@ -96,9 +98,9 @@ def test_transient_cluster_errors_end_as_errored(stack, company, almost, fault):
     assert "deployments.applied" not in events
 
 
-def test_deployment_survives_expired_resource_version(stack, company, almost):
+def test_deployment_survives_expired_resource_version(stack, company, make_pending_request):
     """The API server returns 410 when a resource version is too old."""
-    number, digest = almost("4.3.0")
+    number, digest = make_pending_request("4.3.0")
     company.pause_rollouts()
     approve(company, number, digest)
     wait_until_applied(stack, company, number)
@@ -108,17 +110,17 @@ def test_deployment_survives_expired_resource_version(stack, company, almost):
     assert events.count("deployments.applied") == 2
 
 
-def test_deployment_waits_for_slow_cluster(stack, company, almost):
-    number, digest = almost("4.4.0")
+def test_deployment_waits_for_slow_cluster(stack, company, make_pending_request):
+    number, digest = make_pending_request("4.4.0")
     company.fault("slow", delay=SHORT_LEASE_SECONDS / 10)
     approve(company, number, digest)
     events = sweep_until(stack, company, number, "deployed")
     assert "deployments.taken_over" not in events, "the lease was renewed during the wait"
 
 
-def test_crash_after_transient_error_ends_as_failed(stack, company, almost, before):
+def test_crash_after_transient_error_ends_as_failed(stack, company, make_pending_request, before):
     running = before("4.5.0")
-    number, digest = almost("4.5.1", fault="broken-crash-")
+    number, digest = make_pending_request("4.5.1", fault="broken-crash-")
     company.fault("error", status=503, requests=2)
     approve(company, number, digest)
     events = sweep_until(stack, company, number, "failed")

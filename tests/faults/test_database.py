@@ -32,9 +32,9 @@ def image(n):
 
 @pytest.mark.parametrize("stop_database", [kill_the_postmaster, shut_down_immediately])
 def test_deployment_resumes_after_database_restart_and_finishes_once(
-    stack, company, almost, stop_database
+    stack, company, make_pending_request, stop_database
 ):
-    number, digest = almost(f"2.0.0-{stop_database.__name__[:4]}")
+    number, digest = make_pending_request(f"2.0.0-{stop_database.__name__[:4]}")
     company.pause_rollouts()
     company.sofia.post(
         f"change-requests/{number}/approve/",

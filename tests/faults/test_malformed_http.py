@@ -28,7 +28,7 @@ def reports(_company):
 
 
 @pytest.fixture
-def untouched(stack):
+def _assert_no_writes(stack):
     """Assert that the test writes no rows."""
     before = stack.rows.counts()
     yield
@@ -48,7 +48,7 @@ def cpu_seconds_of(stack):
     return sum(sum(process.cpu_times()[:2]) for process in web_processes(stack))
 
 
-@pytest.mark.usefixtures("untouched")
+@pytest.mark.usefixtures("_assert_no_writes")
 @pytest.mark.parametrize(
     ("kind", "content", "field"),
     [
@@ -88,7 +88,7 @@ def multipart(size):
     yield b"\r\n--x--\r\n"
 
 
-@pytest.mark.usefixtures("untouched")
+@pytest.mark.usefixtures("_assert_no_writes")
 @pytest.mark.parametrize("how", ["with its length", "in chunks", "with a key", "as JSON"])
 def test_oversized_body_is_rejected_in_bounded_memory(stack, company, reports, how):
     size = 200 * MEGABYTE
@@ -107,7 +107,7 @@ def test_oversized_body_is_rejected_in_bounded_memory(stack, company, reports, h
     assert company.ci.get("projects/"), "the connection is still usable"
 
 
-@pytest.mark.usefixtures("untouched")
+@pytest.mark.usefixtures("_assert_no_writes")
 def test_oversized_anonymous_body_is_rejected_unread(stack, company, reports):
     before, spent = memory_of(stack), cpu_seconds_of(stack)
     headers = {
@@ -127,7 +127,7 @@ def test_oversized_anonymous_body_is_rejected_unread(stack, company, reports):
     assert company.ci.get("projects/")
 
 
-@pytest.mark.usefixtures("untouched")
+@pytest.mark.usefixtures("_assert_no_writes")
 @pytest.mark.parametrize(
     "header",
     [

@@ -68,8 +68,8 @@ def finished_by_another(stack, company, number, state):
     return events
 
 
-def test_worker_killed_between_claim_and_apply(stack, company, almost):
-    number, digest = almost("3.0.0")
+def test_worker_killed_between_claim_and_apply(stack, company, make_pending_request):
+    number, digest = make_pending_request("3.0.0")
     company.fault("hang", method="GET", path="/deployments/")
     approve(company, number, digest)
     kill_when(stack, company, number, lambda: step_states(stack, number, "plan") == [("running",)])
@@ -78,9 +78,9 @@ def test_worker_killed_between_claim_and_apply(stack, company, almost):
     assert events.count("deployments.succeeded") == 1
 
 
-def test_worker_killed_during_apply(stack, company, almost):
+def test_worker_killed_during_apply(stack, company, make_pending_request):
     """One workload is applied, and the second apply is in flight with an unknown outcome."""
-    number, digest = almost("3.1.0")
+    number, digest = make_pending_request("3.1.0")
     company.fault("slow", method="PATCH", delay=0.7)
     approve(company, number, digest)
     half = [("done",), ("running",)]
@@ -90,8 +90,8 @@ def test_worker_killed_during_apply(stack, company, almost):
     assert company.running("payments-staging") == company.digests_of("3.1.0")
 
 
-def test_worker_killed_repeatedly_between_apply_and_verify(stack, company, almost):
-    number, digest = almost("3.2.0")
+def test_worker_killed_repeatedly_between_apply_and_verify(stack, company, make_pending_request):
+    number, digest = make_pending_request("3.2.0")
     company.pause_rollouts()
     approve(company, number, digest)
     company.until(lambda: stack.rows.events(number).count("deployments.applied") == 2)
@@ -117,11 +117,11 @@ def test_worker_killed_repeatedly_between_apply_and_verify(stack, company, almos
     assert company.running("payments-staging") == company.digests_of("3.2.0")
 
 
-def test_worker_killed_during_rollback(stack, company, almost):
-    good, digest = almost("3.3.0")
+def test_worker_killed_during_rollback(stack, company, make_pending_request):
+    good, digest = make_pending_request("3.3.0")
     approve(company, good, digest)
     assert company.verdict(good)["decision"] == "deployed"
-    number, digest = almost("3.4.0", fault="broken-crash-")
+    number, digest = make_pending_request("3.4.0", fault="broken-crash-")
     company.pause_rollouts()
     approve(company, number, digest)
     company.until(lambda: stack.rows.events(number).count("deployments.applied") == 2)

@@ -308,9 +308,9 @@ def test_outsiders_never_see_a_marker(settings, tmp_path, server, caplog):
     refresh_stale_answers()
     queue_all()
     send_due()
-    ledger = PackBuilder(settings.LOG_ROOT)
-    ledger.pack(factories.admin(), project=HIDDEN)
-    pack = ledger.pack(lena, project=NEIGHBOR, control="soc2/CC8.1")
+    pack_builder = PackBuilder(settings.LOG_ROOT)
+    pack_builder.pack(factories.admin(), project=HIDDEN)
+    pack = pack_builder.pack(lena, project=NEIGHBOR, control="soc2/CC8.1")
     values = parameter_values([create_calendar_feed(by=user) for user in (olga, lena)])
 
     problems = [

@@ -13,7 +13,7 @@ from tests import factories
 from tests.deployments.executors.alias.scenario import AliasScenario
 from tests.deployments.executors.gitops.scenario import turn
 from tests.integrations.monitoring.scenario import FLOOR, MonitoredSite, run_workers
-from tests.models_registry.conftest import add_bench, tokens  # noqa: F401 -- fixtures
+from tests.models_registry.conftest import add_retraining, tokens  # noqa: F401 -- fixtures
 from tests.models_registry.retraining.test_version_linking import approve_as
 from tests.models_registry.scenario import register_trained_version
 from tests.releases.scenario import ENGINEERING
@@ -24,10 +24,10 @@ NAME = "credit-monitored"
 
 
 @pytest.mark.reasons("retrained", "unconfirmed_credential")
-def test_breach_leads_to_a_new_champion(cached_scenario, tracking_url, anna, add_bench):  # noqa: F811 -- fixtures
+def test_breach_leads_to_a_new_champion(cached_scenario, tracking_url, anna, add_retraining):  # noqa: F811 -- fixtures
     team = AliasScenario.make(cached_scenario, tracking_url, anna, NAME)
     team.deploy(3)
-    bench = add_bench("webhook", team.model_project.model(NAME))
+    training = add_retraining("webhook", team.model_project.model(NAME))
     cached_scenario.policy("one-approval", approvals=[ENGINEERING])
     update_environment(cached_scenario.production, protected=True, by=factories.admin())
     spec = RuleSpec(**FLOOR | {"artifact": NAME}, reaction="retraining", open_change_request=True)
@@ -35,7 +35,7 @@ def test_breach_leads_to_a_new_champion(cached_scenario, tracking_url, anna, add
 
     MonitoredSite(cached_scenario, team.version(3)).report({"auc": 0.51})
     assert "auc is 0.51" in Finding.objects.open().get().sentence
-    retraining = bench.process(RetrainingRequest.objects.get())
+    retraining = training.process(RetrainingRequest.objects.get())
     tags = {RETRAINING_TAG: retraining.own_id}
     register_trained_version(anna, NAME, tags=tags, user="tom@example.com")
     team.model_project.sync()

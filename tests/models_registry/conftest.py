@@ -45,7 +45,7 @@ def cached_imported_model(cached_credit):
 
 
 @pytest.fixture
-def risk(cached_imported_model, fake_mlflow):
+def imported_model(cached_imported_model, fake_mlflow):
     """Like ``model_project``, after importing a model with two versions."""
     return cached_imported_model.resume(fake_mlflow)
 
@@ -60,7 +60,7 @@ def tokens(settings, tmp_path):
 
 
 @pytest.fixture
-def add_bench(db, tokens):
+def add_retraining(db, tokens):
     """Return a function that gives a model a retraining trigger and a fake training tool."""
     from tests.models_registry.retraining_scenario import RetrainingScenario  # noqa: PLC0415 -- needs Django
 
@@ -71,8 +71,8 @@ def add_bench(db, tokens):
         return benches[-1]
 
     yield add
-    for bench in benches:
-        bench.tool.stop()
+    for retraining in benches:
+        retraining.tool.stop()
 
 
 @cached_fixture
@@ -84,12 +84,12 @@ def cached_model():
 
 
 @pytest.fixture
-def make_bench(cached_model, add_bench):
-    """Like ``add_bench``, for the cached model."""
-    return lambda kind="airflow": add_bench(kind, cached_model)
+def make_retraining(cached_model, add_retraining):
+    """Like ``add_retraining``, for the cached model."""
+    return lambda kind="airflow": add_retraining(kind, cached_model)
 
 
 @pytest.fixture
-def bench(make_bench):
+def retraining(make_retraining):
     """Return a model with an Airflow retraining trigger."""
-    return make_bench()
+    return make_retraining()

@@ -17,7 +17,7 @@ from tests.support.api_clients import create_api_client
 
 
 @pytest.fixture
-def risk(model_project, anna):
+def imported_model(model_project, anna):
     """Import a model with two versions and one finding."""
     anna.model("credit-risk")
     register_trained_version(
@@ -55,45 +55,51 @@ def page_urls(model_project):
     }
 
 
-def test_pages_are_visible_to_members_only(risk, client_for):
+def test_pages_are_visible_to_members_only(imported_model, client_for):
     visible = {
-        name: client_for("vera").get(page).status_code for name, page in page_urls(risk).items()
+        name: client_for("vera").get(page).status_code
+        for name, page in page_urls(imported_model).items()
     }
     assert visible == {"models": 200, "model": 200, "version": 200, "registry": 200, "live": 286}
-    hidden = {client_for("olga").get(page).status_code for page in page_urls(risk).values()}
+    hidden = {
+        client_for("olga").get(page).status_code for page in page_urls(imported_model).values()
+    }
     assert hidden == {404}
 
 
-def test_registered_model_url_leads_to_the_one_model_page(risk, client_for):
-    url = reverse("models_registry:model", args=[risk.model("credit-risk").pk])
+def test_registered_model_url_leads_to_the_one_model_page(imported_model, client_for):
+    url = reverse("models_registry:model", args=[imported_model.model("credit-risk").pk])
     assert client_for("olga").get(url).status_code == 404
     page = client_for("vera").get(url, follow=True)
-    assert page.redirect_chain == [(page_urls(risk)["model"], 302)]
+    assert page.redirect_chain == [(page_urls(imported_model)["model"], 302)]
     for text in ("Not validated", "Versions", "Alias champion of credit-risk was set"):
         assert text in page.text
 
 
-def test_version_page_shows_imported_metadata(risk, client_for):
-    visible = client_for("vera").get(page_urls(risk)["version"]).content.decode()
+def test_version_page_shows_imported_metadata(imported_model, client_for):
+    visible = client_for("vera").get(page_urls(imported_model)["version"]).content.decode()
     for text in ("4f1c4f1c", "NaN", "0.9", "label only", "anna", "MLmodel", "sklearn", "yes"):
         assert text in visible
 
 
-def test_registry_page_shows_sync_status_and_findings(risk, client_for):
-    visible = client_for("vera").get(page_urls(risk)["registry"]).content.decode()
+def test_registry_page_shows_sync_status_and_findings(imported_model, client_for):
+    visible = client_for("vera").get(page_urls(imported_model)["registry"]).content.decode()
     assert "Up to date" in visible
     assert "Alias champion of credit-risk was set to version 2 in MLflow" in visible
     assert "Sync now" not in visible
-    assert "Sync now" in client_for("oskar").get(page_urls(risk)["registry"]).content.decode()
+    assert (
+        "Sync now"
+        in client_for("oskar").get(page_urls(imported_model)["registry"]).content.decode()
+    )
 
 
 @pytest.mark.slow
-def test_query_count_does_not_grow_with_models(risk, anna, client_for):
+def test_query_count_does_not_grow_with_models(imported_model, anna, client_for):
     client = client_for("oskar")
 
     def count_queries():
         counts = {}
-        for name, page in page_urls(risk).items():
+        for name, page in page_urls(imported_model).items():
             client.get(page)
             with CaptureQueriesContext(connection) as queries:
                 client.get(page)
@@ -106,28 +112,30 @@ def test_query_count_does_not_grow_with_models(risk, anna, client_for):
         register_trained_version(anna, f"fraud-{number}")
         register_trained_version(anna)
         anna.alias("credit-risk", f"shadow-{number}", 1)
-    risk.sync()
+    imported_model.sync()
     assert count_queries() == baseline
 
 
 @pytest.mark.parametrize("username", ["vera", "tom", "priya"])
-def test_posts_require_manage_project(risk, client_for, username):
+def test_posts_require_manage_project(imported_model, client_for, username):
     finding = Finding.objects.get()
     posts = [
         ("new-registry", ["credit"], {"name": "x", "tracking_url": "https://x.example"}),
-        ("edit-registry", [risk.registry.pk], {"tracking_url": "https://x.example"}),
-        ("sync-now", [risk.registry.pk], {}),
+        ("edit-registry", [imported_model.registry.pk], {"tracking_url": "https://x.example"}),
+        ("sync-now", [imported_model.registry.pk], {}),
         ("settle-finding", [finding.pk], {"comment": "fine"}),
     ]
-    before = risk.events()
+    before = imported_model.events()
     for name, args, fields in posts:
         response = client_for(username).post(reverse(f"models_registry:{name}", args=args), fields)
         assert (name, response.status_code) == (name, 403)
-    assert risk.events() == before
+    assert imported_model.events() == before
     assert Finding.objects.get().state == "open"
 
 
-def test_project_admin_can_manage_registries_and_resolve_findings(risk, client_for, fake_mlflow):
+def test_project_admin_can_manage_registries_and_resolve_findings(
+    imported_model, client_for, fake_mlflow
+):
     oskar = client_for("oskar")
     fields = {"name": "second", "tracking_url": fake_mlflow.url, "name_pattern": "a*,b*"}
     added = oskar.post(reverse("models_registry:new-registry", args=["credit"]), fields)
@@ -138,7 +146,7 @@ def test_project_admin_can_manage_registries_and_resolve_findings(risk, client_f
     oskar.post(reverse("models_registry:sync-now", args=[pk]))
     resolve_url = reverse("models_registry:settle-finding", args=[Finding.objects.get().pk])
     assert oskar.post(resolve_url, {"comment": "agreed with anna"}).status_code == 302
-    assert risk.events()[-4:] == [
+    assert imported_model.events()[-4:] == [
         "models_registry.registry_created",
         "models_registry.registry_changed",
         "models_registry.sync_requested",
@@ -149,9 +157,9 @@ def test_project_admin_can_manage_registries_and_resolve_findings(risk, client_f
     assert "This finding is already resolved" in again.content.decode()
 
 
-def test_comment_error_appears_only_in_its_findings_dialog(risk, client_for, anna):
+def test_comment_error_appears_only_in_its_findings_dialog(imported_model, client_for, anna):
     anna.alias("credit-risk", "shadow", 1)
-    risk.sync()
+    imported_model.sync()
     newest, first = Finding.objects.order_by("-pk")
     resolve_url = reverse("models_registry:settle-finding", args=[first.pk])
     response = client_for("oskar").post(resolve_url, {"comment": ""})
@@ -174,7 +182,7 @@ def test_registry_form_shows_url_error(model_project, client_for):
     assert "OUTGOING_ALLOWED_HOSTS" in response.content.decode()
 
 
-def test_api_returns_models_versions_findings_and_registries(risk):
+def test_api_returns_models_versions_findings_and_registries(imported_model):
     vera = create_api_client(factories.person("vera"))
     (model,) = vera.get("/api/v1/projects/credit/models/").json()["results"]
     assert model["aliases"] == {"champion": 2}
@@ -185,24 +193,24 @@ def test_api_returns_models_versions_findings_and_registries(risk):
     assert version["metrics"][0]["value"] == 0.9
     assert version["metrics"][1]["said"] == "NaN"
     assert version["datasets"][0]["strength"] == "weak"
-    assert version["digest"] == risk.version("credit-risk").artifact_version.digest
+    assert version["digest"] == imported_model.version("credit-risk").artifact_version.digest
     (finding,) = vera.get("/api/v1/projects/credit/model-findings/?state=open").json()["results"]
     assert (finding["kind"], finding["environment"]) == ("alias_set", "production")
     (registry,) = vera.get("/api/v1/projects/credit/model-registries/").json()["results"]
     assert registry["sync"]["result"] == "succeeded"
-    assert registry["webhook_url"].endswith(f"/{risk.registry.webhook_key}/")
+    assert registry["webhook_url"].endswith(f"/{imported_model.registry.webhook_key}/")
 
 
-def test_api_returns_404_for_non_member(risk):
+def test_api_returns_404_for_non_member(imported_model):
     olga = create_api_client(factories.person("olga"))
     for path in (
         "projects/credit/models/",
-        f"models/{risk.model('credit-risk').pk}/",
-        f"models/{risk.model('credit-risk').pk}/versions/",
-        f"model-versions/{risk.version('credit-risk').pk}/",
+        f"models/{imported_model.model('credit-risk').pk}/",
+        f"models/{imported_model.model('credit-risk').pk}/versions/",
+        f"model-versions/{imported_model.version('credit-risk').pk}/",
         "projects/credit/model-findings/",
         "projects/credit/model-registries/",
-        f"model-registries/{risk.registry.pk}/",
+        f"model-registries/{imported_model.registry.pk}/",
     ):
         assert olga.get(f"/api/v1/{path}").status_code == 404
 

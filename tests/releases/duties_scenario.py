@@ -36,7 +36,7 @@ class Production:
             self.protect()
 
     def __getattr__(self, username):
-        if username not in factories.CAST:
+        if username not in factories.SAMPLE_USERS:
             raise AttributeError(username)
         return factories.person(username)
 

@@ -4,10 +4,10 @@ from dataclasses import replace
 
 import pytest
 
-from tests.audit.conftest import restored, signing, superuser_does
+from tests.audit.conftest import restored, run_as_superuser, signing
 from tests.audit.privacy.conftest import erased, officers
 
-__all__ = ["erased", "officers", "restored", "signing", "superuser_does"]
+__all__ = ["erased", "officers", "restored", "run_as_superuser", "signing"]
 
 
 @pytest.fixture
@@ -53,7 +53,7 @@ def signed(bucket, signing):
 
 
 @pytest.fixture
-def ledger(signing, settings, tmp_path):
+def pack_builder(signing, settings, tmp_path):
     """Builds packs from the log that the real signer publishes to the current storage."""
     from audit.publishing.location import get_log_root  # noqa: PLC0415 -- needs Django
     from tests.assurance.packs.pack_builder import PackBuilder  # noqa: PLC0415 -- likewise

@@ -51,10 +51,10 @@ def test_upload_during_an_outage_records_nothing_and_can_be_retried(
 
 
 def test_pack_waits_out_an_outage_verifies_and_is_removed_by_an_erasure(
-    world, bucket, unreachable, ledger, erased, settings, client, tmp_path
+    world, bucket, unreachable, pack_builder, erased, settings, client, tmp_path
 ):
     world.deployed()
-    pack = ledger.asked(world.audrey, project="payments")
+    pack = pack_builder.asked(world.audrey, project="payments")
     use_bucket(settings, unreachable)
     waiting = build_evidence_pack(pack.pk, worker="one")
     assert waiting.state == "waiting"
@@ -69,7 +69,7 @@ def test_pack_waits_out_an_outage_verifies_and_is_removed_by_an_erasure(
     response = client.get(download)
     assert int(response["Content-Length"]) == pack.size
     (tmp_path / "pack.zip").write_bytes(response.getvalue())
-    status, output = run_verifier(tmp_path / "pack.zip", "--log-key", ledger.vkey)
+    status, output = run_verifier(tmp_path / "pack.zip", "--log-key", pack_builder.vkey)
     assert status == verifier.VERIFIED, output
     assert "attachments:" not in output
 

@@ -28,9 +28,9 @@ def migrate(*arguments):
     return output.getvalue()
 
 
-def test_files_are_copied_verified_and_resumed(world, ledger, settings):
+def test_files_are_copied_verified_and_resumed(world, pack_builder, settings):
     world.deployed()
-    pack = ledger.pack(world.audrey, project="payments")
+    pack = pack_builder.pack(world.audrey, project="payments")
     content, digest = read_pack_zip(pack), Evidence.objects.get().sha256
     bucket = create_bucket()
 
@@ -53,7 +53,7 @@ def test_files_are_copied_verified_and_resumed(world, ledger, settings):
 
     # After the switch, the local files must not undo a deletion or replace the newer checkpoint.
     write()
-    ledger.seal()
+    pack_builder.seal()
     Pack.objects.update(removed_at=timezone.now())
     with pytest.raises(CommandError, match="The bucket already has"):
         migrate()

@@ -107,7 +107,9 @@ def test_replicas_that_start_together_on_empty_storage_agree(settings, monkeypat
     assert read_status()["Storage and keys"][0] == "good"
 
 
-def test_replica_without_the_published_log_is_detected(signing, superuser_does, settings, tmp_path):
+def test_replica_without_the_published_log_is_detected(
+    signing, run_as_superuser, settings, tmp_path
+):
     write()
     sequence()
     signing.sign()
@@ -116,7 +118,7 @@ def test_replica_without_the_published_log_is_detected(signing, superuser_does, 
 
     assert "disagree on: published log." in Replica("worker").check()
     assert read_status()["Storage and keys"][0] == "good", "the log may be newer than the report"
-    superuser_does("UPDATE audit_checkpoint SET signed_at = now() - interval '1 hour'")
+    run_as_superuser("UPDATE audit_checkpoint SET signed_at = now() - interval '1 hour'")
     assert "does not see the published log" in read_status()["Storage and keys"][1]
 
 

@@ -64,7 +64,7 @@ def record_second_deployment(change, *before):
 def reports(transactional_db, cached_world, settings, tmp_path):
     """Return the world and a function that counts unapproved deployments in all four reports."""
     settings.LOG_ROOT, settings.WITNESS_POLICY_FILE = tmp_path / "published", ""
-    world, ledger = cached_world, PackBuilder(settings.LOG_ROOT)
+    world, pack_builder = cached_world, PackBuilder(settings.LOG_ROOT)
 
     def count_violations():
         check = approved_before_deployment.APPROVED_BEFORE_DEPLOYMENT_CHECK.name
@@ -72,7 +72,7 @@ def reports(transactional_db, cached_world, settings, tmp_path):
         counted = run_checks([get_all_checks()[check]], scope, whole=True)[check]
         [nightly] = [result for result in reconcile() if result.name == NIGHTLY]
         pack = extract_pack(
-            read_pack_zip(ledger.pack(world.audrey, project="payments")), tmp_path / "pack"
+            read_pack_zip(pack_builder.pack(world.audrey, project="payments")), tmp_path / "pack"
         )
         listed = verifier.read_csv_rows(
             verifier.FolderSource(str(pack)), "population/deployments_without_approval.csv"

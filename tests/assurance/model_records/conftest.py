@@ -2,7 +2,7 @@ from dataclasses import replace
 
 import pytest
 
-from tests.audit.privacy.conftest import erased, ledger, officers  # noqa: F401 -- fixtures
+from tests.audit.privacy.conftest import erased, officers, pack_builder  # noqa: F401 -- fixtures
 from tests.models_registry.conftest import anna, fake_mlflow  # noqa: F401 -- fixtures
 from tests.support.cached_fixtures import cached_fixture
 

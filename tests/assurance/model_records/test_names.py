@@ -95,7 +95,7 @@ def test_both_names_find_the_model(bank):
 
 
 @pytest.mark.django_db(transaction=True)
-def test_upgrade_merges_a_duplicate(bank, ledger, tmp_path):
+def test_upgrade_merges_a_duplicate(bank, pack_builder, tmp_path):
     forget_registry_name(bank)
     duplicate = save(
         bank.project, NAME, risk_tier="critical", owner=person("ines"), purpose="Loans"
@@ -119,7 +119,7 @@ def test_upgrade_merges_a_duplicate(bank, ledger, tmp_path):
     assert len(read_api("model-inventory/")["results"]) == 2
     assert read_api(f"model-inventory/{duplicate.pk}/")["id"] == row.pk
     assert Event.objects.filter(type="model_inventory.merged").count() == 2
-    assert_verified(ledger, tmp_path, project="payments", model=NAME)
+    assert_verified(pack_builder, tmp_path, project="payments", model=NAME)
     assert read_list(tmp_path, "validations")[0]["leaf_index"]
 
 

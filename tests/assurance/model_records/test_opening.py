@@ -18,7 +18,7 @@ from tests.support.plots import build_png, store_plot
 
 
 @pytest.mark.django_db(transaction=True)
-def test_pack_has_the_scores_and_plots_of_the_decision(anna, ledger, tmp_path, settings):
+def test_pack_has_the_scores_and_plots_of_the_decision(anna, pack_builder, tmp_path, settings):
     settings.MODELS_SYNC_SECONDS = 0
     team = ModelTeam(anna, comparison_gate())
     for shade, accuracy in enumerate((0.9, 0.92)):
@@ -36,11 +36,11 @@ def test_pack_has_the_scores_and_plots_of_the_decision(anna, ledger, tmp_path, s
     assert (row.champion, row.challenger) == ("0.9", "0.92")
     assert not load_opening_models(PackScope(project="other", **scope), None, timezone.now())
     for fields in (scope, {"model": "credit"}):
-        pack = ledger.pack(team.admin, project="orders", **fields)
+        pack = pack_builder.pack(team.admin, project="orders", **fields)
         folder = extract_pack(read_pack_zip(pack), tmp_path / f"pack-{pack.pk}")
         assert (folder / "plots" / reviewed.file_name).read_bytes() == build_png(1)
         assert b"Confusion matrix of credit 2" in (folder / "report.pdf").read_bytes()
         assert reviewed.sha256 in (folder / f"samples/{request.label}/events.jsonl").read_text()
         assert pack.omitted_attachments == {"missing": 1}
-        assert run_verifier(folder, "--log-key", ledger.vkey)[0] == verifier.VERIFIED
+        assert run_verifier(folder, "--log-key", pack_builder.vkey)[0] == verifier.VERIFIED
         assert_released_verifier_accepts(folder)

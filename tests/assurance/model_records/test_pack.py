@@ -38,8 +38,8 @@ from tests.support.fake_forge import FakeForge
 from tests.support.plots import store_plot
 
 
-def export(ledger, folder, name=NAME):
-    pack = ledger.pack(person("audrey"), project="payments", model=name)
+def export(pack_builder, folder, name=NAME):
+    pack = pack_builder.pack(person("audrey"), project="payments", model=name)
     return pack, extract_pack(read_pack_zip(pack), folder / "pack")
 
 
@@ -48,7 +48,7 @@ def read_all(folder):
 
 
 @pytest.mark.django_db(transaction=True)
-def test_record_is_complete_isolated_and_verifiable(bank, ledger, tmp_path, settings):
+def test_record_is_complete_isolated_and_verifiable(bank, pack_builder, tmp_path, settings):
     factories.version(
         factories.project("hidden-project"), bank.record.artifact.name, "hidden-1", kind="model"
     )
@@ -63,7 +63,7 @@ def test_record_is_complete_isolated_and_verifiable(bank, ledger, tmp_path, sett
     bank.move(2)
     bank.poll()
 
-    pack, folder = export(ledger, tmp_path)
+    pack, folder = export(pack_builder, tmp_path)
     assert [path.name for path in folder.glob("model/*.jsonl") if not path.read_bytes()] == []
     assert json.loads((folder / "model/replaced_metrics.jsonl").read_bytes())["value"] == 0.476
     [finding] = read_list(tmp_path, "model_findings")
@@ -78,7 +78,7 @@ def test_record_is_complete_isolated_and_verifiable(bank, ledger, tmp_path, sett
     assert not any(text in read_all(folder) for text in (b"hidden-p", b"hidden-1", b"hidden-m"))
     assert b'"anna"' not in read_all(folder / "model")
     assert find_packs_mentioning(person("tom").pseudonym) == [pack.pk]
-    status, output = run_verifier(folder, "--log-key", ledger.vkey)
+    status, output = run_verifier(folder, "--log-key", pack_builder.vkey)
     assert status == verifier.VERIFIED, output
 
     assert_released_verifier_accepts(folder)
@@ -93,17 +93,17 @@ def test_record_is_complete_isolated_and_verifiable(bank, ledger, tmp_path, sett
     assert report.read_bytes() == REPORT
     report.write_bytes(b"Another report")
     resign_manifest(folder, load_or_create_pack_key(Path(settings.PACK_KEY_FILE)))
-    assert "belongs to no validation" in run_verifier(folder, "--log-key", ledger.vkey)[1]
+    assert "belongs to no validation" in run_verifier(folder, "--log-key", pack_builder.vkey)[1]
 
 
 @pytest.mark.slow
 @pytest.mark.django_db(transaction=True)
-def test_full_mode_proves_the_list_of_changes(bank, ledger, tmp_path, settings):
+def test_full_mode_proves_the_list_of_changes(bank, pack_builder, tmp_path, settings):
     own = bank.submit().number
     other = bank.scenario.asked(factories.version(bank.project, "other")).number
     copy = factories.version(bank.project, "copy", kind="model", digest=bank.version(2).digest)
     bank.scenario.asked(copy)
-    pack = ledger.pack(factories.admin(), project="payments", model=NAME, mode=PackMode.FULL)
+    pack = pack_builder.pack(factories.admin(), project="payments", model=NAME, mode=PackMode.FULL)
     folder = extract_pack(read_pack_zip(pack), tmp_path / "pack")
     status, output = run_verifier(folder)
     assert status == verifier.VERIFIED, output
@@ -124,15 +124,15 @@ def test_full_mode_proves_the_list_of_changes(bank, ledger, tmp_path, settings):
 
 
 @pytest.mark.django_db(transaction=True)
-def test_vendor_model_with_a_lost_report(bank, ledger, tmp_path):
+def test_vendor_model_with_a_lost_report(bank, pack_builder, tmp_path):
     name = "#信用 *score* 🙂"
     symbols = "".join(map(chr, (*range(0xA0, 0x500), *range(0x1E00, 0x2300))))
     validate(save(bank.project, name, risk_tier="low"), by=person("viktor"), summary=symbols)
     ValidationDocument.objects.update(sha256="0" * 64)
-    pack, folder = export(ledger, tmp_path, name)
+    pack, folder = export(pack_builder, tmp_path, name)
     assert pack.omitted_attachments == {"missing": 1}
     assert json.loads((folder / "scope.json").read_bytes())["change_requests"] == []
-    assert "1 attachment is missing" in run_verifier(folder, "--log-key", ledger.vkey)[1]
+    assert "1 attachment is missing" in run_verifier(folder, "--log-key", pack_builder.vkey)[1]
 
 
 def test_page_form_and_api_request_the_record(bank):
@@ -157,21 +157,23 @@ def test_invalid_scopes_are_rejected(bank):
 
 
 @pytest.mark.django_db(transaction=True)
-def test_erasure_removes_the_pack_and_the_next_one_has_no_name(bank, ledger, erased, tmp_path):
+def test_erasure_removes_the_pack_and_the_next_one_has_no_name(
+    bank, pack_builder, erased, tmp_path
+):
     rashid, texts = person("rashid"), (b"Rashid", b"In my opinion")
     validate(bank.record, by=rashid, summary="In my opinion, it is sound.")
     raise_finding(bank.record, description="In my opinion, slow.", severity="low", by=rashid)
-    pack, before = export(ledger, tmp_path / "before")
+    pack, before = export(pack_builder, tmp_path / "before")
     assert all(text in read_all(before) for text in texts)
     erased(deactivate_user(rashid, by=factories.admin()))
     assert Pack.objects.get(pk=pack.pk).removed_at
-    _, after = export(ledger, tmp_path / "after")
+    _, after = export(pack_builder, tmp_path / "after")
     assert not any(text in read_all(after) for text in texts)
-    assert run_verifier(after, "--log-key", ledger.vkey)[0] == verifier.VERIFIED
+    assert run_verifier(after, "--log-key", pack_builder.vkey)[0] == verifier.VERIFIED
 
 
 @pytest.mark.django_db(transaction=True)
-def test_version_that_the_target_left_out_is_not_applied(bank, ledger, tmp_path):
+def test_version_that_the_target_left_out_is_not_applied(bank, pack_builder, tmp_path):
     with FakeForge(tmp_path) as forge:
         use_repository(bank.scenario, forge.url)
         assert (
@@ -179,7 +181,7 @@ def test_version_that_the_target_left_out_is_not_applied(bank, ledger, tmp_path)
             == "succeeded"
         )
 
-    _, folder = export(ledger, tmp_path)
+    _, folder = export(pack_builder, tmp_path)
 
     for name in ("change_requests", "deployments"):
         assert json.loads((folder / f"model/{name}.jsonl").read_bytes())["state"] == "not applied"

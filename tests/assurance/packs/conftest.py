@@ -4,7 +4,7 @@ import pytest
 
 
 @pytest.fixture
-def ledger(transactional_db, settings, tmp_path):
+def pack_builder(transactional_db, settings, tmp_path):
     from tests.assurance.packs.pack_builder import PackBuilder  # noqa: PLC0415 -- needs Django
 
     settings.LOG_ROOT = tmp_path / "published"
@@ -38,10 +38,10 @@ def _get_cached_pack(request, mode):
 
         # Fixtures requested dynamically cannot tell pytest-django that they commit.
         request.node.add_marker(pytest.mark.django_db(transaction=True))
-        world, ledger = (request.getfixturevalue(name) for name in ("world", "ledger"))
+        world, pack_builder = (request.getfixturevalue(name) for name in ("world", "pack_builder"))
         # Only the partial pack has a timestamp, so that both cases are covered.
         authority = request.getfixturevalue("authority") if mode == "part" else None
-        _CACHED_PACKS[mode] = build_sample_pack(world, ledger, mode, authority)
+        _CACHED_PACKS[mode] = build_sample_pack(world, pack_builder, mode, authority)
     return _CACHED_PACKS[mode]
 
 

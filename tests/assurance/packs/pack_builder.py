@@ -153,20 +153,22 @@ class CachedPack:
     tokens: list
 
 
-def build_sample_pack(world, ledger, mode, authority=None):
+def build_sample_pack(world, pack_builder, mode, authority=None):
     """Build a pack with one deployed, one rejected and one partly approved change.
 
     If an authority is given, the log is timestamped twice.
     """
     world.deployed()
-    tokens = [add_timestamp(ledger.seal(), authority)] if authority else []
+    tokens = [add_timestamp(pack_builder.seal(), authority)] if authority else []
     world.rejected(world.request())
-    tokens += [add_timestamp(ledger.seal(), authority)] if authority else []
+    tokens += [add_timestamp(pack_builder.seal(), authority)] if authority else []
     world.signed(world.request(), "tom")
     by = factories.admin() if mode == "full" else world.audrey
-    pack = ledger.pack(by, project="payments", mode=PackMode(mode), purpose="the yearly audit")
+    pack = pack_builder.pack(
+        by, project="payments", mode=PackMode(mode), purpose="the yearly audit"
+    )
     key = load_or_create_pack_key(Path(settings.PACK_KEY_FILE))
-    return CachedPack(read_pack_zip(pack), ledger.vkey, ledger.key, key, tokens)
+    return CachedPack(read_pack_zip(pack), pack_builder.vkey, pack_builder.key, key, tokens)
 
 
 def resign_manifest(folder, key):

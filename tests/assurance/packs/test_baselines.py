@@ -31,7 +31,9 @@ def failing_comparisons():
     return [result.name for row in RECONCILIATION_CHECKS if not (result := row.compare()).ok]
 
 
-def test_baseline_history_appears_in_packs_and_point_in_time_view(world, ledger, tmp_path, client):
+def test_baseline_history_appears_in_packs_and_point_in_time_view(
+    world, pack_builder, tmp_path, client
+):
     admin, version = (
         factories.admin(),
         get_or_create_preset_policy("small-team", by=factories.admin()),
@@ -57,7 +59,7 @@ def test_baseline_history_appears_in_packs_and_point_in_time_view(world, ledger,
     [stated] = state["decision"]["baselines"]
     assert (stated["digest"], stated["proof"] is not None) == (version.digest, True)
 
-    assert_verified(ledger, tmp_path)
+    assert_verified(pack_builder, tmp_path)
     with (tmp_path / "pack/population/change_requests.csv").open(encoding="utf-8-sig") as file:
         [row] = csv.DictReader(file)
     assert (row["baselines"], row["standard_change"]) == (f"small-team v1 {version.digest}", "N")

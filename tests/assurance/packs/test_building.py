@@ -106,12 +106,12 @@ def test_every_csv_column_is_documented(folder):
         assert explained.get(name) == header, name
 
 
-def test_undeployed_approved_changes_are_listed_with_their_state(world, ledger, tmp_path):
+def test_undeployed_approved_changes_are_listed_with_their_state(world, pack_builder, tmp_path):
     world.deployed()
     waiting, withdrawn = world.signed(world.request()), world.signed(world.request())
     withdraw(withdrawn.number, comment="Not now.", by=world.priya)
     folder = extract_pack(
-        read_pack_zip(ledger.pack(world.audrey, project="payments")), tmp_path / "pack"
+        read_pack_zip(pack_builder.pack(world.audrey, project="payments")), tmp_path / "pack"
     )
     listed = read_rows(folder, "population/approvals_without_deployment.csv")
     assert [
@@ -124,7 +124,7 @@ def test_undeployed_approved_changes_are_listed_with_their_state(world, ledger, 
     assert (row["expected"], row["result"]) == ("2", "equal")
 
 
-def test_deployment_without_approval_is_listed_and_counted(world, ledger, tmp_path):
+def test_deployment_without_approval_is_listed_and_counted(world, pack_builder, tmp_path):
     change = world.deployed()
     with transaction.atomic():
         record(ReleaseEvent.CHECKING, subject=change, by=get_system_user(), why="a trial")
@@ -135,7 +135,7 @@ def test_deployment_without_approval_is_listed_and_counted(world, ledger, tmp_pa
             DeploymentEvent.STARTED, subject=duplicate, by=get_system_user(), worker="celery@two"
         )
     folder = extract_pack(
-        read_pack_zip(ledger.pack(world.audrey, project="payments")), tmp_path / "pack"
+        read_pack_zip(pack_builder.pack(world.audrey, project="payments")), tmp_path / "pack"
     )
     [row] = read_rows(folder, "population/deployments_without_approval.csv")
     assert (row["deployment"], row["change_request"]) == (str(duplicate.pk), change.label)
@@ -146,11 +146,11 @@ def test_deployment_without_approval_is_listed_and_counted(world, ledger, tmp_pa
     assert status == verifier.FAILED, output
 
 
-def test_build_is_reproducible(world, ledger, authority, settings, tmp_path):
+def test_build_is_reproducible(world, pack_builder, authority, settings, tmp_path):
     settings.PACK_SCRATCH = str(tmp_path)
     world.deployed()
-    add_timestamp(ledger.seal(), authority)
-    pack = claim_pack(ledger.asked(world.audrey, project="payments").pk, worker="one")
+    add_timestamp(pack_builder.seal(), authority)
+    pack = claim_pack(pack_builder.asked(world.audrey, project="payments").pk, worker="one")
     key = building.load_and_announce_pack_key()
     builds = []
     for _ in range(2):
@@ -159,22 +159,22 @@ def test_build_is_reproducible(world, ledger, authority, settings, tmp_path):
             PackAssembler(pack, snapshot, key, BuildProgress(pack)).write(out)
         builds.append(out.getvalue())
         # A timestamp added between the builds must not change the pack.
-        add_timestamp(ledger.seal(), authority)
+        add_timestamp(pack_builder.seal(), authority)
     assert builds[0] == builds[1]
 
 
-def test_build_waits_for_required_witnesses(world, ledger, settings, tmp_path):
+def test_build_waits_for_required_witnesses(world, pack_builder, settings, tmp_path):
     witness = SigningKey.generate("witness.example", SignatureType.ED25519_COSIGNATURE)
     policy = tmp_path / "policy"
     policy.write_text(
-        f"log {ledger.vkey}\nwitness w {witness.verifier} http://127.0.0.1:9\nquorum w\n"
+        f"log {pack_builder.vkey}\nwitness w {witness.verifier} http://127.0.0.1:9\nquorum w\n"
     )
     settings.WITNESS_POLICY_FILE = str(policy)
-    pack = ledger.asked(world.audrey, project="payments")
+    pack = pack_builder.asked(world.audrey, project="payments")
     waiting = building.build_evidence_pack(pack.pk, worker="celery@one")
     assert (waiting.state, "have not cosigned a checkpoint" in waiting.reason) == ("waiting", True)
     world.request()  # The log grows, and the next checkpoint is cosigned.
-    ledger.seal(witness, at=1_790_000_000)
+    pack_builder.seal(witness, at=1_790_000_000)
     with connected("signer") as signer:
         signer.execute("INSERT INTO audit_quorum SELECT max(id) FROM audit_checkpoint")
     built = building.build_evidence_pack(pack.pk, worker="celery@one")
@@ -185,8 +185,8 @@ def test_build_waits_for_required_witnesses(world, ledger, settings, tmp_path):
     assert status == verifier.VERIFIED, output
 
 
-def test_request_build_and_signing_key_are_audited(world, ledger):
-    pack = ledger.pack(world.audrey, project="payments")
+def test_request_build_and_signing_key_are_audited(world, pack_builder):
+    pack = pack_builder.pack(world.audrey, project="payments")
     event_data = {
         event.type: event.facts["data"]
         for event in Event.objects.filter(type__startswith="audit.").order_by("pk")
@@ -195,14 +195,14 @@ def test_request_build_and_signing_key_are_audited(world, ledger):
     assert event_data["audit.pack_built"]["sha256"] == pack.sha256
     assert event_data["audit.pack_built"]["manifest_sha256"] == pack.manifest_sha256
     assert event_data["audit.pack_key_announced"]["public_key"].startswith("ssh-ed25519 ")
-    ledger.pack(world.audrey, project="payments")
+    pack_builder.pack(world.audrey, project="payments")
     assert Event.objects.filter(type="audit.pack_key_announced").count() == 1
 
 
-def test_environment_scope_includes_only_its_changes(world, ledger, tmp_path):
+def test_environment_scope_includes_only_its_changes(world, pack_builder, tmp_path):
     done = world.deployed()
     world.request(done.release, world.production)
-    pack = ledger.pack(world.audrey, project="payments", environment="staging")
+    pack = pack_builder.pack(world.audrey, project="payments", environment="staging")
     folder = extract_pack(read_pack_zip(pack), tmp_path / "pack")
     listed = read_rows(folder, "population/change_requests.csv")
     assert [row["change_request"] for row in listed] == [f"CR-{done.number}"]
@@ -210,9 +210,9 @@ def test_environment_scope_includes_only_its_changes(world, ledger, tmp_path):
     assert status == verifier.VERIFIED, output
 
 
-def test_change_request_scope_includes_only_those_changes(world, ledger, tmp_path):
+def test_change_request_scope_includes_only_those_changes(world, pack_builder, tmp_path):
     first, second, _ = world.request(), world.request(), world.request()
-    pack = ledger.pack(
+    pack = pack_builder.pack(
         world.audrey,
         project="payments",
         change_requests=(second.number, first.number),
@@ -227,7 +227,7 @@ def test_change_request_scope_includes_only_those_changes(world, ledger, tmp_pat
 
 
 @pytest.mark.slow
-def test_period_includes_changes_with_activity_in_it(world, ledger, tmp_path):
+def test_period_includes_changes_with_activity_in_it(world, pack_builder, tmp_path):
     early = world.request()
     between = timezone.now()
     world.signed(early, "tom")
@@ -239,7 +239,7 @@ def test_period_includes_changes_with_activity_in_it(world, ledger, tmp_path):
         (later, None, {"CR-2"}),
         (None, None, {"CR-1", "CR-2"}),
     ):
-        pack = ledger.pack(world.audrey, project="payments", since=since, until=until)
+        pack = pack_builder.pack(world.audrey, project="payments", since=since, until=until)
         folder = extract_pack(read_pack_zip(pack), tmp_path / f"pack-{pack.pk}")
         listed = {
             row["change_request"] for row in read_rows(folder, "population/change_requests.csv")
@@ -249,9 +249,9 @@ def test_period_includes_changes_with_activity_in_it(world, ledger, tmp_path):
         assert status == verifier.VERIFIED, output
 
 
-def test_empty_pack_verifies(world, ledger, tmp_path):
+def test_empty_pack_verifies(world, pack_builder, tmp_path):
     long_ago = datetime(2001, 1, 1, tzinfo=UTC)
-    pack = ledger.pack(
+    pack = pack_builder.pack(
         world.audrey, project="payments", since=long_ago, until=long_ago + timedelta(1)
     )
     status, output = run_verifier(extract_pack(read_pack_zip(pack), tmp_path / "pack"))
@@ -259,25 +259,25 @@ def test_empty_pack_verifies(world, ledger, tmp_path):
     assert "0 rows match the entries" in output
 
 
-def test_project_pack_contains_no_data_from_other_projects(world, ledger, tmp_path):
+def test_project_pack_contains_no_data_from_other_projects(world, pack_builder, tmp_path):
     factories.staffed_project("lending")
     world.request()
-    pack = ledger.pack(world.audrey, project="payments")
+    pack = pack_builder.pack(world.audrey, project="payments")
     folder = extract_pack(read_pack_zip(pack), tmp_path / "pack")
     for path in folder.rglob("*"):
         assert not path.is_file() or b"lending" not in path.read_bytes(), path
 
 
-def test_pack_of_all_projects_verifies(world, ledger, tmp_path):
+def test_pack_of_all_projects_verifies(world, pack_builder, tmp_path):
     world.deployed()
-    pack = ledger.pack(factories.admin())
+    pack = pack_builder.pack(factories.admin())
     status, output = run_verifier(extract_pack(read_pack_zip(pack), tmp_path / "pack"))
     assert status == verifier.VERIFIED, output
 
 
-def test_events_after_checkpoint_are_reported_as_unverifiable(world, ledger, tmp_path):
+def test_events_after_checkpoint_are_reported_as_unverifiable(world, pack_builder, tmp_path):
     change = world.request()
-    pack = ledger.asked(world.audrey, project="payments")
+    pack = pack_builder.asked(world.audrey, project="payments")
     world.signed(change, "tom")
     build_evidence_pack(pack.pk, worker="one")
     pack.refresh_from_db()
@@ -289,15 +289,15 @@ def test_events_after_checkpoint_are_reported_as_unverifiable(world, ledger, tmp
     assert "limit change requests: 1 change requests changed after the checkpoint" in output
 
 
-def test_tier_change_after_checkpoint_does_not_invalidate_pack(world, ledger, tmp_path):
+def test_tier_change_after_checkpoint_does_not_invalidate_pack(world, pack_builder, tmp_path):
     world.deployed()
-    waiting = ledger.asked(world.audrey, project="payments")
+    waiting = pack_builder.asked(world.audrey, project="payments")
     update_environment(world.staging, tier="development", by=factories.admin())
     pack = build_evidence_pack(waiting.pk, worker="celery@one")
     folder = extract_pack(read_pack_zip(pack), tmp_path / "pack")
     [row] = read_rows(folder, "population/change_requests.csv")
     assert row["tier"] == "staging"
-    status, output = run_verifier(folder, "--log-key", ledger.vkey)
+    status, output = run_verifier(folder, "--log-key", pack_builder.vkey)
     assert status == verifier.VERIFIED, output
 
 
@@ -313,16 +313,16 @@ def test_samples_disclose_names_but_not_ip_addresses(folder):
 # Waiting and failed builds
 
 
-def test_build_waits_for_checkpoint_covering_request(world, ledger):
+def test_build_waits_for_checkpoint_covering_request(world, pack_builder):
     pack = request_pack(PackScope(project="payments"), by=world.audrey)
     waiting = build_evidence_pack(pack.pk, worker="one")
     assert waiting.state == "waiting"
     assert "No signed checkpoint covers" in waiting.reason
-    ledger.seal()
+    pack_builder.seal()
     assert build_evidence_pack(pack.pk, worker="one").state == "ready"
 
 
-def test_waiting_build_times_out(world, ledger):
+def test_waiting_build_times_out(world, pack_builder):
     pack = request_pack(PackScope(project="payments"), by=world.audrey)
     Pack.objects.filter(pk=pack.pk).update(created_at=timezone.now() - timedelta(minutes=11))
     assert build_evidence_pack(pack.pk, worker="one").state == "failed"
@@ -335,9 +335,9 @@ def execute_as_superuser(table, statement, *values):
         connection.execute(statement, values)
 
 
-def test_build_fails_when_entry_was_modified(world, ledger):
+def test_build_fails_when_entry_was_modified(world, pack_builder):
     change = world.request()
-    pack = ledger.asked(world.audrey, project="payments")
+    pack = pack_builder.asked(world.audrey, project="payments")
     execute_as_superuser(
         "audit_event",
         "UPDATE audit_event SET entry = convert_to(replace(convert_from(entry, 'UTF8'),"
@@ -349,8 +349,8 @@ def test_build_fails_when_entry_was_modified(world, ledger):
     assert "no longer matches its leaf hash" in failed.reason
 
 
-def test_build_fails_when_leaves_were_modified(world, ledger):
-    pack = ledger.asked(world.audrey, project="payments")
+def test_build_fails_when_leaves_were_modified(world, pack_builder):
+    pack = pack_builder.asked(world.audrey, project="payments")
     execute_as_superuser(
         "audit_leaf", "UPDATE audit_leaf SET leaf_hash = sha256('x') WHERE idx = 3"
     )
@@ -359,8 +359,8 @@ def test_build_fails_when_leaves_were_modified(world, ledger):
     assert "do not match the root signed" in failed.reason
 
 
-def test_build_fails_when_requester_lost_permission(world, ledger):
-    pack = ledger.asked(world.audrey, project="payments")
+def test_build_fails_when_requester_lost_permission(world, pack_builder):
+    pack = pack_builder.asked(world.audrey, project="payments")
 
     membership = world.audrey.memberships.get(project=world.project)
     end_membership(membership, by=factories.admin())
@@ -369,20 +369,20 @@ def test_build_fails_when_requester_lost_permission(world, ledger):
     assert "You do not have permission to read the audit log." in failed.reason
 
 
-def test_build_fails_when_sample_is_out_of_scope(world, ledger):
-    pack = ledger.asked(world.audrey, project="payments", sampled=(99,))
+def test_build_fails_when_sample_is_out_of_scope(world, pack_builder):
+    pack = pack_builder.asked(world.audrey, project="payments", sampled=(99,))
     assert "Cannot sample CR-99" in build_evidence_pack(pack.pk, worker="one").reason
 
 
-def test_only_one_worker_can_claim_a_pack(world, ledger):
-    pack = ledger.asked(world.audrey, project="payments")
+def test_only_one_worker_can_claim_a_pack(world, pack_builder):
+    pack = pack_builder.asked(world.audrey, project="payments")
     assert claim_pack(pack.pk, worker="one") is not None
     assert claim_pack(pack.pk, worker="two") is None
     assert build_evidence_pack(pack.pk, worker="two") is None
 
 
-def test_expired_lease_is_taken_over_and_old_worker_stops(world, ledger):
-    pack = ledger.asked(world.audrey, project="payments")
+def test_expired_lease_is_taken_over_and_old_worker_stops(world, pack_builder):
+    pack = pack_builder.asked(world.audrey, project="payments")
     stalled = claim_pack(pack.pk, worker="one")
     Pack.objects.filter(pk=pack.pk).update(lease_until=timezone.now())
     assert build_evidence_pack(pack.pk, worker="two").state == "ready"
@@ -390,8 +390,8 @@ def test_expired_lease_is_taken_over_and_old_worker_stops(world, ledger):
         BuildProgress(stalled).step("Go on", 1)
 
 
-def test_build_records_progress_steps(world, ledger):
-    pack = ledger.pack(world.audrey, project="payments")
+def test_build_records_progress_steps(world, pack_builder):
+    pack = pack_builder.pack(world.audrey, project="payments")
     titles = [step["title"] for step in pack.steps] or [
         step["title"] for step in Pack.objects.get(pk=pack.pk).steps
     ]
@@ -403,20 +403,20 @@ def test_build_records_progress_steps(world, ledger):
 # Packs for a control
 
 
-def test_control_pack_ignores_stored_outcomes(world, ledger):
+def test_control_pack_ignores_stored_outcomes(world, pack_builder):
     world.deployed()
     refresh_stale_answers()
     ChangeFacts.objects.update(outcomes=b"")
     assert run_check("approved-before-deployment").cases == 0, "the page trusts the falsified row"
-    pack = ledger.pack(world.audrey, project="payments", control="soc2/CC8.1")
+    pack = pack_builder.pack(world.audrey, project="payments", control="soc2/CC8.1")
     with zipfile.ZipFile(io.BytesIO(read_pack_zip(pack))) as archive:
         checks = json.loads(archive.read("control.json"))["checks"]
     assert {row["name"]: row["cases"] for row in checks}["approved-before-deployment"] == 1
 
 
-def test_control_pack_lists_cases_of_each_check(world, ledger):
+def test_control_pack_lists_cases_of_each_check(world, pack_builder):
     change = world.deployed()
-    pack = ledger.pack(world.audrey, project="payments", control="soc2/CC8.1")
+    pack = pack_builder.pack(world.audrey, project="payments", control="soc2/CC8.1")
     with zipfile.ZipFile(io.BytesIO(read_pack_zip(pack))) as archive:
         names = set(archive.namelist())
         control = json.loads(archive.read("control.json"))

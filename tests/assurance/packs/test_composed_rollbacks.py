@@ -7,7 +7,7 @@ from tests.assurance.packs.test_untampered_packs import assert_verified
 from tests.releases.team import Team
 
 
-def test_rollback_with_the_reports_of_its_sources_has_no_exception(ledger, tmp_path):
+def test_rollback_with_the_reports_of_its_sources_has_no_exception(pack_builder, tmp_path):
     team = Team(2)
     for artifact, by in (("api", team.ann), ("worker", team.ben)):
         request = team.request(team.build(by.username, artifact=artifact, report=None), by=by)
@@ -23,5 +23,5 @@ def test_rollback_with_the_reports_of_its_sources_has_no_exception(ledger, tmp_p
         "evidence-attached",
     ):
         assert get_findings(check) == []
-    assert_verified(ledger, tmp_path)
-    assert_released_verifier_accepts(tmp_path / "pack", "--log-key", ledger.vkey)
+    assert_verified(pack_builder, tmp_path)
+    assert_released_verifier_accepts(tmp_path / "pack", "--log-key", pack_builder.vkey)

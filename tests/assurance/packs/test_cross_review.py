@@ -25,27 +25,29 @@ def get_findings(name="makers-did-not-sign"):
     return [row.why for row in run_check(name, projects=("orders",)).shown]
 
 
-def test_a_pack_with_a_confirmation_passes_this_verifier_and_the_released_one(ledger, tmp_path):
+def test_a_pack_with_a_confirmation_passes_this_verifier_and_the_released_one(
+    pack_builder, tmp_path
+):
     team = Team(2)
     first = team.ship(team.request(team.build("ann", "ben", "stranger"), by=team.ann))
     team.ship(team.request(team.build("ann", "ben")))
     team.ship(team.roll_back(first, by=team.ann))
     assert get_findings() == get_findings("requester-did-not-sign") == []
-    assert_verified(ledger, tmp_path)
+    assert_verified(pack_builder, tmp_path)
     with (tmp_path / "pack/population/change_requests.csv").open(encoding="utf-8-sig") as file:
         row = next(csv.DictReader(file))
     assert (row["approved_by"], row["confirmed_by"]) == (team.ben.pseudonym, team.ann.pseudonym)
 
-    assert_released_verifier_accepts(tmp_path / "pack", "--log-key", ledger.vkey)
+    assert_released_verifier_accepts(tmp_path / "pack", "--log-key", pack_builder.vkey)
 
 
-def test_the_creator_of_a_release_may_approve_a_rollback_to_it(ledger, tmp_path):
+def test_the_creator_of_a_release_may_approve_a_rollback_to_it(pack_builder, tmp_path):
     team = Team(2)
     first = team.ship(team.request(team.build("ann"), by=team.ann))
     team.ship(team.request(team.build("ann")))
     assert team.ship(team.roll_back(first, by=team.ben)).approvals.get().person == team.ann
     assert get_findings() == []
-    assert_verified(ledger, tmp_path)
+    assert_verified(pack_builder, tmp_path)
 
 
 @pytest.mark.parametrize("doubt", [{"by_authors": [1]}, {"needs_two_people": True}, {}])

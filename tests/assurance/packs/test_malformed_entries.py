@@ -48,14 +48,14 @@ def insert_malformed_entries(stream):
         )
 
 
-def test_pack_is_built_despite_malformed_entries(world, ledger, tmp_path):
+def test_pack_is_built_despite_malformed_entries(world, pack_builder, tmp_path):
     change = world.deployed()
     insert_malformed_entries(change.audit_stream)
-    pack = ledger.pack(factories.admin(), project="payments", mode="full")
+    pack = pack_builder.pack(factories.admin(), project="payments", mode="full")
     assert pack.state == PackState.READY, pack.reason
     path = tmp_path / "pack.zip"
     path.write_bytes(read_pack_zip(pack))
-    status, output = run_verifier(path, "--log-key", ledger.vkey)
+    status, output = run_verifier(path, "--log-key", pack_builder.vkey)
     assert status == verifier.FAILED
     assert ") has an unexpected structure" in output
     with zipfile.ZipFile(path) as archive:

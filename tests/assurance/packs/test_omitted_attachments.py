@@ -54,12 +54,12 @@ def apply_retention():
     ],
 )
 def test_omission_is_reported(
-    world, ledger, client, tmp_path, remove, reason, expected, finding, notice
+    world, pack_builder, client, tmp_path, remove, reason, expected, finding, notice
 ):
     world.rejected(world.request())
     remove()
 
-    pack = ledger.pack(world.audrey, project="payments")
+    pack = pack_builder.pack(world.audrey, project="payments")
 
     folder = extract_pack(read_pack_zip(pack), tmp_path / "pack")
     [listing] = folder.glob("samples/*/omitted_attachments.json")

@@ -104,7 +104,7 @@ def test_pending_packs_per_user_are_limited(world):
 # Web UI
 
 
-def test_auditor_requests_and_downloads_pack_in_ui(world, ledger, client_for, tmp_path):
+def test_auditor_requests_and_downloads_pack_in_ui(world, pack_builder, client_for, tmp_path):
     world.deployed()
     client = client_for("audrey")
     response = client.post(
@@ -115,7 +115,7 @@ def test_auditor_requests_and_downloads_pack_in_ui(world, ledger, client_for, tm
     html = client.get(response["Location"]).content.decode()
     assert "Queued. Waiting for a worker." in html
     assert "hx-get" in html
-    ledger.seal()
+    pack_builder.seal()
     build_task.run(pack.pk)
     live = client.get(reverse("audit:pack-live", args=[pack.pk]))
     assert live.status_code == 286
@@ -124,7 +124,7 @@ def test_auditor_requests_and_downloads_pack_in_ui(world, ledger, client_for, tm
     assert file["Content-Disposition"] == f'attachment; filename="gatehouse-pack-{pack.pk}.zip"'
     data = b"".join(file.streaming_content)
     (tmp_path / "pack.zip").write_bytes(data)
-    status, output = run_verifier(tmp_path / "pack.zip", "--log-key", ledger.vkey)
+    status, output = run_verifier(tmp_path / "pack.zip", "--log-key", pack_builder.vkey)
     assert status == verifier.VERIFIED, output
     download_event = Event.objects.get(type="audit.pack_downloaded")
     assert download_event.actor == world.audrey.pseudonym
@@ -132,8 +132,8 @@ def test_auditor_requests_and_downloads_pack_in_ui(world, ledger, client_for, tm
 
 
 @pytest.mark.parametrize("username", ["tom", "vera", "olga"])
-def test_pack_pages_return_404_without_audit_permission(world, ledger, client_for, username):
-    pack = ledger.pack(world.audrey, project="payments")
+def test_pack_pages_return_404_without_audit_permission(world, pack_builder, client_for, username):
+    pack = pack_builder.pack(world.audrey, project="payments")
     client = client_for(username)
     for url in (
         reverse("audit:packs"), reverse("audit:pack", args=[pack.pk]),
@@ -147,8 +147,8 @@ def test_pack_pages_return_404_without_audit_permission(world, ledger, client_fo
     assert not Event.objects.filter(type="audit.pack_downloaded").exists()
 
 
-def test_project_auditor_cannot_access_full_pack(world, ledger, client_for):
-    pack = ledger.pack(factories.admin(), project="payments", mode=PackMode.FULL)
+def test_project_auditor_cannot_access_full_pack(world, pack_builder, client_for):
+    pack = pack_builder.pack(factories.admin(), project="payments", mode=PackMode.FULL)
     client = client_for("audrey")
     for route in ("audit:pack", "audit:pack-live", "audit:pack-file"):
         assert client.get(reverse(route, args=[pack.pk])).status_code == 403
@@ -157,8 +157,8 @@ def test_project_auditor_cannot_access_full_pack(world, ledger, client_for):
     file.close()
 
 
-def test_download_fails_after_losing_permission(world, ledger, client_for):
-    pack = ledger.pack(world.audrey, project="payments")
+def test_download_fails_after_losing_permission(world, pack_builder, client_for):
+    pack = pack_builder.pack(world.audrey, project="payments")
     end_membership(world.audrey.memberships.get(project=world.project), by=factories.admin())
     assert client_for("audrey").get(reverse("audit:pack-file", args=[pack.pk])).status_code == 404
 
@@ -189,7 +189,7 @@ def test_form_shows_validation_errors(world, client_for, fields, message):
 # API
 
 
-def test_api_client_requests_polls_and_downloads_pack(world, ledger):
+def test_api_client_requests_polls_and_downloads_pack(world, pack_builder):
     client = create_api_client(world.audrey, ["read"])
     response = client.post(
         URL, {"project": "payments", "since": "2026-01-01T00:00:00Z", "samples": 3}
@@ -197,7 +197,7 @@ def test_api_client_requests_polls_and_downloads_pack(world, ledger):
     assert response.status_code == 201, response.content
     number = response.json()["id"]
     assert client.get(f"{URL}{number}/file/").status_code == 409
-    ledger.seal()
+    pack_builder.seal()
     build_evidence_pack(number, worker="one")
     detail = client.get(f"{URL}{number}/").json()
     assert (detail["state"], detail["scope"]["project"]) == ("ready", "payments")
@@ -225,8 +225,8 @@ def test_api_rejects_invalid_or_forbidden_request(world, body, status):
     assert not Pack.objects.exists()
 
 
-def test_api_returns_404_for_inaccessible_pack(world, ledger):
-    pack = ledger.pack(world.audrey, project="payments")
+def test_api_returns_404_for_inaccessible_pack(world, pack_builder):
+    pack = pack_builder.pack(world.audrey, project="payments")
     client = create_api_client(world.tom)
     for url in (f"{URL}{pack.pk}/", f"{URL}{pack.pk}/file/", f"{URL}{2**70}/"):
         assert client.get(url).status_code == 404
@@ -237,10 +237,10 @@ def test_api_returns_404_for_inaccessible_pack(world, ledger):
 
 
 @pytest.fixture
-def sealing(ledger, monkeypatch):
+def sealing(pack_builder, monkeypatch):
     """Seal and sign the log while the command waits."""
-    monkeypatch.setattr(build_pack.time, "sleep", lambda _seconds: ledger.seal())
-    return ledger
+    monkeypatch.setattr(build_pack.time, "sleep", lambda _seconds: pack_builder.seal())
+    return pack_builder
 
 
 def test_command_writes_pack(world, sealing, tmp_path, capsys):

@@ -475,17 +475,17 @@ def test_every_column_is_verified_or_reported_as_unverifiable(folder, sample_pac
     assert columns > 60
 
 
-def test_self_approval_cannot_be_hidden(world, ledger, tmp_path, monkeypatch):
+def test_self_approval_cannot_be_hidden(world, pack_builder, tmp_path, monkeypatch):
     monkeypatch.setattr(ChangeInvolvement, "reason", lambda *_: "")
     world.signed(world.request(by=world.tom), "tom")
-    pack = ledger.pack(world.audrey, project="payments")
+    pack = pack_builder.pack(world.audrey, project="payments")
     folder = extract_pack(read_pack_zip(pack), tmp_path / "pack")
     path = folder / "population/change_requests.csv"
     edit_rows(
         path, lambda row: {**row, "approver_is_requester": {"Y": "N"}[row["approver_is_requester"]]}
     )
     resign_manifest(folder, load_or_create_pack_key(Path(settings.PACK_KEY_FILE)))
-    status, output = run_verifier(folder, "--log-key", ledger.vkey)
+    status, output = run_verifier(folder, "--log-key", pack_builder.vkey)
     assert status == verifier.FAILED
     assert "CR-1: approver_is_requester is 'N', but the entries have 'Y'" in output
 

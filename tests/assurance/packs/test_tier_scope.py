@@ -35,7 +35,7 @@ def read_rows(path):
 
 
 @pytest.mark.slow
-def test_production_pack_across_projects(world, ledger, tmp_path):
+def test_production_pack_across_projects(world, pack_builder, tmp_path):
     world.deployed()
     team, outsider = Team(roles=[("ann", "security")]), factories.person("zoe")
     tested = team.build("zoe")
@@ -57,7 +57,9 @@ def test_production_pack_across_projects(world, ledger, tmp_path):
         )
     changes = [clean, unknown, waived, pending]
 
-    pack = ledger.pack(team.admin, tier="production", control="soc2/CC8.1", mode=PackMode.FULL)
+    pack = pack_builder.pack(
+        team.admin, tier="production", control="soc2/CC8.1", mode=PackMode.FULL
+    )
     folder = extract_pack(read_pack_zip(pack), tmp_path / "pack")
     scope = json.loads((folder / "scope.json").read_bytes())
     assert scope["change_requests"] == [row.number for row in changes]
@@ -96,13 +98,13 @@ def test_production_pack_across_projects(world, ledger, tmp_path):
 
 
 def test_full_mode_detects_changes_left_out_with_all_their_entries(
-    world, ledger, tmp_path, settings
+    world, pack_builder, tmp_path, settings
 ):
     admin = factories.admin()
     before = world.deployed()
     update_environment(world.staging, tier="development", by=admin)
     after = world.request()
-    pack = ledger.pack(admin, tier="testing", mode=PackMode.FULL)
+    pack = pack_builder.pack(admin, tier="testing", mode=PackMode.FULL)
     folder = extract_pack(read_pack_zip(pack), tmp_path / "pack")
     assert run_verifier(folder)[0] == 0
     assert_released_verifier_accepts(folder)

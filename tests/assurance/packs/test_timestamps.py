@@ -47,17 +47,19 @@ def newest_size():
 
 
 @pytest.mark.slow
-def test_pack_has_newest_timestamp_and_first_covering_its_period(ledger, authority, tmp_path):
+def test_pack_has_newest_timestamp_and_first_covering_its_period(pack_builder, authority, tmp_path):
     auditor = factories.admin()
     sizes = []
     for name in ("payments", "lending", "cards", "loans"):
         factories.project(name)
         if name == "lending":
             until = timezone.now()
-        add_timestamp(ledger.seal(), authority)
+        add_timestamp(pack_builder.seal(), authority)
         sizes.append(newest_size())
-    pack = ledger.pack(auditor, until=until)
-    add_timestamp(ledger.seal(), authority)  # Added after the request, so the pack excludes it.
+    pack = pack_builder.pack(auditor, until=until)
+    add_timestamp(
+        pack_builder.seal(), authority
+    )  # Added after the request, so the pack excludes it.
     data = read_pack_zip(pack)
     included_sizes, readme = read_sizes_and_readme(data)
     assert included_sizes == [sizes[1], sizes[3]]
@@ -65,12 +67,14 @@ def test_pack_has_newest_timestamp_and_first_covering_its_period(ledger, authori
         assert f"the first {size} log entries existed by " in readme
         assert f"-in log/previous-checkpoints/{size}/checkpoint.tsr" in readme
     (tmp_path / "pack.zip").write_bytes(data)
-    status, output = run_verifier(tmp_path / "pack.zip", "--log-key", ledger.vkey)
+    status, output = run_verifier(tmp_path / "pack.zip", "--log-key", pack_builder.vkey)
     assert status == verifier.VERIFIED, output
     assert output.count("ok time stamps: The log is consistent with the checkpoint at size") == 2
     # If the period has no end, or no timestamp covers it yet, only the newest is included.
     for scope in ({}, {"until": timezone.now()}):
-        assert len(read_sizes_and_readme(read_pack_zip(ledger.pack(auditor, **scope)))[0]) == 1
+        assert (
+            len(read_sizes_and_readme(read_pack_zip(pack_builder.pack(auditor, **scope)))[0]) == 1
+        )
 
 
 def test_missing_timestamp_is_reported_as_limitation(full_pack, tmp_path):
@@ -81,8 +85,8 @@ def test_missing_timestamp_is_reported_as_limitation(full_pack, tmp_path):
     assert "limit time stamps: The pack has no trusted timestamp" in output
 
 
-def test_build_rejects_mismatched_or_invalid_timestamp(ledger, authority):
-    note = ledger.seal()
+def test_build_rejects_mismatched_or_invalid_timestamp(pack_builder, authority):
+    note = pack_builder.seal()
     token = add_timestamp(note, authority)
     anchor = Anchor.objects.get()
     other = Note.parse(note.encode()).text.replace("\n", "\n1", 1)

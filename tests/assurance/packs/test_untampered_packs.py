@@ -27,10 +27,10 @@ from tests.deployments.scenario import DeploymentScenario
 from tests.portal.pages.sample_project import FAILED
 
 
-def assert_verified(ledger, folder, **scope):
-    pack = ledger.pack(factories.admin(), purpose="the yearly audit", **scope)
+def assert_verified(pack_builder, folder, **scope):
+    pack = pack_builder.pack(factories.admin(), purpose="the yearly audit", **scope)
     status, output = run_verifier(
-        extract_pack(read_pack_zip(pack), folder / "pack"), "--log-key", ledger.vkey
+        extract_pack(read_pack_zip(pack), folder / "pack"), "--log-key", pack_builder.vkey
     )
     assert status == verifier.VERIFIED, [
         line for line in output.splitlines() if line.lower().startswith("wrong")
@@ -41,17 +41,17 @@ def tomorrow():
     return timezone.now() + timedelta(days=1)
 
 
-def test_pack_verifies_with_change_blocked_after_approval(world, ledger, tmp_path):
+def test_pack_verifies_with_change_blocked_after_approval(world, pack_builder, tmp_path):
     version = world.version()
     request = world.signed(world.request(world.release(version)), "tom")
     world.evidence(version, FAILED)
     reevaluate(request.number, by=get_system_user())
     request.refresh_from_db()
     assert request.state == "blocked"
-    assert_verified(ledger, tmp_path)
+    assert_verified(pack_builder, tmp_path)
 
 
-def test_pack_verifies_with_change_waiting_for_new_target(world, ledger, tmp_path):
+def test_pack_verifies_with_change_waiting_for_new_target(world, pack_builder, tmp_path):
     request = world.request()
     scenario = DeploymentScenario.there()
     scenario.on_cluster("http://127.0.0.1:9")
@@ -59,21 +59,21 @@ def test_pack_verifies_with_change_waiting_for_new_target(world, ledger, tmp_pat
     reevaluate(request.number, by=get_system_user())
     request.refresh_from_db()
     assert request.state == "checking"
-    assert_verified(ledger, tmp_path)
+    assert_verified(pack_builder, tmp_path)
 
 
-def test_pack_verifies_with_approval_by_delegate(world, ledger, tmp_path):
+def test_pack_verifies_with_approval_by_delegate(world, pack_builder, tmp_path):
     absence = create_absence(
         world.sofia, starts_at=timezone.now(), ends_at=tomorrow(), by=world.sofia
     )
     assign_delegate(absence, world.sofia.memberships.get(), person=world.vera, by=world.oskar)
     world.signed(world.request(), "tom", "vera")
     end_absence(absence, by=world.sofia)
-    assert_verified(ledger, tmp_path)
+    assert_verified(pack_builder, tmp_path)
 
 
 @pytest.mark.slow
-def test_pack_verifies_with_waiver_freeze_emergency_and_rollback(world, ledger, tmp_path):
+def test_pack_verifies_with_waiver_freeze_emergency_and_rollback(world, pack_builder, tmp_path):
     waived = world.request(world.release(tested=False))
     waive_gate(
         waived.number, gate="tests", reason="None yet.", expires_at=tomorrow(), by=world.rashid
@@ -90,15 +90,17 @@ def test_pack_verifies_with_waiver_freeze_emergency_and_rollback(world, ledger, 
     override_restrictions(overridden.number, reason="It must.", by=factories.admin())
     withdraw(overridden.number, comment="It need not.", by=world.priya)
     retire_environment(world.production, reason="Moved.", by=world.oskar)
-    assert_verified(ledger, tmp_path)
+    assert_verified(pack_builder, tmp_path)
 
 
 @pytest.mark.parametrize("name", [None, "staging", "rehearsal"])
-def test_pack_verifies_after_environment_rename(world, ledger, tmp_path, name):
+def test_pack_verifies_after_environment_rename(world, pack_builder, tmp_path, name):
     world.deployed()
     world.staging = rename_environment(world.staging, name="rehearsal", by=world.oskar)
     world.deployed()
-    assert_verified(ledger, tmp_path, project="payments", environment=name, mode=PackMode.FULL)
+    assert_verified(
+        pack_builder, tmp_path, project="payments", environment=name, mode=PackMode.FULL
+    )
     [listed] = tmp_path.rglob("population/change_requests.csv")
     rows = csv.DictReader(listed.read_text().splitlines())
     assert [row["environment"] for row in rows] == ["staging", "rehearsal"]

@@ -19,7 +19,9 @@ def read_list(folder, name):
         return list(csv.DictReader(file))
 
 
-def test_validations_and_conditions_are_listed_and_verified(world, ledger, tmp_path, settings):
+def test_validations_and_conditions_are_listed_and_verified(
+    world, pack_builder, tmp_path, settings
+):
     tom = factories.person("tom")
     version = factories.version(world.project, "scorer", "1", kind="model")
     record = create_record(world.project, "scorer")
@@ -32,12 +34,12 @@ def test_validations_and_conditions_are_listed_and_verified(world, ledger, tmp_p
     approve(request.number, statement_digest=request.statement.digest, conditions=owed, by=tom)
 
     whole, part = tmp_path / "whole", tmp_path / "part"
-    assert_verified(ledger, whole, project="payments")
+    assert_verified(pack_builder, whole, project="payments")
     assert [row["outcome"] for row in read_list(whole, "validations")] == [
         "conditional",
         "rejected",
     ]
-    assert_verified(ledger, part, change_requests=(request.number,))
+    assert_verified(pack_builder, part, change_requests=(request.number,))
     [row] = read_list(part, "validations")
     digest = hashlib.sha256(REPORT).hexdigest()
     assert (row["documents"], row["digest"]) == (f"sha256:{digest}", version.digest)
@@ -53,6 +55,6 @@ def test_validations_and_conditions_are_listed_and_verified(world, ledger, tmp_p
     path = part / "pack/population/validations.csv"
     path.write_bytes(path.read_bytes().replace(b",conditional,", b",approved,"))
     resign_manifest(part / "pack", load_or_create_pack_key(Path(settings.PACK_KEY_FILE)))
-    status, output = run_verifier(part / "pack", "--log-key", ledger.vkey)
+    status, output = run_verifier(part / "pack", "--log-key", pack_builder.vkey)
     assert status != verifier.VERIFIED
     assert "validations, row 1: outcome is 'approved'" in output

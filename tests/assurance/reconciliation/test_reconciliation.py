@@ -144,7 +144,7 @@ TAMPERING_CASES = {
 
 
 @pytest.fixture
-def rights(transactional_db):
+def varied_grants(transactional_db):
     """Create environment, team and temporary grants, a deactivated user and a service account."""
     admin, dana, zoe = factories.admin(), factories.person("dana"), factories.person("zoe")
     project = factories.project()
@@ -160,7 +160,7 @@ def rights(transactional_db):
     factories.service_account(project)
 
 
-def test_permission_changes_outside_gatehouse_are_detected(rights):
+def test_permission_changes_outside_gatehouse_are_detected(varied_grants):
     assert get_mismatches() == []
     reported = {case: mismatches_after(sql) for case, (sql, _) in TAMPERING_CASES.items()}
     missed = {

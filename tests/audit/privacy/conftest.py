@@ -6,14 +6,14 @@ from tests.support.trigger_bypass import disable_triggers
 
 
 @pytest.fixture
-def ledger(transactional_db, settings, tmp_path):
+def pack_builder(transactional_db, settings, tmp_path):
     from tests.assurance.packs.pack_builder import PackBuilder  # noqa: PLC0415 -- needs Django
     from tests.support.audit_log import SignerFixture, sequence  # noqa: PLC0415 -- needs Django
 
     signing = SignerFixture(tmp_path)
 
     class Published(PackBuilder):
-        """A ledger published by the real signer, because receipts need proofs from the published files."""
+        """A log published by the real signer, because receipts need proofs from the published files."""
 
         def seal(self, *more_keys, at=0):
             sequence()
@@ -43,7 +43,7 @@ def officers(db):
 
 
 @pytest.fixture
-def erased(ledger, officers):
+def erased(pack_builder, officers):
     """Return a function that requests, confirms and runs an erasure, then issues the receipt."""
     from assurance.privacy.erasure_receipts import issue_erasure_receipt  # noqa: PLC0415 -- needs Django
     from audit.privacy.models import Erasure  # noqa: PLC0415 -- needs Django
@@ -56,7 +56,7 @@ def erased(ledger, officers):
         erasure = request_erasure(user, basis="withdrawn", by=vera)
         confirm_erasure(erasure.pk, by=dora)
         erase_user(erasure.pk)
-        ledger.seal()
+        pack_builder.seal()
         assert issue_erasure_receipt(erasure.pk)
         return Erasure.objects.get(pk=erasure.pk)
 
@@ -64,7 +64,7 @@ def erased(ledger, officers):
 
 
 @pytest.fixture
-def superuser_brings_back(transactional_db):
+def restore_account(transactional_db):
     """Simulate a backup restore that brings back an account and its key but leaves the log as is."""
     import psycopg  # noqa: PLC0415 -- only here
 

@@ -201,13 +201,15 @@ class TestErasedData:
 
 
 class TestReceipts:
-    def test_receipt_lists_erased_commitments_and_verifies(self, world, erased, tmp_path, ledger):
+    def test_receipt_lists_erased_commitments_and_verifies(
+        self, world, erased, tmp_path, pack_builder
+    ):
         world.deployed()
         sofia = world.sofia.pseudonym
         erasure = erased(world.sofia)
         path = tmp_path / erasure.file_name
         path.write_bytes(bytes(erasure.receipt))
-        status, output = run_verifier(path, "--log-key", ledger.vkey)
+        status, output = run_verifier(path, "--log-key", pack_builder.vkey)
         assert status == 0, output
         assert "can no longer be opened" in output
         with zipfile.ZipFile(path) as archive:
@@ -247,7 +249,7 @@ class TestReceipts:
         ids=["receipt", "commitments", "entry"],
     )
     def test_edited_receipt_fails_verification(
-        self, world, erased, tmp_path, ledger, member, old, new, settings
+        self, world, erased, tmp_path, pack_builder, member, old, new, settings
     ):
 
         erasure = erased(world.tom)
@@ -255,37 +257,43 @@ class TestReceipts:
         content = (folder / member).read_bytes()
         assert old in content
         (folder / member).write_bytes(content.replace(old, new))
-        status, output = run_verifier(folder, "--log-key", ledger.vkey)
+        status, output = run_verifier(folder, "--log-key", pack_builder.vkey)
         assert status == 1, output
         # Signing the edited receipt with the real pack key does not help.
         resign_manifest(folder, load_or_create_pack_key(Path(django_settings.PACK_KEY_FILE)))
-        status, output = run_verifier(folder, "--log-key", ledger.vkey)
+        status, output = run_verifier(folder, "--log-key", pack_builder.vkey)
         assert status == 1, output
 
 
 class TestPacks:
     @pytest.mark.slow
-    def test_packs_from_before_and_after_erasure_verify(self, world, ledger, erased, tmp_path):
+    def test_packs_from_before_and_after_erasure_verify(
+        self, world, pack_builder, erased, tmp_path
+    ):
         world.deployed()
         world.rejected(world.request(world.release()))
         before = tmp_path / "before.zip"
-        before.write_bytes(read_pack_zip(ledger.pack(world.audrey, project="payments", samples=5)))
+        before.write_bytes(
+            read_pack_zip(pack_builder.pack(world.audrey, project="payments", samples=5))
+        )
         assert b"Sofia" in b"".join(members(before))
         erased(world.sofia)
         erased(world.priya)
         after = tmp_path / "after.zip"
-        after.write_bytes(read_pack_zip(ledger.pack(world.audrey, project="payments", samples=5)))
+        after.write_bytes(
+            read_pack_zip(pack_builder.pack(world.audrey, project="payments", samples=5))
+        )
         for pack in (before, after):
-            status, output = run_verifier(pack, "--log-key", ledger.vkey)
+            status, output = run_verifier(pack, "--log-key", pack_builder.vkey)
             assert status == 0, output
         assert "names and texts were erased or withheld" in output
         assert not any(name in b"".join(members(after)) for name in (b"Sofia", b"Priya Raman"))
 
     def test_stored_packs_naming_user_are_removed_and_listed_in_receipt(
-        self, world, ledger, erased
+        self, world, pack_builder, erased
     ):
         world.deployed()
-        pack = ledger.pack(world.audrey, project="payments", samples=5)
+        pack = pack_builder.pack(world.audrey, project="payments", samples=5)
         download_pack(pack, by=world.audrey).close()
         erasure = erased(world.sofia)
         assert erasure.packs == [pack.pk]
@@ -300,13 +308,13 @@ class TestPacks:
         ]
 
     def test_pack_is_rebuilt_when_erasure_runs_during_build(
-        self, world, ledger, officers, monkeypatch
+        self, world, pack_builder, officers, monkeypatch
     ):
         world.deployed()
         vera, dora = officers
         erasure = request_erasure(world.sofia, basis="withdrawn", by=vera)
         confirm_erasure(erasure.pk, by=dora)
-        pack = ledger.asked(world.audrey, project="payments", samples=5)
+        pack = pack_builder.asked(world.audrey, project="payments", samples=5)
 
         def keep_late(out, name, keep=building._store_file):
             keep(out, name)
@@ -360,16 +368,16 @@ class TestFaults:
         assert erase_user(erasure.pk).state == "erased"
 
     def test_receipt_is_issued_once_after_worker_crashes(
-        self, world, officers, ledger, monkeypatch
+        self, world, officers, pack_builder, monkeypatch
     ):
         vera, dora = officers
         world.deployed()
-        pack = ledger.pack(world.audrey, project="payments", samples=5)
+        pack = pack_builder.pack(world.audrey, project="payments", samples=5)
         erasure = request_erasure(world.sofia, basis="withdrawn", by=vera)
         confirm_erasure(erasure.pk, by=dora)
         erase_user(erasure.pk)
         assert not issue_erasure_receipt(erasure.pk)  # the erasure event is not sealed yet
-        ledger.seal()
+        pack_builder.seal()
 
         def killed(*_, **__):
             raise KeyboardInterrupt
@@ -388,18 +396,18 @@ class TestFaults:
         assert Erasure.objects.get().packs == [pack.pk]
 
     def test_restored_personal_data_is_erased_again(
-        self, world, erased, ledger, superuser_brings_back
+        self, world, erased, pack_builder, restore_account
     ):
         tom = world.tom
-        snapshot = superuser_brings_back.remember(tom)
+        snapshot = restore_account.remember(tom)
         erased(tom)
-        superuser_brings_back.restore(snapshot)
+        restore_account.restore(snapshot)
         assert User.objects.get(pk=tom.pk).display_name == tom.display_name
         assert repeat_erasures_after_restore() == 1
         assert repeat_erasures_after_restore() == 0
         assert User.objects.get(pk=tom.pk).display_name == tom.pseudonym
         renewed = Erasure.objects.get(renewed=True)
-        ledger.seal()
+        pack_builder.seal()
         assert issue_erasure_receipt(renewed.pk)
         assert any("A restore brought back" in description for description in descriptions())
         assert [item.sentence for item in reconcile() if not item.ok] == []

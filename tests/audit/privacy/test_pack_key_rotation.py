@@ -10,18 +10,20 @@ from tests.support.audit_log import ORIGIN
 pytestmark = pytest.mark.core
 
 
-def test_old_and_new_signatures_verify(transactional_db, world, ledger, erased, settings, tmp_path):
+def test_old_and_new_signatures_verify(
+    transactional_db, world, pack_builder, erased, settings, tmp_path
+):
     settings.PACK_KEY_FILE = str(tmp_path / "pack-key")
     old = load_or_create_pack_key(tmp_path / "pack-key")
 
     def sign(user):
         receipt = bytes(erased(user).receipt)
-        return [receipt, read_pack_zip(ledger.pack(world.audrey, project="payments"))]
+        return [receipt, read_pack_zip(pack_builder.pack(world.audrey, project="payments"))]
 
     def verify(data, *keys):
         (tmp_path / "signers").write_bytes(b"".join(key.allowed_signers(ORIGIN) for key in keys))
         (tmp_path / "signed.zip").write_bytes(data)
-        options = ("--log-key", ledger.vkey, "--signers", tmp_path / "signers")
+        options = ("--log-key", pack_builder.vkey, "--signers", tmp_path / "signers")
         return run_verifier(tmp_path / "signed.zip", *options)
 
     before = sign(world.sofia)

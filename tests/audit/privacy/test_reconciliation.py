@@ -25,7 +25,7 @@ pytestmark = pytest.mark.django_db(transaction=True)
 
 
 @pytest.fixture
-def history(world, ledger, officers, erased, monkeypatch):
+def history(world, pack_builder, officers, erased, monkeypatch):
     """Erasures in every state, active and released legal holds, and pruned data."""
     vera, dora = officers
     withdrawn = request_erasure(world.tom, basis="withdrawn", by=vera)

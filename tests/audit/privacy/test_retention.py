@@ -248,22 +248,26 @@ class TestReports:
 
 @pytest.mark.django_db(transaction=True)
 class TestLogAndPacks:
-    def test_log_and_new_packs_verify_after_pruning(self, world, ledger, years_later, tmp_path):
+    def test_log_and_new_packs_verify_after_pruning(
+        self, world, pack_builder, years_later, tmp_path
+    ):
         world.deployed()
-        pack = ledger.pack(world.audrey, project="payments", samples=5)
+        pack = pack_builder.pack(world.audrey, project="payments", samples=5)
         leaves = Leaf.objects.count()
         rows = Disclosure.objects.count()
         prune_expired_data()
         assert Disclosure.objects.count() >= rows
         assert Leaf.objects.count() == leaves
-        ledger.seal()
+        pack_builder.seal()
         assert verify_log().findings == []
         with pytest.raises(PackNotReady, match="was removed"):
             download_pack(Pack.objects.get(pk=pack.pk), by=world.audrey)
         assert not storages["packs"].exists(pack.stored_name)
         path = tmp_path / "after.zip"
-        path.write_bytes(read_pack_zip(ledger.pack(world.audrey, project="payments", samples=5)))
-        status, result = run_verifier(path, "--log-key", ledger.vkey)
+        path.write_bytes(
+            read_pack_zip(pack_builder.pack(world.audrey, project="payments", samples=5))
+        )
+        status, result = run_verifier(path, "--log-key", pack_builder.vkey)
         assert status == 0, result
 
     def test_application_role_cannot_delete_log_rows(self):

@@ -64,7 +64,7 @@ def test_recording_without_placeholder_value_warns():
 
 
 @pytest.fixture
-def named(db, event_names):
+def named_event(db, event_names):
     record(
         SampleEvent.NAMED,
         subject=SampleSubject(),
@@ -75,8 +75,8 @@ def named(db, event_names):
     return Event.objects.get()
 
 
-def test_description_includes_disclosed_names(named):
-    (event,) = attach_descriptions([named])
+def test_description_includes_disclosed_names(named_event):
+    (event,) = attach_descriptions([named_event])
     assert event.sentence == (
         "Priya Raman named Tom {what} Becker for courage in thing 1 of payments."
     )
@@ -84,17 +84,17 @@ def test_description_includes_disclosed_names(named):
     assert event.disclosed["person"] == "Tom {what} Becker"
 
 
-def test_description_stays_readable_after_erasure(named):
+def test_description_stays_readable_after_erasure(named_event):
     Disclosure.objects.all().delete()
     record_pruned()
-    (event,) = attach_descriptions([named])
+    (event,) = attach_descriptions([named_event])
     assert event.sentence == "(erased) named (erased) for courage in thing 1 of payments."
     assert event.actor_name == "(erased)"
 
 
-def test_unknown_event_type_falls_back_to_type_name(named):
-    named.facts["type"] = "tests.unheard_of"
-    assert describe_event(named, {}) == "tests.unheard_of (thing/1)"
+def test_unknown_event_type_falls_back_to_type_name(named_event):
+    named_event.facts["type"] = "tests.unheard_of"
+    assert describe_event(named_event, {}) == "tests.unheard_of (thing/1)"
 
 
 @pytest.mark.django_db

@@ -200,10 +200,12 @@ def test_damaged_published_files_are_not_imported(signed, restored, recover):
     assert Tree.objects.get().size == 20
 
 
-def test_reimport_fails_when_different_event_has_same_id(signed, restored, recover, superuser_does):
+def test_reimport_fails_when_different_event_has_same_id(
+    signed, restored, recover, run_as_superuser
+):
     lost = Event.objects.get(leaf__idx=17).uid
     restored(15)
-    superuser_does(INSERT_WITH_UID.format(lost))
+    run_as_superuser(INSERT_WITH_UID.format(lost))
     with pytest.raises(CommandError, match=f"Event {lost} in the database differs"):
         recover("--reimport")
     assert Tree.objects.get().size == 15

@@ -180,10 +180,10 @@ def test_halted_sequencer_logs_reason_once(caplog, monkeypatch):
     assert [record.getMessage() for record in caplog.records] == ["It rains."]
 
 
-def test_corrupt_tree_row_halts_sequencer(superuser_does):
+def test_corrupt_tree_row_halts_sequencer(run_as_superuser):
     write(times=3)
     sequence()
-    superuser_does("UPDATE audit_tree SET frontier = '{}'")
+    run_as_superuser("UPDATE audit_tree SET frontier = '{}'")
     write()
     with pytest.raises(
         SequencerHalted, match="frontier of 0 hashes is invalid for a tree of size 3"

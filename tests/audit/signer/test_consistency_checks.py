@@ -47,15 +47,15 @@ def test_restored_database_of_larger_size_is_detected_by_entries(signed, restore
     assert_refused(signed, "entries 0 to 19 .* differs from the signed entry")
 
 
-def test_emptied_database_is_detected(signed, restored, superuser_does):
+def test_emptied_database_is_detected(signed, restored, run_as_superuser):
     restored(0)
     assert_refused(signed, "has 0 entries")
-    superuser_does("UPDATE audit_tree SET origin = ''")
+    run_as_superuser("UPDATE audit_tree SET origin = ''")
     assert_refused(signed, "has 0 entries")
 
 
-def test_different_database_is_detected_by_origin(signed, superuser_does):
-    superuser_does(RENAMED)
+def test_different_database_is_detected_by_origin(signed, run_as_superuser):
+    run_as_superuser(RENAMED)
     assert_refused(
         signed, "the log log.example/gatehouse/2, but the signed log is log.example/gatehouse"
     )
@@ -82,10 +82,10 @@ TAMPERINGS = {
 
 
 @pytest.mark.parametrize("deed", TAMPERINGS.values(), ids=TAMPERINGS)
-def test_tree_tampered_before_signing_is_not_signed(signed, superuser_does, deed):
+def test_tree_tampered_before_signing_is_not_signed(signed, run_as_superuser, deed):
     write("thing/2", 5)
     sequence()
-    superuser_does(*deed.split(";"))
+    run_as_superuser(*deed.split(";"))
     assert_refused(signed, "differs from the signed|do not match the stored root|is missing")
 
 
@@ -141,9 +141,9 @@ def test_adopt_rebuilds_state_from_published_checkpoint(signed):
     assert adopted["keys"] == original["keys"]
 
 
-def test_adopt_fails_when_database_does_not_match(signed, restored, superuser_does):
+def test_adopt_fails_when_database_does_not_match(signed, restored, run_as_superuser):
     signed.state_file.unlink()
-    superuser_does(
+    run_as_superuser(
         "UPDATE audit_event SET entry = 'x' WHERE id = (SELECT min(id) FROM audit_event)"
     )
     signed.again(adopting=True)
@@ -195,7 +195,7 @@ def test_unpublished_checkpoint_is_published_on_restart(signed):
 
 
 @pytest.mark.parametrize("lost", ["", "tile/0", "tile/entries", "checkpoint"])
-def test_missing_files_are_republished(signed, superuser_does, lost):
+def test_missing_files_are_republished(signed, run_as_superuser, lost):
     write(times=280)
     sequence()
     signed.sign()
@@ -214,9 +214,9 @@ def test_missing_files_are_republished(signed, superuser_does, lost):
     assert all(path.read_bytes() == before[path] for path in needed)
 
 
-def test_missing_files_are_not_rebuilt_from_modified_entries(signed, superuser_does):
+def test_missing_files_are_not_rebuilt_from_modified_entries(signed, run_as_superuser):
     shutil.rmtree(signed.root / "tile")
-    superuser_does(
+    run_as_superuser(
         "UPDATE audit_event SET entry = 'x' WHERE id = (SELECT min(id) FROM audit_event)"
     )
     assert_refused(signed, "do not match the stored root")

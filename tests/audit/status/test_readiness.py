@@ -13,11 +13,11 @@ WAIT = "Check that the sequencer is running"
 
 
 @pytest.fixture
-def ago(superuser_does):
+def ago(run_as_superuser):
     """Return a function that backdates the pending events and the last sequencing by some seconds."""
 
     def shift(recorded, sequenced):
-        superuser_does(RECORDED.format(recorded), SEQUENCED.format(sequenced))
+        run_as_superuser(RECORDED.format(recorded), SEQUENCED.format(sequenced))
 
     return shift
 

@@ -22,7 +22,7 @@ pytestmark = pytest.mark.django_db(transaction=True)
 
 
 @pytest.fixture
-def picky_receiver(receiver):
+def rejecting_receiver(receiver):
     """A receiver that rejects batches with an index in `.refused` and records the rest in `.taken`."""
     receiver.refused, receiver.taken = set(), []
 
@@ -48,38 +48,38 @@ def drain(destination):
     return destination
 
 
-def test_rejected_record_is_set_aside_and_others_are_delivered(webhook, picky_receiver, log):
+def test_rejected_record_is_set_aside_and_others_are_delivered(webhook, rejecting_receiver, log):
     log.grow(9)
-    picky_receiver.refused = {4}
+    rejecting_receiver.refused = {4}
     drain(webhook)
-    assert sorted(picky_receiver.taken) == [n for n in range(Leaf.objects.count()) if n != 4]
-    assert picky_receiver.taken == sorted(picky_receiver.taken)  # still in log order
+    assert sorted(rejecting_receiver.taken) == [n for n in range(Leaf.objects.count()) if n != 4]
+    assert rejecting_receiver.taken == sorted(rejecting_receiver.taken)  # still in log order
     undelivered = DeadLetter.objects.get()
     assert (undelivered.index, undelivered.tries) == (4, MAX_ATTEMPTS)
     assert undelivered.reason == "The destination returned HTTP 422: I do not take this"
-    alone = [m for m in picky_receiver.received if indexes(json.loads(m[1])["records"]) == [4]]
+    alone = [m for m in rejecting_receiver.received if indexes(json.loads(m[1])["records"]) == [4]]
     assert len(alone) == MAX_ATTEMPTS
     event = Event.objects.get(type="audit.stream_record_refused")
     assert (event.facts["data"]["index"], event.facts["outcome"]) == (4, "failure")
 
 
-def test_rejected_rejection_event_records_no_further_event(webhook, picky_receiver, log):
+def test_rejected_rejection_event_records_no_further_event(webhook, rejecting_receiver, log):
     log.grow(2)
-    picky_receiver.refused = {1}
+    rejecting_receiver.refused = {1}
     drain(webhook)
     log.seal()  # seals the event about entry 1, which is rejected too
-    picky_receiver.refused.add(Leaf.objects.count() - 1)
+    rejecting_receiver.refused.add(Leaf.objects.count() - 1)
     drain(webhook)
     assert DeadLetter.objects.count() == 2
     assert Event.objects.filter(type="audit.stream_record_refused").count() == 1
 
 
 def test_destination_is_paused_after_consecutive_rejections(
-    webhook, picky_receiver, log, monkeypatch
+    webhook, rejecting_receiver, log, monkeypatch
 ):
     monkeypatch.setattr(sending, "MAX_CONSECUTIVE_REJECTIONS", 4)
     log.grow(12)
-    picky_receiver.refused = set(range(100))
+    rejecting_receiver.refused = set(range(100))
     drain(webhook)
     assert webhook.is_paused
     assert webhook.paused_because.startswith("the destination rejected 4 entries in a row")
@@ -87,15 +87,15 @@ def test_destination_is_paused_after_consecutive_rejections(
     assert MAX_CONSECUTIVE_REJECTIONS == 20
     paused = Event.objects.get(type="audit.stream_paused")
     assert paused.facts["outcome"] == "error"
-    picky_receiver.refused = set()
+    rejecting_receiver.refused = set()
     resume_destination(webhook.pk, by=webhook.created_by)
     drain(webhook)
-    assert picky_receiver.taken == list(range(4, Leaf.objects.count()))
+    assert rejecting_receiver.taken == list(range(4, Leaf.objects.count()))
 
 
-def test_undelivered_event_is_resent_on_retry(webhook, picky_receiver, log):
+def test_undelivered_event_is_resent_on_retry(webhook, rejecting_receiver, log):
     log.grow(4)
-    picky_receiver.refused = {2}
+    rejecting_receiver.refused = {2}
     drain(webhook)
     with pytest.raises(StreamingInvalidState, match="nothing to retry"):
         retry_dead_letters(webhook.pk, indexes=[3], by=webhook.created_by)
@@ -107,24 +107,24 @@ def test_undelivered_event_is_resent_on_retry(webhook, picky_receiver, log):
         None,
         MAX_ATTEMPTS + 1,
     )
-    picky_receiver.refused = set()
+    rejecting_receiver.refused = set()
     assert retry_dead_letters(webhook.pk, by=webhook.created_by) == 1
     drain(webhook)
     undelivered.refresh_from_db()
     assert undelivered.delivered_at is not None
-    assert 2 in picky_receiver.taken
-    attempts = [record for record in records_of(picky_receiver) if record["leaf_index"] == 2]
+    assert 2 in rejecting_receiver.taken
+    attempts = [record for record in records_of(rejecting_receiver) if record["leaf_index"] == 2]
     assert (
         len({json.dumps(record) for record in attempts}) == 1
     )  # every attempt sends the same record and ID
 
 
-def test_retry_stays_queued_during_transient_failure(webhook, picky_receiver, log):
+def test_retry_stays_queued_during_transient_failure(webhook, rejecting_receiver, log):
     log.grow(3)
-    picky_receiver.refused = {1}
+    rejecting_receiver.refused = {1}
     drain(webhook)
-    picky_receiver.on_request.clear()
-    picky_receiver.answers = [(503, {"Retry-After": "60"}, b"")]
+    rejecting_receiver.on_request.clear()
+    rejecting_receiver.answers = [(503, {"Retry-After": "60"}, b"")]
     retry_dead_letters(webhook.pk, by=webhook.created_by)
     send(webhook)
     assert DeadLetter.objects.get().again_at is not None
@@ -135,21 +135,24 @@ def test_retry_stays_queued_during_transient_failure(webhook, picky_receiver, lo
 
 
 @pytest.fixture
-def refused(webhook, picky_receiver, log):
+def rejecting_destination(webhook, rejecting_receiver, log):
     """The webhook destination, after it rejected entries 1 and 2."""
     log.grow(4)
-    picky_receiver.refused = {1, 2}
+    rejecting_receiver.refused = {1, 2}
     return drain(webhook)
 
 
-def test_dismissal_requires_reason_and_is_audited(refused, admin):
+def test_dismissal_requires_reason_and_is_audited(rejecting_destination, admin):
     with pytest.raises(StreamingError, match="Enter a reason"):
-        dismiss_dead_letters(refused.pk, why="  ", by=admin)
+        dismiss_dead_letters(rejecting_destination.pk, why="  ", by=admin)
     assert (
-        dismiss_dead_letters(refused.pk, indexes=[1], why="Twice the size it takes.", by=admin) == 1
+        dismiss_dead_letters(
+            rejecting_destination.pk, indexes=[1], why="Twice the size it takes.", by=admin
+        )
+        == 1
     )
     assert [item.index for item in DeadLetter.objects.open()] == [2]
-    assert get_streaming_lags([refused])[refused.pk].dead_letters == 1
+    assert get_streaming_lags([rejecting_destination])[rejecting_destination.pk].dead_letters == 1
     [event] = attach_descriptions(Event.objects.filter(type="audit.stream_dismissed"))
     assert event.sentence == (
         f"{admin.display_name} dismissed entry 1, which the destination siem had rejected: "
@@ -159,41 +162,45 @@ def test_dismissal_requires_reason_and_is_audited(refused, admin):
     assert b"size" not in bytes(Event.objects.get(pk=event.pk).entry)
 
 
-def test_only_open_undelivered_events_can_be_dismissed(refused, admin):
-    retry_dead_letters(refused.pk, indexes=[2], by=admin)
+def test_only_open_undelivered_events_can_be_dismissed(rejecting_destination, admin):
+    retry_dead_letters(rejecting_destination.pk, indexes=[2], by=admin)
     for invalid in ([0], [1, 3], [2], []):
         with pytest.raises(StreamingInvalidState, match="no longer undelivered"):
-            dismiss_dead_letters(refused.pk, indexes=invalid, why="Enough.", by=admin)
-    assert dismiss_dead_letters(refused.pk, why="Enough.", by=admin) == 1
+            dismiss_dead_letters(rejecting_destination.pk, indexes=invalid, why="Enough.", by=admin)
+    assert dismiss_dead_letters(rejecting_destination.pk, why="Enough.", by=admin) == 1
     with pytest.raises(StreamingInvalidState, match="nothing to retry"):
-        retry_dead_letters(refused.pk, indexes=[1], by=admin)
+        retry_dead_letters(rejecting_destination.pk, indexes=[1], by=admin)
     assert not DeadLetter.objects.filter(index=2).exclude(dismissed_at=None).exists()
 
 
-def test_replay_resends_dismissed_events_and_reopens_rejected_ones(refused, picky_receiver, admin):
-    dismiss_dead_letters(refused.pk, why="Enough.", by=admin)
-    picky_receiver.refused = {2}
-    replay_destination(refused.pk, from_index=0, by=admin)
-    refused.refresh_from_db()
-    drain(refused)
+def test_replay_resends_dismissed_events_and_reopens_rejected_ones(
+    rejecting_destination, rejecting_receiver, admin
+):
+    dismiss_dead_letters(rejecting_destination.pk, why="Enough.", by=admin)
+    rejecting_receiver.refused = {2}
+    replay_destination(rejecting_destination.pk, from_index=0, by=admin)
+    rejecting_destination.refresh_from_db()
+    drain(rejecting_destination)
     assert [item.index for item in DeadLetter.objects.open()] == [2]
     assert DeadLetter.objects.get(index=1).delivered_at is not None
 
 
-def test_database_rejects_dismissal_or_deletion_without_event(refused):
+def test_database_rejects_dismissal_or_deletion_without_event(rejecting_destination):
     for statement in (
         "UPDATE audit_deadletter SET dismissed_at = now() WHERE index = 1",
         "DELETE FROM audit_deadletter WHERE index = 1",
     ):
         with (
-            pytest.raises(IntegrityError, match=f"log-destination/{refused.pk}"),
+            pytest.raises(IntegrityError, match=f"log-destination/{rejecting_destination.pk}"),
             connection.cursor() as cursor,
         ):
             cursor.execute(statement)
     assert DeadLetter.objects.open().count() == 2
 
 
-def test_falsely_marked_delivery_leaves_gap_at_destination(refused, picky_receiver):
+def test_falsely_marked_delivery_leaves_gap_at_destination(
+    rejecting_destination, rejecting_receiver
+):
     """Gatehouse cannot detect this, because the application role records deliveries."""
     [undelivered, *_] = DeadLetter.objects.open()
     with connection.cursor() as cursor:
@@ -201,12 +208,12 @@ def test_falsely_marked_delivery_leaves_gap_at_destination(refused, picky_receiv
             "UPDATE audit_deadletter SET delivered_at = now() WHERE id = %s", [undelivered.pk]
         )
     assert undelivered not in DeadLetter.objects.open()
-    drain(refused)
-    assert undelivered.index not in picky_receiver.taken
-    assert max(picky_receiver.taken) > undelivered.index
+    drain(rejecting_destination)
+    assert undelivered.index not in rejecting_receiver.taken
+    assert max(rejecting_receiver.taken) > undelivered.index
 
 
-def test_skipped_entries_leave_gap_at_destination(webhook, picky_receiver, log):
+def test_skipped_entries_leave_gap_at_destination(webhook, rejecting_receiver, log):
     """The application role can move the cursor, but the destination sees the gap in the indexes."""
     log.grow(6)
     with connection.cursor() as cursor:
@@ -215,5 +222,5 @@ def test_skipped_entries_leave_gap_at_destination(webhook, picky_receiver, log):
     drain(webhook)
     log.grow(1)
     drain(webhook)
-    assert picky_receiver.taken[0] == 3
-    assert set(range(max(picky_receiver.taken))) - set(picky_receiver.taken) == {0, 1, 2}
+    assert rejecting_receiver.taken[0] == 3
+    assert set(range(max(rejecting_receiver.taken))) - set(rejecting_receiver.taken) == {0, 1, 2}

@@ -34,12 +34,12 @@ def witness_keys():
 
 
 @pytest.fixture
-def held(tmp_path):
+def witness_state(tmp_path):
     state = WitnessState(tmp_path / "state")
     yield state
     state.close()
 
 
 @pytest.fixture
-def witness(log, witness_keys, held, clock):
-    return Witness(witness_keys, [log.key.verifier], held, now=clock)
+def witness(log, witness_keys, witness_state, clock):
+    return Witness(witness_keys, [log.key.verifier], witness_state, now=clock)

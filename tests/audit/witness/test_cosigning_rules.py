@@ -46,14 +46,14 @@ def test_same_checkpoint_is_cosigned_again_with_later_time(witness, log, clock):
     assert first.time == clock.at
 
 
-def test_checkpoint_is_stored_with_cosignatures(witness, log, held):
+def test_checkpoint_is_stored_with_cosignatures(witness, log, witness_state):
     witness.add_checkpoint(log.submission())
     checkpoint, verified, _ = open_checkpoint(
-        held.checkpoint(log.origin), [log.key.verifier, *witness.keys]
+        witness_state.checkpoint(log.origin), [log.key.verifier, *witness.keys]
     )
     assert checkpoint == Checkpoint.from_text(log.note().text)
     assert len(verified) == 3
-    assert witness.get_checkpoints() == [held.checkpoint(log.origin)]
+    assert witness.get_checkpoints() == [witness_state.checkpoint(log.origin)]
 
 
 def test_wrong_old_size_returns_409_with_current_size(witness, log):
@@ -163,18 +163,18 @@ def test_malformed_request_returns_400(witness, log, what):
     assert witness.add_checkpoint(MALFORMED_REQUESTS[what](log.submission())).status == 400
 
 
-def test_witness_returns_503_while_clock_is_behind(witness, log, clock, held):
+def test_witness_returns_503_while_clock_is_behind(witness, log, clock, witness_state):
     witness.add_checkpoint(log.submission(0, 3))
-    before = held.checkpoint(log.origin)
+    before = witness_state.checkpoint(log.origin)
     clock.at -= 1
     assert witness.add_checkpoint(log.submission(3)).status == 503
-    assert held.checkpoint(log.origin) == before
+    assert witness_state.checkpoint(log.origin) == before
     clock.at += 1
     assert witness.add_checkpoint(log.submission(3)).status == 200
 
 
 def test_checkpoint_is_not_cosigned_when_state_cannot_be_saved(
-    witness, log, held, tmp_path, monkeypatch
+    witness, log, witness_state, tmp_path, monkeypatch
 ):
     witness.add_checkpoint(log.submission(0, 3))
 
@@ -196,9 +196,9 @@ def test_modified_state_blocks_cosigning(witness, log, tmp_path):
         witness.add_checkpoint(log.submission(2))
 
 
-def test_state_survives_restart(witness, log, held, witness_keys, tmp_path):
+def test_state_survives_restart(witness, log, witness_state, witness_keys, tmp_path):
     witness.add_checkpoint(log.submission())
-    held.close()
+    witness_state.close()
     reopened = WitnessState(tmp_path / "state")
     restarted = Witness(witness_keys, [log.key.verifier], reopened)
     assert restarted.add_checkpoint(log.forked(at=3, to=9).submission(5)).status == 422
@@ -206,37 +206,37 @@ def test_state_survives_restart(witness, log, held, witness_keys, tmp_path):
     reopened.close()
 
 
-def test_two_witnesses_cannot_share_state_directory(held, tmp_path):
+def test_two_witnesses_cannot_share_state_directory(witness_state, tmp_path):
     with pytest.raises(WitnessStateLocked):
         WitnessState(tmp_path / "state")
 
 
-def test_log_can_have_two_keys_during_rotation(log, witness_keys, held):
+def test_log_can_have_two_keys_during_rotation(log, witness_keys, witness_state):
     new = SigningKey.generate(log.origin)
-    witness = Witness(witness_keys, [log.key.verifier, new.verifier], held)
+    witness = Witness(witness_keys, [log.key.verifier, new.verifier], witness_state)
     assert witness.add_checkpoint(log.submission(0, 3)).status == 200
     assert witness.add_checkpoint(log.submission(3, 4, keys=[log.key, new])).status == 200
     assert witness.add_checkpoint(log.submission(4, 5, keys=[new])).status == 200
 
 
-def test_state_is_separate_per_log(log, witness_keys, held):
+def test_state_is_separate_per_log(log, witness_keys, witness_state):
     other = Log(9, origin="example.com/other")
-    witness = Witness(witness_keys, [log.key.verifier, other.key.verifier], held)
+    witness = Witness(witness_keys, [log.key.verifier, other.key.verifier], witness_state)
     assert witness.add_checkpoint(log.submission()).status == 200
     assert witness.add_checkpoint(other.submission()).status == 200
     assert witness.add_checkpoint(log.grow(2).submission(5)).status == 200
 
 
-def test_witness_requires_cosignature_keys(log, held):
+def test_witness_requires_cosignature_keys(log, witness_state):
     for keys in ([], [log.key]):
         with pytest.raises(MalformedDocument):
-            Witness(keys, [log.key.verifier], held)
+            Witness(keys, [log.key.verifier], witness_state)
 
 
-def test_stored_conflicts_are_limited(held, monkeypatch, tmp_path):
+def test_stored_conflicts_are_limited(witness_state, monkeypatch, tmp_path):
     monkeypatch.setattr("audit.witness.state.MAX_STORED_CONFLICTS", 3)
     for number in range(5):
-        held.save_conflict(f"checkpoint {number}", f"request {number}".encode())
+        witness_state.save_conflict(f"checkpoint {number}", f"request {number}".encode())
     assert len(list((tmp_path / "state/refused").iterdir())) == 3
 
 

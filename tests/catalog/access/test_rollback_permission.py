@@ -30,7 +30,7 @@ def set_role(project, permissions):
 
 
 @pytest.fixture
-def operated(db):
+def project_with_operator(db):
     """The payments project with an operator, and a user who can only submit requests to staging."""
     project = factories.project()
     factories.member("omar", project, "operator")
@@ -40,15 +40,15 @@ def operated(db):
     return project
 
 
-def test_operator_can_request_rollback(operated):
+def test_operator_can_request_rollback(project_with_operator):
     omar = factories.person("omar")
-    for environment in operated.environments.all():
+    for environment in project_with_operator.environments.all():
         assert has_permission(omar, Permission.SUBMIT_CHANGE, environment)
 
 
-def test_migration_grants_permission_and_is_reversible(operated):
+def test_migration_grants_permission_and_is_reversible(project_with_operator):
     current = list_grants()
-    set_role(operated, sorted(MIGRATION.BEFORE))
+    set_role(project_with_operator, sorted(MIGRATION.BEFORE))
     before = list_grants()
     assert before != current
     run(MIGRATION.give)
@@ -57,8 +57,8 @@ def test_migration_grants_permission_and_is_reversible(operated):
     assert list_grants() == before
 
 
-def test_migration_skips_edited_role(operated):
-    set_role(operated, ["view_project", "deploy_to_environment"])
+def test_migration_skips_edited_role(project_with_operator):
+    set_role(project_with_operator, ["view_project", "deploy_to_environment"])
     before = list_grants()
     run(MIGRATION.give)
     assert Role.objects.get(slug="operator").permissions == [

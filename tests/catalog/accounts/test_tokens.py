@@ -18,7 +18,7 @@ from catalog.permissions import Permission, has_permission
 
 
 @pytest.fixture
-def machine(make, project):
+def ci_account(make, project):
     return make.service_account(project)
 
 
@@ -71,26 +71,26 @@ def test_service_account_username_is_unique(project, oskar, tom):
             create_service_account(project, username=taken, by=oskar)
 
 
-def test_managing_service_accounts_requires_permission(make, project, machine):
+def test_managing_service_accounts_requires_permission(make, project, ci_account):
     priya = make.member("priya", project)
     for action in (
         lambda: create_service_account(project, username="bot", by=priya),
-        lambda: deactivate_service_account(machine, by=priya),
-        lambda: issue(machine.user, by=priya),
+        lambda: deactivate_service_account(ci_account, by=priya),
+        lambda: issue(ci_account.user, by=priya),
     ):
         with pytest.raises(NotPermitted, match="manage service accounts"):
             action()
 
 
-def test_admin_of_another_project_cannot_issue_token(make, machine):
+def test_admin_of_another_project_cannot_issue_token(make, ci_account):
     ledger = make.project("ledger")
     oskar = make.member("oskar", ledger)
     with pytest.raises(NotPermitted):
-        issue(machine.user, by=oskar)
+        issue(ci_account.user, by=oskar)
 
 
-def test_token_is_returned_once_and_stored_as_digest(machine, oskar, events):
-    token, plain = issue(machine.user, by=oskar, scopes=["releases", "read", "read"])
+def test_token_is_returned_once_and_stored_as_digest(ci_account, oskar, events):
+    token, plain = issue(ci_account.user, by=oskar, scopes=["releases", "read", "read"])
     assert plain.startswith("gh_")
     assert len(plain) == 46
     assert token.digest == hashlib.sha256(plain.encode()).hexdigest()
@@ -104,13 +104,13 @@ def test_token_is_returned_once_and_stored_as_digest(machine, oskar, events):
     ]
 
 
-def test_token_is_not_in_audit_log(machine, oskar):
-    token, plain = issue(machine.user, by=oskar)
+def test_token_is_not_in_audit_log(ci_account, oskar):
+    token, plain = issue(ci_account.user, by=oskar)
     event = Event.objects.latest("pk")
     written = bytes(event.entry).decode() + str(get_disclosed_values([event.pk])[event.pk])
     assert plain not in written
     assert token.digest not in written
-    assert event.stream == machine.user.audit_stream
+    assert event.stream == ci_account.user.audit_stream
     assert event.project == "payments"
 
 
@@ -127,9 +127,9 @@ def test_superuser_cannot_issue_approve_token_for_another_user(admin, tom):
     issue(tom, by=get_system_user(), scopes=["approve"])  # as the management command does
 
 
-def test_service_account_token_cannot_have_approve_scope(machine, oskar):
+def test_service_account_token_cannot_have_approve_scope(ci_account, oskar):
     with pytest.raises(InvalidInput, match="Service accounts cannot have the 'approve' scope"):
-        issue(machine.user, by=oskar, scopes=["read", "approve"])
+        issue(ci_account.user, by=oskar, scopes=["read", "approve"])
 
 
 def test_token_cannot_issue_token_with_more_scopes(tom):
@@ -166,39 +166,39 @@ def test_invalid_token_name_is_rejected(tom, name):
     assert list(error.value.fields) == ["name"]
 
 
-def test_deactivated_account_cannot_get_token(machine, oskar):
-    deactivate_service_account(machine, by=oskar)
+def test_deactivated_account_cannot_get_token(ci_account, oskar):
+    deactivate_service_account(ci_account, by=oskar)
     with pytest.raises(InvalidInput, match="deactivated"):
-        issue(machine.user, by=oskar)
+        issue(ci_account.user, by=oskar)
 
 
-def test_deactivating_service_account_revokes_tokens_and_grants(machine, project, oskar, events):
-    issue(machine.user, by=oskar)
-    deactivated = deactivate_service_account(machine, by=oskar)
+def test_deactivating_service_account_revokes_tokens_and_grants(ci_account, project, oskar, events):
+    issue(ci_account.user, by=oskar)
+    deactivated = deactivate_service_account(ci_account, by=oskar)
     assert not deactivated.user.is_active
     assert not ApiToken.objects.usable().exists()
     assert not has_permission(deactivated.user, Permission.VIEW_PROJECT, project)
-    deactivate_service_account(machine, by=oskar)
+    deactivate_service_account(ci_account, by=oskar)
     assert events()[1:] == ["Oskar Lind deactivated the service account payments-ci."]
 
 
-def test_revoked_token_is_unusable(machine, oskar, events):
-    token, _ = issue(machine.user, by=oskar)
+def test_revoked_token_is_unusable(ci_account, oskar, events):
+    token, _ = issue(ci_account.user, by=oskar)
     assert revoke_token(token, by=oskar).revoked_at is not None
     assert not ApiToken.objects.usable().exists()
     revoke_token(token, by=oskar)
     assert events()[1:] == [f"Oskar Lind revoked the token {token.prefix}… of payments-ci."]
 
 
-def test_only_owner_or_admin_can_revoke_token(make, project, machine, oskar, admin, tom):
+def test_only_owner_or_admin_can_revoke_token(make, project, ci_account, oskar, admin, tom):
     sofia = make.member("sofia", project)
     user_token, _ = issue(tom, by=tom)
-    ci_token, _ = issue(machine.user, by=oskar)
+    ci_token, _ = issue(ci_account.user, by=oskar)
     with pytest.raises(NotPermitted):
         revoke_token(user_token, by=sofia)
     with pytest.raises(NotPermitted):
         revoke_token(ci_token, by=sofia)
     revoke_token(user_token, by=tom)
-    revoke_token(ci_token, by=machine.user)  # a leaked token can be used to revoke itself
+    revoke_token(ci_token, by=ci_account.user)  # a leaked token can be used to revoke itself
     revoke_token(issue(tom, by=tom)[0], by=admin)
     assert not ApiToken.objects.usable().exists()

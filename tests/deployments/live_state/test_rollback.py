@@ -16,7 +16,7 @@ PATH = "/api/v1/projects/payments/environments/staging/"
 
 
 @pytest.fixture
-def two(deployed, before):
+def two_deployed(deployed, before):
     """Two versions deployed to staging in order."""
     version = deployed.version()
     assert run(deployed.request(version)).state == "succeeded"
@@ -24,7 +24,7 @@ def two(deployed, before):
 
 
 @pytest.fixture
-def rolled_back(deployed, two):
+def rolled_back(deployed, two_deployed):
     """The request that rolled staging back to the first version."""
     priya = create_api_client(factories.person("priya"))
     response = priya.post(f"{PATH}rollback/", {"reason": "It fails."})
@@ -35,10 +35,10 @@ def rolled_back(deployed, two):
 
 
 def test_rollback_defaults_to_previous_release_and_pins_environment(
-    deployed, two, rolled_back, api
+    deployed, two_deployed, rolled_back, api
 ):
     assert rolled_back.kind == "rollback"
-    assert api.digests() == {two[0].digest}
+    assert api.digests() == {two_deployed[0].digest}
     environment = create_api_client(factories.person("vera")).get(PATH).json()
     assert environment["pinned"]["change_request"] == rolled_back.number
 
@@ -59,7 +59,7 @@ def test_pinned_environment_blocks_promotions_until_unpinned(deployed, rolled_ba
         unpin_environment(deployed.staging, reason="Again.", by=factories.person("priya"))
 
 
-def test_rollback_can_have_its_own_approval_rules(deployed, two):
+def test_rollback_can_have_its_own_approval_rules(deployed, two_deployed):
     rule = {"name": "on-call", "title": "On call", "roles": ["release-manager"], "required": 1}
     deployed.policy("one-signs-back", rollback={"approvals": [rule]})
     request = roll_back(deployed.staging, reason="It fails.", by=factories.person("tom"))
@@ -74,7 +74,7 @@ def test_first_release_cannot_be_rolled_back(deployed):
         roll_back(deployed.staging, reason="x", by=factories.person("priya"))
 
 
-def test_rollback_form_requires_reason(deployed, two):
+def test_rollback_form_requires_reason(deployed, two_deployed):
     browser = Client()
     browser.force_login(factories.person("priya"))
     url = "/projects/payments/environments/staging/"

@@ -92,7 +92,7 @@ def world():
 
 
 @pytest.fixture
-def hooked(world):
+def with_webhook(world):
     world.webhook(world.production)
     world.protect()
     return world
@@ -141,11 +141,11 @@ def test_name_patterns_overlap_if_a_name_can_match_both(first, second, expected)
     assert ours.overlaps(theirs) is expected
 
 
-def test_webhook_url_or_key_needs_a_review(hooked):
+def test_webhook_url_or_key_needs_a_review(with_webhook):
     encoded = "whsec_" + base64.b64encode(KEY.encode() + b"\0").decode()
-    for environment in (hooked.staging, hooked.foreign):
+    for environment in (with_webhook.staging, with_webhook.foreign):
         for url, key in [(f"{URL}/?x=1", "another-key"), (f"{URL}-2", KEY), (f"{URL}-2", encoded)]:
-            proposed(lambda: hooked.webhook(environment, url, key))  # noqa: B023 -- called at once
+            proposed(lambda: with_webhook.webhook(environment, url, key))  # noqa: B023 -- called at once
     assert Target.objects.count() == 1
 
 
@@ -156,49 +156,49 @@ def test_other_url_and_key_need_no_review(world):
     assert not is_protected(world.staging)
 
 
-def test_rotating_a_secret_to_the_protected_value_needs_a_review(hooked):
-    hooked.webhook(hooked.foreign, f"{URL}-2", "another-key")
-    approved(lambda: hooked.secret(hooked.foreign, KEY), by=hooked.ada)
-    assert is_protected(hooked.foreign)
+def test_rotating_a_secret_to_the_protected_value_needs_a_review(with_webhook):
+    with_webhook.webhook(with_webhook.foreign, f"{URL}-2", "another-key")
+    approved(lambda: with_webhook.secret(with_webhook.foreign, KEY), by=with_webhook.ada)
+    assert is_protected(with_webhook.foreign)
 
 
-def test_only_the_protected_project_reviews_and_neither_learns_of_the_other(hooked):
-    change = proposed(lambda: hooked.webhook(hooked.foreign))
+def test_only_the_protected_project_reviews_and_neither_learns_of_the_other(with_webhook):
+    change = proposed(lambda: with_webhook.webhook(with_webhook.foreign))
     url = f"/api/v1/config-changes/{change.pk}/"
-    for user, hidden in [(hooked.mallory, "payments"), (hooked.ada, "lending")]:
+    for user, hidden in [(with_webhook.mallory, "payments"), (with_webhook.ada, "lending")]:
         response = create_api_client(user).get(url)
         assert response.status_code == 200
         assert "the webhook URL" in json.dumps(response.json())
         assert hidden not in json.dumps(response.json())
     assert "staging" not in json.dumps(response.json())
     with pytest.raises(NotPermitted):
-        approve_config_change(change, by=hooked.mike)
+        approve_config_change(change, by=with_webhook.mike)
 
-    assert create_api_client(hooked.ada).post(f"{url}approve/", {}).status_code == 200
-    assert is_protected(hooked.foreign)
-    assert hooked.findings() == []
+    assert create_api_client(with_webhook.ada).post(f"{url}approve/", {}).status_code == 200
+    assert is_protected(with_webhook.foreign)
+    assert with_webhook.findings() == []
 
 
-def test_proposer_is_not_shown_the_other_projects_reviewers(hooked, client):
-    change = proposed(lambda: hooked.webhook(hooked.foreign))
-    client.force_login(hooked.mallory)
+def test_proposer_is_not_shown_the_other_projects_reviewers(with_webhook, client):
+    change = proposed(lambda: with_webhook.webhook(with_webhook.foreign))
+    client.force_login(with_webhook.mallory)
     page = client.get(change.get_absolute_url()).content.decode()
     assert "another project" in page
     assert "Can approve" not in page
 
 
-def test_own_protection_does_not_replace_the_other_reviewer(hooked):
-    hooked.protect(hooked.foreign)
-    change = proposed(lambda: hooked.webhook(hooked.foreign))
+def test_own_protection_does_not_replace_the_other_reviewer(with_webhook):
+    with_webhook.protect(with_webhook.foreign)
+    change = proposed(lambda: with_webhook.webhook(with_webhook.foreign))
     with pytest.raises(NotPermitted):
-        approve_config_change(change, by=hooked.mike)
-    approve_config_change(change, by=hooked.ada)
+        approve_config_change(change, by=with_webhook.mike)
+    approve_config_change(change, by=with_webhook.ada)
 
     change = proposed(
-        lambda: update_environment(hooked.foreign, protected=False, by=hooked.mallory)
+        lambda: update_environment(with_webhook.foreign, protected=False, by=with_webhook.mallory)
     )
     with pytest.raises(NotPermitted):
-        approve_config_change(change, by=hooked.mike)
+        approve_config_change(change, by=with_webhook.mike)
 
 
 def test_older_overlap_opens_a_finding_until_it_ends(world):

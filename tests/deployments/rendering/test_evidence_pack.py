@@ -28,7 +28,7 @@ def get_diff_path(folder, request):
 @pytest.mark.django_db(transaction=True)
 def test_pack_has_the_approved_diffs(shop, settings, tmp_path, client):
     settings.LOG_ROOT, settings.WITNESS_POLICY_FILE = tmp_path / "published", ""
-    ledger = PackBuilder(settings.LOG_ROOT)
+    pack_builder = PackBuilder(settings.LOG_ROOT)
     lost = shop.deploy()
     RenderedDiff.objects.update(ciphertext="encrypted with a lost key")
     approved = shop.ask(values={"replicas": 3, "password": PASSWORD})
@@ -38,7 +38,7 @@ def test_pack_has_the_approved_diffs(shop, settings, tmp_path, client):
     shop.set_chart(TEMPLATE.replace("name: cache", "name: unapproved"))
     assert repeat_dry_run(shop, approved).state == "awaiting_approval"
 
-    pack = ledger.pack(factories.admin(), project="payments")
+    pack = pack_builder.pack(factories.admin(), project="payments")
 
     folder = extract_pack(read_pack_zip(pack), tmp_path / "pack")
     path = get_diff_path(folder, approved)
@@ -50,13 +50,13 @@ def test_pack_has_the_approved_diffs(shop, settings, tmp_path, client):
     content = b"".join(file.read_bytes() for file in folder.rglob("*") if file.is_file())
     assert PASSWORD.encode() not in content
     assert b64encode(PASSWORD.encode()) not in content
-    status, output = run_verifier(folder, "--log-key", ledger.vkey)
+    status, output = run_verifier(folder, "--log-key", pack_builder.vkey)
     assert status == verifier.VERIFIED, output
     assert "limit manifest diffs:" in output
 
     approved.refresh_from_db()
     path.rename(get_diff_path(folder, approved))
     resign_manifest(folder, load_or_create_pack_key(Path(settings.PACK_KEY_FILE)))
-    status, output = run_verifier(folder, "--log-key", ledger.vkey)
+    status, output = run_verifier(folder, "--log-key", pack_builder.vkey)
     assert status != verifier.VERIFIED
     assert "No decision in the sample refers to the diff" in output

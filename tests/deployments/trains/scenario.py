@@ -51,7 +51,7 @@ class Fleet:
         return cls(payments, lending, requests)
 
     def __getattr__(self, username):
-        if username in {*factories.CAST, "omar", "lena"}:
+        if username in {*factories.SAMPLE_USERS, "omar", "lena"}:
             return factories.person(username)
         raise AttributeError(username)
 

@@ -11,5 +11,5 @@ def sandbox():
 
 
 @pytest.fixture
-def bench():
+def harness():
     return ControllerHarness()

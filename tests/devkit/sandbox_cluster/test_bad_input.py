@@ -57,15 +57,15 @@ PATHS = [path for path in iter_paths(FULL) if path[0] not in {"apiVersion", "kin
 
 
 @pytest.mark.parametrize("path", PATHS, ids=lambda path: ".".join(map(str, path)))
-def test_no_invalid_field_value_causes_internal_error(bench, path):
+def test_no_invalid_field_value_causes_internal_error(harness, path):
     target = RequestTarget(resources.DEPLOYMENT, "default", "api")
     for value in INVALID_VALUES:
         body = copy.deepcopy(FULL)
         put(body, path, value)
         for write in (send_create, send_apply, send_merge):
-            assert is_handled(write, bench.store, target, copy.deepcopy(body))
-            bench.settle(0.1)
-    assert bench.controllers._failed_revisions == {}
+            assert is_handled(write, harness.store, target, copy.deepcopy(body))
+            harness.settle(0.1)
+    assert harness.controllers._failed_revisions == {}
 
 
 def is_handled(write, store, target, body):

@@ -21,30 +21,30 @@ from tests.devkit.sandbox_cluster.support import (
 NEXT = f"registry.example/shop/api@{OTHER}"
 
 
-def test_pods_run_after_start_delay(bench):
-    bench.apply(deployment(replicas=2))
-    bench.settle()
-    assert {get_waiting_state(pod)["reason"] for pod in bench.pods} == {"ContainerCreating"}
-    assert {pod["status"]["phase"] for pod in bench.pods} == {"Pending"}
-    bench.settle(0.4)
-    assert {pod["status"]["phase"] for pod in bench.pods} == {"Running"}
-    assert bench.deployment()["status"]["availableReplicas"] == 2
-    assert bench.condition()["reason"] == "NewReplicaSetAvailable"
-    assert bench.condition("Available")["status"] == "True"
+def test_pods_run_after_start_delay(harness):
+    harness.apply(deployment(replicas=2))
+    harness.settle()
+    assert {get_waiting_state(pod)["reason"] for pod in harness.pods} == {"ContainerCreating"}
+    assert {pod["status"]["phase"] for pod in harness.pods} == {"Pending"}
+    harness.settle(0.4)
+    assert {pod["status"]["phase"] for pod in harness.pods} == {"Running"}
+    assert harness.deployment()["status"]["availableReplicas"] == 2
+    assert harness.condition()["reason"] == "NewReplicaSetAvailable"
+    assert harness.condition("Available")["status"] == "True"
 
 
-def test_image_with_digest_runs_that_digest(bench):
-    bench.apply(deployment())
-    bench.settle(1)
-    (status,) = bench.pods[0]["status"]["containerStatuses"]
+def test_image_with_digest_runs_that_digest(harness):
+    harness.apply(deployment())
+    harness.settle(1)
+    (status,) = harness.pods[0]["status"]["containerStatuses"]
     assert status["image"] == IMAGE
     assert status["imageID"] == IMAGE
 
 
-def test_tag_always_resolves_to_same_digest(bench):
-    bench.apply(deployment(image="registry.example/shop/api:v1", replicas=2))
-    bench.settle(1)
-    ids = {pod["status"]["containerStatuses"][0]["imageID"] for pod in bench.pods}
+def test_tag_always_resolves_to_same_digest(harness):
+    harness.apply(deployment(image="registry.example/shop/api:v1", replicas=2))
+    harness.settle(1)
+    ids = {pod["status"]["containerStatuses"][0]["imageID"] for pod in harness.pods}
     (image_id,) = ids
     assert image_id.startswith("registry.example/shop/api@sha256:")
 
@@ -54,92 +54,92 @@ def test_tag_always_resolves_to_same_digest(bench):
     [(1, 0, 5, 4), (0, 1, 4, 3), ("50%", "25%", 6, 3), (2, 2, 6, 2), ("100%", 0, 8, 4)],
 )
 def test_rolling_update_respects_surge_and_unavailable_limits(
-    bench, surge, unavailable, max_pods, min_available
+    harness, surge, unavailable, max_pods, min_available
 ):
     strategy = {"rollingUpdate": {"maxSurge": surge, "maxUnavailable": unavailable}}
     body = deployment(replicas=4, strategy=strategy)
-    bench.apply(body)
-    bench.settle(1)
-    bench.apply(deployment(image=NEXT, replicas=4, strategy=strategy))
+    harness.apply(body)
+    harness.settle(1)
+    harness.apply(deployment(image=NEXT, replicas=4, strategy=strategy))
     for _ in range(100):
-        bench.settle(0.05)
-        status = bench.deployment()["status"]
-        assert len(bench.pods) <= max_pods
+        harness.settle(0.05)
+        status = harness.deployment()["status"]
+        assert len(harness.pods) <= max_pods
         assert status.get("availableReplicas", 0) >= min_available
-    assert {pod["spec"]["containers"][0]["image"] for pod in bench.pods} == {NEXT}
+    assert {pod["spec"]["containers"][0]["image"] for pod in harness.pods} == {NEXT}
     assert status["updatedReplicas"] == status["replicas"] == status["availableReplicas"] == 4
 
 
-def test_recreate_stops_old_pods_first(bench):
+def test_recreate_stops_old_pods_first(harness):
     body = deployment(replicas=2, strategy={"type": "Recreate"})
-    bench.apply(body)
-    bench.settle(1)
+    harness.apply(body)
+    harness.settle(1)
     other = deployment(image=NEXT, replicas=2, strategy={"type": "Recreate"})
-    bench.apply(other)
+    harness.apply(other)
     for _ in range(60):
-        bench.settle(0.05)
-        images = {p["spec"]["containers"][0]["image"] for p in bench.of(resources.POD)}
+        harness.settle(0.05)
+        images = {p["spec"]["containers"][0]["image"] for p in harness.of(resources.POD)}
         assert len(images) <= 1
     assert images == {NEXT}
 
 
-def test_broken_image_keeps_old_pods_running(bench):
-    bench.apply(deployment(replicas=3))
-    bench.settle(1)
-    bench.apply(deployment(image=f"registry.example/broken-image@{OTHER}", replicas=3))
-    bench.settle(20)
-    ready = [pod for pod in bench.pods if pod["status"]["containerStatuses"][0]["ready"]]
+def test_broken_image_keeps_old_pods_running(harness):
+    harness.apply(deployment(replicas=3))
+    harness.settle(1)
+    harness.apply(deployment(image=f"registry.example/broken-image@{OTHER}", replicas=3))
+    harness.settle(20)
+    ready = [pod for pod in harness.pods if pod["status"]["containerStatuses"][0]["ready"]]
     assert len(ready) >= 3
     assert {pod["spec"]["containers"][0]["image"] for pod in ready} == {IMAGE}
-    assert bench.condition("Available")["status"] == "True"
+    assert harness.condition("Available")["status"] == "True"
 
 
-def test_stalled_rollout_exceeds_progress_deadline(bench):
-    bench.apply(deployment(image="registry.example/broken-image:1", progressDeadlineSeconds=1))
-    bench.settle(1)
-    assert bench.condition()["status"] == "True"
-    stored = copy.deepcopy(bench.deployment())
+def test_stalled_rollout_exceeds_progress_deadline(harness):
+    harness.apply(deployment(image="registry.example/broken-image:1", progressDeadlineSeconds=1))
+    harness.settle(1)
+    assert harness.condition()["status"] == "True"
+    stored = copy.deepcopy(harness.deployment())
     for item in stored["status"]["conditions"]:
         item["lastUpdateTime"] = "2020-01-01T00:00:00Z"
-    bench.store.update(resources.DEPLOYMENT, stored)
-    bench.settle()
-    assert bench.condition()["reason"] == "ProgressDeadlineExceeded"
-    assert bench.condition()["status"] == "False"
-    assert "has timed out progressing" in bench.condition()["message"]
+    harness.store.update(resources.DEPLOYMENT, stored)
+    harness.settle()
+    assert harness.condition()["reason"] == "ProgressDeadlineExceeded"
+    assert harness.condition()["status"] == "False"
+    assert "has timed out progressing" in harness.condition()["message"]
 
 
-def test_rollback_reuses_replica_set_with_new_revision(bench):
+def test_rollback_reuses_replica_set_with_new_revision(harness):
     revision = "deployment.kubernetes.io/revision"
     for image in (IMAGE, NEXT, IMAGE):
-        bench.apply(deployment(image=image))
-        bench.settle(2)
-    assert len(bench.replica_sets) == 2
-    assert bench.deployment()["metadata"]["annotations"][revision] == "3"
+        harness.apply(deployment(image=image))
+        harness.settle(2)
+    assert len(harness.replica_sets) == 2
+    assert harness.deployment()["metadata"]["annotations"][revision] == "3"
     revisions = {
         item["metadata"]["annotations"][revision]: item["spec"]["replicas"]
-        for item in bench.replica_sets
+        for item in harness.replica_sets
     }
     assert revisions == {"2": 0, "3": 1}
 
 
-def test_revision_history_is_limited(bench):
+def test_revision_history_is_limited(harness):
     for number in range(5):
-        bench.apply(deployment(image=f"shop/api:{number}", revisionHistoryLimit=1))
-        bench.settle(2)
-    assert len(bench.replica_sets) == 2
+        harness.apply(deployment(image=f"shop/api:{number}", revisionHistoryLimit=1))
+        harness.settle(2)
+    assert len(harness.replica_sets) == 2
 
 
-def test_scaling_creates_no_revision(bench):
-    bench.apply(deployment())
-    bench.settle(1)
-    bench.apply(deployment(replicas=3))
-    bench.settle(1)
-    assert len(bench.pods) == 3
-    bench.apply(deployment(replicas=0))
-    bench.settle(1)
-    assert bench.pods == []
-    assert len(bench.replica_sets) == 1
-    messages = [item["message"] for item in bench.events("ScalingReplicaSet")]
+def test_scaling_creates_no_revision(harness):
+    harness.apply(deployment())
+    harness.settle(1)
+    harness.apply(deployment(replicas=3))
+    harness.settle(1)
+    assert len(harness.pods) == 3
+    harness.apply(deployment(replicas=0))
+    harness.settle(1)
+    assert harness.pods == []
+    assert len(harness.replica_sets) == 1
+    messages = [item["message"] for item in harness.events("ScalingReplicaSet")]
     assert {message.rpartition("from ")[2] for message in messages} == {
         "0 to 1",
         "1 to 3",
@@ -147,82 +147,82 @@ def test_scaling_creates_no_revision(bench):
     }
 
 
-def test_paused_deployment_does_not_roll_out(bench):
-    bench.apply(deployment())
-    bench.settle(1)
-    bench.apply(deployment(image=NEXT, paused=True))
-    bench.settle(1)
-    assert len(bench.replica_sets) == 1
-    assert bench.deployment()["status"]["observedGeneration"] == 2
-    bench.apply(deployment(image=NEXT, paused=False))
-    bench.settle(2)
-    assert {pod["spec"]["containers"][0]["image"] for pod in bench.pods} == {NEXT}
+def test_paused_deployment_does_not_roll_out(harness):
+    harness.apply(deployment())
+    harness.settle(1)
+    harness.apply(deployment(image=NEXT, paused=True))
+    harness.settle(1)
+    assert len(harness.replica_sets) == 1
+    assert harness.deployment()["status"]["observedGeneration"] == 2
+    harness.apply(deployment(image=NEXT, paused=False))
+    harness.settle(2)
+    assert {pod["spec"]["containers"][0]["image"] for pod in harness.pods} == {NEXT}
 
 
-def test_deleted_pod_is_replaced(bench):
-    bench.apply(deployment())
-    bench.settle(1)
-    (deleted,) = bench.pods
-    bench.store.remove(resources.POD, "default", deleted["metadata"]["name"])
-    bench.settle(1)
-    (pod,) = bench.pods
+def test_deleted_pod_is_replaced(harness):
+    harness.apply(deployment())
+    harness.settle(1)
+    (deleted,) = harness.pods
+    harness.store.remove(resources.POD, "default", deleted["metadata"]["name"])
+    harness.settle(1)
+    (pod,) = harness.pods
     assert pod["metadata"]["name"] != deleted["metadata"]["name"]
 
 
-def test_dependents_are_deleted_with_owner(bench):
-    bench.apply(deployment(replicas=2))
-    bench.settle(1)
-    bench.store.remove(resources.DEPLOYMENT, "default", "api")
-    bench.settle()
-    assert bench.replica_sets == []
-    assert all(is_terminating(item) for item in bench.of(resources.POD))
-    bench.settle(1)
-    assert bench.of(resources.POD) == []
+def test_dependents_are_deleted_with_owner(harness):
+    harness.apply(deployment(replicas=2))
+    harness.settle(1)
+    harness.store.remove(resources.DEPLOYMENT, "default", "api")
+    harness.settle()
+    assert harness.replica_sets == []
+    assert all(is_terminating(item) for item in harness.of(resources.POD))
+    harness.settle(1)
+    assert harness.of(resources.POD) == []
 
 
-def test_init_containers_run_first(bench):
+def test_init_containers_run_first(harness):
     body = deployment()
     body["spec"]["template"]["spec"]["initContainers"] = [
         {"name": "migrate", "image": "registry.example/broken-image:1"}
     ]
-    bench.apply(body)
-    bench.settle(3)
-    (pod,) = bench.pods
+    harness.apply(body)
+    harness.settle(3)
+    (pod,) = harness.pods
     assert get_waiting_state(pod, "initContainerStatuses")["reason"] in {
         "ErrImagePull",
         "ImagePullBackOff",
     }
     assert get_waiting_state(pod)["reason"] == "ContainerCreating"
     body["spec"]["template"]["spec"]["initContainers"][0]["image"] = IMAGE
-    bench.apply(body)
-    bench.settle(20)
-    (pod,) = bench.pods
+    harness.apply(body)
+    harness.settle(20)
+    (pod,) = harness.pods
     (init,) = pod["status"]["initContainerStatuses"]
     assert init["state"]["terminated"]["exitCode"] == 0
     assert pod["status"]["phase"] == "Running"
 
 
-def test_repeated_event_increments_count(bench):
-    bench.apply(deployment(image="registry.example/broken-image:1"))
-    bench.settle(5)
-    failed = [item for item in bench.events("Failed") if item["message"] == "Error: ErrImagePull"]
+def test_repeated_event_increments_count(harness):
+    harness.apply(deployment(image="registry.example/broken-image:1"))
+    harness.settle(5)
+    failed = [item for item in harness.events("Failed") if item["message"] == "Error: ErrImagePull"]
     (event,) = failed
     assert event["count"] > 1
     assert event["type"] == "Warning"
 
 
-def test_events_expire_after_an_hour(bench):
-    bench.apply(deployment())
-    bench.settle(1)
-    old = copy.deepcopy(bench.events("Started")[0])
+def test_events_expire_after_an_hour(harness):
+    harness.apply(deployment())
+    harness.settle(1)
+    old = copy.deepcopy(harness.events("Started")[0])
     old["lastTimestamp"] = "2020-01-01T00:00:00Z"
-    bench.store.update(resources.EVENT, old)
-    expire_events(bench.store)
-    assert bench.events("Started") == []
-    assert bench.events("Scheduled")
+    harness.store.update(resources.EVENT, old)
+    expire_events(harness.store)
+    assert harness.events("Started") == []
+    assert harness.events("Scheduled")
 
 
-def test_controller_error_on_one_object_does_not_affect_others(bench, monkeypatch, caplog):
+def test_controller_error_on_one_object_does_not_affect_others(harness, monkeypatch, caplog):
     real = deployments.reconcile
     others = loop.CONTROLLERS[1:]
 
@@ -232,42 +232,42 @@ def test_controller_error_on_one_object_does_not_affect_others(bench, monkeypatc
         real(cluster, body)
 
     monkeypatch.setattr(loop, "CONTROLLERS", ((failing_reconcile, resources.DEPLOYMENT), *others))
-    bench.apply(deployment("bad"))
-    bench.apply(deployment("good"))
-    bench.settle(1)
-    assert len(bench.pods) == 1
+    harness.apply(deployment("bad"))
+    harness.apply(deployment("good"))
+    harness.settle(1)
+    assert len(harness.pods) == 1
     assert caplog.text.count("failed to reconcile bad") == 1
-    bench.apply(deployment("bad", replicas=2))
-    bench.settle(1)
+    harness.apply(deployment("bad", replicas=2))
+    harness.settle(1)
     assert caplog.text.count("failed to reconcile bad") == 2
 
 
-def test_paused_cluster_does_not_busy_wait(bench):
-    bench.apply(deployment())
-    bench.settle()
-    bench.time += 10
-    assert bench.controllers.seconds_until_next_step() == 0
-    bench.cluster.paused = True
-    assert bench.controllers.seconds_until_next_step() == 1
+def test_paused_cluster_does_not_busy_wait(harness):
+    harness.apply(deployment())
+    harness.settle()
+    harness.time += 10
+    assert harness.controllers.seconds_until_next_step() == 0
+    harness.cluster.paused = True
+    assert harness.controllers.seconds_until_next_step() == 1
 
 
-def test_min_ready_seconds_delay_availability(bench):
-    bench.apply(deployment(minReadySeconds=3600))
-    bench.settle(2)
-    status = bench.deployment()["status"]
+def test_min_ready_seconds_delay_availability(harness):
+    harness.apply(deployment(minReadySeconds=3600))
+    harness.settle(2)
+    status = harness.deployment()["status"]
     assert status["readyReplicas"] == 1
     assert "availableReplicas" not in status
 
 
-def test_controllers_yield_to_event_loop_between_steps(bench):
-    bench.apply(deployment(replicas=3))
+def test_controllers_yield_to_event_loop_between_steps(harness):
+    harness.apply(deployment(replicas=3))
 
     async def revisions():
-        controllers = asyncio.create_task(bench.controllers.run(Snapshot(bench.store, None)))
-        history = [bench.store.revision]
+        controllers = asyncio.create_task(harness.controllers.run(Snapshot(harness.store, None)))
+        history = [harness.store.revision]
         for _ in range(20):
             await asyncio.sleep(0)
-            history.append(bench.store.revision)
+            history.append(harness.store.revision)
         controllers.cancel()
         return history
 

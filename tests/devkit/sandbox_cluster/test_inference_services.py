@@ -23,10 +23,10 @@ def canary(name, percent=10, address="s3://models/fraud/2", **fields):
     return {"trafficPercent": percent, "predictor": {"name": name, "model": model, **fields}}
 
 
-def put(bench, body, seconds=2.0):
-    bench.apply(body, resource=INFERENCE_SERVICE)
-    bench.settle(seconds)
-    (stored,) = bench.of(INFERENCE_SERVICE)
+def put(harness, body, seconds=2.0):
+    harness.apply(body, resource=INFERENCE_SERVICE)
+    harness.settle(seconds)
+    (stored,) = harness.of(INFERENCE_SERVICE)
     return stored["status"]
 
 
@@ -34,45 +34,45 @@ def condition(status, kind="Ready"):
     return next(item for item in status["conditions"] if item["type"] == kind)["status"]
 
 
-def test_model_loads_and_service_is_ready(bench):
-    status = put(bench, service())
+def test_model_loads_and_service_is_ready(harness):
+    status = put(harness, service())
     assert status["modelStatus"]["transitionStatus"] == "UpToDate"
     assert status["deploymentMode"] == "Standard"
     assert (condition(status), condition(status, "Stopped")) == ("True", "False")
 
 
 @pytest.mark.parametrize("address", ["s3://models/broken-fraud/1", "mlflow-artifacts:/1/model"])
-def test_storage_uri_selects_load_failure(bench, address):
-    status = put(bench, service(address))
+def test_storage_uri_selects_load_failure(harness, address):
+    status = put(harness, service(address))
     assert status["modelStatus"]["transitionStatus"] == "BlockedByFailedLoad"
     assert status["modelStatus"]["lastFailureInfo"]["exitCode"] == 1
     assert address in status["modelStatus"]["lastFailureInfo"]["message"]
 
 
-def test_service_stays_ready_while_update_fails(bench):
-    put(bench, service())
-    bench.cluster.faults.add({"kind": "model_load", "address": "fraud/2", "message": "gone"})
-    status = put(bench, service("s3://models/fraud/2"))
+def test_service_stays_ready_while_update_fails(harness):
+    put(harness, service())
+    harness.cluster.faults.add({"kind": "model_load", "address": "fraud/2", "message": "gone"})
+    status = put(harness, service("s3://models/fraud/2"))
     assert condition(status) == "True"
     assert status["modelStatus"]["states"]["activeModelState"] == "Loaded"
     assert status["modelStatus"]["lastFailureInfo"]["message"] == "gone"
 
 
-def test_model_loads_when_fault_is_removed(bench):
-    bench.cluster.faults.add({"kind": "model_load", "address": "fraud"})
-    assert condition(put(bench, service())) == "False"
-    bench.cluster.faults.remove_all()
-    bench.settle(12)
-    (stored,) = bench.of(INFERENCE_SERVICE)
+def test_model_loads_when_fault_is_removed(harness):
+    harness.cluster.faults.add({"kind": "model_load", "address": "fraud"})
+    assert condition(put(harness, service())) == "False"
+    harness.cluster.faults.remove_all()
+    harness.settle(12)
+    (stored,) = harness.of(INFERENCE_SERVICE)
     assert condition(stored["status"]) == "True"
 
 
-def test_deployment_is_deleted_with_service(bench):
-    put(bench, service())
-    assert len(bench.of(resources.DEPLOYMENT)) == 1
-    bench.cluster.store.remove(INFERENCE_SERVICE, "default", "fraud")
-    bench.settle(2)
-    assert bench.of(resources.DEPLOYMENT) == []
+def test_deployment_is_deleted_with_service(harness):
+    put(harness, service())
+    assert len(harness.of(resources.DEPLOYMENT)) == 1
+    harness.cluster.store.remove(INFERENCE_SERVICE, "default", "fraud")
+    harness.settle(2)
+    assert harness.of(resources.DEPLOYMENT) == []
 
 
 @pytest.mark.parametrize(
@@ -85,9 +85,9 @@ def test_deployment_is_deleted_with_service(bench):
         ([canary("b", minReplicas=2)], "must not exceed stable predictor minReplicas (1)"),
     ],
 )
-def test_invalid_canary_is_rejected(bench, canaries, message):
+def test_invalid_canary_is_rejected(harness, canaries, message):
     with pytest.raises(StatusError) as error:
-        put(bench, service(canary=canaries))
+        put(harness, service(canary=canaries))
     assert error.value.code == 403
     assert message in error.value.message
 
@@ -104,51 +104,51 @@ def test_invalid_canary_is_rejected(bench, canaries, message):
     ],
     ids=["none", "text", "model", "replicas", "canary", "number"],
 )
-def test_invalid_service_does_not_affect_others(bench, spec):
+def test_invalid_service_does_not_affect_others(harness, spec):
     try:
-        bench.apply(service(**spec), resource=INFERENCE_SERVICE)
+        harness.apply(service(**spec), resource=INFERENCE_SERVICE)
     except StatusError:
         return
     other = service()
     other["metadata"]["name"] = "churn"
-    bench.apply(other, resource=INFERENCE_SERVICE)
-    bench.settle(2)
-    stored = {item["metadata"]["name"]: item for item in bench.of(INFERENCE_SERVICE)}
+    harness.apply(other, resource=INFERENCE_SERVICE)
+    harness.settle(2)
+    stored = {item["metadata"]["name"]: item for item in harness.of(INFERENCE_SERVICE)}
     assert condition(stored["churn"]["status"]) == "True"
 
 
-def test_crd_required_fields_are_enforced(bench):
+def test_crd_required_fields_are_enforced(harness):
     """KServe's clients send an empty name, because the CRD requires one and the webhook forbids it."""
     nameless = canary("b")
     del nameless["predictor"]["model"]["name"]
     with pytest.raises(StatusError) as error:
-        put(bench, service(canary=[nameless]))
+        put(harness, service(canary=[nameless]))
     assert error.value.code == 422
     assert error.value.message.endswith("spec.canary[0].predictor.model.name: Required value")
-    put(bench, service(canary=[canary("b")]))
+    put(harness, service(canary=[canary("b")]))
 
 
-def test_apply_with_undeclared_field_is_rejected(bench):
+def test_apply_with_undeclared_field_is_rejected(harness):
     body = service()
     body["spec"]["predictor"]["model"]["uri"] = "s3://models/fraud/1"
     with pytest.raises(StatusError, match=r"\.spec\.predictor\.model\.uri: field not declared"):
-        put(bench, body)
+        put(harness, body)
 
 
 @pytest.mark.parametrize("mode", ["Standard", "Knative"])
-def test_every_status_matches_crd_schema(bench, mode):
+def test_every_status_matches_crd_schema(harness, mode):
     schema = crds.load_strict_schema("inferenceservices")["properties"]["status"]
     body = service(canary=[canary("b")] if mode == "Standard" else [])
     body["metadata"]["annotations"] = {"serving.kserve.io/deploymentMode": mode}
-    bench.apply(body, resource=INFERENCE_SERVICE)
+    harness.apply(body, resource=INFERENCE_SERVICE)
     for _ in range(20):
-        bench.settle(0.1)
-        (stored,) = bench.of(INFERENCE_SERVICE)
+        harness.settle(0.1)
+        (stored,) = harness.of(INFERENCE_SERVICE)
         jsonschema.validate(stored["status"], schema)
 
 
-def test_canary_status_repeats_spec_without_model_status(bench):
-    status = put(bench, service(canary=[canary("b", 20)]))
+def test_canary_status_repeats_spec_without_model_status(harness):
+    status = put(harness, service(canary=[canary("b", 20)]))
     assert status["canaryStatuses"] == [
         {
             "name": "b",
@@ -159,8 +159,8 @@ def test_canary_status_repeats_spec_without_model_status(bench):
     ]
 
 
-def weights(bench):
-    (route,) = bench.of(resources.HTTP_ROUTE)
+def weights(harness):
+    (route,) = harness.of(resources.HTTP_ROUTE)
     (rule,) = route["spec"]["rules"]
     return {item["name"]: item.get("weight") for item in rule["backendRefs"]}
 
@@ -173,38 +173,38 @@ def weights(bench):
     ],
     ids=["after 0.20.0", "0.20.0"],
 )
-def test_canary_gets_traffic_only_if_kserve_splits_routes(bench, fault, expected):
+def test_canary_gets_traffic_only_if_kserve_splits_routes(harness, fault, expected):
     if fault:
-        bench.cluster.faults.add({"kind": fault})
-    put(bench, service(canary=[canary("b", 20)]))
-    assert weights(bench) == expected
+        harness.cluster.faults.add({"kind": fault})
+    put(harness, service(canary=[canary("b", 20)]))
+    assert weights(harness) == expected
 
 
-def test_canary_replicas_default_to_traffic_share(bench):
+def test_canary_replicas_default_to_traffic_share(harness):
     predictor = service()["spec"]["predictor"] | {"minReplicas": 4}
-    put(bench, service(predictor=predictor, canary=[canary("b", 0), canary("c", 50)]))
+    put(harness, service(predictor=predictor, canary=[canary("b", 0), canary("c", 50)]))
     replicas = {
         item["metadata"]["name"]: item["spec"]["replicas"]
-        for item in bench.of(resources.DEPLOYMENT)
+        for item in harness.of(resources.DEPLOYMENT)
     }
     assert replicas == {"fraud-predictor": 2, "fraud-b-predictor": 0, "fraud-c-predictor": 2}
 
 
-def test_canary_uses_runtime_of_stable_predictor(bench):
+def test_canary_uses_runtime_of_stable_predictor(harness):
     other = canary("b")
     other["predictor"]["model"]["modelFormat"] = {"name": "xgboost"}
-    put(bench, service(canary=[other]))
-    (event,) = [item for item in bench.of(resources.EVENT) if item["reason"] == "InternalError"]
+    put(harness, service(canary=[other]))
+    (event,) = [item for item in harness.of(resources.EVENT) if item["reason"] == "InternalError"]
     assert (
         "fails to build resources for canary b: specified runtime kserve-sklearnserver"
         in event["message"]
     )
 
 
-def test_mlflow_model_requires_protocol_v2(bench):
+def test_mlflow_model_requires_protocol_v2(harness):
     body = service()
     body["spec"]["predictor"]["model"]["modelFormat"] = {"name": "mlflow"}
-    status = put(bench, body)
+    status = put(harness, body)
     assert status["modelStatus"]["lastFailureInfo"]["reason"] == "NoSupportingRuntime"
     body["spec"]["predictor"]["model"]["protocolVersion"] = "v2"
-    assert condition(put(bench, body)) == "True"
+    assert condition(put(harness, body)) == "True"

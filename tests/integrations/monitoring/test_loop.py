@@ -17,7 +17,7 @@ from tests import factories
 from tests.guarantees.inputs.responsibility import is_excluded, shows_responsibility
 from tests.integrations.monitoring.scenario import MonitoredSite, finish, pass_time, run_workers
 from tests.integrations.monitoring.test_checks import EVIDENTLY
-from tests.models_registry.conftest import add_bench, anna, fake_mlflow, tokens  # noqa: F401 -- fixtures
+from tests.models_registry.conftest import add_retraining, anna, fake_mlflow, tokens  # noqa: F401 -- fixtures
 from tests.models_registry.retraining.test_version_linking import approve_as
 from tests.models_registry.scenario import RegistryScenario, register_trained_version
 from tests.releases.scenario import ENGINEERING
@@ -28,7 +28,7 @@ RETRAIN = {"reaction": "retraining", "open_change_request": True}
 class Loop(MonitoredSite):
     def retrain(self):
         """Start the requested run, and register its version as a training pipeline does."""
-        request = self.bench.process(RetrainingRequest.objects.get())
+        request = self.training.process(RetrainingRequest.objects.get())
         assert request.state == "triggered"
         tags = {RETRAINING_TAG: request.own_id}
         register_trained_version(self.writer, "credit", tags=tags, user="tom@example.com")
@@ -44,7 +44,7 @@ class Loop(MonitoredSite):
 
 
 @pytest.fixture
-def loop(cached_scenario, fake_mlflow, anna, add_bench):  # noqa: F811 -- fixtures
+def loop(cached_scenario, fake_mlflow, anna, add_retraining):  # noqa: F811 -- fixtures
     cached_scenario.set_executor("manual")
     loop = Loop(cached_scenario)
     loop.writer, loop.model_project = (
@@ -54,7 +54,7 @@ def loop(cached_scenario, fake_mlflow, anna, add_bench):  # noqa: F811 -- fixtur
     anna.model("credit")
     register_trained_version(anna, "credit")
     loop.model_project.sync()
-    loop.bench = add_bench("webhook", loop.model_project.model("credit"))
+    loop.training = add_retraining("webhook", loop.model_project.model("credit"))
     loop.deploy(loop.model_project.version("credit").artifact_version)
     return loop
 
@@ -72,7 +72,7 @@ def test_drift_report_leads_to_a_deployed_model(loop, client):
     client.force_login(factories.person("priya"))
     assert request.label in client.get(f"/findings/{finding.pk}/").text
     assert "was retrained because of" in client.get(f"/change-requests/{request.label}/").text
-    assert finding.sentence in client.get(f"/models/{loop.bench.model.pk}/", follow=True).text
+    assert finding.sentence in client.get(f"/models/{loop.training.model.pk}/", follow=True).text
     with pytest.raises(SelfApproval):
         approve_as(request, "tom")
     assert is_excluded(loop.scenario.oskar, request)
@@ -125,7 +125,7 @@ def test_version_is_submitted_only_if_the_rule_says_so(loop):
 
 
 def test_retraining_is_requested_after_the_cooldown(loop):
-    earlier = loop.bench.start_run()
+    earlier = loop.training.start_run()
     register_trained_version(loop.writer, "credit", tags={RETRAINING_TAG: earlier.own_id})
     loop.model_project.sync()
     loop.add_rule(**RETRAIN)

@@ -16,10 +16,10 @@ WORKER_SCRIPT = (
 
 
 @pytest.mark.django_db(transaction=True)
-def test_killed_worker_does_not_cause_duplicate_run(make_bench, tokens):
-    bench = make_bench("jenkins")
-    bench.tool.faults = ["hang"]
-    request = bench.request()
+def test_killed_worker_does_not_cause_duplicate_run(make_retraining, tokens):
+    retraining = make_retraining("jenkins")
+    retraining.tool.faults = ["hang"]
+    request = retraining.request()
     child = subprocess.Popen(
         [sys.executable, "-c", WORKER_SCRIPT.format(request.pk)],
         cwd=CHECKOUT,
@@ -28,9 +28,9 @@ def test_killed_worker_does_not_cause_duplicate_run(make_bench, tokens):
             RETRAINING_SECRETS_DIR=str(tokens),
         ),
     )
-    wait_for(lambda: bench.tool.started, seconds=60)
+    wait_for(lambda: retraining.tool.started, seconds=60)
     child.kill()
     child.wait()
     assert reload_request(request).called_at is not None
-    assert bench.process(request).state == "triggered"
-    assert bench.tool.started == [request.own_id]
+    assert retraining.process(request).state == "triggered"
+    assert retraining.tool.started == [request.own_id]

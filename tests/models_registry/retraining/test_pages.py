@@ -27,9 +27,9 @@ TRIGGER_FORM = {
 
 
 @pytest.fixture
-def staffed(cached_credit, add_bench):
+def staffed(cached_credit, add_retraining):
     """Return a retraining scenario in a project where every sample user has a role."""
-    return add_bench("airflow", create_model(cached_credit))
+    return add_retraining("airflow", create_model(cached_credit))
 
 
 @pytest.fixture
@@ -290,8 +290,8 @@ def test_api_updates_trigger_without_exposing_secret(staffed, tokens):
 @pytest.mark.browser
 @pytest.mark.drill
 @pytest.mark.django_db(transaction=True)
-def test_pages_have_no_accessibility_violations(cached_credit, add_bench, page, live_server):
-    staffed = add_bench("gitlab_trigger", create_model(cached_credit))
+def test_pages_have_no_accessibility_violations(cached_credit, add_retraining, page, live_server):
+    staffed = add_retraining("gitlab_trigger", create_model(cached_credit))
     withdraw_retraining(staffed.start_run(), comment="x", by=factories.admin())
     staffed.tool.faults = ["lost"]
     request = staffed.process(staffed.start_run(by="oskar", override="Now."))

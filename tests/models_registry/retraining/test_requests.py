@@ -67,8 +67,8 @@ def test_ended_request_changes_only_for_late_version():
 # Requesting
 
 
-def test_request_is_stored_and_audited_with_reason(bench):
-    request = bench.request()
+def test_request_is_stored_and_audited_with_reason(retraining):
+    request = retraining.request()
     assert (request.state, request.origin) == ("requested", Origin.PERSON)
     assert get_event_descriptions(request) == [
         "Tom Becker requested retraining of credit-risk: Drift in the north."
@@ -76,54 +76,58 @@ def test_request_is_stored_and_audited_with_reason(bench):
     assert request.expires_at - request.requested_at == timedelta(hours=24)
 
 
-def test_reason_is_required(bench):
+def test_reason_is_required(retraining):
     for reason in ("", "   ", "x" * 2001, "\x00"):
         with pytest.raises(InvalidInput):
-            bench.request(reason=reason)
+            retraining.request(reason=reason)
     assert not RetrainingRequest.objects.exists()
 
 
-def test_viewer_cannot_request_retraining(bench):
-    factories.member("vera", bench.model.registry.project)
+def test_viewer_cannot_request_retraining(retraining):
+    factories.member("vera", retraining.model.registry.project)
     for username in ("vera", "olga"):
         with pytest.raises(NotPermitted):
-            bench.request(by=username)
+            retraining.request(by=username)
     assert not RetrainingRequest.objects.exists()
 
 
-def test_only_service_account_can_use_monitor_origin(bench):
-    service_account = factories.service_account(bench.model.registry.project, "drift-watch").user
+def test_only_service_account_can_use_monitor_origin(retraining):
+    service_account = factories.service_account(
+        retraining.model.registry.project, "drift-watch"
+    ).user
     with pytest.raises(InvalidInput, match="service account"):
-        bench.request(for_monitor=True)
-    assert bench.request(by=service_account.username, for_monitor=True).origin == Origin.MONITOR
+        retraining.request(for_monitor=True)
+    assert (
+        retraining.request(by=service_account.username, for_monitor=True).origin == Origin.MONITOR
+    )
 
 
-def test_model_can_have_only_one_open_request(bench):
-    first = bench.request()
+def test_model_can_have_only_one_open_request(retraining):
+    first = retraining.request()
     with pytest.raises(
         RetrainingAlreadyRequested,
         match=rf"already has an open retraining request, RETRAIN-{first.pk} \(requested\)",
     ):
-        bench.request()
+        retraining.request()
 
 
-def test_database_enforces_one_open_request_per_model(bench, monkeypatch):
-    bench.request()
+def test_database_enforces_one_open_request_per_model(retraining, monkeypatch):
+    retraining.request()
     monkeypatch.setattr(
         "models_registry.actions.request_retraining._check_no_open_request", lambda m: None
     )
     with pytest.raises(AlreadyExists):
-        bench.request()
+        retraining.request()
 
 
 @pytest.mark.django_db(transaction=True)
-def test_only_one_concurrent_request_succeeds(make_bench):
-    bench = make_bench()
+def test_only_one_concurrent_request_succeeds(make_retraining):
+    retraining = make_retraining()
     results = []
 
     def ask():
         try:
-            results.append(bench.request().pk)
+            results.append(retraining.request().pk)
         except RetrainingAlreadyRequested:
             results.append("duplicate")
         finally:
@@ -137,29 +141,32 @@ def test_only_one_concurrent_request_succeeds(make_bench):
     assert results.count("duplicate") == 2
 
 
-def test_request_requires_enabled_trigger(bench):
-    bench.change(is_active=False)
+def test_request_requires_enabled_trigger(retraining):
+    retraining.change(is_active=False)
     with pytest.raises(RetrainingTriggerMissing, match="is disabled"):
-        bench.request()
-    bench.model = create_model(bench.model.registry.project, "fraud")
+        retraining.request()
+    retraining.model = create_model(retraining.model.registry.project, "fraud")
     with pytest.raises(RetrainingTriggerMissing, match="fraud has no retraining trigger"):
-        bench.request()
+        retraining.request()
 
 
-def test_model_falls_back_to_project_trigger(bench):
-    project = bench.model.registry.project
+def test_model_falls_back_to_project_trigger(retraining):
+    project = retraining.model.registry.project
     default = create_trigger(
-        project, None, build_trigger_spec(bench.tool, "airflow", "credit"), by=factories.admin()
+        project,
+        None,
+        build_trigger_spec(retraining.tool, "airflow", "credit"),
+        by=factories.admin(),
     )
-    assert RetrainingTrigger.objects.get_for_model(bench.model) == bench.trigger
+    assert RetrainingTrigger.objects.get_for_model(retraining.model) == retraining.trigger
     assert RetrainingTrigger.objects.get_for_model(create_model(project, "fraud")) == default
 
 
-def test_deleted_model_cannot_be_retrained(bench):
-    bench.model.gone_at = timezone.now()
-    bench.model.save()
+def test_deleted_model_cannot_be_retrained(retraining):
+    retraining.model.gone_at = timezone.now()
+    retraining.model.save()
     with pytest.raises(InvalidRetrainingState, match="was deleted in MLflow"):
-        bench.request()
+        retraining.request()
 
 
 # Cooldown
@@ -169,57 +176,57 @@ def withdraw(request):
     withdraw_retraining(request, comment="enough", by=factories.admin())
 
 
-def test_cooldown_blocks_new_request_after_training(bench):
-    withdraw(bench.start_run())
+def test_cooldown_blocks_new_request_after_training(retraining):
+    withdraw(retraining.start_run())
     with pytest.raises(CooldownActive, match=r"retraining cooldown until 20\d\d-.* UTC") as error:
-        bench.request()
+        retraining.request()
     assert error.value.extra["possible_from"].endswith("Z")
     RetrainingRequest.objects.update(called_at=timezone.now() - timedelta(hours=1, seconds=1))
-    assert bench.request()
+    assert retraining.request()
 
 
-def test_new_trigger_does_not_reset_cooldown(bench):
-    withdraw(bench.start_run())
+def test_new_trigger_does_not_reset_cooldown(retraining):
+    withdraw(retraining.start_run())
     RetrainingTrigger.objects.update(model=None)
-    project = bench.model.registry.project
+    project = retraining.model.registry.project
     create_trigger(
         project,
-        bench.model,
-        build_trigger_spec(bench.tool, "airflow", "credit"),
+        retraining.model,
+        build_trigger_spec(retraining.tool, "airflow", "credit"),
         by=factories.admin(),
     )
     with pytest.raises(CooldownActive):
-        bench.request()
+        retraining.request()
 
 
-def test_project_admin_can_override_cooldown_with_audited_reason(bench):
-    factories.member("oskar", bench.model.registry.project)
-    withdraw(bench.start_run())
+def test_project_admin_can_override_cooldown_with_audited_reason(retraining):
+    factories.member("oskar", retraining.model.registry.project)
+    withdraw(retraining.start_run())
     with pytest.raises(NotPermitted):
-        bench.request(override="I am in a hurry.")
-    request = bench.request(by="oskar", override="The data was wrong.")
+        retraining.request(override="I am in a hurry.")
+    request = retraining.request(by="oskar", override="The data was wrong.")
     assert "Cooldown override: The data was wrong." in get_event_descriptions(request)[0]
 
 
-def test_unneeded_override_is_not_recorded(bench):
-    request = bench.request(by="admin", override="In case of need.")
+def test_unneeded_override_is_not_recorded(retraining):
+    request = retraining.request(by="admin", override="In case of need.")
     assert request.override == ""
     assert "Cooldown override" not in get_event_descriptions(request)[0]
 
 
-def test_rejected_call_does_not_start_cooldown(bench, tokens):
+def test_rejected_call_does_not_start_cooldown(retraining, tokens):
     (tokens / "credit.train").write_text("robot:wrong")
-    assert bench.start_run().state == "failed"
-    assert bench.request()
+    assert retraining.start_run().state == "failed"
+    assert retraining.request()
 
 
 # Withdrawal, verification and expiry
 
 
-def test_only_requester_or_project_admin_can_withdraw(bench):
-    project = bench.model.registry.project
+def test_only_requester_or_project_admin_can_withdraw(retraining):
+    project = retraining.model.registry.project
     factories.member("priya", project)
-    request = bench.request()
+    request = retraining.request()
     with pytest.raises(NotPermitted):
         withdraw_retraining(request, comment="no", by=factories.person("priya"))
     with pytest.raises(InvalidInput):
@@ -230,22 +237,22 @@ def test_only_requester_or_project_admin_can_withdraw(bench):
     assert get_event_descriptions(request)[-1].endswith(
         f"withdrew RETRAIN-{request.pk} of credit-risk: Found the bug."
     )
-    bench.process(request)
-    assert bench.tool.started == []
+    retraining.process(request)
+    assert retraining.tool.started == []
     with pytest.raises(InvalidRetrainingState, match="its status is withdrawn"):
         withdraw_retraining(request, comment="again", by=factories.person("tom"))
 
 
-def make_unclear_request(make_bench):
-    bench = make_bench("gitlab_trigger")
-    bench.tool.faults = ["lost"]
-    request = bench.process(bench.start_run())
+def make_unclear_request(make_retraining):
+    retraining = make_retraining("gitlab_trigger")
+    retraining.tool.faults = ["lost"]
+    request = retraining.process(retraining.start_run())
     assert request.state == "unclear"
-    return bench, request
+    return retraining, request
 
 
-def test_user_confirms_that_run_started(make_bench):
-    bench, request = make_unclear_request(make_bench)
+def test_user_confirms_that_run_started(make_retraining):
+    retraining, request = make_unclear_request(make_retraining)
     tom = factories.person("tom")
     with pytest.raises(InvalidInput):
         verify_retraining_start(request, has_begun=True, comment="", by=tom)
@@ -254,21 +261,21 @@ def test_user_confirms_that_run_started(make_bench):
     assert "was begun: Pipeline 42." in get_event_descriptions(request)[-1]
     with pytest.raises(InvalidRetrainingState):
         verify_retraining_start(request, has_begun=True, comment="again", by=tom)
-    request = bench.process(request)
+    request = retraining.process(request)
     assert request.try_at == request.expires_at  # A trigger token cannot poll the run's status.
 
 
-def test_user_reporting_no_run_triggers_it_again(make_bench):
-    bench, request = make_unclear_request(make_bench)
+def test_user_reporting_no_run_triggers_it_again(make_retraining):
+    retraining, request = make_unclear_request(make_retraining)
     with pytest.raises(NotPermitted):
         verify_retraining_start(request, has_begun=False, comment="x", by=factories.person("vera"))
     verify_retraining_start(request, has_begun=False, comment="None.", by=factories.person("tom"))
-    assert bench.process(request).state == "triggered"
-    assert len(bench.tool.started) == 2  # The user was wrong, so there is a duplicate run.
+    assert retraining.process(request).state == "triggered"
+    assert len(retraining.tool.started) == 2  # The user was wrong, so there is a duplicate run.
 
 
-def test_request_expires_without_new_version(bench):
-    request = bench.start_run()
+def test_request_expires_without_new_version(retraining):
+    request = retraining.start_run()
     sweep_retraining()
     assert reload_request(request).state == "triggered"
     RetrainingRequest.objects.update(expires_at=timezone.now())
@@ -283,9 +290,9 @@ def test_request_expires_without_new_version(bench):
     assert len(get_event_descriptions(request)) == 3
 
 
-def test_expired_request_explains_why_run_never_started(bench, tokens):
+def test_expired_request_explains_why_run_never_started(retraining, tokens):
     (tokens / "credit.train").unlink()
-    request = bench.start_run()
+    request = retraining.start_run()
     assert (request.state, request.called_at) == ("requested", None)
     RetrainingRequest.objects.update(expires_at=timezone.now())
     sweep_retraining()
@@ -298,16 +305,16 @@ def test_expired_request_explains_why_run_never_started(bench, tokens):
 # Triggers
 
 
-def test_trigger_changes_are_audited(bench):
-    bench.change(cooldown_seconds=60, parameters={"data": "2026-11"})
+def test_trigger_changes_are_audited(retraining):
+    retraining.change(cooldown_seconds=60, parameters={"data": "2026-11"})
     events = attach_descriptions(
-        Event.objects.filter(stream=bench.trigger.audit_stream).order_by("pk")
+        Event.objects.filter(stream=retraining.trigger.audit_stream).order_by("pk")
     )
     first, second = (event.sentence for event in events)
     assert first == "Admin created a retraining trigger for credit-risk: Airflow DAG at 127.0.0.1."
     assert "parameters from data=2026-10 to data=2026-11" in second
-    bench.change()  # No change, so no event.
-    assert Event.objects.filter(stream=bench.trigger.audit_stream).count() == 2
+    retraining.change()  # No change, so no event.
+    assert Event.objects.filter(stream=retraining.trigger.audit_stream).count() == 2
 
 
 INVALID_SETTINGS = {
@@ -334,41 +341,41 @@ INVALID_SETTINGS = {
 }
 
 
-def test_invalid_trigger_settings_are_rejected_per_field(bench):
+def test_invalid_trigger_settings_are_rejected_per_field(retraining):
     error_fields = {}
     for name, (_, change) in INVALID_SETTINGS.items():
         with pytest.raises(InvalidInput) as error:
-            bench.change(**change)
+            retraining.change(**change)
         error_fields[name] = list(error.value.fields)
     assert error_fields == {name: [field] for name, (field, _) in INVALID_SETTINGS.items()}
 
 
-def test_one_trigger_per_model_and_one_default_per_project(bench):
+def test_one_trigger_per_model_and_one_default_per_project(retraining):
     project, spec = (
-        bench.model.registry.project,
-        build_trigger_spec(bench.tool, "airflow", "credit"),
+        retraining.model.registry.project,
+        build_trigger_spec(retraining.tool, "airflow", "credit"),
     )
     with pytest.raises(AlreadyExists):
-        create_trigger(project, bench.model, spec, by=factories.admin())
+        create_trigger(project, retraining.model, spec, by=factories.admin())
     create_trigger(project, None, spec, by=factories.admin())
     with pytest.raises(AlreadyExists):
         create_trigger(project, None, spec, by=factories.admin())
     other = factories.project("payments", environments=[])
     with pytest.raises(InvalidTrigger, match="does not belong to project"):
-        create_trigger(other, bench.model, spec, by=factories.admin())
+        create_trigger(other, retraining.model, spec, by=factories.admin())
 
 
-def test_creating_trigger_requires_project_admin(bench):
+def test_creating_trigger_requires_project_admin(retraining):
     project, spec = (
-        bench.model.registry.project,
-        build_trigger_spec(bench.tool, "airflow", "credit"),
+        retraining.model.registry.project,
+        build_trigger_spec(retraining.tool, "airflow", "credit"),
     )
     with pytest.raises(NotPermitted):
         create_trigger(project, None, spec, by=factories.person("tom"))
 
 
-def test_erasure_removes_reasons_and_keeps_request(bench):
-    request = bench.request(by="admin")
+def test_erasure_removes_reasons_and_keeps_request(retraining):
+    request = retraining.request(by="admin")
     RetrainingRequest.objects.update(override="In a hurry.")
     assert erase(factories.admin()).counts["reasons"] == 1
     request = reload_request(request)

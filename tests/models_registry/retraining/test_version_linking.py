@@ -34,12 +34,12 @@ TWO_APPROVALS_POLICY = {
 
 
 @pytest.fixture
-def back(model_project, anna, add_bench):
+def linked_retraining(model_project, anna, add_retraining):
     """Return a retraining scenario whose model exists in the fake MLflow server."""
     anna.model("credit-risk")
     model_project.sync()
     factories.member("dana", model_project.project, "developer")
-    return add_bench("webhook", model_project.model("credit-risk"))
+    return add_retraining("webhook", model_project.model("credit-risk"))
 
 
 def only_finding():
@@ -47,8 +47,8 @@ def only_finding():
 
 
 @pytest.mark.parametrize("tagged", ["run", "version"])
-def test_tagged_version_completes_request(tagged, back, model_project, anna):
-    request = back.start_run()
+def test_tagged_version_completes_request(tagged, linked_retraining, model_project, anna):
+    request = linked_retraining.start_run()
     tag = {RETRAINING_TAG: request.own_id}
     if tagged == "run":
         register_trained_version(anna, tags=tag)
@@ -64,8 +64,8 @@ def test_tagged_version_completes_request(tagged, back, model_project, anna):
     assert model_project.findings == []
 
 
-def test_version_tag_set_later_links_request(back, model_project, anna):
-    request = back.start_run()
+def test_version_tag_set_later_links_request(linked_retraining, model_project, anna):
+    request = linked_retraining.start_run()
     register_trained_version(anna)
     model_project.sync()
     assert reload_request(request).state == "triggered"
@@ -77,8 +77,8 @@ def test_version_tag_set_later_links_request(back, model_project, anna):
     assert model_project.findings == []
 
 
-def test_run_tag_set_before_run_ends_links_request(back, model_project, anna):
-    request = back.start_run()
+def test_run_tag_set_before_run_ends_links_request(linked_retraining, model_project, anna):
+    request = linked_retraining.start_run()
     run_id = anna.run(finished=False)
     anna.version("credit-risk", run_id=run_id)
     model_project.sync()
@@ -90,18 +90,18 @@ def test_run_tag_set_before_run_ends_links_request(back, model_project, anna):
     assert reload_request(request).version == model_project.version("credit-risk")
 
 
-def test_version_can_arrive_before_call_is_recorded(back, model_project, anna):
-    request = back.request()
+def test_version_can_arrive_before_call_is_recorded(linked_retraining, model_project, anna):
+    request = linked_retraining.request()
     register_trained_version(anna, tags={RETRAINING_TAG: request.own_id})
     model_project.sync()
     assert reload_request(request).state == "returned"
-    back.process(request)
-    assert back.tool.started == []
+    linked_retraining.process(request)
+    assert linked_retraining.tool.started == []
 
 
 @pytest.mark.parametrize("state", ["failed", "expired"])
-def test_late_version_is_still_linked(state, back, model_project, anna):
-    request = back.start_run()
+def test_late_version_is_still_linked(state, linked_retraining, model_project, anna):
+    request = linked_retraining.start_run()
     RetrainingRequest.objects.update(state=state, ended_at=timezone.now())
     register_trained_version(anna, tags={RETRAINING_TAG: request.own_id})
     model_project.sync()
@@ -112,8 +112,8 @@ def test_late_version_is_still_linked(state, back, model_project, anna):
     "request_id",
     ["gatehouse-00000000-0000-4000-8000-000000000000", "RETRAIN-1", "x" * 4000, "ünsinn\n<b>"],
 )
-def test_unknown_request_id_creates_finding(request_id, back, model_project, anna):
-    request = back.start_run()
+def test_unknown_request_id_creates_finding(request_id, linked_retraining, model_project, anna):
+    request = linked_retraining.start_run()
     register_trained_version(anna, tags={RETRAINING_TAG: request_id})
     model_project.sync()
     assert reload_request(request).state == "triggered"
@@ -122,8 +122,8 @@ def test_unknown_request_id_creates_finding(request_id, back, model_project, ann
     assert len(model_project.findings) == 1  # The finding is not repeated.
 
 
-def test_request_id_of_another_model_creates_finding(back, model_project, anna):
-    other = back.start_run()
+def test_request_id_of_another_model_creates_finding(linked_retraining, model_project, anna):
+    other = linked_retraining.start_run()
     anna.model("fraud")
     register_trained_version(anna, "fraud", tags={RETRAINING_TAG: other.own_id})
     model_project.sync()
@@ -131,11 +131,11 @@ def test_request_id_of_another_model_creates_finding(back, model_project, anna):
     assert "but that request is for another model." in only_finding()
 
 
-def test_second_project_with_the_same_model_gets_no_finding(back, model_project, anna):
+def test_second_project_with_the_same_model_gets_no_finding(linked_retraining, model_project, anna):
     second = RegistryScenario.make(
         model_project.registry.tracking_url, factories.staffed_project("second")
     )
-    request = back.start_run()
+    request = linked_retraining.start_run()
     register_trained_version(anna, tags={RETRAINING_TAG: request.own_id})
     second.sync()
     assert reload_request(request).state == "triggered"
@@ -144,10 +144,10 @@ def test_second_project_with_the_same_model_gets_no_finding(back, model_project,
     assert not Finding.objects.exists()
 
 
-def test_version_older_than_request_is_not_linked(back, model_project, anna):
+def test_version_older_than_request_is_not_linked(linked_retraining, model_project, anna):
     register_trained_version(anna)
     model_project.sync()
-    request = back.start_run()
+    request = linked_retraining.start_run()
     RetrainingRequest.objects.update(requested_at=timezone.now() + timedelta(hours=1))
     anna.tag("credit-risk", 1, RETRAINING_TAG, request.own_id)
     model_project.sync()
@@ -155,8 +155,8 @@ def test_version_older_than_request_is_not_linked(back, model_project, anna):
     assert f"was registered before RETRAIN-{request.pk} was created" in only_finding()
 
 
-def test_request_is_linked_to_only_one_version(back, model_project, anna):
-    request = back.start_run()
+def test_request_is_linked_to_only_one_version(linked_retraining, model_project, anna):
+    request = linked_retraining.start_run()
     for _ in range(2):
         register_trained_version(anna, tags={RETRAINING_TAG: request.own_id})
     model_project.sync()
@@ -164,8 +164,8 @@ def test_request_is_linked_to_only_one_version(back, model_project, anna):
     assert "is already linked to another version" in only_finding()
 
 
-def test_withdrawn_request_is_not_linked(back, model_project, anna):
-    request = back.start_run()
+def test_withdrawn_request_is_not_linked(linked_retraining, model_project, anna):
+    request = linked_retraining.start_run()
     withdraw_retraining(request, comment="no", by=factories.admin())
     register_trained_version(anna, tags={RETRAINING_TAG: request.own_id})
     model_project.sync()
@@ -197,8 +197,8 @@ def approve_as(change_request, username):
 
 
 @shows_responsibility("request_retraining", "open_retraining_request")
-def test_retraining_requester_cannot_approve_new_version(back, model_project, anna):
-    request = back.start_run(by="tom")
+def test_retraining_requester_cannot_approve_new_version(linked_retraining, model_project, anna):
+    request = linked_retraining.start_run(by="tom")
     register_trained_version(anna, tags={RETRAINING_TAG: request.own_id})
     model_project.sync()
     change_request = submit_version(

@@ -30,14 +30,14 @@ EXAMPLE = {"name": "example_model", "version": "1", "source": "models:/123", "ru
 
 
 @pytest.fixture
-def hooked(model_project, secrets):
+def with_webhook(model_project, secrets):
     (secrets / "credit.webhook").write_text(SECRET)
     model_project.change(webhook_secret="credit.webhook")
     return model_project
 
 
 @pytest.fixture
-def post(hooked, client):
+def post(with_webhook, client):
     """Return a function that delivers a webhook as MLflow does. Extra keywords override headers."""
 
     def deliver(document=CREATED, *, key=None, age=0, secret=SECRET, body=None, **headers):
@@ -51,7 +51,7 @@ def post(hooked, client):
         digest = hmac.new(secret.encode(), signed, hashlib.sha256).digest()
         sent.setdefault("X-MLflow-Signature", f"v1,{base64.b64encode(digest).decode()}")
         sent = {name: value for name, value in sent.items() if value is not None}
-        url = reverse("mlflow-webhook", args=[key or hooked.registry.webhook_key])
+        url = reverse("mlflow-webhook", args=[key or with_webhook.registry.webhook_key])
         return client.post(url, raw, content_type="application/json", headers=sent)
 
     return deliver
@@ -68,18 +68,18 @@ def test_signature_matches_mlflow_test_vector():
 
 
 @pytest.mark.slow
-def test_delivery_queues_sync_of_model(hooked, post, anna):
+def test_delivery_queues_sync_of_model(with_webhook, post, anna):
     anna.model("credit-risk")
     register_trained_version(anna)
     response = post()
     assert response.json() == {"detail": "Accepted: the model is queued for sync."}
     assert not ModelVersion.objects.exists()  # The payload itself is never imported.
-    hooked.process_hints()
-    assert hooked.version("credit-risk").artifact_version
+    with_webhook.process_hints()
+    assert with_webhook.version("credit-risk").artifact_version
     assert not Hint.objects.exists()
 
 
-def test_hint_arriving_at_end_of_sync_is_requeued(hooked, anna, monkeypatch):
+def test_hint_arriving_at_end_of_sync_is_requeued(with_webhook, anna, monkeypatch):
     """The hint's own task found the registry locked, so the running sync must requeue it."""
     anna.model("credit-risk")
     release = lease.release_sync_lease
@@ -90,17 +90,17 @@ def test_hint_arriving_at_end_of_sync_is_requeued(hooked, anna, monkeypatch):
 
     monkeypatch.setattr("models_registry.actions.lease.release_sync_lease", late)
     with capture_tasks() as enqueued:
-        hooked.process_hints()
-    assert (SYNC_HINTED_MODELS_TASK, hooked.registry.pk) in enqueued
+        with_webhook.process_hints()
+    assert (SYNC_HINTED_MODELS_TASK, with_webhook.registry.pk) in enqueued
 
 
-def test_only_the_named_model_is_synced(hooked, post, anna, fake_mlflow):
+def test_only_the_named_model_is_synced(with_webhook, post, anna, fake_mlflow):
     for name in ("credit-risk", "other"):
         anna.model(name)
         anna.version(name)
     post()
     fake_mlflow.calls.clear()
-    hooked.process_hints()
+    with_webhook.process_hints()
     assert {params.get("name") for call, params in fake_mlflow.calls if call.endswith("/get")} == {
         "credit-risk"
     }
@@ -161,17 +161,17 @@ def test_unknown_registry_returns_404(post):
     assert post(key=uuid.uuid4()).status_code == 404
 
 
-def test_registry_without_secret_rejects_webhooks(hooked, post):
-    hooked.change(webhook_secret="")
+def test_registry_without_secret_rejects_webhooks(with_webhook, post):
+    with_webhook.change(webhook_secret="")
     assert post().status_code == 404
 
 
-def test_disabled_registry_rejects_webhooks(hooked, post):
-    hooked.change(is_active=False)
+def test_disabled_registry_rejects_webhooks(with_webhook, post):
+    with_webhook.change(is_active=False)
     assert post().status_code == 404
 
 
-def test_unreadable_secret_rejects_delivery(hooked, post, secrets):
+def test_unreadable_secret_rejects_delivery(with_webhook, post, secrets):
     (secrets / "credit.webhook").unlink()
     assert "webhook secret is unreadable" in post().json()["detail"]
 
@@ -193,8 +193,8 @@ def test_and_non_model_deliveries_are_ignored(post, document):
     assert not Hint.objects.exists()
 
 
-def test_model_outside_name_pattern_is_ignored(hooked, post):
-    hooked.change(name_pattern="fraud-*")
+def test_model_outside_name_pattern_is_ignored(with_webhook, post):
+    with_webhook.change(name_pattern="fraud-*")
     assert "does not match the registry's name patterns" in post().json()["detail"]
     assert not Hint.objects.exists()
 

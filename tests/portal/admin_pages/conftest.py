@@ -46,7 +46,7 @@ def policy(payments):
 
 
 @cached_fixture
-def furnished(payments, policy):
+def sample_objects(payments, policy):
     """The project, plus a team, a custom role, a service account, tokens and an empty policy."""
     from catalog.actions.add_team_member import add_team_member  # noqa: PLC0415 -- needs Django
     from catalog.actions.create_role import create_role  # noqa: PLC0415 -- needs Django

@@ -89,12 +89,12 @@ def personal_data():
 
 @pytest.mark.drill
 @pytest.mark.timeout(1800)  # `make drills` runs axe twelve times as often
-def test_pages_are_accessible_and_do_not_overflow(furnished, signed_in):
+def test_pages_are_accessible_and_do_not_overflow(sample_objects, signed_in):
     assert find_page_problems(signed_in("admin"), get_all_urls()) == []
 
 
-def test_role_is_removed_after_confirmation(furnished, signed_in):
-    tom = Membership.objects.get(user__username="tom", project=furnished)
+def test_role_is_removed_after_confirmation(sample_objects, signed_in):
+    tom = Membership.objects.get(user__username="tom", project=sample_objects)
     page = signed_in("oskar")
     page.goto(reverse("catalog:project-members", args=["payments"]))
     page.get_by_role("row", name="Tom Becker").get_by_role("button", name="Remove role").click()
@@ -108,7 +108,7 @@ def test_role_is_removed_after_confirmation(furnished, signed_in):
     assert tom.ended_at
 
 
-def test_suggested_user_can_be_assigned_a_role(furnished, signed_in):
+def test_suggested_user_can_be_assigned_a_role(sample_objects, signed_in):
     factories.person("olga")
     page = signed_in("oskar")
     page.goto(reverse("catalog:project-members", args=["payments"]))
@@ -122,7 +122,7 @@ def test_suggested_user_can_be_assigned_a_role(furnished, signed_in):
     expect(page.get_by_role("row", name="Olga Petrova")).to_contain_text("staging")
 
 
-def test_a_token_is_issued_and_can_be_copied(furnished, signed_in):
+def test_a_token_is_issued_and_can_be_copied(sample_objects, signed_in):
     page = signed_in("tom")
     page.goto(reverse("catalog:my-tokens"))
     page.get_by_label("Token name").fill("my scripts")
@@ -136,7 +136,7 @@ def test_a_token_is_issued_and_can_be_copied(furnished, signed_in):
     expect(token).to_have_count(0)
 
 
-def test_events_are_replayed_after_confirmation(furnished, signed_in):
+def test_events_are_replayed_after_confirmation(sample_objects, signed_in):
     [_, url, *_] = destinations()
     page = signed_in("admin")
     page.set_viewport_size({"width": 390, "height": 900})
@@ -150,7 +150,7 @@ def test_events_are_replayed_after_confirmation(furnished, signed_in):
     assert Destination.objects.get().next_index == 4
 
 
-def test_the_log_is_filtered_in_place(furnished, signed_in):
+def test_the_log_is_filtered_in_place(sample_objects, signed_in):
     page = signed_in("audrey")
     page.goto(reverse("audit:events"))
     page.evaluate("document.getElementById('found').dataset.stale = 'yes'")
@@ -164,7 +164,7 @@ def test_the_log_is_filtered_in_place(furnished, signed_in):
     )
 
 
-def test_policy_can_be_created_published_and_activated(furnished, signed_in):
+def test_policy_can_be_created_published_and_activated(sample_objects, signed_in):
     page = signed_in("admin")
     page.goto(reverse("releases:new-policy"))
     page.get_by_label("Name").fill("services")

@@ -52,7 +52,7 @@ def get_page_urls():
         yield reverse(name, args=[stream] if name == "audit:stream" else args)
 
 
-def test_the_administrator_sees_every_page(furnished, browse):
+def test_the_administrator_sees_every_page(sample_objects, browse):
     client = browse("admin")
     responses = {url: client.get(url) for url in get_page_urls()}
     assert dict.fromkeys(responses, 200) == {
@@ -61,7 +61,7 @@ def test_the_administrator_sees_every_page(furnished, browse):
     assert all(b"gh-bar" in response.content for response in responses.values())
 
 
-def test_anonymous_user_is_redirected_to_sign_in(furnished, client):
+def test_anonymous_user_is_redirected_to_sign_in(sample_objects, client):
     sign_in = reverse("account_login")
     for url in get_page_urls():
         response = client.get(url)

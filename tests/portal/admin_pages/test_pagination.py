@@ -25,7 +25,7 @@ LISTS = [
 
 
 @cached_fixture
-def crowd(payments, policy):
+def many_objects(payments, policy):
     """More than one page of every kind of object."""
     from catalog.grants import sync_grants  # noqa: PLC0415 -- needs Django
     from common.canonical import canonical_digest  # noqa: PLC0415 -- needs Django
@@ -84,7 +84,7 @@ def crowd(payments, policy):
 
 
 def test_long_lists_are_paginated_with_bounded_queries(
-    crowd, browse, django_assert_max_num_queries
+    many_objects, browse, django_assert_max_num_queries
 ):
     client = browse("admin")
     client.get("/")
@@ -100,7 +100,7 @@ def test_long_lists_are_paginated_with_bounded_queries(
 
 
 @pytest.mark.slow
-def test_invalid_cursor_does_not_cause_an_error(crowd, browse):
+def test_invalid_cursor_does_not_cause_an_error(many_objects, browse):
     client = browse("admin")
     for name, args in LISTS:
         for query in ("after=", "after=%00", "before=%ff", "after=x&before=y", "before=zzz"):

@@ -6,20 +6,20 @@ from tests.support.cached_fixtures import cached_fixture
 
 
 @pytest.fixture
-def anybody(django_user_model, db):
+def plain_user(django_user_model, db):
     return django_user_model.objects.create_user("anybody", full_name="Any Body")
 
 
 @pytest.fixture
-def api(anybody):
+def api(plain_user):
     """A client for a user who has no roles."""
     from tests.support.api_clients import create_api_client  # noqa: PLC0415 -- needs Django
 
-    return create_api_client(anybody)
+    return create_api_client(plain_user)
 
 
 @pytest.fixture
-def nobody(db):
+def anonymous_client(db):
     """A client without a token."""
     from rest_framework.test import APIClient  # noqa: PLC0415 -- needs Django
 

@@ -128,12 +128,12 @@ def test_change_request_without_models_has_no_comparisons(models):
     assert models.as_("vera").get(request_url(number)).json() == []
 
 
-def test_hidden_or_missing_comparison_returns_404(models, nobody):
+def test_hidden_or_missing_comparison_returns_404(models, anonymous_client):
     version = create_model_version(models)
     number = submit_versions(models, version)["number"]
     for path in (version_url(version), request_url(number)):
         assert models.as_("olga").get(path).status_code == 404
-        assert nobody.get(path).status_code == 401
+        assert anonymous_client.get(path).status_code == 401
     assert models.as_("vera").get(version_url({"id": version["id"] + 999})).status_code == 404
     assert models.as_("vera").get(request_url(number + 999)).status_code == 404
 

@@ -124,19 +124,19 @@ def test_malformed_key_is_rejected(world, key):
     assert "Idempotency-Key" in response.json()["errors"]
 
 
-def test_unauthenticated_request_stores_no_key(nobody):
-    assert post(nobody, PROJECTS, BODY).status_code == 401
-    nobody.credentials(HTTP_AUTHORIZATION="Bearer gh_" + "x" * 43)
-    assert post(nobody, PROJECTS, BODY).status_code == 401
+def test_unauthenticated_request_stores_no_key(anonymous_client):
+    assert post(anonymous_client, PROJECTS, BODY).status_code == 401
+    anonymous_client.credentials(HTTP_AUTHORIZATION="Bearer gh_" + "x" * 43)
+    assert post(anonymous_client, PROJECTS, BODY).status_code == 401
     assert not IdempotencyKey.objects.exists()
 
 
-def test_a_session_may_use_keys_too(world, nobody):
+def test_a_session_may_use_keys_too(world, anonymous_client):
     from tests import factories  # noqa: PLC0415 -- only here
 
-    nobody.force_login(factories.admin())
-    assert post(nobody, PROJECTS, BODY).status_code == 201
-    assert post(nobody, PROJECTS, BODY)["Idempotency-Replayed"] == "true"
+    anonymous_client.force_login(factories.admin())
+    assert post(anonymous_client, PROJECTS, BODY).status_code == 201
+    assert post(anonymous_client, PROJECTS, BODY)["Idempotency-Replayed"] == "true"
 
 
 @pytest.mark.django_db(transaction=True)

@@ -16,8 +16,10 @@ def operations():
             yield f"{method.upper()} {path}", method, operation
 
 
-def test_committed_schema_matches_served_and_generated_schema(nobody, monkeypatch, tmp_path):
-    served = nobody.get("/api/v1/schema/")
+def test_committed_schema_matches_served_and_generated_schema(
+    anonymous_client, monkeypatch, tmp_path
+):
+    served = anonymous_client.get("/api/v1/schema/")
     assert served["Content-Type"] == "application/json"
     assert json.loads(SCHEMA_FILE.read_bytes()) == served.json()
     # Without the file, the schema is generated.
@@ -28,15 +30,17 @@ def test_committed_schema_matches_served_and_generated_schema(nobody, monkeypatc
 
 
 @pytest.mark.slow
-def test_schema_is_valid_openapi_3_1(nobody):
-    document = nobody.get("/api/v1/schema/").json()
+def test_schema_is_valid_openapi_3_1(anonymous_client):
+    document = anonymous_client.get("/api/v1/schema/").json()
     assert document["openapi"].startswith("3.1")
     validate_schema(document)
 
 
-def test_an_unchanged_document_is_304(nobody):
-    etag = nobody.get("/api/v1/schema/")["ETag"]
-    assert nobody.get("/api/v1/schema/", headers={"If-None-Match": etag}).status_code == 304
+def test_an_unchanged_document_is_304(anonymous_client):
+    etag = anonymous_client.get("/api/v1/schema/")["ETag"]
+    assert (
+        anonymous_client.get("/api/v1/schema/", headers={"If-None-Match": etag}).status_code == 304
+    )
 
 
 def test_every_operation_is_documented_with_error_responses():
@@ -51,8 +55,8 @@ def test_every_operation_is_documented_with_error_responses():
     assert len(names) == len(set(names))
 
 
-def test_reference_page_lists_every_operation_without_inline_scripts(nobody):
-    response = nobody.get("/api/v1/docs/")
+def test_reference_page_lists_every_operation_without_inline_scripts(anonymous_client):
+    response = anonymous_client.get("/api/v1/docs/")
     assert response.status_code == 200
     page = response.content.decode()
     operation_ids = [call.id for _, calls in group_operations_by_tag() for call in calls]

@@ -612,7 +612,7 @@ WRITES = PROJECT_WRITES | GLOBAL_WRITES
 
 
 @cached_fixture
-def furnished(cached_payments):
+def sample_objects(cached_payments):
     """Create one object of every kind and return the values for the URL placeholders."""
     return create_sample_objects(ApiScenario(cached_payments))
 
@@ -643,19 +643,19 @@ def test_every_write_operation_is_tested():
     assert write_operations == WRITES.keys() | WITHOUT_ROLE.keys()
 
 
-def test_writes_require_authentication(world, furnished, nobody):
+def test_writes_require_authentication(world, sample_objects, anonymous_client):
     for name, call in WRITES.items():
-        response = send(nobody, call, furnished)
+        response = send(anonymous_client, call, sample_objects)
         assert (response.status_code, name) == (401, name)
         assert response.json()["code"] == "not_authenticated"
 
 
-def test_read_only_token_cannot_write(world, furnished):
+def test_read_only_token_cannot_write(world, sample_objects):
     reader = world.as_("admin", "read")
     for name, call in WRITES.items():
         if name in READ_SCOPE_WRITES:
             continue
-        response = send(reader, call, furnished)
+        response = send(reader, call, sample_objects)
         assert (response.status_code, name) == (403, name)
         assert response.json()["required_scope"] in {
             "admin",
@@ -667,43 +667,43 @@ def test_read_only_token_cannot_write(world, furnished):
         }
 
 
-def test_snapshot_token_can_do_nothing_else(world, furnished):
+def test_snapshot_token_can_do_nothing_else(world, sample_objects):
     client = world.as_("admin", "snapshots")
     for name, (method, path, body) in WRITES.items():
         for call in [("GET", path, None)] + [(method, path, body)] * (name != "snapshots_create"):
-            response = send(client, call, furnished)
+            response = send(client, call, sample_objects)
             assert (response.status_code, "required_scope" in response.json()) == (403, True), name
 
 
-def test_viewer_cannot_write(world, furnished):
+def test_viewer_cannot_write(world, sample_objects):
     before = Event.objects.count()
     for name, call in WRITES.items():
-        response = send(world.as_("vera"), call, furnished)
+        response = send(world.as_("vera"), call, sample_objects)
         expected = (404, "not_found") if name in OWNER_ONLY else (403, "not_permitted")
         assert (response.status_code, response.json()["code"], name) == (*expected, name)
     assert Event.objects.count() == before
 
 
-def test_writes_to_hidden_project_return_404(world, furnished):
+def test_writes_to_hidden_project_return_404(world, sample_objects):
     before = Event.objects.count()
     for name, call in PROJECT_WRITES.items():
-        response = send(world.as_("olga"), call, furnished)
+        response = send(world.as_("olga"), call, sample_objects)
         assert (response.status_code, response.json()["code"], name) == (404, "not_found", name)
     assert Event.objects.count() == before
 
 
-def test_non_object_body_returns_400(world, furnished):
+def test_non_object_body_returns_400(world, sample_objects):
     admin = world.as_("admin")
     for name, call in WRITES.items():
         if call[2] and name != "policy_versions_save":
-            response = send(admin, (*call[:2], ["not", "an", "object"]), furnished)
+            response = send(admin, (*call[:2], ["not", "an", "object"]), sample_objects)
             assert (response.status_code, name) == (400, name)
 
 
-def test_unknown_field_is_named_in_errors(world, furnished):
+def test_unknown_field_is_named_in_errors(world, sample_objects):
     admin = world.as_("admin")
     for name, call in WRITES.items():
         if call[2] and name != "policy_versions_save":
-            response = send(admin, (*call[:2], {**call[2], "surprise": 1}), furnished)
+            response = send(admin, (*call[:2], {**call[2], "surprise": 1}), sample_objects)
             assert (response.status_code, name) == (400, name)
             assert "surprise" in response.json()["errors"], name

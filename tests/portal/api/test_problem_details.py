@@ -36,8 +36,8 @@ def test_unmapped_error_raises_lookup_error():
     assert get_error_status(Forgotten) == STATUS_BY_ERROR[InvalidInput]
 
 
-def test_every_code_is_on_the_reference_page(nobody):
-    page = nobody.get("/api/v1/docs/").content.decode()
+def test_every_code_is_on_the_reference_page(anonymous_client):
+    page = anonymous_client.get("/api/v1/docs/").content.decode()
     for code, _, meaning in list_error_codes():
         assert f'id="problem-{code}"' in page
         assert meaning, code
@@ -77,11 +77,11 @@ def test_an_unknown_host_is_a_problem_document(api):
     assert (response.status_code, response["Content-Type"]) == (400, PROBLEM)
 
 
-def test_session_without_csrf_token_is_denied(anybody):
+def test_session_without_csrf_token_is_denied(plain_user):
     from rest_framework.test import APIClient  # noqa: PLC0415 -- only here
 
     client = APIClient(enforce_csrf_checks=True)
-    client.force_login(anybody)
+    client.force_login(plain_user)
     response = client.post("/api/v1/projects/", {})
     assert (response.status_code, response["Content-Type"]) == (403, PROBLEM)
     assert "CSRF" in response.json()["detail"]
@@ -101,5 +101,5 @@ def test_internal_error_is_logged_but_not_exposed(api, monkeypatch, caplog):
 
 
 @override_settings(REST_FRAMEWORK={})
-def test_pages_outside_the_api_keep_their_own_errors(nobody):
-    assert nobody.get("/no-such-page/")["Content-Type"].startswith("text/html")
+def test_pages_outside_the_api_keep_their_own_errors(anonymous_client):
+    assert anonymous_client.get("/no-such-page/")["Content-Type"].startswith("text/html")

@@ -83,7 +83,7 @@ def test_proof_requires_access_to_event(world, log):
     assert world.as_("audrey").get(f"/api/v1/audit/events/{unknown_uid}/proof").status_code == 404
 
 
-def test_checkpoint_and_tiles_match_published_files(world, log, nobody):
+def test_checkpoint_and_tiles_match_published_files(world, log, anonymous_client):
     client = world.as_("audrey")
     response = client.get(f"{LOG}/checkpoint")
     assert response.content == log.files.checkpoint()
@@ -102,7 +102,7 @@ def test_checkpoint_and_tiles_match_published_files(world, log, nobody):
         "entries/x",
     ):
         assert client.get(f"{LOG}/tile/{missing}").status_code == 404, missing
-    assert nobody.get(f"{LOG}/checkpoint").status_code == 401
+    assert anonymous_client.get(f"{LOG}/checkpoint").status_code == 401
     accepts_text = client.get(f"{LOG}/checkpoint", headers={"Accept": "text/plain"})
     assert accepts_text.status_code == 200
 

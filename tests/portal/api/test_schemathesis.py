@@ -27,7 +27,7 @@ CHECKS = [
 
 
 @pytest.fixture
-def real(world):
+def existing_ids(world):
     """Identifiers of existing objects, by path parameter name."""
     world.policy()
     change_request = world.request()
@@ -41,7 +41,7 @@ def real(world):
 
 
 @pytest.fixture
-def _one_connection(real):
+def _one_connection(existing_ids):
     """Keep requests in the test's transaction, as Django's test client does."""
     signals = (request_started, request_finished)
     for signal in signals:
@@ -57,7 +57,7 @@ def _one_connection(real):
     "ignore::pytest.PytestUnraisableExceptionWarning"
 )  # the Schemathesis client does not close downloads
 @pytest.mark.usefixtures("_one_connection")
-def test_operations_conform_to_schema_without_server_errors(real):
+def test_operations_conform_to_schema_without_server_errors(existing_ids):
     schema = schemathesis.openapi.from_wsgi("/api/v1/schema/", application)
     headers = {"Authorization": f"Bearer {create_api_token(factories.admin())}"}
     tried = []
@@ -65,11 +65,11 @@ def test_operations_conform_to_schema_without_server_errors(real):
         operation = result.ok()
         if is_sampled(operation.label, one_in=4):
             tried.append(operation.label)
-            _fuzz_operation(operation, headers, real)
+            _fuzz_operation(operation, headers, existing_ids)
     assert len(tried) > 60
 
 
-def _fuzz_operation(operation, headers, real):
+def _fuzz_operation(operation, headers, existing_ids):
     @settings(
         max_examples=EXAMPLES,
         derandomize=True,
@@ -82,7 +82,9 @@ def _fuzz_operation(operation, headers, real):
     def call(case, is_real):
         if is_real:
             parts = case.path_parameters or {}
-            case.path_parameters = {name: real.get(name, value) for name, value in parts.items()}
+            case.path_parameters = {
+                name: existing_ids.get(name, value) for name, value in parts.items()
+            }
         case.call_and_validate(headers=headers, checks=CHECKS)
 
     call()

@@ -187,21 +187,21 @@ def test_manual_result_requires_user_and_valid_result(world, waiting):
     assert world.as_("priya").get(path).status_code == 405
 
 
-def test_callback_requires_only_deployment_token(waiting, nobody):
+def test_callback_requires_only_deployment_token(waiting, anonymous_client):
     path = f"/api/v1/deployments/{waiting.pk}/report/"
-    denied = nobody.post(path, {"token": "guess", "result": "succeeded"})
+    denied = anonymous_client.post(path, {"token": "guess", "result": "succeeded"})
     assert (denied.status_code, denied.json()["code"]) == (403, "callback_refused")
-    unknown = nobody.post(
+    unknown = anonymous_client.post(
         "/api/v1/deployments/999999/report/", {"token": "x", "result": "succeeded"}
     )
     assert unknown.json()["detail"] == denied.json()["detail"]
     token = build_callback_token(waiting)
-    early = nobody.post(path, {"token": token, "result": "succeeded"})
+    early = anonymous_client.post(path, {"token": token, "result": "succeeded"})
     assert (early.status_code, early.json()["code"]) == (409, "not_waiting")
     Deployment.objects.filter(pk=waiting.pk).update(callback_digest=hash_token(token))
-    invalid = nobody.post(path, {"token": token, "result": "perhaps"})
+    invalid = anonymous_client.post(path, {"token": token, "result": "perhaps"})
     assert list(invalid.json()["errors"]) == ["result"]
-    assert list(nobody.post(path, {"result": "succeeded"}).json()["errors"]) == ["token"]
+    assert list(anonymous_client.post(path, {"result": "succeeded"}).json()["errors"]) == ["token"]
 
 
 @pytest.mark.parametrize(

@@ -19,8 +19,8 @@ def three_a_minute(monkeypatch):
     monkeypatch.setattr(throttling, "_batches", {})
 
 
-def test_rate_limit_applies_across_tokens_of_an_account(anybody, three_a_minute):
-    first, second = create_api_client(anybody), create_api_client(anybody)
+def test_rate_limit_applies_across_tokens_of_an_account(plain_user, three_a_minute):
+    first, second = create_api_client(plain_user), create_api_client(plain_user)
     assert [client.get(ME).status_code for client in (first, second, first, second)] == [
         200,
         200,
@@ -32,8 +32,8 @@ def test_rate_limit_applies_across_tokens_of_an_account(anybody, three_a_minute)
     assert 1 <= int(response["Retry-After"]) <= 60
 
 
-def test_accounts_have_separate_rate_limits(anybody, django_user_model, three_a_minute):
-    busy = create_api_client(anybody)
+def test_accounts_have_separate_rate_limits(plain_user, django_user_model, three_a_minute):
+    busy = create_api_client(plain_user)
     for _ in range(4):
         busy.get(ME)
     assert (
@@ -42,11 +42,11 @@ def test_accounts_have_separate_rate_limits(anybody, django_user_model, three_a_
 
 
 def test_unavailable_cache_allows_requests_and_opens_circuit_breaker(
-    anybody, three_a_minute, monkeypatch, caplog
+    plain_user, three_a_minute, monkeypatch, caplog
 ):
     unavailable = redis.Redis(port=1, socket_connect_timeout=0.2)
     monkeypatch.setattr(AccountThrottle, "_client", unavailable)
-    client = create_api_client(anybody)
+    client = create_api_client(plain_user)
     assert [client.get(ME).status_code for _ in range(5)] == [200] * 5
     assert caplog.text.count("throttle_without_cache") == 1
 

@@ -76,7 +76,7 @@ class World:
         return cls(project, *project.environments.order_by("position"))
 
     def __getattr__(self, username: str):
-        if username in {*factories.CAST, "omar"}:
+        if username in {*factories.SAMPLE_USERS, "omar"}:
             return factories.person(username)
         raise AttributeError(username)
 

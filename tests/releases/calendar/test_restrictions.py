@@ -35,7 +35,7 @@ REASON = "The books are closed."
 
 
 @cached_fixture
-def free(scene):
+def no_approvals(scene):
     """The scenario with a staging policy that requires no approvals."""
     scene.use_policy(approvals=[])
     return scene
@@ -71,37 +71,37 @@ def event_descriptions(stream):
     return [event.sentence for event in attach_descriptions(events)]
 
 
-def test_request_during_freeze_is_scheduled_until_freeze_ends(free):
-    period = freeze(free)
-    request = free.request()
+def test_request_during_freeze_is_scheduled_until_freeze_ends(no_approvals):
+    period = freeze(no_approvals)
+    request = no_approvals.request()
     assert request.state == "scheduled"
     assert request.held_until == period.ends_at
     until = f"{period.ends_at:%Y-%m-%d %H:%M} UTC"
     assert request.held_by == [f"The freeze Year end blocks staging until {until}: {REASON}"]
 
 
-def test_new_freeze_removes_request_from_queue(free):
-    request = free.request()
+def test_new_freeze_removes_request_from_queue(no_approvals):
+    request = no_approvals.request()
     assert request.state == "queued"
-    freeze(free)
+    freeze(no_approvals)
     assert claim_deployment(request.number, worker="celery@one") is None
     request.refresh_from_db()
     assert request.state == "scheduled"
 
 
-def test_removing_freeze_queues_waiting_request(free):
-    period = freeze(free, ends_at=None)
-    request = free.request()
+def test_removing_freeze_queues_waiting_request(no_approvals):
+    period = freeze(no_approvals, ends_at=None)
+    request = no_approvals.request()
     assert (request.state, request.held_until) == ("scheduled", None)
-    remove_calendar_period(period, reason="The books are done.", by=free.priya)
+    remove_calendar_period(period, reason="The books are done.", by=no_approvals.priya)
     assert refresh(request).state == "queued"
 
 
-def test_sweep_handles_approved_requests_first(free):
-    period = freeze(free)
-    approved = free.request()
-    other = free.request(free.release(free.version(), tested=False))
-    remove_calendar_period(period, reason="Done.", by=free.priya)
+def test_sweep_handles_approved_requests_first(no_approvals):
+    period = freeze(no_approvals)
+    approved = no_approvals.request()
+    other = no_approvals.request(no_approvals.release(no_approvals.version(), tested=False))
+    remove_calendar_period(period, reason="Done.", by=no_approvals.priya)
     long_ago = timezone.now() - timedelta(hours=1)
     ChangeRequest.objects.filter(pk=other.pk).update(expires_at=long_ago, check_again_at=long_ago)
     sweep()
@@ -114,10 +114,10 @@ def test_sweep_handles_approved_requests_first(free):
     assert last == sorted(last)
 
 
-def test_freeze_can_allow_emergencies(free):
-    freeze(free, allows=["emergency"])
-    assert free.request(kind="emergency").state == "queued"
-    assert free.request().state == "scheduled"
+def test_freeze_can_allow_emergencies(no_approvals):
+    freeze(no_approvals, allows=["emergency"])
+    assert no_approvals.request(kind="emergency").state == "queued"
+    assert no_approvals.request().state == "scheduled"
 
 
 @pytest.mark.parametrize(
@@ -130,32 +130,35 @@ def test_freeze_can_allow_emergencies(free):
         ({"tiers": ["staging"], "environments": ["production"]}, False),
     ],
 )
-def test_freeze_applies_only_in_its_scope(free, scope, holds):
-    freeze(free, **scope)
-    assert (free.request().state == "scheduled") is holds
+def test_freeze_applies_only_in_its_scope(no_approvals, scope, holds):
+    freeze(no_approvals, **scope)
+    assert (no_approvals.request().state == "scheduled") is holds
 
 
 @pytest.mark.reasons("closed_window")
-def test_request_waits_outside_change_windows(free):
-    opens = window(free, timedelta(hours=2))
-    request = free.request()
+def test_request_waits_outside_change_windows(no_approvals):
+    opens = window(no_approvals, timedelta(hours=2))
+    request = no_approvals.request()
     assert (request.state, request.held_until) == ("scheduled", opens.starts_at)
-    window(free, timedelta(minutes=-5))
+    window(no_approvals, timedelta(minutes=-5))
     assert refresh(request).state == "queued"
 
 
-def test_freeze_takes_precedence_over_open_window(free):
-    window(free, timedelta(minutes=-5))
-    freeze(free)
-    assert free.request().state == "scheduled"
+def test_freeze_takes_precedence_over_open_window(no_approvals):
+    window(no_approvals, timedelta(minutes=-5))
+    freeze(no_approvals)
+    assert no_approvals.request().state == "scheduled"
 
 
-def test_next_opening_is_after_consecutive_freezes(free):
-    first = freeze(free)
+def test_next_opening_is_after_consecutive_freezes(no_approvals):
+    first = freeze(no_approvals)
     second = freeze(
-        free, name="Inventory", starts_at=first.ends_at, ends_at=first.ends_at + timedelta(hours=2)
+        no_approvals,
+        name="Inventory",
+        starts_at=first.ends_at,
+        ends_at=first.ends_at + timedelta(hours=2),
     )
-    request = free.request()
+    request = no_approvals.request()
     assert request.held_until == second.ends_at
     assert [sentence.split(" blocks")[0] for sentence in request.held_by] == [
         "The freeze Year end",
@@ -163,104 +166,113 @@ def test_next_opening_is_after_consecutive_freezes(free):
     ]
 
 
-def test_scheduled_start_waits_for_future_freeze(free):
+def test_scheduled_start_waits_for_future_freeze(no_approvals):
     begins = timezone.now() + timedelta(weeks=2)
-    period = freeze(free, starts_at=begins, ends_at=begins + timedelta(weeks=2))
-    request = free.request(not_before=timezone.now() + timedelta(weeks=3))
+    period = freeze(no_approvals, starts_at=begins, ends_at=begins + timedelta(weeks=2))
+    request = no_approvals.request(not_before=timezone.now() + timedelta(weeks=3))
     assert request.held_until == period.ends_at
     assert "The freeze Year end blocks staging" in request.held_by[1]
 
 
-def test_overridden_request_waits_only_for_its_start_time(free):
-    period = freeze(free)
-    request = free.request(not_before=timezone.now() + timedelta(minutes=30))
+def test_overridden_request_waits_only_for_its_start_time(no_approvals):
+    period = freeze(no_approvals)
+    request = no_approvals.request(not_before=timezone.now() + timedelta(minutes=30))
     assert request.held_until == period.ends_at
-    override_restrictions(request.number, reason="Customers cannot pay.", by=free.priya)
+    override_restrictions(request.number, reason="Customers cannot pay.", by=no_approvals.priya)
     assert refresh(request).held_until == request.not_before
 
 
-def test_lock_blocks_environment_until_unlocked(free):
-    lock_environment(free.staging, reason="I look at the database.", by=free.priya)
-    request = free.request()
+def test_lock_blocks_environment_until_unlocked(no_approvals):
+    lock_environment(no_approvals.staging, reason="I look at the database.", by=no_approvals.priya)
+    request = no_approvals.request()
     assert request.held_by == ["staging is locked until it is unlocked: I look at the database."]
     with pytest.raises(AlreadyLocked, match="I look at the database"):
-        lock_environment(free.staging, reason="Me too.", by=free.priya)
-    unlock_environment(free.staging, by=free.priya)
+        lock_environment(no_approvals.staging, reason="Me too.", by=no_approvals.priya)
+    unlock_environment(no_approvals.staging, by=no_approvals.priya)
     assert refresh(request).state == "queued"
     with pytest.raises(NotLocked):
-        unlock_environment(free.staging, by=free.priya)
-    assert event_descriptions(free.staging.audit_stream)[-2:] == [
+        unlock_environment(no_approvals.staging, by=no_approvals.priya)
+    assert event_descriptions(no_approvals.staging.audit_stream)[-2:] == [
         "Priya locked payments/staging: I look at the database.",
         "Priya unlocked payments/staging.",
     ]
 
 
-def test_expired_lock_can_be_replaced(free, monkeypatch):
-    lock_environment(free.staging, reason="Short.", until=in_an_hour(), by=free.priya)
+def test_expired_lock_can_be_replaced(no_approvals, monkeypatch):
+    lock_environment(
+        no_approvals.staging, reason="Short.", until=in_an_hour(), by=no_approvals.priya
+    )
     later = timezone.now() + timedelta(hours=2)
     monkeypatch.setattr(timezone, "now", lambda: later)
-    assert lock_environment(free.staging, reason="Again.", by=free.priya).until is None
+    assert (
+        lock_environment(no_approvals.staging, reason="Again.", by=no_approvals.priya).until is None
+    )
 
 
-def test_override_covers_one_request_and_current_restrictions_only(free):
-    period = freeze(free)
-    urgent, other = free.request(), free.request()
-    override_restrictions(urgent.number, reason="Customers cannot pay.", by=free.priya)
+def test_override_covers_one_request_and_current_restrictions_only(no_approvals):
+    period = freeze(no_approvals)
+    urgent, other = no_approvals.request(), no_approvals.request()
+    override_restrictions(urgent.number, reason="Customers cannot pay.", by=no_approvals.priya)
     assert refresh(urgent).state == "queued"
     assert refresh(other).state == "scheduled"
     assert event_descriptions(urgent.audit_stream)[-2].startswith(
         f"Priya overrode the freeze Year end for {urgent.label}: Customers cannot pay."
     )
-    update_calendar_period(period, ends_at=period.ends_at + timedelta(hours=3), by=free.priya)
-    freeze(free, name="Another")
+    update_calendar_period(
+        period, ends_at=period.ends_at + timedelta(hours=3), by=no_approvals.priya
+    )
+    freeze(no_approvals, name="Another")
     assert refresh(urgent).state == "scheduled"
 
 
-def test_override_requires_calendar_permission_in_all_frozen_projects(free):
+def test_override_requires_calendar_permission_in_all_frozen_projects(no_approvals):
     other = factories.project("ledger")
-    period = freeze(free, projects=[free.project, other], by=free.admin)
-    request = free.request()
+    period = freeze(no_approvals, projects=[no_approvals.project, other], by=no_approvals.admin)
+    request = no_approvals.request()
     with pytest.raises(NotPermitted, match=f"The {period} applies to other projects too"):
-        override_restrictions(request.number, reason="Customers cannot pay.", by=free.priya)
+        override_restrictions(request.number, reason="Customers cannot pay.", by=no_approvals.priya)
     grant_membership(
-        other, role=Role.objects.get(slug="release-manager"), user=free.priya, by=free.admin
+        other,
+        role=Role.objects.get(slug="release-manager"),
+        user=no_approvals.priya,
+        by=no_approvals.admin,
     )
-    override_restrictions(request.number, reason="Customers cannot pay.", by=free.priya)
+    override_restrictions(request.number, reason="Customers cannot pay.", by=no_approvals.priya)
     assert refresh(request).state == "queued"
 
 
-def test_override_requires_restriction_and_reason(free):
-    request = free.request()
+def test_override_requires_restriction_and_reason(no_approvals):
+    request = no_approvals.request()
     with pytest.raises(NothingToOverride):
-        override_restrictions(request.number, reason="Quick!", by=free.priya)
-    freeze(free)
+        override_restrictions(request.number, reason="Quick!", by=no_approvals.priya)
+    freeze(no_approvals)
     with pytest.raises(InvalidInput):
-        override_restrictions(request.number, reason=" ", by=free.priya)
+        override_restrictions(request.number, reason=" ", by=no_approvals.priya)
     assert not Override.objects.exists()
 
 
-def test_developer_cannot_manage_freezes_or_locks(free):
-    period = freeze(free)
-    request = free.request()
+def test_developer_cannot_manage_freezes_or_locks(no_approvals):
+    period = freeze(no_approvals)
+    request = no_approvals.request()
     for action in (
-        lambda: freeze(free, by=free.dana),
-        lambda: remove_calendar_period(period, reason="Please.", by=free.dana),
-        lambda: update_calendar_period(period, name="Mine", by=free.dana),
-        lambda: override_restrictions(request.number, reason="Please.", by=free.dana),
-        lambda: lock_environment(free.staging, reason="Mine.", by=free.dana),
-        lambda: unlock_environment(free.staging, by=free.dana),
+        lambda: freeze(no_approvals, by=no_approvals.dana),
+        lambda: remove_calendar_period(period, reason="Please.", by=no_approvals.dana),
+        lambda: update_calendar_period(period, name="Mine", by=no_approvals.dana),
+        lambda: override_restrictions(request.number, reason="Please.", by=no_approvals.dana),
+        lambda: lock_environment(no_approvals.staging, reason="Mine.", by=no_approvals.dana),
+        lambda: unlock_environment(no_approvals.staging, by=no_approvals.dana),
     ):
         with pytest.raises(NotPermitted):
             action()
 
 
-def test_global_freeze_requires_global_permission(free):
+def test_global_freeze_requires_global_permission(no_approvals):
     with pytest.raises(NotPermitted, match="for all projects"):
-        freeze(free, projects=[])
-    freeze(free, projects=[], by=free.admin)
-    request = free.request()
+        freeze(no_approvals, projects=[])
+    freeze(no_approvals, projects=[], by=no_approvals.admin)
+    request = no_approvals.request()
     with pytest.raises(NotPermitted, match="The freeze Year end applies to all projects"):
-        override_restrictions(request.number, reason="Customers cannot pay.", by=free.priya)
+        override_restrictions(request.number, reason="Customers cannot pay.", by=no_approvals.priya)
 
 
 @pytest.mark.parametrize(
@@ -291,40 +303,40 @@ def test_invalid_freeze_is_rejected(scene, fields, field, message):
     assert field in error.value.fields
 
 
-def test_freeze_update_records_old_and_new_values(free):
-    period = freeze(free)
-    update_calendar_period(period, tiers=["production"], by=free.priya)
+def test_freeze_update_records_old_and_new_values(no_approvals):
+    period = freeze(no_approvals)
+    update_calendar_period(period, tiers=["production"], by=no_approvals.priya)
     event = Event.objects.filter(stream=period.audit_stream).last()
     assert event.facts["data"]["changed"] == {"tiers": [[], ["production"]]}
-    remove_calendar_period(period, reason="Done.", by=free.priya)
+    remove_calendar_period(period, reason="Done.", by=no_approvals.priya)
     with pytest.raises(PeriodAlreadyRemoved):
-        update_calendar_period(period, name="Other", by=free.priya)
+        update_calendar_period(period, name="Other", by=no_approvals.priya)
     with pytest.raises(PeriodAlreadyRemoved):
-        remove_calendar_period(period, reason="Done.", by=free.priya)
+        remove_calendar_period(period, reason="Done.", by=no_approvals.priya)
 
 
-def test_next_window_request_starts_when_window_opens(free):
-    opens = window(free, timedelta(hours=2))
-    request = free.request(when="next_window")
+def test_next_window_request_starts_when_window_opens(no_approvals):
+    opens = window(no_approvals, timedelta(hours=2))
+    request = no_approvals.request(when="next_window")
     assert request.not_before == opens.starts_at
     with pytest.raises(InvalidInput, match="not both"):
-        free.request(when="next_window", not_before=in_an_hour())
-    remove_calendar_period(opens, reason="Not this week.", by=free.priya)
+        no_approvals.request(when="next_window", not_before=in_an_hour())
+    remove_calendar_period(opens, reason="Not this week.", by=no_approvals.priya)
     with pytest.raises(InvalidInput, match="no upcoming change window"):
-        free.request(when="next_window")
+        no_approvals.request(when="next_window")
 
 
 @pytest.mark.reasons("request_expires")
-def test_request_warns_if_it_expires_before_freeze_ends(free):
-    freeze(free, ends_at=timezone.now() + timedelta(days=30))
-    assert any("before it can start" in notice for notice in free.request().notices)
+def test_request_warns_if_it_expires_before_freeze_ends(no_approvals):
+    freeze(no_approvals, ends_at=timezone.now() + timedelta(days=30))
+    assert any("before it can start" in notice for notice in no_approvals.request().notices)
 
 
 @pytest.mark.reasons("upcoming_freeze")
-def test_request_warns_of_rollback_by_upcoming_freeze(free):
+def test_request_warns_of_rollback_by_upcoming_freeze(no_approvals):
     later = {"starts_at": in_an_hour(), "ends_at": in_an_hour() + timedelta(days=1)}
-    freeze(free, **later, under_way="put_back")
-    assert "is rolled back" in free.request().notices[-1]
+    freeze(no_approvals, **later, under_way="put_back")
+    assert "is rolled back" in no_approvals.request().notices[-1]
 
 
 @pytest.mark.parametrize(
@@ -349,9 +361,9 @@ def clock(monkeypatch):
     return set_by
 
 
-def test_clock_jumps_start_change_once_and_only_in_its_window(free, clock):
-    opens = window(free, timedelta(hours=2)).starts_at
-    request = free.request()
+def test_clock_jumps_start_change_once_and_only_in_its_window(no_approvals, clock):
+    opens = window(no_approvals, timedelta(hours=2)).starts_at
+    request = no_approvals.request()
     clock(hours=2, minutes=30)
     sweep()
     request.refresh_from_db()
@@ -383,10 +395,10 @@ def test_request_is_reevaluated_after_clock_is_set_back(scene, clock):
 
 
 @pytest.mark.reasons("queued_behind")
-def test_requests_start_in_submission_order_after_freeze(free):
-    period = freeze(free)
-    first, second = free.request(), free.request()
-    remove_calendar_period(period, reason="Done.", by=free.priya)
+def test_requests_start_in_submission_order_after_freeze(no_approvals):
+    period = freeze(no_approvals)
+    first, second = no_approvals.request(), no_approvals.request()
+    remove_calendar_period(period, reason="Done.", by=no_approvals.priya)
     refresh(second)
     assert claim_deployment(second.number, worker="celery@one") is None
     refresh(first)
@@ -405,10 +417,10 @@ def fail_evaluation(request, error):
     return connection.execute_wrapper(run)
 
 
-def test_order_is_kept_when_sweep_is_interrupted(free):
-    period = freeze(free)
-    first, second = free.request(), free.request()
-    remove_calendar_period(period, reason="Done.", by=free.priya)
+def test_order_is_kept_when_sweep_is_interrupted(no_approvals):
+    period = freeze(no_approvals)
+    first, second = no_approvals.request(), no_approvals.request()
+    remove_calendar_period(period, reason="Done.", by=no_approvals.priya)
     with fail_evaluation(first, SoftTimeLimitExceeded()), pytest.raises(SoftTimeLimitExceeded):
         sweep()
     refresh(second)
@@ -418,20 +430,20 @@ def test_order_is_kept_when_sweep_is_interrupted(free):
     assert claim_deployment(first.number, worker="celery@one") is not None
 
 
-def test_evaluation_error_does_not_block_other_requests(free):
-    period = freeze(free)
-    first, second = free.request(), free.request()
-    remove_calendar_period(period, reason="Done.", by=free.priya)
+def test_evaluation_error_does_not_block_other_requests(no_approvals):
+    period = freeze(no_approvals)
+    first, second = no_approvals.request(), no_approvals.request()
+    remove_calendar_period(period, reason="Done.", by=no_approvals.priya)
     with fail_evaluation(first, RuntimeError("a gate of somebody's own")):
         sweep()
     states = [ChangeRequest.objects.get(pk=row.pk).state for row in (first, second)]
     assert states == ["scheduled", "queued"]
 
 
-def test_calendar_access_takes_one_query(free, django_assert_num_queries):
-    periods = [freeze(free, name=name) for name in ("One", "Two", "Three")]
+def test_calendar_access_takes_one_query(no_approvals, django_assert_num_queries):
+    periods = [freeze(no_approvals, name=name) for name in ("One", "Two", "Three")]
     with django_assert_num_queries(1):
-        access = get_calendar_access(free.priya)
+        access = get_calendar_access(no_approvals.priya)
         assert all(access.can_manage(period) for period in periods)
 
 
