@@ -24,7 +24,7 @@ def start_cluster(
     api = SandboxApi(f"http://127.0.0.1:{port}")
     wait_until(lambda: _is_responding(api))
     if Cluster.objects.filter(name="sandbox").update(server=api.url):
-        scenario = DeploymentScenario.there()
+        scenario = DeploymentScenario.load()
         scenario.count = Release.objects.count()  # skip the version numbers already used
     else:
         scenario = DeploymentScenario.make()

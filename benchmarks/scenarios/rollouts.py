@@ -58,7 +58,7 @@ def measure(context: BenchmarkContext) -> Iterator[Row]:
 
 
 def _release(scenario: DeploymentScenario) -> Release:
-    return scenario.sealed(scenario.version())  # type: ignore[no-untyped-call]  # tests have no types
+    return scenario.create_release(scenario.version())  # type: ignore[no-untyped-call]  # tests have no types
 
 
 def _submit(release: Release, environments: list[Environment]) -> list[int]:

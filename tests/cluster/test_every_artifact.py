@@ -174,7 +174,7 @@ def test_status_agrees_with_the_destination(service, destination, executor, kind
     version = versions[kind] = versions.get(kind) or build_version(service, kind)
     name = version.artifact.name
 
-    change = service.scenario.asked(*versions.values())
+    change = service.scenario.submit(*versions.values())
 
     if expected == REFUSED:
         assert name in change.blocking[0]

@@ -68,7 +68,7 @@ def test_zero_replicas_are_healthy_only_with_an_autoscaler(watched):
 def test_update_strategy_is_explained_before_approval(watched, client, strategy, expected):
     watched.create(workload("StatefulSet", updateStrategy=strategy))
     watched.scenario.bind(workload_kind="StatefulSet", adopt=True)
-    request = watched.scenario.asked()
+    request = watched.scenario.submit()
     client.force_login(watched.scenario.oskar)
     page = client.get(f"/change-requests/{request.number}/").text
     assert expected in page
@@ -130,4 +130,4 @@ def test_rollout_with_workload_ref_is_deployed_through_its_deployment(watched):
 def test_binding_the_referenced_deployment_names_the_rollout(watched):
     watched.create(workload(template=pod_template(), replicas=0), ROLLOUT)
     watched.scenario.bind(adopt=True)
-    assert "Bind the artifact to that Rollout" in " ".join(watched.scenario.asked().blocking)
+    assert "Bind the artifact to that Rollout" in " ".join(watched.scenario.submit().blocking)

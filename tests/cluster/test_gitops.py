@@ -186,7 +186,7 @@ def test_suspended_reconciler_blocks_a_request(
     resource["spec"] |= paused if reconciler == "argocd" else {"suspend": True}
     apply(json.dumps(resource))
     configure()
-    request = cached_scenario.asked()
+    request = cached_scenario.submit()
     assert request.state == "blocked"
     assert "is suspended: spec." in " ".join(request.blocking)
 

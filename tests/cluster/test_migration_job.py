@@ -119,7 +119,7 @@ def test_job_that_does_not_complete_stops_the_rollout(scenario, kubectl, namespa
 def test_rollback_runs_no_job(scenario, read):
     first = scenario.request()
     assert run(first).state == run(scenario.request()).state == "succeeded"
-    rollback = scenario.asked(release=first.release, kind=ChangeKind.ROLLBACK)
+    rollback = scenario.submit(release=first.release, kind=ChangeKind.ROLLBACK)
     assert run(rollback).state == "succeeded"
     assert len(read("jobs")["items"]) == 2
 

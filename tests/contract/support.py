@@ -39,7 +39,7 @@ class Contract:
     def kind(self, kind, api_version="v1"):
         return self.dynamic.resources.get(api_version=api_version, kind=kind)
 
-    def forget(self):
+    def compact(self):
         """Compact the sandbox's history.
 
         A real API server needs no compaction: it has no history for a custom resource from before

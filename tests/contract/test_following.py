@@ -62,7 +62,7 @@ def test_pod_reports_owner_and_image(contract, cluster, namespace):
 
 
 def test_watch_from_compacted_revision_expires(contract, cluster, namespace):
-    contract.forget()
+    contract.compact()
     with pytest.raises(WatchExpired):
         list(cluster.watch_objects("Rollout", namespace, "1", seconds=1))
 

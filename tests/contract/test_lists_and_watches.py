@@ -186,7 +186,7 @@ def test_bookmarks_contain_only_resource_version(contract, five_deployments):
 
 def test_expired_resource_version_returns_410(contract, namespace):
     path = f"/apis/argoproj.io/v1alpha1/namespaces/{namespace}/rollouts"
-    contract.forget()
+    contract.compact()
     status, events = raw_watch(contract, path, resourceVersion=1, timeoutSeconds=1)
     assert status in {200, 410}
     error = events[-1]["object"] if status == 200 else events[-1]
@@ -196,7 +196,7 @@ def test_expired_resource_version_returns_410(contract, namespace):
 
 
 def test_official_client_raises_410_for_expired_watch(contract, namespace):
-    contract.forget()
+    contract.compact()
     with pytest.raises(ApiException) as error:
         list(
             contract.kind("Rollout", "argoproj.io/v1alpha1").watch(resource_version="1", timeout=1)

@@ -24,7 +24,7 @@ class SavedScenario:
     def resume(self, url: str) -> DeploymentScenario:
         """Continue on a cluster that has loaded ``cluster_state``."""
         Cluster.objects.update(server=url)
-        scenario = DeploymentScenario.there()
+        scenario = DeploymentScenario.load()
         scenario.count = self.count
         return scenario
 

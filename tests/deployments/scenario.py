@@ -59,7 +59,7 @@ class DeploymentScenario:
         return scenario
 
     @classmethod
-    def there(cls) -> "DeploymentScenario":
+    def load(cls) -> "DeploymentScenario":
         """Load the scenario that an earlier call created, using fresh model instances."""
         project = Project.objects.get(slug="payments")
         return cls(project, *project.environments.order_by("position"))
@@ -112,11 +112,11 @@ class DeploymentScenario:
 
     def request(self, *versions, environment=None, **more) -> ChangeRequest:
         """Submit a change request for these versions and assert that it needs no fix or approval."""
-        change_request = self.asked(*versions, environment=environment, **more)
+        change_request = self.submit(*versions, environment=environment, **more)
         assert change_request.state not in {"blocked", "awaiting_approval"}, change_request.blocking
         return change_request
 
-    def sealed(self, *versions) -> Release:
+    def create_release(self, *versions) -> Release:
         """Create a release of these versions."""
         return create_release(
             self.project,
@@ -125,9 +125,9 @@ class DeploymentScenario:
             by=factories.admin(),
         )
 
-    def asked(self, *versions, environment=None, release=None, **more) -> ChangeRequest:
+    def submit(self, *versions, environment=None, release=None, **more) -> ChangeRequest:
         """Submit a change request, perform its dry run and return it in any resulting state."""
-        release = release or self.sealed(*(versions or (self.version(),)))
+        release = release or self.create_release(*(versions or (self.version(),)))
         change_request = submit(
             release,
             environment or self.staging,
@@ -178,13 +178,13 @@ class SandboxApi:
         assert response.status_code == 201, response.text
         return response.json()["id"]
 
-    def lift(self) -> None:
+    def clear_faults(self) -> None:
         call("DELETE", f"{self.url}/sandbox/v1/faults").raise_for_status()
 
     def pause(self, *, paused: bool) -> None:
         call("PUT", f"{self.url}/sandbox/v1/controller", json={"paused": paused}).raise_for_status()
 
-    def forget(self) -> None:
+    def compact(self) -> None:
         """Compact the API server's history so that watches from earlier revisions expire."""
         call("POST", f"{self.url}/sandbox/v1/compact").raise_for_status()
 

@@ -60,7 +60,7 @@ class Company:
         except KeyError:
             raise AttributeError(name) from None
 
-    def found(self) -> "Company":
+    def set_up(self) -> "Company":
         """Create the users, project, environments, targets and policies over HTTP."""
         self.callers["admin"] = ApiClient(self.server, factories.token(factories.admin()))
         admin = self.admin
@@ -191,7 +191,7 @@ class Company:
             f"artifact-versions/{image['id']}/evidence/", {"kind": "metrics", "document": document}
         )
 
-    def ask(self, release: dict[str, Any], environment: str) -> dict[str, Any]:
+    def submit(self, release: dict[str, Any], environment: str) -> dict[str, Any]:
         body = {
             "release": release["version"],
             "environment": environment,
@@ -200,7 +200,7 @@ class Company:
         }
         return self.ci.post("projects/payments/change-requests/", body)
 
-    def sign(self, number: int, *names: str, status: int = 200) -> Any:
+    def approve(self, number: int, *names: str, status: int = 200) -> Any:
         self.wait_for_checks(number)
         for name in names:
             digest = self.callers[name].get(f"change-requests/{number}/")["statement_digest"]

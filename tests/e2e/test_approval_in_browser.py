@@ -17,7 +17,7 @@ pytestmark = [pytest.mark.django_db(transaction=True), pytest.mark.slow]
 @pytest.fixture
 def company(live_server, live_worker, sandbox_cluster):
     company = Company(live_server.url, sandbox_cluster.url)
-    yield company.found()
+    yield company.set_up()
     company.close()
 
 
@@ -36,8 +36,8 @@ def test_approver_reviews_approves_and_follows_deployment(company, page, width):
     page.set_viewport_size({"width": width, "height": 900})
     release = company.release("1.0.0")
     company.bind()
-    number = company.ask(release, "staging")["number"]
-    company.sign(number, "tom")
+    number = company.submit(release, "staging")["number"]
+    company.approve(number, "tom")
 
     sign_in(page, "sofia")
     expect(page.get_by_role("heading", level=1)).to_have_text("Inbox")
@@ -62,7 +62,7 @@ def test_approver_reviews_approves_and_follows_deployment(company, page, width):
 def test_author_sees_why_they_cannot_approve(company, page):
     release = company.release("1.0.0")
     company.bind()
-    number = company.ask(release, "staging")["number"]
+    number = company.submit(release, "staging")["number"]
     sign_in(page, "dana")
     page.goto(f"/change-requests/CR-{number}/")
     expect(page.get_by_text(re.compile("authored a commit")).first).to_be_visible()

@@ -179,7 +179,7 @@ def set_up_project(company, installation):
 
 
 def approve_and_deploy(company, page, release):
-    number = company.ask(release, "staging")["number"]
+    number = company.submit(release, "staging")["number"]
     company.wait_for_checks(number)
     request = company.ci.get(f"change-requests/{number}/")
     assert request["state"] == "awaiting_approval", request["blocking"]

@@ -11,14 +11,14 @@ pytestmark = [pytest.mark.django_db(transaction=True), pytest.mark.slow]
 @pytest.fixture
 def company(live_server, live_worker, sandbox_cluster):
     company = Company(live_server.url, sandbox_cluster.url)
-    yield company.found()
+    yield company.set_up()
     company.close()
 
 
 def test_release_reaches_production_after_three_groups_approve(company):
     first = company.release("1.0.0", metrics=False)
     company.bind()
-    request = company.ask(first, "staging")
+    request = company.submit(first, "staging")
     number = request["number"]
     assert request["state"] == "blocked"
     assert {gate["name"]: gate["outcome"] for gate in request["gates"]}[
@@ -42,19 +42,19 @@ def test_release_reaches_production_after_three_groups_approve(company):
     ]
 
     # The author has the role but is denied with a reason. A non-member gets a 404.
-    error = company.sign(number, "dana", status=403)
+    error = company.approve(number, "dana", status=403)
     assert "authored a commit" in error["detail"]
     company.olga.get(f"change-requests/{number}/", status=404)
 
-    company.sign(number, "tom", "sofia")
+    company.approve(number, "tom", "sofia")
     assert company.verdict(number)["decision"] == "deployed"
     digests = {image["digest"] for image in first["images"]}
     assert company.running("payments-staging") == digests
 
-    promoted = company.ask(first, "production")["number"]
-    company.sign(promoted, "tom", "sofia")
+    promoted = company.submit(first, "production")["number"]
+    company.approve(promoted, "tom", "sofia")
     assert company.verdict(promoted, wait=0)["decision"] == "pending"
-    company.sign(promoted, "rashid")
+    company.approve(promoted, "rashid")
     assert company.verdict(promoted)["decision"] == "deployed"
     assert company.running("payments-production") == digests
 
@@ -67,7 +67,7 @@ def test_release_reaches_production_after_three_groups_approve(company):
 def test_production_is_blocked_until_release_is_verified_in_staging(company):
     release = company.release("1.0.0")
     company.bind()
-    request = company.ask(release, "production")
+    request = company.submit(release, "production")
     assert request["state"] == "blocked"
     assert "has not been deployed to staging" in " ".join(request["blocking"])
 
@@ -76,13 +76,13 @@ def test_production_is_blocked_until_release_is_verified_in_staging(company):
 def test_crashing_image_fails_and_previous_release_is_restored(company):
     good = company.release("1.0.0")
     company.bind()
-    number = company.ask(good, "staging")["number"]
-    company.sign(number, "tom", "sofia")
+    number = company.submit(good, "staging")["number"]
+    company.approve(number, "tom", "sofia")
     assert company.verdict(number)["decision"] == "deployed"
 
     bad = company.release("1.1.0", fault="broken-crash-")
-    number = company.ask(bad, "staging")["number"]
-    company.sign(number, "tom", "sofia")
+    number = company.submit(bad, "staging")["number"]
+    company.approve(number, "tom", "sofia")
     verdict = company.verdict(number)
     assert verdict["decision"] == "failed"
     assert company.ci.get(f"change-requests/{number}/")["state"] == "failed"
@@ -94,8 +94,8 @@ def test_crashing_image_fails_and_previous_release_is_restored(company):
 def test_audit_log_records_the_request_lifecycle_in_order(company):
     release = company.release("1.0.0")
     company.bind()
-    number = company.ask(release, "staging")["number"]
-    company.sign(number, "tom", "sofia")
+    number = company.submit(release, "staging")["number"]
+    company.approve(number, "tom", "sofia")
     company.verdict(number)
     page = company.admin.get("audit/events/", stream=f"change-request/{number}")
     types = [event["type"] for event in page["results"]]

@@ -37,7 +37,7 @@ class FaultInjectingCompany(Company):
 
     def awaiting(self, release: dict[str, Any], environment: str = "staging") -> int:
         """Submit a change request and return its number once it awaits approval."""
-        number = self.ask(release, environment)["number"]
+        number = self.submit(release, environment)["number"]
         self.wait_for_checks(number)
         return number
 
@@ -58,7 +58,7 @@ class FaultInjectingCompany(Company):
     def fault(self, kind: str, **options) -> None:
         self._control("POST", "faults", {"kind": kind, **options})
 
-    def lift(self) -> None:
+    def clear_faults(self) -> None:
         self._control("DELETE", "faults")
 
     def pause_rollouts(self) -> None:

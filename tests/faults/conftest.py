@@ -25,8 +25,8 @@ def _company(_stack, django_db_blocker):
     from tests.faults.company_setup import FaultInjectingCompany  # noqa: PLC0415 -- needs Django
 
     company = FaultInjectingCompany(_stack.url, _stack.cluster)
-    with django_db_blocker.unblock(), _stack.here():
-        company.found()
+    with django_db_blocker.unblock(), _stack.activated():
+        company.set_up()
         company.sign_in("priya")
     company.release("0.1.0")
     company.bind()
@@ -63,7 +63,7 @@ def company(_company, stack):
     yield _company
     stack.start("cluster")
     _company.resume_rollouts()
-    _company.lift()
+    _company.clear_faults()
 
 
 @pytest.fixture
@@ -74,12 +74,12 @@ def make_pending_request(company, stack):
     """
 
     def create(version, fault=""):
-        number = company.ask(company.release(version, fault), "staging")["number"]
+        number = company.submit(company.release(version, fault), "staging")["number"]
         stack.sweep()  # the web process enqueues nothing while it considers the broker unavailable
         company.wait_for_checks(number)
         request = company.ci.get(f"change-requests/{number}/")
         assert request["state"] == "awaiting_approval", (request["blocking"], request["gates"])
-        company.sign(number, "tom")
+        company.approve(number, "tom")
         return number, company.sofia.get(f"change-requests/{number}/")["statement_digest"]
 
     return create

@@ -81,7 +81,7 @@ def test_approvals_work_during_broker_outage_and_beat_recovers_queue(
 def test_hung_broker_delays_request_only_once(stack, company):
     """One report affects several change requests. Each is flagged in its row instead of enqueued."""
     release = company.release("1.1.0", metrics=False)
-    numbers = [company.ask(release, name)["number"] for name in ("staging", "production")]
+    numbers = [company.submit(release, name)["number"] for name in ("staging", "production")]
     stack.freeze("valkey")
     assert seconds_blocked(lambda: company.measure(release["images"][0])) < 2 * MAX_BLOCKED_SECONDS
     company.measure(release["images"][1])

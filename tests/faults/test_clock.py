@@ -43,7 +43,7 @@ def mona(stack, company, django_db_blocker):
         company.admin.post("people/", {"username": "mona", "full_name": "Mona"})
         member = {"user": "mona", "role": "security", "expires_at": stamp(until)}
         company.admin.post("projects/payments/members/", member)
-        with django_db_blocker.unblock(), stack.here():
+        with django_db_blocker.unblock(), stack.activated():
             company.callers["mona"] = ApiClient(
                 stack.url, factories.token(factories.person("mona"))
             )
@@ -70,8 +70,8 @@ def test_queued_request_is_not_started_after_evidence_or_membership_expires(stac
     stale = company.awaiting(release)
     orphaned = company.awaiting(company.release("5.1.0"))
     stack.kill("worker")
-    company.sign(stale, "tom", "sofia")
-    company.sign(orphaned, "tom", "mona")
+    company.approve(stale, "tom", "sofia")
+    company.approve(orphaned, "tom", "mona")
     assert [stack.rows.state(n) for n in (stale, orphaned)] == ["queued", "queued"]
     move_to_present(stack, until)
 
@@ -95,8 +95,8 @@ def test_queued_request_is_not_started_after_evidence_or_membership_expires(stac
     # Both requests proceed: one with new evidence and approvals, the other with another approver.
     company.measure(release["images"][0])
     company.until(lambda: stack.rows.state(stale) == "awaiting_approval")
-    company.sign(stale, "tom", "sofia")
-    company.sign(orphaned, "sofia")
+    company.approve(stale, "tom", "sofia")
+    company.approve(orphaned, "sofia")
     for number in (stale, orphaned):
         assert company.verdict(number)["decision"] == "deployed"
         assert stack.rows.events(number).count("deployments.started") == 1

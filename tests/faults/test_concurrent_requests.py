@@ -87,7 +87,7 @@ def test_double_click_with_idempotency_key_replays_response(stack, company, wait
 @pytest.mark.parametrize("turn", range(3))
 def test_final_approval_races_with_withdrawal(stack, company, waiting, turn):
     number, digest = waiting(f"8.3.{turn}")
-    company.sign(number, "tom")
+    company.approve(number, "tom")
     withdraw = lambda: company.ci.http.post(  # noqa: E731 -- passed to run_concurrently
         f"change-requests/{number}/withdraw/", json={"comment": "not today"}
     )
@@ -107,7 +107,7 @@ def test_final_approval_races_with_withdrawal(stack, company, waiting, turn):
 
 def test_final_approval_races_with_rejection(stack, company, waiting):
     number, digest = waiting("8.4.0")
-    company.sign(number, "tom")
+    company.approve(number, "tom")
     _, rejection = run_concurrently(
         decision_call(company.sofia, number, digest),
         decision_call(company.tom, number, digest, "reject"),

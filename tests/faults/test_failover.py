@@ -104,8 +104,8 @@ def stack():
 @pytest.fixture
 def company(stack, django_db_blocker):
     company = FaultInjectingCompany(stack.url, stack.cluster)
-    with django_db_blocker.unblock(), stack.here():
-        company.found()
+    with django_db_blocker.unblock(), stack.activated():
+        company.set_up()
     company.release("0.1.0")
     company.bind()
     yield company
@@ -114,7 +114,7 @@ def company(stack, django_db_blocker):
 
 def approve(company, release, environment):
     number = company.awaiting(release, environment)
-    company.sign(number, "tom", "sofia", *(["rashid"] if environment == "production" else []))
+    company.approve(number, "tom", "sofia", *(["rashid"] if environment == "production" else []))
     return number
 
 

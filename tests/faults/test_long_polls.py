@@ -36,7 +36,9 @@ class Polls:
 
     def __init__(self, stack, company, exit_stack):
         self.stack, self.company, self.exit_stack = stack, company, exit_stack
-        self.number = company.ask(company.release(f"47.0.{next(_versions)}"), "staging")["number"]
+        self.number = company.submit(company.release(f"47.0.{next(_versions)}"), "staging")[
+            "number"
+        ]
         stack.sweep()  # the web process enqueues nothing while it considers the broker unavailable
         company.wait_for_checks(self.number)
         self.path = f"change-requests/{self.number}/"

@@ -68,7 +68,7 @@ class Installation:
     def schedule(self, **options):
         """Schedule a change request to start in an hour."""
         soon = timezone.now() + timedelta(hours=1)
-        change_request = self.scenario.asked(not_before=soon, **options)
+        change_request = self.scenario.submit(not_before=soon, **options)
         assert change_request.state == "scheduled"
         return change_request
 
@@ -114,7 +114,7 @@ def test_writes_are_blocked_until_log_is_recovered(installation):
     with pytest.raises(
         RestoredFromBackup, match=r"lacks the latest \d+ audit log entries\. .* recover_log"
     ):
-        installation.scenario.asked()
+        installation.scenario.submit()
     assert Event.objects.count() == events
 
 
@@ -125,7 +125,7 @@ def test_recovery_advances_ids_past_those_in_log(installation, way):
     lost_deployment = Deployment.objects.latest("pk")
     installation.restore()
     installation.recover(way)
-    new = installation.scenario.asked()
+    new = installation.scenario.submit()
     assert (new.number, new.release_id) == (lost.number + 1, lost.release_id + 1)
     assert Event.objects.filter(stream=new.audit_stream).earliest("pk").type == "releases.submitted"
     confirm_live_state(by=factories.admin())

@@ -57,7 +57,7 @@ def kill_when(stack, company, number, condition):
 
 def finished_by_another(stack, company, number, state):
     """Start another worker, sweep until the request reaches the state and return its event types."""
-    company.lift()
+    company.clear_faults()
     company.resume_rollouts()
     stack.start("worker")
     company.until(lambda: stack.sweep() or stack.rows.state(number) == state, every=0.5)
@@ -100,7 +100,7 @@ def test_worker_killed_repeatedly_between_apply_and_verify(stack, company, make_
             "slow", method="GET", delay=0.3
         )  # between two turns, no worker holds the lease
         kill_when(stack, company, number, lambda: True)
-        company.lift()
+        company.clear_faults()
         stack.start("worker")
         company.until(
             lambda n=killed: (

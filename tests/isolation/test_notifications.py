@@ -184,7 +184,7 @@ def test_a_paused_ticket_gate_is_not_called_and_still_blocks(world, secrets, ser
         by=world.oskar,
     )
     remove_roles(world.oskar)
-    request = world.signed(world.request())
+    request = world.approve(world.request())
     JOB.discover_work()
     JOB.run(DecidingSystem.objects.get().pk, worker="test")
     assert server.calls == []

@@ -63,7 +63,7 @@ def test_version_without_a_model_at_its_run_path_gets_no_alias(team, anna):
     )
     team.model_project.sync()
     team.deploy(saved)
-    request = team.scenario.asked(team.version(empty), environment=team.scenario.production)
+    request = team.scenario.submit(team.version(empty), environment=team.scenario.production)
     assert (request.state, "MLflow cannot load" in request.blocking[0]) == ("blocked", True)
     ModelVersion.objects.update(digest_sentence="")  # as imported by 0.4.0
     assert "MLflow cannot load" in turn(team.request(empty)).reason

@@ -64,7 +64,7 @@ class Production:
 
     def submit(self, version=None, *, release=None, by=None, **fields):
         release = release or self.release(version or self.version())
-        return self.scenario.asked(
+        return self.scenario.submit(
             release=release, environment=self.environment, by=by or self.ci, **fields
         )
 

@@ -54,7 +54,7 @@ def test_pack_waits_out_an_outage_verifies_and_is_removed_by_an_erasure(
     world, bucket, unreachable, pack_builder, erased, settings, client, tmp_path
 ):
     world.deployed()
-    pack = pack_builder.asked(world.audrey, project="payments")
+    pack = pack_builder.request(world.audrey, project="payments")
     use_bucket(settings, unreachable)
     waiting = build_evidence_pack(pack.pk, worker="one")
     assert waiting.state == "waiting"

@@ -37,7 +37,7 @@ POLICY = {
 
 @dataclass
 class ApiScenario:
-    """Usage: ``world.client_for("priya").get(world.at("releases/"))``."""
+    """Usage: ``world.as_("priya").get(world.at("releases/"))``."""
 
     project: Project = field(default_factory=factories.staffed_project)
     clients: dict[tuple, APIClient] = field(default_factory=dict)
@@ -48,7 +48,7 @@ class ApiScenario:
         return factories.project("lending")
 
     @cached_property
-    def machine(self):
+    def service_account(self):
         return factories.service_account(self.project)
 
     def as_(self, username: str, *scopes: str) -> APIClient:
@@ -63,7 +63,9 @@ class ApiScenario:
 
     @cached_property
     def ci(self) -> APIClient:
-        return create_api_client(self.machine.user, ["read", "artifacts", "releases", "changes"])
+        return create_api_client(
+            self.service_account.user, ["read", "artifacts", "releases", "changes"]
+        )
 
     def at(self, rest: str = "") -> str:
         return f"/api/v1/projects/{self.project.slug}/{rest}"

@@ -147,7 +147,7 @@ class FullStack:
         return path.read_text(errors="replace") if path.exists() else ""
 
     @contextmanager
-    def here(self) -> Iterator[None]:
+    def activated(self) -> Iterator[None]:
         """Point this thread's Django connection at the installation's database."""
         from django.db import connection  # noqa: PLC0415 -- needs Django
 

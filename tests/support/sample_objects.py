@@ -109,7 +109,7 @@ def create_sample_objects(world: ApiScenario) -> dict[str, object]:
         "found": _drift_finding(environment).pk,
         "review": open_access_review(world.project, owner=admin, by=admin).pk,
         "membership": Membership.objects.get(project=world.project, user__username="tom").pk,
-        "token": ApiToken.objects.filter(user=world.machine.user).first().pk,
+        "token": ApiToken.objects.filter(user=world.service_account.user).first().pk,
         "version": world.version()["id"],
         "signer": add_trusted_signer(
             world.project, name="ci", issuer="https://ci.example", identity="release", by=admin
@@ -129,7 +129,7 @@ def create_sample_objects(world: ApiScenario) -> dict[str, object]:
         "claim": claim_identity(
             world.project, kind="email", value="wanda@example.com", by=admin
         ).pk,
-        "of_machine": _identity_of(world.machine.user).pk,
+        "of_machine": _identity_of(world.service_account.user).pk,
         "waiver": (waiver := _waiver(world)).pk,
         "waiver_request": waiver.change_request.waiver_requests.get().pk,
         **_validation(world.project),
@@ -139,7 +139,7 @@ def create_sample_objects(world: ApiScenario) -> dict[str, object]:
         "train_template": save_template(train, name="For payments", by=admin).pk,
         "source": world.project.environments.get(name="staging")
         .snapshot_sources.create(
-            name="web-1", reported_at=timezone.now(), reported_by=world.machine.user
+            name="web-1", reported_at=timezone.now(), reported_by=world.service_account.user
         )
         .pk,
         "carded": _model_with_card(world.project).pk,
@@ -183,7 +183,7 @@ def _identity_of(user):
 def _trust(world):
     """Create an OIDC trust for the project's service account."""
     return create_oidc_trust(
-        world.machine,
+        world.service_account,
         issuer="https://agent.buildkite.com",
         claims=dict.fromkeys(["organization_id", "pipeline_id"], str(UUID(int=7))),
         keys={"keys": [Signer(curve=True).public]},
@@ -207,7 +207,9 @@ def _validation(project):
 def _waiver(world):
     """Create a waiver for a gate that has no evidence."""
     untested = world.request(world.release(tested=False))
-    request_waiver(untested["number"], gate="tests", reason="No runner.", by=world.machine.user)
+    request_waiver(
+        untested["number"], gate="tests", reason="No runner.", by=world.service_account.user
+    )
     until = timezone.now() + timedelta(days=1)
     by = factories.person("sofia")
     return waive_gate(untested["number"], gate="tests", reason="payments", expires_at=until, by=by)

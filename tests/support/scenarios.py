@@ -20,7 +20,7 @@ def cached_world():
     from tests.portal.pages.sample_project import World
 
     World.make()
-    return World.there()
+    return World.load()
 
 
 @cached_fixture
@@ -29,7 +29,7 @@ def cached_scenario():
     from tests.deployments.scenario import DeploymentScenario
 
     DeploymentScenario.make()
-    return DeploymentScenario.there()
+    return DeploymentScenario.load()
 
 
 @cached_fixture

@@ -57,7 +57,7 @@ def test_pipeline_written_for_released_version_gets_verdict(version, live_server
         cwd=tmp_path,
         GATEHOUSE_URL=live_server.url,
         GATEHOUSE_TOKEN=create_api_token(
-            world.machine.user, ["read", "artifacts", "releases", "changes"]
+            world.service_account.user, ["read", "artifacts", "releases", "changes"]
         ),
         WORKER=str(worker["id"]),
     )
@@ -92,7 +92,7 @@ def test_released_cli_runs_commands_from_its_guide(version, live_server, tmp_pat
         GATEHOUSE_URL=live_server.url,
         GATEHOUSE_PROJECT="payments",
         GATEHOUSE_TOKEN=create_api_token(
-            world.machine.user, ["read", "artifacts", "releases", "changes"]
+            world.service_account.user, ["read", "artifacts", "releases", "changes"]
         ),
         API_DIGEST=f"sha256:{'1' * 64}",
         WORKER_DIGEST=f"sha256:{'2' * 64}",

@@ -81,7 +81,7 @@ def test_deactivated_user_has_no_grants(world):
 
 def test_last_used_time_comes_from_audit_log(world):
     assert get_grants(world, "tom")[0].last_used is None
-    change = world.signed(world.request(), "tom")
+    change = world.approve(world.request(), "tom")
     assert get_grants(world, "tom")[0].last_used >= change.requested_at
     assert get_grants(world, "ines")[0].last_used is None
 

@@ -146,7 +146,7 @@ def test_audit_event_marks_its_change(promoted):
 def test_new_build_user_and_sign_in_mark_no_finished_change(promoted, client):
     execute_sql(UNKNOWN_AUTHOR)
     store()
-    world = World.there()
+    world = World.load()
     world.count = 10
     request = world.request()
     factories.person("newcomer")

@@ -71,7 +71,7 @@ def test_every_scope_matches_a_fresh_evaluation(cached_world):
     first = world.deployed(world.request())
     world.deployed(world.request(first.release, world.production), result="failed")
     world.deployed(slow)
-    world.rejected(world.request())
+    world.reject(world.request())
     store_as_version_0_5(tests="failed", reason="")
     Approval.objects.update(person_name="")
     store()

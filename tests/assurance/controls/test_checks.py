@@ -200,7 +200,7 @@ def test_unreviewed_project_is_an_exception_only_when_overdue(world):
 
 def test_denied_approvals_are_recorded(world):
     with pytest.raises(Exception, match="requested this change"):
-        world.signed(world.request(), "priya")
+        world.approve(world.request(), "priya")
     assert run_check("refusals-recorded").cases == 1
     assert run_check("refusals-recorded").exceptions == 0
 

@@ -159,7 +159,7 @@ def test_wait_times_include_gates_that_passed_later(world, client):
     requests = [world.request(world.release(version, tested=False)) for version in (fixed, broken)]
     world.evidence(fixed)
     reevaluate(requests[0].number, by=world.priya)
-    world.signed(requests[0])
+    world.approve(requests[0])
     for approval, hours in zip(Approval.objects.order_by("pk"), (1, 3), strict=True):
         Approval.objects.filter(pk=approval.pk).update(
             given_at=approval.given_at + timedelta(hours=hours)

@@ -73,7 +73,7 @@ class Bank(AliasScenario):
         return InventoryModel.objects.get(artifact=self.version(1).artifact)
 
     def submit(self, number=1):
-        return self.scenario.asked(self.version(number), environment=self.scenario.production)
+        return self.scenario.submit(self.version(number), environment=self.scenario.production)
 
     def require(self, expression, **gate):
         self.scenario.policy("gated", gates=[{"name": "rule", "expression": expression, **gate}])
@@ -117,7 +117,7 @@ class Bank(AliasScenario):
         )
         create_rule(scenario.production, rule, by=factories.admin())
         scenario.set_executor("alias", scenario.staging)
-        release = scenario.sealed(self.version(1))
+        release = scenario.create_release(self.version(1))
         turn(scenario.request(release=release))
         preset = json.loads(
             (settings.BASE_DIR / "releases/policy_presets/eu-ai-act.json").read_text()

@@ -100,9 +100,9 @@ def test_record_is_complete_isolated_and_verifiable(bank, pack_builder, tmp_path
 @pytest.mark.django_db(transaction=True)
 def test_full_mode_proves_the_list_of_changes(bank, pack_builder, tmp_path, settings):
     own = bank.submit().number
-    other = bank.scenario.asked(factories.version(bank.project, "other")).number
+    other = bank.scenario.submit(factories.version(bank.project, "other")).number
     copy = factories.version(bank.project, "copy", kind="model", digest=bank.version(2).digest)
-    bank.scenario.asked(copy)
+    bank.scenario.submit(copy)
     pack = pack_builder.pack(factories.admin(), project="payments", model=NAME, mode=PackMode.FULL)
     folder = extract_pack(read_pack_zip(pack), tmp_path / "pack")
     status, output = run_verifier(folder)

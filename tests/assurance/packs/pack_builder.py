@@ -62,14 +62,14 @@ class PackBuilder:
             )
         return note
 
-    def asked(self, by, **scope):
+    def request(self, by, **scope):
         """Request a pack and sign a checkpoint that covers the request."""
         pack = request_pack(PackScope(**scope), by=by)
         self.seal()
         return pack
 
     def pack(self, by, **scope):
-        pack = build_evidence_pack(self.asked(by, **scope).pk, worker="celery@one")
+        pack = build_evidence_pack(self.request(by, **scope).pk, worker="celery@one")
         assert pack.state == "ready", pack.reason
         return pack
 
@@ -160,9 +160,9 @@ def build_sample_pack(world, pack_builder, mode, authority=None):
     """
     world.deployed()
     tokens = [add_timestamp(pack_builder.seal(), authority)] if authority else []
-    world.rejected(world.request())
+    world.reject(world.request())
     tokens += [add_timestamp(pack_builder.seal(), authority)] if authority else []
-    world.signed(world.request(), "tom")
+    world.approve(world.request(), "tom")
     by = factories.admin() if mode == "full" else world.audrey
     pack = pack_builder.pack(
         by, project="payments", mode=PackMode(mode), purpose="the yearly audit"

@@ -42,7 +42,7 @@ def test_baseline_history_appears_in_packs_and_point_in_time_view(
     out_of_scope = timezone.now()
     update_environment(world.staging, tier="testing", by=admin)
     factories.member("dana", world.project, "developer")
-    request = world.signed(world.request(), "dana")
+    request = world.approve(world.request(), "dana")
     world.deployed(request)
     in_scope = timezone.now()
     client.force_login(admin)

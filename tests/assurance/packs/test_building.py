@@ -108,7 +108,7 @@ def test_every_csv_column_is_documented(folder):
 
 def test_undeployed_approved_changes_are_listed_with_their_state(world, pack_builder, tmp_path):
     world.deployed()
-    waiting, withdrawn = world.signed(world.request()), world.signed(world.request())
+    waiting, withdrawn = world.approve(world.request()), world.approve(world.request())
     withdraw(withdrawn.number, comment="Not now.", by=world.priya)
     folder = extract_pack(
         read_pack_zip(pack_builder.pack(world.audrey, project="payments")), tmp_path / "pack"
@@ -150,7 +150,7 @@ def test_build_is_reproducible(world, pack_builder, authority, settings, tmp_pat
     settings.PACK_SCRATCH = str(tmp_path)
     world.deployed()
     add_timestamp(pack_builder.seal(), authority)
-    pack = claim_pack(pack_builder.asked(world.audrey, project="payments").pk, worker="one")
+    pack = claim_pack(pack_builder.request(world.audrey, project="payments").pk, worker="one")
     key = building.load_and_announce_pack_key()
     builds = []
     for _ in range(2):
@@ -170,7 +170,7 @@ def test_build_waits_for_required_witnesses(world, pack_builder, settings, tmp_p
         f"log {pack_builder.vkey}\nwitness w {witness.verifier} http://127.0.0.1:9\nquorum w\n"
     )
     settings.WITNESS_POLICY_FILE = str(policy)
-    pack = pack_builder.asked(world.audrey, project="payments")
+    pack = pack_builder.request(world.audrey, project="payments")
     waiting = building.build_evidence_pack(pack.pk, worker="celery@one")
     assert (waiting.state, "have not cosigned a checkpoint" in waiting.reason) == ("waiting", True)
     world.request()  # The log grows, and the next checkpoint is cosigned.
@@ -230,7 +230,7 @@ def test_change_request_scope_includes_only_those_changes(world, pack_builder, t
 def test_period_includes_changes_with_activity_in_it(world, pack_builder, tmp_path):
     early = world.request()
     between = timezone.now()
-    world.signed(early, "tom")
+    world.approve(early, "tom")
     later = timezone.now()
     world.request()
     for since, until, expected in (
@@ -277,8 +277,8 @@ def test_pack_of_all_projects_verifies(world, pack_builder, tmp_path):
 
 def test_events_after_checkpoint_are_reported_as_unverifiable(world, pack_builder, tmp_path):
     change = world.request()
-    pack = pack_builder.asked(world.audrey, project="payments")
-    world.signed(change, "tom")
+    pack = pack_builder.request(world.audrey, project="payments")
+    world.approve(change, "tom")
     build_evidence_pack(pack.pk, worker="one")
     pack.refresh_from_db()
     folder = extract_pack(read_pack_zip(pack), tmp_path / "pack")
@@ -291,7 +291,7 @@ def test_events_after_checkpoint_are_reported_as_unverifiable(world, pack_builde
 
 def test_tier_change_after_checkpoint_does_not_invalidate_pack(world, pack_builder, tmp_path):
     world.deployed()
-    waiting = pack_builder.asked(world.audrey, project="payments")
+    waiting = pack_builder.request(world.audrey, project="payments")
     update_environment(world.staging, tier="development", by=factories.admin())
     pack = build_evidence_pack(waiting.pk, worker="celery@one")
     folder = extract_pack(read_pack_zip(pack), tmp_path / "pack")
@@ -337,7 +337,7 @@ def execute_as_superuser(table, statement, *values):
 
 def test_build_fails_when_entry_was_modified(world, pack_builder):
     change = world.request()
-    pack = pack_builder.asked(world.audrey, project="payments")
+    pack = pack_builder.request(world.audrey, project="payments")
     execute_as_superuser(
         "audit_event",
         "UPDATE audit_event SET entry = convert_to(replace(convert_from(entry, 'UTF8'),"
@@ -350,7 +350,7 @@ def test_build_fails_when_entry_was_modified(world, pack_builder):
 
 
 def test_build_fails_when_leaves_were_modified(world, pack_builder):
-    pack = pack_builder.asked(world.audrey, project="payments")
+    pack = pack_builder.request(world.audrey, project="payments")
     execute_as_superuser(
         "audit_leaf", "UPDATE audit_leaf SET leaf_hash = sha256('x') WHERE idx = 3"
     )
@@ -360,7 +360,7 @@ def test_build_fails_when_leaves_were_modified(world, pack_builder):
 
 
 def test_build_fails_when_requester_lost_permission(world, pack_builder):
-    pack = pack_builder.asked(world.audrey, project="payments")
+    pack = pack_builder.request(world.audrey, project="payments")
 
     membership = world.audrey.memberships.get(project=world.project)
     end_membership(membership, by=factories.admin())
@@ -370,19 +370,19 @@ def test_build_fails_when_requester_lost_permission(world, pack_builder):
 
 
 def test_build_fails_when_sample_is_out_of_scope(world, pack_builder):
-    pack = pack_builder.asked(world.audrey, project="payments", sampled=(99,))
+    pack = pack_builder.request(world.audrey, project="payments", sampled=(99,))
     assert "Cannot sample CR-99" in build_evidence_pack(pack.pk, worker="one").reason
 
 
 def test_only_one_worker_can_claim_a_pack(world, pack_builder):
-    pack = pack_builder.asked(world.audrey, project="payments")
+    pack = pack_builder.request(world.audrey, project="payments")
     assert claim_pack(pack.pk, worker="one") is not None
     assert claim_pack(pack.pk, worker="two") is None
     assert build_evidence_pack(pack.pk, worker="two") is None
 
 
 def test_expired_lease_is_taken_over_and_old_worker_stops(world, pack_builder):
-    pack = pack_builder.asked(world.audrey, project="payments")
+    pack = pack_builder.request(world.audrey, project="payments")
     stalled = claim_pack(pack.pk, worker="one")
     Pack.objects.filter(pk=pack.pk).update(lease_until=timezone.now())
     assert build_evidence_pack(pack.pk, worker="two").state == "ready"

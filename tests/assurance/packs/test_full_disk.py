@@ -24,7 +24,7 @@ def file_size_limit(size):
 @pytest.mark.parametrize("size", [1000, 60_000])
 def test_build_fails_with_message_when_disk_is_full(world, pack_builder, settings, size):
     world.deployed()
-    requested = pack_builder.asked(world.audrey, project="payments")
+    requested = pack_builder.request(world.audrey, project="payments")
     with file_size_limit(size):
         pack = build_evidence_pack(requested.pk, worker="one")
     assert pack.state == PackState.FAILED

@@ -56,7 +56,7 @@ def apply_retention():
 def test_omission_is_reported(
     world, pack_builder, client, tmp_path, remove, reason, expected, finding, notice
 ):
-    world.rejected(world.request())
+    world.reject(world.request())
     remove()
 
     pack = pack_builder.pack(world.audrey, project="payments")

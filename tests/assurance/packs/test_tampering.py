@@ -477,7 +477,7 @@ def test_every_column_is_verified_or_reported_as_unverifiable(folder, sample_pac
 
 def test_self_approval_cannot_be_hidden(world, pack_builder, tmp_path, monkeypatch):
     monkeypatch.setattr(ChangeInvolvement, "reason", lambda *_: "")
-    world.signed(world.request(by=world.tom), "tom")
+    world.approve(world.request(by=world.tom), "tom")
     pack = pack_builder.pack(world.audrey, project="payments")
     folder = extract_pack(read_pack_zip(pack), tmp_path / "pack")
     path = folder / "population/change_requests.csv"

@@ -43,7 +43,7 @@ def tomorrow():
 
 def test_pack_verifies_with_change_blocked_after_approval(world, pack_builder, tmp_path):
     version = world.version()
-    request = world.signed(world.request(world.release(version)), "tom")
+    request = world.approve(world.request(world.release(version)), "tom")
     world.evidence(version, FAILED)
     reevaluate(request.number, by=get_system_user())
     request.refresh_from_db()
@@ -53,7 +53,7 @@ def test_pack_verifies_with_change_blocked_after_approval(world, pack_builder, t
 
 def test_pack_verifies_with_change_waiting_for_new_target(world, pack_builder, tmp_path):
     request = world.request()
-    scenario = DeploymentScenario.there()
+    scenario = DeploymentScenario.load()
     scenario.on_cluster("http://127.0.0.1:9")
     scenario.bind()
     reevaluate(request.number, by=get_system_user())
@@ -67,7 +67,7 @@ def test_pack_verifies_with_approval_by_delegate(world, pack_builder, tmp_path):
         world.sofia, starts_at=timezone.now(), ends_at=tomorrow(), by=world.sofia
     )
     assign_delegate(absence, world.sofia.memberships.get(), person=world.vera, by=world.oskar)
-    world.signed(world.request(), "tom", "vera")
+    world.approve(world.request(), "tom", "vera")
     end_absence(absence, by=world.sofia)
     assert_verified(pack_builder, tmp_path)
 
@@ -86,7 +86,7 @@ def test_pack_verifies_with_waiver_freeze_emergency_and_rollback(world, pack_bui
     create_calendar_period(
         "freeze", name="Weekend", reason="Rest.", starts_at=timezone.now(), by=factories.admin()
     )
-    overridden = world.signed(world.request(environment=world.production))
+    overridden = world.approve(world.request(environment=world.production))
     override_restrictions(overridden.number, reason="It must.", by=factories.admin())
     withdraw(overridden.number, comment="It need not.", by=world.priya)
     retire_environment(world.production, reason="Moved.", by=world.oskar)

@@ -101,7 +101,7 @@ def test_failed_and_other_environment_deployments_are_ignored(world):
 
 def test_deployment_in_progress_is_reported(world):
     change_request = world.request()
-    world.begun(change_request)
+    world.start_deployment(change_request)
     during = timezone.now()
     number, since = get_state_at(world).under_way
     assert (number, since.type) == (change_request.pk, "releases.deploying")
@@ -130,7 +130,7 @@ def test_approvals_include_rule_and_audit_event(world):
 
 def test_invalidated_approval_does_not_count(world):
     change_request = world.request()
-    world.signed(change_request, "tom")
+    world.approve(change_request, "tom")
     version = change_request.release.items.get().artifact_version
     # A new report changes a gate's input, which invalidates the approval.
     world.evidence(version, PASSED.replace(b"unit", b"again"))

@@ -232,7 +232,7 @@ def approvals_without_outcome():
 
 
 def test_approval_without_outcome_is_detected(world):
-    waiting = world.signed(world.request())
+    waiting = world.approve(world.request())
     assert approvals_without_outcome() == []  # The request is still queued.
     execute_without_triggers(
         "UPDATE releases_changerequest SET expires_at = now() - interval '2 days'"

@@ -116,7 +116,7 @@ class TestErasedData:
 
     def test_decisions_are_retained_and_free_text_is_erased(self, world, erased):
         deployed = world.deployed()
-        rejected = world.rejected(world.request(world.release()))
+        rejected = world.reject(world.request(world.release()))
         erased(world.sofia)
         approvals = Approval.objects.filter(person__erased_at__isnull=False)
         assert {approval.change_request_id for approval in approvals} == {deployed.pk, rejected.pk}
@@ -271,7 +271,7 @@ class TestPacks:
         self, world, pack_builder, erased, tmp_path
     ):
         world.deployed()
-        world.rejected(world.request(world.release()))
+        world.reject(world.request(world.release()))
         before = tmp_path / "before.zip"
         before.write_bytes(
             read_pack_zip(pack_builder.pack(world.audrey, project="payments", samples=5))
@@ -314,7 +314,7 @@ class TestPacks:
         vera, dora = officers
         erasure = request_erasure(world.sofia, basis="withdrawn", by=vera)
         confirm_erasure(erasure.pk, by=dora)
-        pack = pack_builder.asked(world.audrey, project="payments", samples=5)
+        pack = pack_builder.request(world.audrey, project="payments", samples=5)
 
         def keep_late(out, name, keep=building._store_file):
             keep(out, name)

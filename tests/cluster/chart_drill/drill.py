@@ -75,8 +75,10 @@ class Drill:
         uri = f"{get_repository(old.uri)}:{_raise_version(get_tag(old.uri))}"
         self.replaced, digest = old, parse_image_reference(uri).digest
         new = scenario.version(old.artifact.name, get_tag(uri), uri=uri, digest=digest)
-        self.upgraded = scenario.sealed(new, *(version for version in versions if version != old))
-        request = scenario.asked(release=self.upgraded)
+        self.upgraded = scenario.create_release(
+            new, *(version for version in versions if version != old)
+        )
+        request = scenario.submit(release=self.upgraded)
         warnings = " ".join(request.notices)
         self._deploy(request)
 
@@ -93,7 +95,7 @@ class Drill:
 
     def change_values(self) -> str:
         values, expected = self.plain.choose_new_values(self.varying)
-        self._deploy(self.shop.scenario.asked(release=self.upgraded, values=values))
+        self._deploy(self.shop.scenario.submit(release=self.upgraded, values=values))
         self._compare(expected)
         return "ok"
 

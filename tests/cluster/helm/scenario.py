@@ -105,7 +105,7 @@ class HelmScenario:
     def release(self):
         """A release with the chart and one image."""
         fields = {"kind": "chart", "uri": self.pushed.uri, "digest": self.pushed.digest}
-        return self.scenario.sealed(
+        return self.scenario.create_release(
             self.scenario.version("shop-chart", **fields), self.scenario.version()
         )
 
@@ -144,8 +144,8 @@ class HelmScenario:
     def statuses(self) -> list[str]:
         return [row["status"] for row in json.loads(self.helm("history", "shop", "-ojson"))]
 
-    def ask(self, release=None, **values):
-        return self.scenario.asked(release=release or self.release, values=values)
+    def submit(self, release=None, **values):
+        return self.scenario.submit(release=release or self.release, values=values)
 
     def approve(self, request):
         """Complete the dry run, and approve the request if it needs that."""
@@ -158,4 +158,4 @@ class HelmScenario:
         return request
 
     def deploy(self, release=None, **values):
-        return run(self.approve(self.ask(release, **values)))
+        return run(self.approve(self.submit(release, **values)))

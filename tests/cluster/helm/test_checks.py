@@ -17,8 +17,10 @@ def test_objects_are_checked_before_approval(shop, kubectl, read):
         ({"extra": cluster_wide}, "priorityclasses.scheduling.k8s.io cluster-wide"),
         ({"pod": {"hostNetwork": True}}, "would violate PodSecurity"),
     ]:
-        release = shop.scenario.sealed(*shop.release.artifact_versions.all(), shop.scenario.model())
-        request = shop.ask(release, **values)
+        release = shop.scenario.create_release(
+            *shop.release.artifact_versions.all(), shop.scenario.model()
+        )
+        request = shop.submit(release, **values)
         assert request.state == "blocked"
         assert message in request.dry_run["sentence"]
     assert not read("secrets,deployments")["items"]
@@ -36,7 +38,7 @@ def test_objects_are_checked_before_approval(shop, kubectl, read):
     ids=["other-namespace", "not-owned", "unknown-kind", "invalid-hook"],
 )
 def test_request_is_blocked(shop, extra, message):
-    request = shop.ask(extra=extra)
+    request = shop.submit(extra=extra)
     assert request.state == "blocked"
     assert message in request.dry_run["sentence"]
 
@@ -66,7 +68,7 @@ def test_helm_is_stopped_before_it_installs_something_else(shop, read):
 
 
 def test_lookup_in_another_namespace_blocks_the_request(shop):
-    request = shop.ask(extra=config_map("x", "{{ lookup `v1` `Secret` `default` `x` | len }}"))
+    request = shop.submit(extra=config_map("x", "{{ lookup `v1` `Secret` `default` `x` | len }}"))
     assert request.state == "blocked"
     assert "but is limited to namespace" in request.dry_run["sentence"]
 
@@ -87,6 +89,6 @@ def test_generated_password_is_kept(shop, real_cluster, read):
 def test_field_that_kubectl_changed_is_named_and_overwritten(shop, kubectl):
     shop.install()
     kubectl("set", "image", "-n", shop.namespace, "deployment/api", "app=example.com/other:1")
-    request = shop.approve(shop.ask(greeting="new"))
+    request = shop.approve(shop.submit(greeting="new"))
     assert "managed by kubectl-set, will be overwritten" in request.dry_run["sentence"]
     assert run(request).state == "succeeded"

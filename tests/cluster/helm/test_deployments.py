@@ -58,7 +58,7 @@ def test_import_then_change_values_and_roll_back(shop, real_cluster, kubectl, re
     assert shop.statuses() == ["deployed"]
     assert read("deployment", "api")["metadata"]["generation"] == 1
 
-    change = shop.ask(imported.release, greeting="approved")
+    change = shop.submit(imported.release, greeting="approved")
     assert change.state == "awaiting_approval", change.blocking
     assert run(change) is None
     deployment = run(shop.approve(change))
@@ -138,7 +138,7 @@ def test_failed_first_installation_is_uninstalled_and_can_be_repeated(shop, read
 @pytest.mark.django_db(transaction=True)
 def test_worker_killed_during_a_hook_applies_nothing_twice(shop, kubectl, read, greeting):
     shop.install()
-    request = shop.approve(shop.ask(greeting="new", hook={"suspend": True}))
+    request = shop.approve(shop.submit(greeting="new", hook={"suspend": True}))
     code = (
         "import django; django.setup(); from django.conf import settings; "
         f"settings.KUBERNETES_CREDENTIALS_DIR = {str(shop.home)!r}; "
@@ -176,7 +176,7 @@ def test_upgrade_that_someone_else_abandoned_is_unlocked(shop, kubectl, read, gr
             wait_for(lambda: read("jobs")["items"])
         finally:
             process.kill()
-    request = shop.approve(shop.ask(greeting="new"))
+    request = shop.approve(shop.submit(greeting="new"))
     assert "revision 2 is pending-upgrade" in request.dry_run["sentence"]
     assert run_deployment(request.number, worker="one")
     assert shop.statuses() == ["deployed", "pending-upgrade"]
@@ -202,6 +202,6 @@ def test_chart_from_a_chart_repository(shop, greeting):
         threading.Thread(target=server.serve_forever, daemon=True).start()
         uri = f"http://127.0.0.1:{server.server_port}"
         chart = shop.scenario.version("shop", kind="chart", uri=uri, digest=digest)
-        deployment = shop.deploy(shop.scenario.sealed(chart, shop.scenario.version()))
+        deployment = shop.deploy(shop.scenario.create_release(chart, shop.scenario.version()))
         server.shutdown()
     assert (deployment.state, greeting()) == ("succeeded", "hello"), deployment.reason

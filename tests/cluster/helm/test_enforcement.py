@@ -60,7 +60,7 @@ def test_hook_and_rollback_are_admitted_and_open_no_finding(
 
     def ask(**values):
         return shop.approve(
-            shop.ask(shop.scenario.sealed(chart, shop.scenario.version()), **values)
+            shop.submit(shop.scenario.create_release(chart, shop.scenario.version()), **values)
         )
 
     failed = deploy(ask(pod={"nodeSelector": {"no": "node"}}, deadline=1))

@@ -23,7 +23,7 @@ pytestmark = requires_registry
 
 
 def test_g1_freeze_after_the_claim_stops_helm(shop, read):
-    request = shop.approve(shop.ask())
+    request = shop.approve(shop.submit())
     expire_lease(claim_deployment(request.number, worker="killed").deployment)
     now = timezone.now()
     period = {
@@ -45,7 +45,7 @@ def test_g1_freeze_after_the_claim_stops_helm(shop, read):
 def test_g1_approval_covers_the_starting_state(shop, greeting):
     shop.scenario.policy("one-approval", approvals=ONE_APPROVAL)
     shop.install()
-    request = shop.approve(shop.ask(greeting="approved"))
+    request = shop.approve(shop.submit(greeting="approved"))
     shop.install("--set=greeting=hotfix")
 
     assert run(request) is None
@@ -57,7 +57,7 @@ def test_g1_approval_covers_the_starting_state(shop, greeting):
 @pytest.mark.django_db(transaction=True)
 def test_g1_quarantine_stops_helm_during_a_hook(shop, read, greeting):
     shop.install()
-    request = shop.approve(shop.ask(greeting="new", hook={"suspend": True}))
+    request = shop.approve(shop.submit(greeting="new", hook={"suspend": True}))
 
     def quarantine():
         try:
@@ -76,7 +76,7 @@ def test_g1_quarantine_stops_helm_during_a_hook(shop, read, greeting):
 
 @drill
 def test_g7_state_is_unknown_after_a_concurrent_upgrade(shop, greeting):
-    request = shop.approve(shop.ask(pod={"schedulingGates": [{"name": "example.com/hold"}]}))
+    request = shop.approve(shop.submit(pod={"schedulingGates": [{"name": "example.com/hold"}]}))
     assert run_deployment(request.number, worker="one")
     shop.install("--set=greeting=hotfix")
     request.deployments.update(try_again_at=None)
@@ -112,8 +112,8 @@ def test_g4_approval_free_paths_change_only_the_image(shop):
     assert run(scenario.request(chart, scenario.version())).state == "succeeded"
     shop.install("--reuse-values", "--set=greeting=hotfix")
 
-    patch = scenario.asked(chart, scenario.version())
+    patch = scenario.submit(chart, scenario.version())
 
     assert patch.state == "awaiting_approval"
     assert "more than its images: ConfigMap/settings:data.greeting" in " ".join(patch.notices)
-    assert scenario.asked(release=shop.release, kind="rollback").state == "queued"
+    assert scenario.submit(release=shop.release, kind="rollback").state == "queued"

@@ -128,7 +128,7 @@ def test_images_of_hooks_and_tests_do_not_block_the_next_request(shop, real_clus
 
     Enforcement.objects.create(environment=environment, mode="warn", cluster=real_cluster)
     extra = join(*hooks, pod("smoke", "example.com/smoke:1", "test"))
-    request = shop.ask(imported.release, extra=extra)
+    request = shop.submit(imported.release, extra=extra)
     assert request.state != "blocked", request.blocking
     assert request.dry_run["diff"]["test_images"] == ["busybox", "example.com/smoke:1"]
     assert "for helm test: example.com/smoke:1." in request.dry_run["diff"]["side_effects"][-1]

@@ -52,7 +52,7 @@ def test_generated_password_survives_import_upgrade_and_rollback(shop, real_clus
     generated = password()
     imported = shop.import_release(real_cluster)
 
-    request = shop.approve(shop.ask(imported.release, extra=GENERATED, greeting="new"))
+    request = shop.approve(shop.submit(imported.release, extra=GENERATED, greeting="new"))
     assert not [field for field in list_changed_fields(request) if "/db:" in field]
     deployment = run(request)
     assert (deployment.state, password()) == ("succeeded", generated), deployment.reason
@@ -67,7 +67,7 @@ def test_password_is_generated_then_rotated(shop, password):
     deployment = shop.deploy(extra=GENERATED)
     assert (deployment.state, len(password())) == ("succeeded", 20), deployment.reason
 
-    request = shop.approve(shop.ask(extra=GENERATED, password="correct-horse"))
+    request = shop.approve(shop.submit(extra=GENERATED, password="correct-horse"))
     assert "Secret/db:data.password" in list_changed_fields(request)
     assert (run(request).state, password()) == ("succeeded", "correct-horse")
 
@@ -79,7 +79,7 @@ def test_unapproved_chart_sees_placeholders_and_only_its_own_objects(shop, kubec
     printed = config_map("x", f"{{{{ {everything} | toJson | b32enc }}}}")
     printed += "\n---\n" + config_map("y", f"{{{{ {PASSWORD} }}}}")
     printed += "\n---\n" + config_map("z", f"{{{{ len ({everything}).items }}}}")
-    request = shop.ask(extra=GENERATED + printed)
+    request = shop.submit(extra=GENERATED + printed)
 
     after = EXECUTOR.render(request, request.environment.target).after
     data = {item["metadata"]["name"]: item.get("data", {}).get("key") for item in after}
@@ -88,8 +88,10 @@ def test_unapproved_chart_sees_placeholders_and_only_its_own_objects(shop, kubec
     assert b64encode(password().encode()).decode() not in listed
     assert (data["y"].startswith("placeholder"), data["z"]) == (True, "1")
 
-    release = shop.scenario.sealed(*shop.release.artifact_versions.all(), shop.scenario.model())
-    failing = shop.ask(release, extra=f"{{{{ fail {PASSWORD} }}}}")
+    release = shop.scenario.create_release(
+        *shop.release.artifact_versions.all(), shop.scenario.model()
+    )
+    failing = shop.submit(release, extra=f"{{{{ fail {PASSWORD} }}}}")
     assert "placeholder" in failing.dry_run["sentence"]
 
 
@@ -120,7 +122,7 @@ def test_value_is_copied_where_the_diff_shows_its_placeholder(shop, read, passwo
     assert shop.deploy(extra=extra).state == "succeeded"
     assert read("configmap", "x")["data"]["key"] == f"password={password()}"
 
-    request = shop.ask(extra=extra, greeting="new")
+    request = shop.submit(extra=extra, greeting="new")
     assert "ConfigMap/x:data.key" not in list_changed_fields(request)
 
 

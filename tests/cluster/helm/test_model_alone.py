@@ -51,7 +51,7 @@ def test_waiting_model_never_undoes_an_image(shop, chart, greeting, read, client
     )
     deploy(ahead)
     with pytest.raises(AlreadyExists, match=f"{deployed.label} already deployed"):
-        scenario.asked(release=first)
+        scenario.submit(release=first)
     assert run(waiting) is None
     assert f"would undo the deployment of {image}" in waiting.blocking[0]
     client.force_login(factories.admin())
@@ -68,14 +68,14 @@ def test_waiting_model_never_undoes_an_image(shop, chart, greeting, read, client
     assert image.digest in str(spec)
     quarantine(second)
     with pytest.raises(Quarantined):
-        scenario.asked(release=second)
+        scenario.submit(release=second)
 
 
 @pytest.mark.parametrize("label", ["9.0.0", "0.0.1"])
 def test_image_that_the_client_added_never_undoes_another_silently(shop, chart, read, label):
     scenario = shop.scenario
     image = scenario.version(version=label)
-    ahead = scenario.asked(chart, image, kind="emergency", incident="INC-1")
+    ahead = scenario.submit(chart, image, kind="emergency", incident="INC-1")
     waiting = scenario.request(*shop.release.artifact_versions.all(), scenario.model("fraud", "1"))
     deploy(ahead if ahead.state == "queued" else shop.approve(ahead))
     assert run(waiting) is None
@@ -90,7 +90,7 @@ def test_promotion_keeps_the_images_of_the_next_environment(shop, chart, real_cl
     shop.set_target(real_cluster, namespace=namespace, **production, **BINDING)
     unstaged = deploy(scenario.request(chart, image, **production))
     scenario.policy("staged", only=scenario.production, requires={"verified_in": ["staging"]})
-    early = scenario.asked(release=release_model(shop, 1), **production)
+    early = scenario.submit(release=release_model(shop, 1), **production)
     assert "fraud-1 has not been deployed to staging" in early.blocking[0]
 
     staged = deploy(scenario.request(release=release_model(shop, 2)))

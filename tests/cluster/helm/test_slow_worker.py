@@ -55,7 +55,7 @@ def take_turn(number):
 
 @pytest.mark.django_db(transaction=True)
 def test_three_requests_outlast_held_renderers(shops, kubectl, monkeypatch):
-    requests = [shop.approve(shop.ask()) for shop in shops]
+    requests = [shop.approve(shop.submit()) for shop in shops]
     monkeypatch.setattr(sandbox, "_WAIT_FACTOR", 0.5)
 
     # Four sweeps for each request. Then each of one request's renders in turn, including the probes for pins.
@@ -102,4 +102,4 @@ def test_helm_3_is_refused_before_approval(shop, real_cluster, tmp_path, monkeyp
 
     run_pending_test(shop.set_target(real_cluster).pk)
     assert "Helm targets need Helm 4 or later" in TargetTest.objects.get().sentence
-    assert "The worker has Helm 3." in shop.ask().blocking[0]
+    assert "The worker has Helm 3." in shop.submit().blocking[0]

@@ -100,7 +100,7 @@ def test_overlay_with_a_prefix_is_patched(service, forge, repository, api_versio
 def test_manifests_with_another_version_block(service, forge, fields, message):
     use_repository(service.scenario, forge.url, **fields)
     assert (
-        message in service.scenario.asked(service.scenario.version(), service.model(2)).blocking[0]
+        message in service.scenario.submit(service.scenario.version(), service.model(2)).blocking[0]
     )
 
 
@@ -133,9 +133,9 @@ def test_values_cannot_swap_a_deployed_model(service, forge):
         "s3://a",
     ]
     for values in ({}, *({"modelUri": text} for text in others)):
-        assert "The manifests replace churn 2" in scenario.asked(values=values).blocking[0], values
+        assert "The manifests replace churn 2" in scenario.submit(values=values).blocking[0], values
     disguised = scenario.model("copy", uri="models:/churn/1")
-    request = scenario.asked(scenario.version(), disguised, values={"modelUri": disguised.uri})
+    request = scenario.submit(scenario.version(), disguised, values={"modelUri": disguised.uri})
     assert "The manifests replace churn 2" in request.blocking[0]
     service.deploy(scenario.version(), values={"modelUri": service.model(2).uri})
 
@@ -198,7 +198,7 @@ def test_values_that_load_another_model_ask_the_model_reviewer(service, forge, r
     )
 
     def get_rules(version, **fields):
-        return [rule["name"] for rule in scenario.asked(version, **fields).rules]
+        return [rule["name"] for rule in scenario.submit(version, **fields).rules]
 
     assert get_rules(service.model(2)) == ["model-review"]
     assert (

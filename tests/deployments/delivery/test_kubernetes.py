@@ -106,7 +106,7 @@ def test_failed_rollout_restores_the_variable(service, scenario, api, before):
 def test_variable_from_a_config_map_blocks_before_approval(service, scenario, api):
     set_variables(api, MODEL_URI={"configMapKeyRef": {"name": "a", "key": "b", "optional": True}})
     service.bind()
-    assert "uses valueFrom" in scenario.asked(service.model(2)).blocking[0]
+    assert "uses valueFrom" in scenario.submit(service.model(2)).blocking[0]
 
 
 def test_binding_does_not_take_the_image_from_another_manager(service, scenario, api):
@@ -114,7 +114,7 @@ def test_binding_does_not_take_the_image_from_another_manager(service, scenario,
     set_variables(api, MODEL_URI="models:/churn/1")
     service.bind()
     assert (
-        "is owned by 'kubectl'" in scenario.asked(scenario.version(), service.model(2)).blocking[0]
+        "is owned by 'kubectl'" in scenario.submit(scenario.version(), service.model(2)).blocking[0]
     )
 
 

@@ -104,7 +104,7 @@ def test_custom_executor_is_used_in_audit_log_statement_and_deployment(world, cl
         reverse("portal:change-request", args=[request.number]), {"tab": "evidence"}
     ).text
     assert "letter to the operators, revision 2" in page
-    deployment = world.begun(request)
+    deployment = world.start_deployment(request)
     assert deployment.state == "waiting"
     assert [step.title for step in deployment.steps.all()] == ["Write to the operators"]
     response = create_api_client(world.omar).post(

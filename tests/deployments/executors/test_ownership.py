@@ -47,14 +47,14 @@ def test_approvers_are_warned(scenario, target):
         "security", approvals=[{"name": "security", "roles": ["security"], "required": 1}]
     )
     scenario.bind(adopt=True)
-    request = scenario.asked()
+    request = scenario.submit()
     assert request.state == "awaiting_approval"
     assert WARNING in request.notices
 
 
 def test_conflict_names_the_owner(scenario, target):
     scenario.bind()
-    assert WARNING in " ".join(scenario.asked().blocking)
+    assert WARNING in " ".join(scenario.submit().blocking)
 
 
 def test_setup_proposes_the_matching_executor(scenario, target, client):

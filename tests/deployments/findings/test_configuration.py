@@ -151,7 +151,7 @@ def test_drift_does_not_mark_the_deployed_image_as_changed(payments, api, observ
     run(payments.request(version))
     set_variable(api, "unapproved")
     assert observe() == [("configuration_drift", "Deployment api")]
-    request = payments.asked(version, payments.model())
+    request = payments.submit(version, payments.model())
 
     rows = build_diff_rows(ChangeRequestDetail.load(request.number, factories.person("priya")))
 

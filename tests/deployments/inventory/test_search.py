@@ -213,7 +213,7 @@ def test_unfinished_and_errored_deployments_may_be_running(world, find):
     deploy(world, trivy("CVE-2020-1"))
     version = world.version()
     upload(version, trivy(LOG4SHELL))
-    deployment = world.begun(world.request(world.release(version)))
+    deployment = world.start_deployment(world.request(world.release(version)))
     assert "still deploying" in find(vulnerability=LOG4SHELL)["results"][0]["uncertain"][0]
 
     Deployment.objects.filter(pk=deployment.pk).update(state="errored", finished_at=timezone.now())

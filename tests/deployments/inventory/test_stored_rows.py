@@ -152,7 +152,7 @@ class Actions:
 
     def _start(self, world, version):
         self.finish_deployments(world, "succeeded")
-        world.begun(world.request(world.release(version)))
+        world.start_deployment(world.request(world.release(version)))
 
     def _pick_running(self, world):
         deployments = Deployment.objects.filter(

@@ -52,7 +52,7 @@ def approve_as(request, name):
 
 
 def deploy(scenario, version, environment=None):
-    request = approve_as(scenario.asked(version, environment=environment), "sofia")
+    request = approve_as(scenario.submit(version, environment=environment), "sofia")
     submit_manual_result(
         run(request).pk, result="succeeded", comment="done", by=factories.person("omar")
     )
@@ -65,7 +65,7 @@ def test_author_of_skipped_version_cannot_approve(
 ):
     deploy(governed, governed.version(version="1.0"), governed.production)
     deploy(governed, governed.version(version="1.1", authors=authors_named("dana")))
-    request = governed.asked(governed.version(version="1.2"), environment=governed.production)
+    request = governed.submit(governed.version(version="1.2"), environment=governed.production)
     with pytest.raises(
         SelfApproval,
         match=r"authored a commit in payments-api 1\.1 \(an included earlier version\)",
@@ -80,13 +80,13 @@ def test_author_of_already_deployed_version_can_approve(governed):
         governed.version(version="1.0", authors=authors_named("dana")),
         governed.production,
     )
-    request = governed.asked(governed.version(version="1.1"), environment=governed.production)
+    request = governed.submit(governed.version(version="1.1"), environment=governed.production)
     assert approve_as(request, "dana").state == "queued"
 
 
 def test_all_earlier_authors_are_excluded_in_empty_environment(governed):
     deploy(governed, governed.version(version="1.0", authors=authors_named("dana")))
-    request = governed.asked(governed.version(version="1.1"), environment=governed.production)
+    request = governed.submit(governed.version(version="1.1"), environment=governed.production)
     with pytest.raises(SelfApproval):
         approve_as(request, "dana")
 
@@ -96,7 +96,7 @@ def test_author_of_rolled_back_version_cannot_approve(governed):
     deploy(governed, governed.version(version="1.1", authors=authors_named("dana")))
     deploy(governed, old)
     with pytest.raises(SelfApproval):
-        approve_as(governed.asked(governed.version(version="1.2")), "dana")
+        approve_as(governed.submit(governed.version(version="1.2")), "dana")
 
 
 def test_hotfix_from_older_branch_does_not_hide_skipped_authors(governed):
@@ -115,12 +115,12 @@ def test_hotfix_from_older_branch_does_not_hide_skipped_authors(governed):
     deploy(governed, hotfix, governed.production)
     last = governed.version(version="1.3", commit=commits["1.3"], authors_since=commits["1.1"])
     with pytest.raises(SelfApproval, match=r"payments-api 1\.1 \(an included earlier version\)"):
-        approve_as(governed.asked(last, environment=governed.production), "dana")
+        approve_as(governed.submit(last, environment=governed.production), "dana")
 
 
 def test_author_of_skipped_model_can_approve_next_model(governed):
     governed.model(authors=authors_named("dana"), by=factories.person("tom"))
-    request = governed.asked(governed.model())
+    request = governed.submit(governed.model())
     assert approve_as(request, "dana").state == "queued"
 
 
@@ -128,7 +128,7 @@ def test_skipped_version_without_authors_blocks_request(governed):
     governed.policy("strict", approvals=[ENGINEERING], separation_of_duties=BLOCK)
     factories.person("wanda")
     governed.version(version="1.1", authors=[])
-    request = governed.asked(governed.version(version="1.2"))
+    request = governed.submit(governed.version(version="1.2"))
     assert request.state == "blocked"
     assert "payments-api 1.1 (an included earlier version) lists no author" in request.blocking[0]
 
@@ -147,14 +147,14 @@ def test_skipped_version_without_authors_blocks_request(governed):
 def test_author_is_matched_in_git_and_noreply_formats(governed, author):
     add_identity(factories.person("dana"), kind="scm_login", value="DanaDoe", by=factories.admin())
     with pytest.raises(SelfApproval):
-        approve_as(governed.asked(governed.version(authors=[author])), "dana")
+        approve_as(governed.submit(governed.version(authors=[author])), "dana")
 
 
 @pytest.mark.reasons("only_bots")
 def test_bot_email_can_belong_to_service_account(governed):
     governed.policy("strict", approvals=[ENGINEERING], separation_of_duties=BLOCK)
     version = governed.version(authors=[{"name": "GitHub", "email": "noreply@github.com"}])
-    request = governed.asked(version)
+    request = governed.submit(version)
     assert "noreply@github.com" in request.blocking[0]
     service_account = factories.service_account(governed.project, "merges").user
     add_identity(service_account, kind="email", value="noreply@github.com", by=factories.admin())
@@ -164,7 +164,7 @@ def test_bot_email_can_belong_to_service_account(governed):
 def test_adding_authors_is_audited_and_excludes_them_from_approving(governed):
     governed.policy("strict", approvals=[ENGINEERING], separation_of_duties=BLOCK)
     version = governed.version(authors=[])
-    request = governed.asked(version)
+    request = governed.submit(version)
     assert request.state == "blocked"
     priya = factories.person("priya")
     add_authors(version, authors=authors_named("dana"), by=priya)
@@ -186,7 +186,7 @@ def test_authors_since_covers_all_skipped_versions(governed):
     factories.person("wanda")
     for _ in range(3):
         governed.version(authors=[])
-    request = governed.asked(last := governed.version())
+    request = governed.submit(last := governed.version())
     assert request.state == "blocked"
     add_authors(
         last, authors=authors_named("dana"), authors_since=NULL_COMMIT, by=factories.person("priya")
@@ -213,7 +213,7 @@ def test_approvals_on_legacy_statement_stay_valid(governed):
     """Old statements do not record deployed versions, but new approvals follow the current rules."""
     governed.policy("two", approvals=[{**ENGINEERING, "required": 2}])
     skipped = governed.version(version="1.1")
-    request = governed.asked(governed.version(version="1.2"))
+    request = governed.submit(governed.version(version="1.2"))
     approve_as(request, "dana")
     document = {k: v for k, v in request.statement.document.items() if k != "running"}
     Statement.objects.filter(pk=request.statement_id).update(
@@ -227,12 +227,12 @@ def test_approvals_on_legacy_statement_stay_valid(governed):
 
 
 def test_query_count_is_independent_of_skipped_versions(governed):
-    request = governed.asked(governed.version())
+    request = governed.submit(governed.version())
     counts = []
     for _ in range(2):
         for _ in range(4):
             governed.version(authors=authors_named("dana", "tom"))
-        request = governed.asked(governed.version(), environment=governed.production)
+        request = governed.submit(governed.version(), environment=governed.production)
         with CaptureQueriesContext(connection) as queries:
             reevaluate(request.number, by=request.requested_by)
         counts.append(len(queries))

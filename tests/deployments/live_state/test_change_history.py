@@ -43,7 +43,7 @@ def build(scenario):
 
 
 def get_history(scenario, *versions):
-    changes = load_version_changes(scenario.sealed(*versions), scenario.staging)
+    changes = load_version_changes(scenario.create_release(*versions), scenario.staging)
     return find_change_history(scenario.staging.pk, changes)
 
 
@@ -60,7 +60,7 @@ def finish(request):
 
 def test_author_of_unchanged_item_can_approve(scenario, build):
     worker = deploy(scenario, build("dana", artifact="worker"))
-    assert approve_as(scenario.asked(build("tom"), worker), "dana").state == "queued"
+    assert approve_as(scenario.submit(build("tom"), worker), "dana").state == "queued"
 
 
 @pytest.mark.parametrize("was_approved", [True, False])
@@ -68,9 +68,9 @@ def test_only_approved_content_returns_without_its_authors(scenario, build, was_
     old, new = deploy(scenario, build("ann")), build("dana", since="ann")
     if not was_approved:
         scenario.policy("free")
-        finish(scenario.asked(new))
+        finish(scenario.submit(new))
         scenario.policy("again", approvals=[ENGINEERING])
-    finish(approve_as(scenario.asked(new, build("tom", artifact="worker")), "sofia"))
+    finish(approve_as(scenario.submit(new, build("tom", artifact="worker")), "sofia"))
     deploy(scenario, old)
     assert get_authors(scenario, new) == (set() if was_approved else {"dana"})
     assert get_history(scenario, new).commits == {"dana": "dana"}
@@ -118,13 +118,13 @@ def test_rejected_version_keeps_its_authors_although_its_commits_are_deployed(sc
     old = deploy(scenario, build("dana"))
     deploy(scenario, build("ann", since="dana"))
     assert not get_authors(scenario, old)
-    refuse(scenario.asked(old))
+    refuse(scenario.submit(old))
     assert get_authors(scenario, old) == {"dana"}
 
 
 def test_ancestor_is_not_promoted_over_its_descendant(scenario, build):
     deploy(scenario, build("ben", "ann"))
-    request = scenario.asked(build("ann"))
+    request = scenario.submit(build("ann"))
     assert request.goes_back
     changes = load_version_changes(request.release, scenario.staging)
     assert "The newer" in find_promotion_conflict(changes, scenario.staging).message
@@ -138,8 +138,8 @@ def test_approval_keeps_the_order_of_versions_from_before_the_upgrade(
     descendant, ancestor = build("omar", "dana"), build("dana")
     if predates_upgrade:
         ArtifactVersion.objects.update(registered_since=None)
-    first = scenario.asked(descendant)
-    pending = approve_as(scenario.asked(ancestor), "tom")
+    first = scenario.submit(descendant)
+    pending = approve_as(scenario.submit(ancestor), "tom")
     finish(approve_as(approve_as(first, "tom"), "sofia"))
     pending = reevaluate(pending.number, by=pending.requested_by)
     assert pending.approvals.filter(voided_at=None).exists() == predates_upgrade

@@ -44,7 +44,7 @@ def test_rollback_defaults_to_previous_release_and_pins_environment(
 
 
 def test_pinned_environment_blocks_promotions_until_unpinned(deployed, rolled_back):
-    waiting = deployed.asked()
+    waiting = deployed.submit()
     assert waiting.state == "scheduled"
     assert "Unpin the environment" in waiting.held_by[0]
     for username, reason, error in (("vera", "x", NotPermitted), ("priya", " ", InvalidInput)):
@@ -66,7 +66,7 @@ def test_rollback_can_have_its_own_approval_rules(deployed, two_deployed):
     request = deployed.complete_dry_run(request.number)
     assert request.state == "awaiting_approval"
     assert [rule["name"] for rule in request.rules] == ["on-call"]
-    assert deployed.asked().state in {"queued", "scheduled"}
+    assert deployed.submit().state in {"queued", "scheduled"}
 
 
 def test_first_release_cannot_be_rolled_back(deployed):

@@ -31,7 +31,7 @@ def soaking(scenario):
 
 def deploy_to_staging(scenario, hours_ago, release=None, *versions, **options):
     """Deploy to staging, backdated by the given number of hours."""
-    request = scenario.asked(*versions, release=release, **options)
+    request = scenario.submit(*versions, release=release, **options)
     submit_manual_result(
         run(request).pk, result="succeeded", comment="done", by=factories.person("omar")
     )
@@ -42,7 +42,7 @@ def deploy_to_staging(scenario, hours_ago, release=None, *versions, **options):
 
 
 def gate(scenario, release):
-    request = scenario.asked(release=release, environment=scenario.production)
+    request = scenario.submit(release=release, environment=scenario.production)
     return request.gate_results.get(name="verified in staging")
 
 

@@ -50,7 +50,7 @@ def complete_deployment(request, result="succeeded"):
 
 def deploy(scenario, *versions, **options):
     """Submit, approve and deploy a change request."""
-    return complete_deployment(approve_request(scenario.asked(*versions, **options)))
+    return complete_deployment(approve_request(scenario.submit(*versions, **options)))
 
 
 def tonight():
@@ -59,7 +59,7 @@ def tonight():
 
 def schedule_for_tonight(scenario, *versions, **options):
     """Submit and approve a request scheduled for tonight, so that others deploy first."""
-    request = approve_request(scenario.asked(*versions, not_before=tonight(), **options))
+    request = approve_request(scenario.submit(*versions, not_before=tonight(), **options))
     assert request.state == "scheduled"
     return request
 
@@ -91,7 +91,7 @@ def test_hotfix_invalidates_approval_of_older_scheduled_release(governed, monkey
 def test_worker_does_not_start_request_that_became_downgrade(governed):
     """The next queued request is reevaluated when it is claimed, without waiting for a sweep."""
     older, newer = governed.version(version="1.2"), governed.version(version="1.3")
-    first, second = approve_request(governed.asked(newer)), approve_request(governed.asked(older))
+    first, second = approve_request(governed.submit(newer)), approve_request(governed.submit(older))
     assert second.state == "queued"
     complete_deployment(first)
     assert run(second) is None
@@ -101,7 +101,10 @@ def test_worker_does_not_start_request_that_became_downgrade(governed):
 def test_approvals_stay_valid_when_intermediate_version_is_deployed(governed):
     deploy(governed, governed.version(version="1.0"))
     between, last = governed.version(version="1.1"), governed.version(version="1.2")
-    first, second = approve_request(governed.asked(between)), approve_request(governed.asked(last))
+    first, second = (
+        approve_request(governed.submit(between)),
+        approve_request(governed.submit(last)),
+    )
     complete_deployment(first)
     assert reevaluated(second).state == "queued"
     assert count_valid_approvals(second) == 1
@@ -152,7 +155,7 @@ def test_newer_deployment_invalidates_rollback_approval(governed):
 
 def test_statement_loaded_before_hotfix_cannot_be_approved(governed):
     deploy(governed, governed.version())
-    release = governed.asked(governed.version())
+    release = governed.submit(governed.version())
     digest = release.statement.digest
     deploy(governed, governed.version("payments-api", version="hotfix"))
     with pytest.raises(StaleStatement, match=r"now payments-api hotfix"):
@@ -164,7 +167,7 @@ def test_older_release_without_approval_rules_is_blocked_until_resubmitted(scena
     factories.member("omar", scenario.project, "operator")
     scenario.set_executor("manual")
     older = scenario.version(version="1.2")
-    late = scenario.asked(older, not_before=tonight())
+    late = scenario.submit(older, not_before=tonight())
     assert late.state == "scheduled"
     complete_deployment(scenario.request(scenario.version(version="1.3")))
     late = reevaluated(late)
@@ -175,13 +178,13 @@ def test_older_release_without_approval_rules_is_blocked_until_resubmitted(scena
     )
 
     withdraw(late.number, by=late.requested_by)
-    assert scenario.asked(release=late.release).state == "queued"
+    assert scenario.submit(release=late.release).state == "queued"
 
 
 def test_legacy_statement_is_valid_until_newer_version_is_deployed(governed):
     """Old statements do not record deployed versions, which alone does not invalidate approvals."""
     deploy(governed, governed.version())
-    request = governed.asked(governed.version(), not_before=tonight())
+    request = governed.submit(governed.version(), not_before=tonight())
     document = {k: v for k, v in request.statement.document.items() if k != "running"}
     Statement.objects.filter(pk=request.statement_id).update(
         document=document, digest=compute_statement_digest(document)
@@ -197,7 +200,7 @@ def test_legacy_statement_is_valid_until_newer_version_is_deployed(governed):
 def test_promotion_of_older_version_is_marked_as_downgrade(governed):
     older = governed.version(version="1.2")
     deploy(governed, governed.version(version="1.3"))
-    request = governed.asked(older)
+    request = governed.submit(older)
     assert request.kind == "promotion"
     assert request.goes_back
     assert request.notices == ["This is a downgrade: payments-api 1.3 → 1.2."]
@@ -213,7 +216,7 @@ def test_promotion_of_older_version_is_marked_as_downgrade(governed):
 
 def test_unconfirmed_newer_deployment_invalidates_approval(governed):
     waiting = schedule_for_tonight(governed, governed.version(version="1.2"))
-    hotfix = approve_request(governed.asked(governed.version(version="1.3")))
+    hotfix = approve_request(governed.submit(governed.version(version="1.3")))
     deployment = run(hotfix)
     Deployment.objects.filter(pk=deployment.pk).update(give_up_at=timezone.now())
     time_out_deployment(deployment.pk)
@@ -236,13 +239,13 @@ def test_hotfix_built_later_on_older_branch_invalidates_approval(governed):
 
 def test_lower_version_is_downgrade_even_if_built_later(governed):
     deploy(governed, governed.version(version="1.10"))
-    assert governed.asked(governed.version(version="1.9.4")).goes_back
-    assert not governed.asked(governed.version(version="1.11")).goes_back
+    assert governed.submit(governed.version(version="1.9.4")).goes_back
+    assert not governed.submit(governed.version(version="1.11")).goes_back
 
 
 def test_later_date_is_no_downgrade(governed):
     deploy(governed, governed.version(version="v2026-9-02"))
-    request = governed.asked(governed.version(version="v2026-12-18"))
+    request = governed.submit(governed.version(version="v2026-12-18"))
     assert not request.goes_back and "downgrade" not in str(request.risks)
 
 

@@ -85,7 +85,7 @@ def test_state_is_unknown_during_outage_and_recovers(payments, api, watcher):
     unknown = wait_for_state(watcher, payments.staging, lambda state: not state.is_known)
     assert "etcd has no leader" in unknown.why_not
     assert digests(unknown) == {"1"}
-    api.lift()
+    api.clear_faults()
     wait_for_state(watcher, payments.staging, lambda state: state.is_known)
 
 
@@ -111,9 +111,9 @@ def test_hanging_api_server_makes_state_unknown(payments, api, watcher, settings
 def test_watcher_relists_after_history_is_compacted(payments, api, watcher):
     api.kubectl_apply("api", ONE)
     wait_for_state(watcher, payments.staging, lambda state: digests(state) == {"1"})
-    api.forget()
+    api.compact()
     api.kubectl_apply("api", OTHER)
-    api.forget()
+    api.compact()
     wait_for_state(watcher, payments.staging, lambda state: digests(state) == {"2"})
 
 

@@ -63,7 +63,7 @@ def test_approval_starts_one_run_and_grants_nothing(world, tool):
     sweep_after()
     assert not tool.started
 
-    world.signed(request)
+    world.approve(request)
     for _ in range(3):
         sweep_after()
         run_dispatch(request.pk)
@@ -196,7 +196,7 @@ def test_requester_hears_of_a_release_that_is_not_promoted(world, tool):
     add_trigger(world.production, tool)
     update_environment(world.production, auto_promote=True, by=factories.admin())
     version = world.version()
-    world.rejected(world.request(world.release(version), world.production))
+    world.reject(world.request(world.release(version), world.production))
     queue_and_send()
     deploy(approved(world, release=world.release(version, world.version("worker"))))
 

@@ -41,7 +41,7 @@ class Shop:
         self.applied = []
         scenario.set_executor("charted")
         scenario.policy("one-approval", approvals=ONE_APPROVAL)
-        self.release = scenario.sealed(scenario.version())
+        self.release = scenario.create_release(scenario.version())
 
     def set_chart(self, template=TEMPLATE):
         archive = package_chart("shop", {"templates/all.yaml": template})
@@ -61,8 +61,8 @@ class Shop:
             "replicas"
         ]
 
-    def ask(self, release=None, **fields):
-        return self.scenario.asked(release=release or self.release, **fields)
+    def submit(self, release=None, **fields):
+        return self.scenario.submit(release=release or self.release, **fields)
 
     def approve(self, request):
         digest = request.statement.digest
@@ -77,4 +77,4 @@ class Shop:
         return request
 
     def deploy(self, release=None, **fields):
-        return self.finish(self.ask(release, **fields))
+        return self.finish(self.submit(release, **fields))

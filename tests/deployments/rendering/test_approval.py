@@ -106,7 +106,7 @@ def test_values_change_is_approved_by_its_diff(shop, client):
 
 
 def test_diff_is_hidden_outside_its_project(shop, client):
-    request = shop.ask(values={"replicas": 3})
+    request = shop.submit(values={"replicas": 3})
     factories.member("neighbor", factories.project("lending"), "project-admin")
     page = f"/change-requests/{request.label}/"
     for username, status in (("tom", 200), ("stranger", 404), ("neighbor", 404)):
@@ -121,13 +121,13 @@ def test_diff_is_hidden_outside_its_project(shop, client):
 
 def test_diff_is_absent_for_other_targets(shop):
     shop.scenario.set_executor("manual", shop.scenario.production)
-    other = shop.ask(environment=shop.scenario.production, values={"replicas": 2})
+    other = shop.submit(environment=shop.scenario.production, values={"replicas": 2})
     assert get_diff(other).status_code == 404
     assert "does not use Helm values" in other.blocking[0]
 
 
 def test_different_render_at_start_needs_approval_again(shop):
-    request = shop.ask()
+    request = shop.submit()
     shop.approve(request)
     shop.set_chart(TEMPLATE.replace("default 1", "default 9"))
 
@@ -140,7 +140,7 @@ def test_different_render_at_start_needs_approval_again(shop):
 
 
 def test_render_error_at_start_blocks_and_keeps_approvals(shop):
-    request = shop.ask(values={"password": PASSWORD})
+    request = shop.submit(values={"password": PASSWORD})
     shop.approve(request)
     shop.set_chart('{{ fail (print "bad " .Values.password) }}')
     assert run(request) is None
@@ -150,7 +150,7 @@ def test_render_error_at_start_blocks_and_keeps_approvals(shop):
 
 
 def test_different_render_after_start_is_not_applied(shop):
-    request = shop.ask()
+    request = shop.submit()
     shop.approve(request)
     work = claim_deployment(request.number, worker="one")
     shop.applied = [{"apiVersion": "v1", "kind": "Service", "metadata": {"name": "other"}}]
@@ -160,7 +160,7 @@ def test_different_render_after_start_is_not_applied(shop):
 
 
 def test_other_deployment_outdates_diff_and_its_values_carry_over(shop):
-    waiting = shop.ask(shop.scenario.sealed(shop.scenario.version()))
+    waiting = shop.submit(shop.scenario.create_release(shop.scenario.version()))
     shop.deploy(values={"replicas": 4})
     reevaluate(waiting.number, why="a deployment ended", by=get_system_user())
     waiting.refresh_from_db()
@@ -171,7 +171,7 @@ def test_other_deployment_outdates_diff_and_its_values_carry_over(shop):
 
 def test_emergency_change_waits_for_diff(shop):
     (shop.directory / "chart.tgz").unlink()
-    request = shop.ask(kind="emergency", incident="INC-1")
+    request = shop.submit(kind="emergency", incident="INC-1")
     cache.delete(f"silent-target:{request.environment_id}")
     assert request.state == "checking"
     assert "The chart is unavailable." in request.blocking[0]
@@ -179,7 +179,7 @@ def test_emergency_change_waits_for_diff(shop):
 
 def test_unstable_field_blocks_until_target_lists_it(shop):
     shop.set_chart(RANDOM)
-    request = shop.ask()
+    request = shop.submit()
     assert "differ in Secret/tls:stringData.key" in request.blocking[0]
     shop.scenario.set_executor("charted", unstable_fields="Secret/tls:stringData.*")
     reevaluate(request.number, why="the target changed", by=get_system_user())
@@ -191,20 +191,20 @@ def test_secret_in_an_unstable_field_can_be_rotated(shop):
     shop.scenario.set_executor("charted", unstable_fields="Secret/tls:stringData.*")
     shop.deploy()
     for values in ({"key": "first-key"}, {"key": "second-key"}, {}):
-        request = shop.ask(values=values)
+        request = shop.submit(values=values)
         [entry] = get_diff(request).json()["objects"]
         assert re.search(r"-  key: \(masked \w+\)\n\+  key: \(masked \w+\)", entry["diff"])
         assert "This request changes unstable fields: Secret/tls:stringData.key." in request.notices
         assert "ignore" not in " ".join(request.notices)
         shop.finish(request)
-    assert get_diff(shop.ask(values={"replicas": 2})).json()["changed"] == 1
+    assert get_diff(shop.submit(values={"replicas": 2})).json()["changed"] == 1
 
 
 def test_value_in_a_salted_hash_is_not_called_ignored(shop):
     shop.set_chart(RANDOM.replace("randAlphaNum 20", "print .Values.key (randAlpha 9) | sha1sum"))
     shop.scenario.set_executor("charted", unstable_fields="Secret/tls:stringData.*")
     shop.deploy()
-    request = shop.ask(values={"key": "first-key"})
+    request = shop.submit(values={"key": "first-key"})
     assert request.state == "awaiting_approval"
     assert "These values are ignored, or change only generated fields: key." in request.notices
 
@@ -212,7 +212,7 @@ def test_value_in_a_salted_hash_is_not_called_ignored(shop):
 def test_label_changes_are_one_line_of_the_page(shop, client):
     shop.deploy()
     shop.set_chart(re.sub(r"(metadata: \{name: \w+)", r"\1, labels: {chart: v2}", TEMPLATE))
-    request = shop.ask(values={"replicas": 2})
+    request = shop.submit(values={"replicas": 2})
     client.force_login(factories.person("tom"))
     page = client.get(f"/change-requests/{request.label}/?tab=changes").text
     assert "2 objects change only labels" in page
@@ -220,7 +220,7 @@ def test_label_changes_are_one_line_of_the_page(shop, client):
 
 
 def test_diff_that_an_upgrade_changes_needs_approval_again_and_says_why(shop):
-    request = shop.ask()
+    request = shop.submit()
     shop.approve(request)
     stored = request.diffs.get()
     stored.encrypt({name: stored.content[name] for name in ("objects", "changed_values")})
@@ -236,18 +236,18 @@ def test_diff_that_an_upgrade_changes_needs_approval_again_and_says_why(shop):
 
 def test_ignored_value_blocks_if_nothing_changes(shop):
     shop.deploy()
-    request = shop.ask(values={"replcas": 3})
+    request = shop.submit(values={"replcas": 3})
     assert "The chart ignores replcas, so this request changes nothing." in request.blocking[0]
 
 
 def test_ignored_value_is_reported_next_to_other_changes(shop):
-    request = shop.ask(values={"log": {"level": "app"}, "replicas": 1, "password": PASSWORD})
+    request = shop.submit(values={"log": {"level": "app"}, "replicas": 1, "password": PASSWORD})
     assert request.state == "awaiting_approval"
     assert "The chart ignores these values: log.level." in request.notices
 
 
 def test_images_must_match_release(shop):
-    request = shop.ask(values={"image": "registry.example.com/payments-api:old"})
+    request = shop.submit(values={"image": "registry.example.com/payments-api:old"})
     assert "do not use payments-api" in request.blocking[0]
     assert "not in the release: registry.example.com/payments-api:old." in request.blocking[0]
     assert get_diff(request).status_code == 200
@@ -255,7 +255,7 @@ def test_images_must_match_release(shop):
 
 def test_hook_image_must_be_allowed(shop):
     shop.set_chart(TEMPLATE + HOOK)
-    request = shop.ask()
+    request = shop.submit()
     assert "not in the release: busybox:1.37." in request.blocking[0]
     shop.scenario.set_executor("charted", third_party_images="docker.io/library/busybox:1.*")
     reevaluate(request.number, why="the target changed", by=get_system_user())
@@ -268,7 +268,9 @@ def test_hook_image_must_be_allowed(shop):
 def test_pattern_with_a_tag_is_explained_for_a_digest(shop):
     shop.set_chart(TEMPLATE + HOOK.replace("1.37", f"1.37@sha256:{'a' * 64}"))
     shop.scenario.set_executor("charted", third_party_images="docker.io/library/busybox:*")
-    assert "Use docker.io/library/busybox or docker.io/library/busybox@*" in shop.ask().blocking[0]
+    assert (
+        "Use docker.io/library/busybox or docker.io/library/busybox@*" in shop.submit().blocking[0]
+    )
 
 
 def test_gate_reads_diff_and_waiver_covers_only_that_diff(shop):

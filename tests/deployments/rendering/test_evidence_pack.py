@@ -31,7 +31,7 @@ def test_pack_has_the_approved_diffs(shop, settings, tmp_path, client):
     pack_builder = PackBuilder(settings.LOG_ROOT)
     lost = shop.deploy()
     RenderedDiff.objects.update(ciphertext="encrypted with a lost key")
-    approved = shop.ask(values={"replicas": 3, "password": PASSWORD})
+    approved = shop.submit(values={"replicas": 3, "password": PASSWORD})
     shop.approve(approved)
     client.force_login(factories.person("tom"))
     shown = client.get(f"/change-requests/{approved.label}/?diff=text").text

@@ -51,7 +51,7 @@ def test_interrupted_renderer_is_a_transient_error(number, message):
 
 def test_request_waits_for_its_first_diff(shop, short_timeout, client):
     with hold_renderers():
-        request = shop.ask()
+        request = shop.submit()
     verdict = get_verdict(request)
     assert (verdict["state"], verdict["decision"]) == ("checking", "pending")
     assert "helm did not finish" in verdict["reasons"][0]
@@ -65,7 +65,7 @@ def test_request_waits_for_its_first_diff(shop, short_timeout, client):
 
 @pytest.mark.parametrize("fields", [{}, {"kind": "emergency", "incident": "INC-1"}])
 def test_approved_request_waits_and_keeps_its_approval(shop, short_timeout, fields):
-    request = shop.ask(**fields)
+    request = shop.submit(**fields)
     shop.approve(request)
     with hold_renderers():
         run_deployment(request.number, worker="busy")
@@ -82,7 +82,7 @@ def test_approved_request_waits_and_keeps_its_approval(shop, short_timeout, fiel
 
 def test_started_deployment_outlasts_its_lease_and_an_outage(shop, short_timeout, settings):
     settings.CARRY_OUT_TRIES, settings.CARRY_OUT_LEASE_SECONDS = 0, 1
-    request = shop.ask()
+    request = shop.submit()
     shop.approve(request)
     with hold_renderers(after=1):
         run_deployment(request.number, worker="busy")
@@ -98,7 +98,7 @@ def test_started_deployment_outlasts_its_lease_and_an_outage(shop, short_timeout
 
 
 def test_request_that_is_being_rendered_is_not_rendered_again(shop):
-    request = shop.ask()
+    request = shop.submit()
     shop.approve(request)
     with lock_rendering(request.number), hold_renderers(number=0) as started:
         run_deployment(request.number, worker="second")
@@ -114,7 +114,7 @@ def test_deployment_does_not_need_the_cache(shop, settings, monkeypatch):
 
 def test_emergency_change_is_retried_without_backoff(shop):
     (shop.directory / "chart.tgz").unlink()
-    request = shop.ask(kind="emergency", incident="INC-1")
+    request = shop.submit(kind="emergency", incident="INC-1")
     for _ in range(5):
         repeat_dry_run(request)
     assert request.dry_run_due_at <= timezone.now() + timedelta(seconds=10)

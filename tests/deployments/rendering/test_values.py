@@ -29,14 +29,14 @@ def test_values_only_change_is_rolled_back_once(shop):
     assert (shop.replicas, bad.state) == (1, "rolled_back")
     assert Pin.objects.active().exists()
     with pytest.raises(InvalidInput, match="already deployed"):
-        shop.ask(kind="rollback")
+        shop.submit(kind="rollback")
     with pytest.raises(InvalidInput, match="uses the values that the release ran with"):
-        shop.ask(kind="rollback", values={"replicas": 5})
+        shop.submit(kind="rollback", values={"replicas": 5})
 
 
 def test_rollback_restores_values_of_earlier_release(shop):
     first = shop.deploy(values={"replicas": 2})
-    shop.deploy(shop.scenario.sealed(shop.scenario.version()), values={"replicas": 7})
+    shop.deploy(shop.scenario.create_release(shop.scenario.version()), values={"replicas": 7})
     rollback = rolled_back(shop)
     assert (rollback.release, rollback.helm_values, shop.replicas) == (
         first.release,
@@ -49,10 +49,12 @@ def test_standard_change_cannot_change_values(shop, client):
     factories.person("wanda")  # the author of every version
     shop.deploy(values={"replicas": 2})
     shop.scenario.policy("standard", approvals=ONE_APPROVAL, standard={"risk_tiers": ["high"]})
-    same = shop.ask(
-        shop.scenario.sealed(shop.scenario.version()), values="replicas: 2  # as before"
+    same = shop.submit(
+        shop.scenario.create_release(shop.scenario.version()), values="replicas: 2  # as before"
     )
-    other = shop.ask(shop.scenario.sealed(shop.scenario.version()), values={"replicas": 3})
+    other = shop.submit(
+        shop.scenario.create_release(shop.scenario.version()), values={"replicas": 3}
+    )
     assert (same.state, other.state) == ("queued", "awaiting_approval")
     assert "This change needs approval. It changes the Helm values." in other.notices
     client.force_login(factories.admin())
@@ -79,10 +81,10 @@ def test_open_request_with_other_values_is_not_reused(shop):
 def test_deployed_values_are_not_requested_again(shop):
     deployed = shop.deploy(values={"replicas": 2})
     with pytest.raises(AlreadyExists, match="already deployed") as raised:
-        shop.ask(values="replicas: 2  # a rerun")
+        shop.submit(values="replicas: 2  # a rerun")
     assert raised.value.extra == {"change_request": deployed.number}
     shop.deploy(values={"replicas": 3})
-    assert shop.ask(values={"replicas": 2}).number > deployed.number
+    assert shop.submit(values={"replicas": 2}).number > deployed.number
 
 
 def test_form_reuses_values_without_showing_them(shop, client):
@@ -100,7 +102,7 @@ def test_form_reuses_values_without_showing_them(shop, client):
     assert f"reuse the values of {first.label}" in page
     assert "hunter-two" not in page
     again = form | {
-        "release": shop.scenario.sealed(shop.scenario.version()).pk,
+        "release": shop.scenario.create_release(shop.scenario.version()).pk,
         "values_from": first.number,
     }
     assert client.post(url, again | {"environment": production}).status_code == 422
@@ -111,7 +113,7 @@ def test_form_reuses_values_without_showing_them(shop, client):
 
 def test_form_does_not_reuse_values_that_the_target_cannot_use(shop, client):
     shop.scenario.set_executor("manual", shop.scenario.production)
-    blocked = shop.ask(environment=shop.scenario.production, values={"replicas": 2})
+    blocked = shop.submit(environment=shop.scenario.production, values={"replicas": 2})
     client.force_login(factories.admin())
     page = client.get(f"/projects/payments/change-requests/new/?again={blocked.number}")
     assert page.context["form"]["values_from"].value() is None
@@ -170,7 +172,7 @@ def test_standard_change_waits_for_its_diff_and_is_judged_on_it(shop):
     shop.deploy()
     shop.scenario.policy("standard", approvals=ONE_APPROVAL, standard={"risk_tiers": ["high"]})
     shop.set_chart(TEMPLATE.replace("name: cache", "name: public"))
-    release = shop.scenario.sealed(shop.scenario.version())
+    release = shop.scenario.create_release(shop.scenario.version())
     request = submit(release, shop.scenario.staging, reason="x", by=factories.person("priya"))
     assert request.state == "checking"
     request = shop.scenario.complete_dry_run(request.number)
@@ -181,7 +183,7 @@ def test_standard_change_waits_for_its_diff_and_is_judged_on_it(shop):
 def test_side_effect_is_a_risk_without_an_approval_free_path(shop):
     shop.deploy()
     shop.set_chart(TEMPLATE.replace("name: cache", "name: public"))
-    release = shop.scenario.sealed(shop.scenario.version())
+    release = shop.scenario.create_release(shop.scenario.version())
     request = submit(release, shop.scenario.staging, by=factories.person("priya"))
     worst = shop.scenario.complete_dry_run(request.number).risks[0]
     assert (worst["code"], worst["severity"]) == ("side_effect", "serious")

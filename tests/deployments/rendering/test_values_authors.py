@@ -23,7 +23,7 @@ def protect(shop, policy):
     ci = factories.service_account(shop.scenario.project).user
     version = shop.scenario.version(**source(1), by=ci)
     upload(version, junit(), kind="junit", by=ci)
-    shop.release = shop.scenario.sealed(version)
+    shop.release = shop.scenario.create_release(version)
     shop.deploy(values={"replicas": 1})
     shop.scenario.policy("team", **POLICIES[policy])
     Environment.objects.update(protected=True)
@@ -33,11 +33,11 @@ def protect(shop, policy):
 @pytest.mark.parametrize("policy", POLICIES)
 def test_two_people_ship_and_roll_back_values_but_one_does_not(shop, policy):
     ci, tom, priya = protect(shop, policy), factories.person("tom"), factories.person("priya")
-    change = approve_as(shop.ask(values={"replicas": 2}, by=ci), priya)
+    change = approve_as(shop.submit(values={"replicas": 2}, by=ci), priya)
     assert (change.state, change.unknown_authors) == ("awaiting_approval", [{}])
     shop.finish(change)
 
-    change = shop.ask(values={"replicas": 3}, values_source=source(2, by="priya"), by=ci)
+    change = shop.submit(values={"replicas": 3}, values_source=source(2, by="priya"), by=ci)
     context = ChangeContext(change)
     assert [row.id for row in context.commits.new] == list(context.history.commits) == ["2" * 40]
     assert change.waiting_for == [tom.pk]
@@ -65,7 +65,9 @@ def test_two_people_ship_and_roll_back_values_but_one_does_not(shop, policy):
 def test_incomplete_history_has_an_unknown_author(shop, fields):
     ci = protect(shop, "blocking")
     ci.job_source = ("acme/api", "2" * 40)
-    change = shop.ask(values={"replicas": 3}, values_source=source(2, by="priya") | fields, by=ci)
+    change = shop.submit(
+        values={"replicas": 3}, values_source=source(2, by="priya") | fields, by=ci
+    )
     assert (change.state, change.unknown_authors) == ("awaiting_approval", [{}])
 
 
@@ -100,7 +102,7 @@ def test_cli_sends_every_commit_since_the_deployed_values(shop, server, tmp_path
 def test_values_by_a_bot_and_an_outsider_reach_the_record_and_the_unmatched_authors(shop):
     ci, sent = protect(shop, next(iter(POLICIES))), source(2)
     sent["commits"][0]["authors"] = [{"email": "bot@renovateapp.com"}, {"email": "x@example.org"}]
-    change = shop.ask(values={"replicas": 3}, values_source=sent, by=ci)
+    change = shop.submit(values={"replicas": 3}, values_source=sent, by=ci)
     assert "x@example.org" in [row.value for row in find_unmatched_authors(change.project)]
 
     record = withdraw(change.number, by=ci).record

@@ -101,9 +101,9 @@ def test_failed_request_page_polls_for_rollback_and_links_to_it(deployed, health
 
 
 def test_request_announces_auto_rollback_before_approval(payments):
-    assert any("submits a rollback request" in notice for notice in payments.asked().notices)
+    assert any("submits a rollback request" in notice for notice in payments.submit().notices)
     payments.policy("people-ask")
-    assert not any("submits a rollback request" in notice for notice in payments.asked().notices)
+    assert not any("submits a rollback request" in notice for notice in payments.submit().notices)
 
 
 def test_no_auto_rollback_unless_policy_enables_it(payments, health):
@@ -149,9 +149,9 @@ def test_errored_deployment_gets_no_auto_rollback(payments):
 
 
 def test_no_auto_rollback_to_same_content(payments, health):
-    release = payments.sealed(payments.version())
-    run(payments.asked(release=release))
-    again = payments.asked(release=release)
+    release = payments.create_release(payments.version())
+    run(payments.submit(release=release))
+    again = payments.submit(release=release)
     health.answers = BAD
     deployment = run(again)
     submit_auto_rollback(deployment.pk)

@@ -40,7 +40,7 @@ def governed(scenario, api):
 
 def submitted(scenario, *versions, **options) -> ChangeRequest:
     """Submit a change request without performing its dry run."""
-    release = scenario.sealed(*(versions or (scenario.version(),)))
+    release = scenario.create_release(*(versions or (scenario.version(),)))
     return submit(release, scenario.staging, reason="try", by=factories.person("priya"), **options)
 
 
@@ -161,7 +161,7 @@ def test_approved_request_survives_outage_but_not_rejection(governed, api):
     assert change_request.state == "scheduled"
     api.fault("error", status=503)
     assert perform_dry_run(make_due(change_request)).state == "scheduled"
-    api.lift()
+    api.clear_faults()
     cache.clear()  # reset the backoff for the unavailable target
     api.fault("error", status=422, method="PATCH", message="the cluster has other ideas")
     assert perform_dry_run(make_due(change_request)).state == "blocked"
@@ -170,7 +170,7 @@ def test_approved_request_survives_outage_but_not_rejection(governed, api):
 def test_recently_unavailable_target_is_not_called_again(governed, api):
     api.fault("error", status=503)
     perform_dry_run(submitted(governed))
-    api.lift()  # a second call would now succeed
+    api.clear_faults()  # a second call would now succeed
     change_request = perform_dry_run(submitted(governed))
     assert change_request.dry_run["result"] == "no_answer"
 

@@ -84,7 +84,7 @@ def test_pod_security_violation_blocks_request_before_approval(scenario, api):
     api.namespace(labels={"pod-security.kubernetes.io/enforce": "restricted"})
     scenario.on_cluster(api.url)
     scenario.bind()
-    change_request = scenario.asked()
+    change_request = scenario.submit()
     assert change_request.state == "blocked"
     assert "Pod Security standard restricted:latest" in change_request.blocking[0]
 
@@ -246,7 +246,7 @@ def test_removed_binding_blocks_request_before_start(payments, api):
 
 
 def test_image_without_uri_blocks_request(payments):
-    change_request = payments.asked(payments.version(uri=""))
+    change_request = payments.submit(payments.version(uri=""))
     assert change_request.state == "blocked"
     assert "without an image URI" in change_request.blocking[0]
 

@@ -86,7 +86,7 @@ def test_watch_event_resumes_a_deployment_before_its_timer(suspended, api):
 def test_poll_interval_grows_with_the_wait_and_the_number_of_deployments(scenario):
     intervals = [poll_interval(timedelta(seconds=waited)).total_seconds() for waited in (0, 6, 600)]
     assert intervals == [0.2, 2, 5]
-    release = scenario.sealed(scenario.version())
+    release = scenario.create_release(scenario.version())
     for environment in add_environments(scenario, 3):
         claim_deployment(
             scenario.request(release=release, environment=environment).number, worker="celery@one"
@@ -119,7 +119,7 @@ def test_healthy_deployment_completes_while_slow_rollouts_outnumber_worker_proce
     environments = add_cluster_environments(staging, api, 2 * live_worker.concurrency + 1)
     broken = staging.version()
     api.fault("never_ready", digest=broken.digest)
-    release = staging.sealed(broken)
+    release = staging.create_release(broken)
     for environment in environments:
         staging.request(release=release, environment=environment)
     rolling_out = Deployment.objects.filter(steps__verb="roll_out", steps__state="running")
@@ -155,7 +155,7 @@ def stalled_server():
 @pytest.mark.usefixtures("short_lease")
 def test_stalled_cluster_does_not_starve_other_environments(live_worker, staging, stalled_server):
     cluster = create_cluster("stalled", server=stalled_server.url, by=get_system_user())
-    release = staging.sealed(staging.version())
+    release = staging.create_release(staging.version())
     for environment in add_environments(staging, 3 * live_worker.concurrency):
         staging.set_executor("kubernetes", environment, cluster=cluster, namespace=environment.name)
         staging.bind(environment=environment)
@@ -171,7 +171,7 @@ def test_stalled_check_does_not_starve_environments_on_the_same_cluster(
 ):
     check = {"kind": "http", "address": stalled_server.url, "minutes": 0}
     environments = add_cluster_environments(staging, api, 2 * live_worker.concurrency + 1)
-    release = staging.sealed(staging.version())
+    release = staging.create_release(staging.version())
     for environment in environments:
         staging.on_cluster(api.url, environment, namespace=environment.name, checks=[check])
         staging.request(release=release, environment=environment)

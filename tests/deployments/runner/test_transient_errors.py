@@ -68,7 +68,7 @@ def test_outage_after_apply_does_not_repeat_apply(payments, api):
     deployment = run_while_pods_cannot_be_read(change_request, api)
     assert deployment.state == "running"
     assert ("apply", "done") in get_step_states(deployment)
-    api.lift()
+    api.clear_faults()
     run(change_request)
     assert change_request.state == "deployed"
     assert Event.objects.filter(type="deployments.applied").count() == 1
@@ -80,7 +80,7 @@ def test_access_denied_after_apply_is_retried(payments, api, status):
     change_request = payments.request()
     deployment = run_while_pods_cannot_be_read(change_request, api, "error", status=status)
     assert (deployment.state, deployment.tries) == ("running", 1)
-    api.lift()
+    api.clear_faults()
     run(change_request)
     assert change_request.state == "deployed"
 
@@ -101,7 +101,7 @@ def test_access_denied_during_rollback_is_retried(deployed, api, before):
     change_request = deployed.request(bad)
     deployment = run_with_outage_during_rollback(change_request, api, status=403)
     assert deployment.state == "running"
-    api.lift()
+    api.clear_faults()
     run(change_request)
     assert change_request.state == "failed"
     assert "The previous version was restored." in change_request.deployments.get().reason
@@ -115,7 +115,7 @@ def test_outage_within_timeout_does_not_roll_back_healthy_release(deployed, api,
     run_while_pods_cannot_be_read(change_request, api)
     for _ in range(4):
         assert run(change_request).state == "running"
-    api.lift()
+    api.clear_faults()
     run(change_request)
     assert change_request.state == "deployed"
     assert api.digests() == {version.digest}
@@ -126,7 +126,7 @@ def test_healthy_rollout_succeeds_when_checked_after_deadline(deployed, api):
     change_request = deployed.request(version)
     expire_deadline(run_while_pods_cannot_be_read(change_request, api))
     assert run(change_request).state == "running"
-    api.lift()
+    api.clear_faults()
     eventually(lambda: api.port.rollout(Workload(NAMESPACE, "api")).done)
     deployment = run(change_request)
     assert change_request.state == "deployed", deployment.reason
@@ -149,7 +149,7 @@ def test_hanging_api_server_times_out(payments, api, settings):
     api.fault("hang")
     started = timezone.now()
     deployment = run(change_request)
-    api.lift()
+    api.clear_faults()
     assert deployment.state == "errored"
     assert "timed out" in deployment.reason
     assert (timezone.now() - started).total_seconds() < 30

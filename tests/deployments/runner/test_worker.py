@@ -78,7 +78,7 @@ def kill_during_a_turn(worker, api) -> None:
 
     wait_for(is_frozen_in_a_turn)
     worker.kill()
-    api.lift()
+    api.clear_faults()
 
 
 def test_worker_deploys_queued_request(live_worker, payments, api):

@@ -52,7 +52,7 @@ def test_repointing_needs_a_second_person_and_voids_approvals(scenario, cluster,
         "one-approval",
         approvals=[{"name": "peer", "title": "Peer", "roles": ["security"], "required": 1}],
     )
-    request = scenario.asked()
+    request = scenario.submit()
     approve(request.number, statement_digest=request.statement.digest, by=factories.person("sofia"))
     Environment.objects.filter(pk=scenario.staging.pk).update(protected=True)
     admin = create_api_client(factories.admin())

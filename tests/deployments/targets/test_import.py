@@ -93,7 +93,7 @@ def test_import_is_rollback_target_despite_missing_reports(scenario, api):
     require_gates(scenario)
     approve_and_run(submit_import(scenario, watch(scenario, api, "kubernetes")))
     version = scenario.version("web", "2.0")
-    assert scenario.asked(version).state == "blocked"
+    assert scenario.submit(version).state == "blocked"
     scenario.policy("lenient")
     assert run(scenario.request(version)).state == "succeeded"
     scenario.policy("strict-again", gates=[TESTS_GATE], approvals=SECURITY)

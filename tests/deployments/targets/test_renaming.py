@@ -105,7 +105,7 @@ def test_rename_is_rejected_while_requests_are_open(world):
 def test_freeze_on_former_name_still_applies(world):
     freeze = period("freeze", "staging")
     rename(world)
-    request = world.signed(world.request())
+    request = world.approve(world.request())
     assert "The freeze Friday blocks rehearsal" in request.held_by[0]
     assert ChangeRequest.objects.get(freeze.affected_requests) == request
 

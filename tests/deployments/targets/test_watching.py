@@ -148,6 +148,6 @@ def test_selector_hides_and_protects_other_workloads(scenario, api):
     assert [workload["name"] for workload in test.workloads] == ["ours"]
     assert "theirs" not in str(test.inventory) + str(submit_import(scenario, target).imported)
     scenario.bind(workload="theirs")
-    request = scenario.asked()
+    request = scenario.submit()
     assert request.state == "blocked"
     assert "matches the target's label selector" in request.blocking[0]

@@ -46,8 +46,8 @@ class Fleet:
             world.policy(f"{world.project.slug}-security", approvals=ONE_APPROVER)
             old, new = (world.release(world.version(f"{world.project.slug}-api")) for _ in range(2))
             for environment in environments:
-                deploy(world.signed(world.request(old, environment), "sofia"))
-                requests.append(world.signed(world.request(new, environment), "sofia"))
+                deploy(world.approve(world.request(old, environment), "sofia"))
+                requests.append(world.approve(world.request(new, environment), "sofia"))
         return cls(payments, lending, requests)
 
     def __getattr__(self, username):

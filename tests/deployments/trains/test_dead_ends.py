@@ -93,7 +93,7 @@ def test_a_lock_or_an_open_finding_blocks_the_train_but_its_own_order_does_not(f
     cancel_train(train, by=fleet.omar)
 
     fire_alert(fleet.lending.staging)
-    request = fleet.lending.signed(fleet.lending.request(), "sofia")
+    request = fleet.lending.approve(fleet.lending.request(), "sofia")
     train = fleet.create([request])
     deploy(request)
     sweep()

@@ -87,7 +87,7 @@ def test_a_stopped_train_resumes_only_after_the_member_is_retried_or_skipped(fle
     sweep()
     retried = train.members.last().change_request
     assert (retried.state, try_to_start(third)) == ("awaiting_approval", False)
-    deploy_and_sweep(fleet.payments.signed(retried, "sofia"))
+    deploy_and_sweep(fleet.payments.approve(retried, "sofia"))
     sweep()
     assert try_to_start(third)
 
@@ -118,7 +118,7 @@ def test_rollback_goes_through_the_stages_in_reverse_and_each_needs_approval(fle
         [rollback] = open_rollbacks()
         assert (rollback.environment, rollback.requested_by) == (member.environment, fleet.omar)
         assert not try_to_start(rollback)
-        deploy_and_sweep(fleet.payments.signed(rollback, "sofia"))
+        deploy_and_sweep(fleet.payments.approve(rollback, "sofia"))
         assert state_of(member) == "rolled_back"
     assert state_of(train) == "rolled_back"
     assert [get_deployed_state(row.environment_id).release for row in fleet.requests] == before
@@ -134,7 +134,7 @@ def test_rollback_adopts_an_open_rollback_and_stops_if_it_is_rejected(fleet):
     own = roll_back(second.environment, reason="On call.", by=fleet.omar)
     roll_back_train(train, reason="Errors.", by=fleet.omar)
     assert (open_rollbacks(), state_of(third)) == ([own], "withdrawn")
-    fleet.payments.rejected(own)
+    fleet.payments.reject(own)
     sweep()
     assert (state_of(train), open_rollbacks()) == ("rollback_stopped", [])
     roll_back_train(train, reason="Try again.", by=fleet.omar)
@@ -145,7 +145,7 @@ def test_rollback_does_not_undo_a_later_deployment(fleet):
     (first, second, _), world = fleet.requests, fleet.payments
     train = fleet.create([first], [second])
     deploy_and_sweep(first, second)
-    deploy(world.signed(world.request(environment=world.production), "sofia"))
+    deploy(world.approve(world.request(environment=world.production), "sofia"))
     roll_back_train(train, reason="Errors.", by=fleet.omar)
     assert (state_of(train), open_rollbacks()) == ("rollback_stopped", [])
     assert "A later deployment" in train.members.get(change_request=second).problem
@@ -160,7 +160,7 @@ def ship_api_and_worker(fleet, *earlier):
     withdraw(fleet.requests[0].pk, by=fleet.priya)
 
     def approved(*names):
-        return world.signed(world.request(world.release(*map(world.version, names))), "sofia")
+        return world.approve(world.request(world.release(*map(world.version, names))), "sofia")
 
     for names in earlier:
         deploy(approved(*names))
@@ -170,7 +170,7 @@ def ship_api_and_worker(fleet, *earlier):
     deploy_and_sweep(request)
     roll_back_train(train, reason="Errors.", by=fleet.omar)
     [rollback] = open_rollbacks()
-    deploy_and_sweep(world.signed(rollback, "sofia"))
+    deploy_and_sweep(world.approve(rollback, "sofia"))
     return train, request, before
 
 
@@ -211,8 +211,8 @@ def test_rollback_does_not_claim_to_restore_the_uri_of_a_model(fleet):
     withdraw(fleet.requests[0].pk, by=fleet.priya)
     old = world.version("scorer", kind="model", uri="s3://models/old")
     moved = world.version("scorer", kind="model", uri="s3://models/new", digest=old.digest)
-    deploy(world.signed(world.request(world.release(old)), "sofia"))
-    request = world.signed(world.request(world.release(moved)), "sofia")
+    deploy(world.approve(world.request(world.release(old)), "sofia"))
+    request = world.approve(world.request(world.release(moved)), "sofia")
     train = fleet.create([request])
     deploy_and_sweep(request)
     roll_back_train(train, reason="Errors.", by=fleet.omar)

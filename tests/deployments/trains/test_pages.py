@@ -124,7 +124,7 @@ def test_the_train_page_polls_and_offers_the_next_actions(fleet, priya):
     deploy_and_sweep(first)
     update = priya.get(poll).text
     assert ("Stage 1 of 3 is baking" in update, "Roll back train" in update) == (True, True)
-    fleet.payments.rejected(second)
+    fleet.payments.reject(second)
     sweep()
     assert f"Retry {second.label}" in priya.get(url).text
     assert f'href="{url}">Spring</a>' in priya.get(f"/change-requests/{first.label}/").text

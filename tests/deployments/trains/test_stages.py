@@ -171,7 +171,7 @@ def supersede(fleet, request):
 
 
 ENDINGS = {
-    "rejected": lambda fleet, request: fleet.payments.rejected(request),
+    "rejected": lambda fleet, request: fleet.payments.reject(request),
     "withdrawn": lambda fleet, request: withdraw(request.pk, by=fleet.omar),
     "expired": expire,
     "superseded": supersede,
@@ -220,7 +220,7 @@ def test_trains_that_cross_two_environments_in_opposite_order_both_complete(flee
     world, (staging, production, _) = fleet.payments, fleet.requests
     other = world.release(world.version("worker"))
     other_production, other_staging = (
-        world.signed(world.request(other, environment), "sofia")
+        world.approve(world.request(other, environment), "sofia")
         for environment in (world.production, world.staging)
     )
     trains = [
@@ -237,7 +237,7 @@ def test_replacing_a_release_during_its_bake_stops_the_train(fleet):
     first, world = fleet.requests[0], fleet.payments
     train = fleet.create(bake_seconds=60)
     deploy_and_sweep(first)
-    newer = world.signed(world.request(), "sofia")
+    newer = world.approve(world.request(), "sofia")
     deploy(newer)
     finish_bake(train)
     assert state_of(train) == "stopped"
@@ -248,6 +248,6 @@ def test_a_waiting_member_does_not_delay_an_emergency_change_or_a_rollback(fleet
     world, waiting = fleet.payments, fleet.requests[1]
     fleet.create()
     emergency = world.request(environment=world.production, kind="emergency", incident="INC-1")
-    deploy(world.signed(emergency, "sofia"))
-    deploy(world.signed(roll_back(world.production, reason="Errors.", by=fleet.omar), "sofia"))
+    deploy(world.approve(emergency, "sofia"))
+    deploy(world.approve(roll_back(world.production, reason="Errors.", by=fleet.omar), "sofia"))
     assert not waiting.deployments.exists()

@@ -40,7 +40,7 @@ def ci(request, gatehouse):
 
 
 def approve(ci, run):
-    ci.world.signed(run.release.request)
+    ci.world.approve(run.release.request)
 
 
 def deploy(ci, tag, result="succeeded", *, with_cli=False):

@@ -45,7 +45,7 @@ def test_job_outlives_restarts_while_it_waits_and_while_it_deploys(world, reques
             stack.callback(job.kill)
             stack.callback((ci.checkout / "done").touch)
             wait_for_job(lambda: f"{run.release.request.label}: " in log.read_text())
-        world.signed(run.release.request)
+        world.approve(run.release.request)
         with serve():
             wait_for_job((ci.checkout / "started").exists)
         (ci.checkout / "done").touch()

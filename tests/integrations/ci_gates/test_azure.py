@@ -75,7 +75,7 @@ def test_check_is_completed_after_approval_and_the_run_reports(world, gate, chan
     assert send().status_code == send().status_code == 200
     process_gate_connection(gate.pk)
     assert fake_api.calls == []
-    world.signed(change)
+    world.approve(change)
     process_gate_connection(gate.pk)
     event = {"name": "TaskCompleted", "taskId": "task1", "jobId": "job1", "result": "succeeded"}
     assert fake_api.said(EVENTS) == [event]
@@ -92,7 +92,7 @@ def deploy(world, gate, secrets, send, fake_api):
         (secrets / "azure-token").write_text("pat")
         GateConnection.objects.update(credentials=credentials)
         set_target(world.staging, TargetSpec(executor="pipeline"), by=factories.admin())
-        world.signed(world.request(world.release(world.version(commit=COMMIT))))
+        world.approve(world.request(world.release(world.version(commit=COMMIT))))
         fake_api.answers[f"{BUILD}/timeline"] = timeline(None)
         send({"stage": stage})
         assert [poll(gate), poll(gate)] == ["deploying", "deploying"]
@@ -142,7 +142,7 @@ def test_check_fails_before_its_token_expires(gate, change, send, fake_api):
 def test_undelivered_decision_frees_the_approval(
     world, gate, change, send, fake_api, answers, state
 ):
-    world.signed(change)
+    world.approve(change)
     send()
     fake_api.answers |= answers
     process_gate_connection(gate.pk)
@@ -165,7 +165,7 @@ def test_misconfigured_check_is_told_the_cause(send):
 
 
 def test_polling_check_sends_its_token_as_a_basic_password(world, change, client):
-    world.signed(change)
+    world.approve(change)
     ci = factories.service_account(world.project).user
 
     def post(token, path="environments/staging/gate/"):

@@ -63,7 +63,7 @@ def test_the_job_that_set_status_is_approved_when_the_change_may_begin(
     assert call_gate(request).decision == "pending"
     process_gate_connection(gate.pk)
     assert fake_api.calls == []
-    world.signed(request)
+    world.approve(request)
     process_gate_connection(gate.pk)
     assert len(fake_api.said(APPROVE)) == 1
     assert {headers["circle-token"] for _, headers, _ in fake_api.calls} == {"CCIPAT_1"}
@@ -73,13 +73,13 @@ def test_the_job_that_set_status_is_approved_when_the_change_may_begin(
 def test_hold_job_is_canceled_when_request_is_rejected(world, gate, fake_api, call_gate):
     request = world.request()
     call_gate(request)
-    world.rejected(request)
+    world.reject(request)
     process_gate_connection(gate.pk)
     assert len(fake_api.said(CANCEL)) == 1 and not fake_api.said(APPROVE)
 
 
 def test_job_that_is_not_on_hold_yet_is_polled_again(world, gate, fake_api, call_gate, circleci):
-    call_gate(world.signed(world.request()))
+    call_gate(world.approve(world.request()))
     circleci(job="blocked", workflow="running")
     process_gate_connection(gate.pk)
     assert GateRequest.objects.get().state == "waiting"
@@ -89,7 +89,7 @@ def test_job_that_is_not_on_hold_yet_is_polled_again(world, gate, fake_api, call
 
 
 def test_failed_workflow_does_not_use_up_approval(world, gate, call_gate, circleci):
-    request = world.signed(world.request())
+    request = world.approve(world.request())
     call_gate(request)
     circleci(job="blocked", workflow="failed")
     process_gate_connection(gate.pk)
@@ -99,7 +99,7 @@ def test_failed_workflow_does_not_use_up_approval(world, gate, call_gate, circle
 
 
 def test_gate_request_expires_when_workflow_is_missing(world, gate, fake_api, call_gate):
-    call_gate(world.signed(world.request()), run="another")
+    call_gate(world.approve(world.request()), run="another")
     process_gate_connection(gate.pk)
     gate_request = GateRequest.objects.get()
     assert (gate_request.state, gate_request.has_claimed) == ("expired", False)
@@ -114,7 +114,7 @@ def test_gate_call_fails_when_circleci_is_not_connected(world, call_gate):
 
 
 def test_expired_token_is_reported_and_frees_the_approval(world, gate, fake_api, call_gate):
-    call_gate(world.signed(world.request()))
+    call_gate(world.approve(world.request()))
     fake_api.answers[APPROVE] = (401, {"message": "You must log in first."})
     process_gate_connection(gate.pk)
     gate.refresh_from_db()

@@ -55,7 +55,7 @@ def verdict(ci):
 
 
 def approved(world, **fields):
-    return world.signed(world.request(**fields))
+    return world.approve(world.request(**fields))
 
 
 def freeze(**fields):
@@ -216,7 +216,7 @@ def test_commit_of_a_deployment_repository_is_not_compared(world, gate):
 def test_run_that_stopped_polling_does_not_use_up_the_approval(world, gate):
     request = world.request()
     assert gate(request).decision == "pending"
-    world.signed(request)
+    world.approve(request)
     process_gate_connection(GateConnection.objects.get().pk)
     assert gate(request, run="2").decision == "approved"
 
@@ -272,7 +272,7 @@ def test_location_repeats_the_request_for_the_same_token(world, ci):
     api = create_api_client(ci)
     location = api.post(GATE, {"run": "1", "change_request": request.label})["Location"]
     assert api.get(location).json()["decision"] == "pending"
-    world.signed(request)
+    world.approve(request)
     assert create_api_client(ci, ["read"]).get(location).status_code == 403
     assert browser(world.priya).get(location).status_code == 403
     assert create_api_client(world.priya).get(location).status_code == 404

@@ -119,7 +119,7 @@ def test_page_tests_a_connection(world, connect, client):
 
 
 def test_dry_run_names_the_problem_and_uses_no_approval(world):
-    change = world.signed(world.request(world.release(world.version(commit="a" * 40))))
+    change = world.approve(world.request(world.release(world.version(commit="a" * 40))))
     ci = factories.service_account(world.project).user
     api, url = create_api_client(ci), "/api/v1/projects/payments/environments/staging/gate/"
     named = {"run": "7", "change_request": change.label}

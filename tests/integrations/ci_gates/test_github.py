@@ -91,7 +91,7 @@ def test_job_gets_status_comment_and_is_approved_after_all_approvals(world, gate
     assert (
         "state" not in note and "Awaiting approval from Engineering and Security" in note["comment"]
     )
-    world.signed(request)
+    world.approve(request)
     process_gate_connection(gate.pk)
     response = fake_api.said(url)[-1]
     assert (response["state"], response["environment_name"]) == ("approved", "staging")
@@ -129,7 +129,7 @@ def test_callback_url_on_another_host_is_rejected(gate, fake_api):
 
 
 def test_github_error_is_recorded_and_retried(world, gate, fake_api):
-    world.signed(world.request(world.release(world.version(commit=COMMIT))))
+    world.approve(world.request(world.release(world.version(commit=COMMIT))))
     send(gate, build_event(fake_api))
     fake_api.answers["POST /app/installations/9/access_tokens"] = (503, {})
     process_gate_connection(gate.pk)
@@ -179,7 +179,7 @@ def test_page_connects_lists_and_disconnects(world, key, fake_api):
 
 
 def test_cancelled_run_does_not_use_up_the_approval(world, gate, fake_api):
-    request = world.signed(world.request(world.release(world.version(commit=COMMIT))))
+    request = world.approve(world.request(world.release(world.version(commit=COMMIT))))
     callback = "/repos/o/r/actions/runs/{}/deployment_protection_rule"
     fake_api.answers["POST /app/installations/9/access_tokens"] = (201, {"token": "ghs_1"})
     fake_api.answers[f"POST {callback.format(5001)}"] = (422, {"message": "No pending deployment"})
@@ -209,7 +209,7 @@ def test_named_request_compares_commits_within_its_own_repository(
     world, gate, fake_api, built_from, state
 ):
     version = world.version(commit="b" * 40, repository=built_from)
-    request = world.signed(world.request(world.release(version)))
+    request = world.approve(world.request(world.release(version)))
     url = "POST /repos/o/r/actions/runs/5001/deployment_protection_rule"
     fake_api.answers["POST /app/installations/9/access_tokens"] = (201, {"token": "ghs_1"})
     fake_api.answers[url] = (204, None)

@@ -46,7 +46,7 @@ def test_blocked_deployment_is_approved_and_its_job_played(world, gate, fake_api
     assert gate.pk in JOB.get_due_ids()
     JOB.run(gate.pk, worker="test")
     assert GateRequest.objects.get().state == "waiting"
-    world.signed(request)
+    world.approve(request)
     process_gate_connection(gate.pk)
     (body,) = fake_api.said(f"POST {PROJECT}/deployments/42/approval")
     assert body["status"] == "approved" and request.label in body["comment"]
@@ -58,7 +58,7 @@ def test_blocked_deployment_is_approved_and_its_job_played(world, gate, fake_api
 def test_rejected_request_rejects_gitlab_deployment(world, gate, fake_api):
     request = world.request(world.release(world.version(commit=COMMIT)))
     process_gate_connection(gate.pk)
-    world.rejected(request)
+    world.reject(request)
     process_gate_connection(gate.pk)
     (body,) = fake_api.said(f"POST {PROJECT}/deployments/42/approval")
     assert body["status"] == "rejected"
@@ -84,7 +84,7 @@ PLAY = f"POST {PROJECT}/jobs/664/play"
 
 
 def test_branch_name_does_not_select_a_change_request(world, gate, fake_api):
-    request = world.signed(world.request(world.release(world.version(commit="a" * 40))))
+    request = world.approve(world.request(world.release(world.version(commit="a" * 40))))
     _, (blocked,) = fake_api.answers[f"GET {PROJECT}/deployments"]
     blocked["ref"] = f"fix/{request.label}-followup"
     process_gate_connection(gate.pk)
@@ -92,7 +92,7 @@ def test_branch_name_does_not_select_a_change_request(world, gate, fake_api):
 
 
 def test_bot_without_permission_is_reported_and_retried(world, gate, fake_api):
-    world.signed(world.request(world.release(world.version(commit=COMMIT))))
+    world.approve(world.request(world.release(world.version(commit=COMMIT))))
     message = "You don't have permission to approve this deployment."
     fake_api.answers[APPROVAL] = (400, {"message": message})
     process_gate_connection(gate.pk)
@@ -110,7 +110,7 @@ def test_bot_without_permission_is_reported_and_retried(world, gate, fake_api):
 
 
 def test_cancelled_deployment_frees_the_approval(world, gate, fake_api):
-    world.signed(world.request(world.release(world.version(commit=COMMIT))))
+    world.approve(world.request(world.release(world.version(commit=COMMIT))))
     fake_api.answers[APPROVAL] = (400, {"message": "This deployment is not waiting for approvals."})
     process_gate_connection(gate.pk)
     gate_request = GateRequest.objects.get()
@@ -118,7 +118,7 @@ def test_cancelled_deployment_frees_the_approval(world, gate, fake_api):
 
 
 def test_retry_after_failed_play_does_not_approve_twice(world, gate, fake_api):
-    world.signed(world.request(world.release(world.version(commit=COMMIT))))
+    world.approve(world.request(world.release(world.version(commit=COMMIT))))
     fake_api.answers[PLAY] = (503, {})
     process_gate_connection(gate.pk)
     fake_api.answers[PLAY] = (200, {})
@@ -150,7 +150,7 @@ def test_failed_poll_is_shown_on_the_connection(gate, fake_api, answer):
 def test_expired_token_frees_the_approval_unless_gitlab_has_it(
     world, gate, fake_api, call, keeps_claim
 ):
-    world.signed(world.request(world.release(world.version(commit=COMMIT))))
+    world.approve(world.request(world.release(world.version(commit=COMMIT))))
     fake_api.answers[call] = (401, {"error": "invalid_token"})
     process_gate_connection(gate.pk)
     gate.refresh_from_db()

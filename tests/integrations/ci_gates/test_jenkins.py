@@ -21,7 +21,7 @@ def connect(world, secrets, fake_api):
 
 @pytest.fixture
 def call_gate(world):
-    ci, change = factories.service_account(world.project).user, world.signed(world.request())
+    ci, change = factories.service_account(world.project).user, world.approve(world.request())
     return lambda **fields: check_gate(
         world.staging, **{"run": "7", "change_request": change.label, **fields}, by=ci
     )

@@ -28,7 +28,7 @@ def is_blocking_another_session():
 
 
 def test_losing_run_is_rejected_while_the_winner_holds_the_request(transactional_db, world):
-    ci, request = factories.service_account(world.project).user, world.signed(world.request())
+    ci, request = factories.service_account(world.project).user, world.approve(world.request())
 
     def call_gate(run):
         try:
@@ -50,7 +50,7 @@ def test_losing_run_is_rejected_while_the_winner_holds_the_request(transactional
 def test_three_pipelines_call_the_gate_while_a_worker_claims(transactional_db, world):
     """The gate re-evaluates due requests first, and an idempotency key must not keep them locked."""
     ci = factories.service_account(world.project).user
-    requests = [world.signed(world.request()) for _ in range(3)]
+    requests = [world.approve(world.request()) for _ in range(3)]
     with transaction.atomic():
         mark_for_evaluation(Q(environment=world.staging))
     pipelines = [

@@ -28,7 +28,7 @@ def test_run_waits_for_request_that_contains_its_commit(world, ci):
     first = call_gate(world, ci)
     assert (first.decision, first.change_request) == ("pending", request.number)
     assert "Awaiting approval from Engineering and Security" in first.summary
-    world.signed(request)
+    world.approve(request)
     assert call_gate(world, ci).decision == "approved"
 
 
@@ -36,7 +36,7 @@ def test_run_stays_pending_when_several_requests_match(world, ci):
     one = world.request(create_release(world))
     two = world.request(create_release(world, "payments-worker"))
     for request in (one, two):
-        world.signed(request)
+        world.approve(request)
     result = call_gate(world, ci)
     assert result.decision == "pending"
     assert one.label in result.summary and two.label in result.summary
@@ -54,13 +54,13 @@ def test_run_without_matching_request_gets_instructions(world, ci):
 
 def test_request_for_another_environment_does_not_match(world, ci):
     request = world.request(create_release(world), world.production)
-    world.signed(request)
+    world.approve(request)
     assert call_gate(world, ci).decision == "pending"
     assert call_gate(world, ci, run="2", change_request=request.label).decision == "pending"
 
 
 def test_approval_serves_only_one_run(world, ci):
-    request = world.signed(world.request(create_release(world)))
+    request = world.approve(world.request(create_release(world)))
     assert call_gate(world, ci, job="api").decision == "approved"
     assert call_gate(world, ci, job="worker").decision == "approved"  # of the same run
     again = call_gate(world, ci, run="2")
@@ -70,13 +70,13 @@ def test_approval_serves_only_one_run(world, ci):
 def test_run_is_rejected_when_request_is_rejected(world, ci):
     request = world.request(create_release(world))
     call_gate(world, ci, change_request=request.label)
-    world.rejected(request)
+    world.reject(request)
     assert call_gate(world, ci, change_request=request.label).decision == "rejected"
 
 
 def test_run_stays_approved_until_another_release_is_deployed(world, ci):
     request = world.request(create_release(world))
-    world.signed(request)
+    world.approve(request)
     assert call_gate(world, ci).decision == "approved"
     finish_deployment(world, request)
     assert call_gate(world, ci).decision == "approved"

@@ -25,7 +25,7 @@ def world(cached_world):
 
 
 def approve(world, commit):
-    return world.signed(world.request(world.release(world.version(commit=commit))))
+    return world.approve(world.request(world.release(world.version(commit=commit))))
 
 
 def poll(connection):

@@ -27,7 +27,7 @@ def api(world):
 
 @pytest.fixture
 def change(world):
-    return world.signed(world.request(environment=world.production))
+    return world.approve(world.request(environment=world.production))
 
 
 def post(api, url, body, values):

@@ -92,7 +92,7 @@ def test_run_gets_status_and_passes_after_all_approvals(world, gate, fake_api):
         statuses == ["running"]
         and "Awaiting approval from Engineering and Security" in attributes["message"]
     )
-    world.signed(request)
+    world.approve(request)
     process_gate_connection(gate.pk)
     statuses, attributes = get_callbacks(fake_api)
     assert statuses[-1] == "passed" and attributes["url"].endswith(f"/{request.label}/")
@@ -109,7 +109,7 @@ def test_run_token_is_encrypted_hidden_and_deleted_after_decision(world, gate, f
     assert gate_request.lent and TOKEN not in str(vars(gate_request))
     api = create_api_client(world.oskar)
     assert TOKEN not in api.get("/api/v1/projects/payments/gate-requests/").content.decode()
-    world.signed(request)
+    world.approve(request)
     process_gate_connection(gate.pk)
     gate_request.refresh_from_db()
     assert (gate_request.state, gate_request.lent) == ("approved", "")
@@ -178,14 +178,14 @@ def test_approval_after_timeout_is_used_by_next_run(world, gate, fake_api):
     process_gate_connection(gate.pk)
     statuses, attributes = get_callbacks(fake_api)
     assert statuses[-1] == "failed" and "Restart the run" in attributes["message"]
-    world.signed(request)
+    world.approve(request)
     send(gate, build_payload(fake_api, run_id="run-2", task_result_id="taskrs-2"))
     process_gate_connection(gate.pk)
     assert get_callbacks(fake_api)[0][-1] == "passed"
 
 
 def test_canceled_run_does_not_use_up_approval(world, gate, fake_api):
-    request = world.signed(world.request(world.release(world.version(commit=COMMIT))))
+    request = world.approve(world.request(world.release(world.version(commit=COMMIT))))
     send(gate, build_payload(fake_api))
     fake_api.answers[f"PATCH {CALLBACK}"] = (401, {"errors": ["unauthorized"]})
     process_gate_connection(gate.pk)
@@ -224,7 +224,7 @@ def test_run_message_selects_request_only_by_prefix(world, gate, fake_api):
 
 def test_run_keeps_waiting_when_several_requests_match(world, gate, fake_api):
     for artifact in ("payments-api", "payments-worker"):
-        world.signed(world.request(world.release(world.version(artifact, commit=COMMIT))))
+        world.approve(world.request(world.release(world.version(artifact, commit=COMMIT))))
     send(gate, build_payload(fake_api))
     process_gate_connection(gate.pk)
     statuses, attributes = get_callbacks(fake_api)

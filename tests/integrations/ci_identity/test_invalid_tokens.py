@@ -28,7 +28,7 @@ JOB = {
 def trusted(world, issuer):
     """The payments service account trusts the repository's production jobs."""
     return create_oidc_trust(
-        world.machine,
+        world.service_account,
         issuer=issuer.url,
         kind="github",
         claims={**REPOSITORY_IDS, "environment": "production"},
@@ -59,7 +59,7 @@ def test_trusted_job_gets_service_account_token(exchange, issuer, world):
     assert response.status_code == 201, response.content
     assert response["Cache-Control"] == "no-store"
     issued = response.json()
-    assert issued["service_account"] == world.machine.user.username
+    assert issued["service_account"] == world.service_account.user.username
     token = ApiToken.objects.get(name__startswith="CI job (")
     assert 14 * 60 < token.expires_at.timestamp() - time.time() <= 15 * 60
     assert set(token.scopes) == {"read", "artifacts", "releases", "changes"}
@@ -191,7 +191,7 @@ def test_malformed_token_is_rejected_without_server_error(exchange, token):
 
 
 def test_removed_trust_rejects_tokens(exchange, issuer, trusted, world):
-    url = f"/api/v1/service-accounts/{world.machine.user.username}/trusts/{trusted.pk}/end/"
+    url = f"/api/v1/service-accounts/{world.service_account.user.username}/trusts/{trusted.pk}/end/"
     assert world.as_("vera").post(url).status_code == 403
     assert world.as_("oskar").post(url).status_code == 200
     assert is_rejected(exchange(issuer.token(**JOB)), "No OIDC trust matches")

@@ -35,7 +35,7 @@ def signer():
 def trust(world, signer):
     def add(issuer, **claims):
         body = {"issuer": issuer, "claims": claims, "keys": {"keys": [signer.public]}}
-        url = f"/api/v1/service-accounts/{world.machine.user.username}/trusts/"
+        url = f"/api/v1/service-accounts/{world.service_account.user.username}/trusts/"
         return world.as_("oskar").post(url, body)
 
     return add

@@ -28,7 +28,7 @@ def browse(world):
 
 
 def trusts_url(world, rest=""):
-    return f"/service-accounts/{world.machine.user.username}/trusts/{rest}"
+    return f"/service-accounts/{world.service_account.user.username}/trusts/{rest}"
 
 
 def test_page_adds_and_removes_trust(world, browse, issuer):

@@ -21,7 +21,7 @@ def keys():
 
 @pytest.fixture
 def add(world, keys):
-    url = f"/api/v1/service-accounts/{world.machine.user.username}/trusts/"
+    url = f"/api/v1/service-accounts/{world.service_account.user.username}/trusts/"
 
     def post(issuer=GITHUB, claims=REPOSITORY_IDS, username="oskar", **fields):
         body = {"issuer": issuer, "claims": claims, "keys": keys, **fields}

@@ -76,7 +76,7 @@ def start(transactional_db, run, world, server, checkout, settings):
         "PATH": "/usr/local/bin:/usr/bin:/bin", "NO_PROXY": "*", "GATEHOUSE_URL": server.url,
         **dict.fromkeys(("HOME", "RUNNER_TEMP", "TMPDIR"), str(checkout)),
         "GATEHOUSE_PROJECT": "payments", "GATEHOUSE_VERSION": "1.4.2",
-        "GATEHOUSE_TOKEN": create_api_token(world.machine.user, ["read", "changes"]),
+        "GATEHOUSE_TOKEN": create_api_token(world.service_account.user, ["read", "changes"]),
     }  # fmt: skip
     jobs = []
 

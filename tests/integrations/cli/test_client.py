@@ -53,7 +53,9 @@ def checkout(tmp_path):
 def run(world, server, checkout):
     """Run the CLI with the CI service account's token."""
     world.policy()
-    token = create_api_token(world.machine.user, ["read", "artifacts", "releases", "changes"])
+    token = create_api_token(
+        world.service_account.user, ["read", "artifacts", "releases", "changes"]
+    )
 
     def run_cli(*args, at=checkout, **environment):
         defaults = {

@@ -32,7 +32,7 @@ def test_guide_commands_create_change_request(world, live_server, tmp_path):
         GATEHOUSE_URL=live_server.url,
         GATEHOUSE_PROJECT="payments",
         GATEHOUSE_TOKEN=create_api_token(
-            world.machine.user, ["read", "artifacts", "releases", "changes"]
+            world.service_account.user, ["read", "artifacts", "releases", "changes"]
         ),
         API_DIGEST=f"sha256:{'1' * 64}",
         WORKER_DIGEST=f"sha256:{'2' * 64}",

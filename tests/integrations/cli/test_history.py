@@ -206,7 +206,7 @@ def test_versioned_files_are_one_artifact_that_the_full_name_selects(repository)
         for gate, glob in globs.items()
     ]
     repository.scenario.policy("named", gates=gates)
-    failed = repository.scenario.asked(new).gate_results.filter(outcome="fail")
+    failed = repository.scenario.submit(new).gate_results.filter(outcome="fail")
     assert {result.name for result in failed} == {"full", "glob", "short"}
 
 

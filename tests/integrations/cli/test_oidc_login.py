@@ -35,7 +35,7 @@ def issuer(settings):
 def run(world, live_server, issuer, tmp_path):
     """Run the CLI in a job that the service account trusts."""
     trust = {"issuer": issuer.url, "kind": "github", "claims": REPOSITORY_IDS}
-    create_oidc_trust(world.machine, **trust, by=factories.person("oskar"))
+    create_oidc_trust(world.service_account, **trust, by=factories.person("oskar"))
 
     def run_cli(*args, **environment):
         defaults = {

@@ -64,7 +64,7 @@ def test_requests_with_something_of_their_own_stay(project, world):
     for label in ("branch", "manual", "values", "train", "downgrade"):
         project.build(label)
     project.build("wider", FILE, "dist/worker.tar.gz")
-    ci = world.machine.user
+    ci = world.service_account.user
     requests = [submit_as(ci, project, label) for label in ("train", "branch", "wider")]
     create_train(
         name="Spring", stages=[StageSpec(change_requests=[requests[0].pk])], by=factories.admin()
@@ -95,7 +95,7 @@ def test_claimed_ancestry_supersedes_nothing(project, world, tmp_path):
             label, "register", FILE, "--report", "report.xml", "--token-file", tmp_path / "token"
         )
         project.cli(label, "release")
-    old = submit_as(world.machine.user, project, "old")
+    old = submit_as(world.service_account.user, project, "old")
     project.request("new")
     project.deploy("new")
     assert refresh(old).state == "awaiting_approval"
@@ -158,7 +158,7 @@ class TestDuringTheWait:
         project.commit("old", "new")
         project.build("old")
         project.build("new")
-        ci, paths = world.machine.user, []
+        ci, paths = world.service_account.user, []
         old, new = submit_as(ci, project, "old"), project.request("new")
         with flaky_proxy(server.url, paths.append) as url, ThreadPoolExecutor(1) as pool:
             options = ("staging", "--no-downgrade", "--url", url)
@@ -187,7 +187,7 @@ class TestDuringTheWait:
             [],
         )
         running = start_report_only(
-            project.environment, release=first, token="t", by=world.machine.user
+            project.environment, release=first, token="t", by=world.service_account.user
         )
         project.deploy(second, *options, status=8)
         with flaky_proxy(server.url, paths.append) as url, ThreadPoolExecutor(1) as pool:

@@ -87,7 +87,7 @@ def source(tmp_path):
 def run_job(kind, world, live_server, issuer, fake_api, source, tmp_path):
     """Run steps as one job for a tag, in a fresh clone. One trust covers all jobs."""
     create_oidc_trust(
-        world.machine,
+        world.service_account,
         issuer=issuer.url,
         kind=kind,
         claims=TRUSTS[kind],

@@ -68,7 +68,7 @@ def test_fetch_restores_the_files_of_a_composed_rollback(project, world, tmp_pat
             stored.write_text(f"{name}{label}\n")
             register_artifact_version(
                 world.project, artifact=name, kind="package", version=label, uri=stored.as_uri(),
-                file_name=f"{name}-{label}-py3-none-any.whl", by=world.machine.user,
+                file_name=f"{name}-{label}-py3-none-any.whl", by=world.service_account.user,
                 digest=f"sha256:{hashlib.sha256(stored.read_bytes()).hexdigest()}",
             )  # fmt: skip
             project.cli(label, "report", "report.xml", "--artifact", name)

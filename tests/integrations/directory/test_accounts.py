@@ -98,7 +98,7 @@ def test_first_sign_in_matches_identifiers_but_never_email(scim):
 def test_deactivation_ends_sessions_tokens_and_approvals(
     scim, world, admin, method, django_capture_on_commit_callbacks
 ):
-    request = world.signed(world.request())
+    request = world.approve(world.request())
     assert request.state == "queued"
     browser, api = Client(), create_api_client(world.tom)
     person = world.tom

@@ -34,7 +34,7 @@ def test_job_is_approved_with_one_token_for_its_repository(world, github, assign
     request = submit(world)
     assert deliver(github.start_job(COMMIT)).status_code == 200
     process_gate_connection(assignment.connection_id)
-    world.signed(request)
+    world.approve(request)
     process_gate_connection(assignment.connection_id)
     assert [body.get("state") for body in github.received(REVIEW)] == [None, "approved"]
     assert github.received(CREATE_TOKEN)[1:] == [
@@ -43,7 +43,7 @@ def test_job_is_approved_with_one_token_for_its_repository(world, github, assign
 
 
 def test_rate_limit_is_awaited_with_the_same_token(world, github, assignment):
-    world.signed(submit(world))
+    world.approve(submit(world))
     deliver(github.start_job(COMMIT))
     resets_at = timezone.now() + timedelta(minutes=30)
     github.limit_resets_at = int(resets_at.timestamp()) + 1
@@ -83,7 +83,7 @@ def test_repository_id_chooses_among_forty_projects(world, github, app, assignme
 def test_monorepo_project_cannot_approve_another_projects_job(world, github, app):
     lending = factories.project("lending")
     own, other = assign(world.project, prefix="payments/"), assign(lending, prefix="lending/")
-    request = world.signed(submit(world))
+    request = world.approve(submit(world))
     foreign = github.start_job(COMMIT, "lending/staging")
     foreign["deployment"]["payload"] = {"gatehouse": request.label}
     deliver(foreign)
@@ -116,7 +116,7 @@ def test_unassigning_ends_waiting_requests_and_routing(github, assignment):
 
 
 def test_canceled_job_does_not_use_the_approval(world, github, assignment):
-    world.signed(submit(world))
+    world.approve(submit(world))
     deliver(github.start_job(COMMIT))
     github.pending.clear()
     process_gate_connection(assignment.connection_id)
@@ -144,7 +144,7 @@ def test_revoked_token_is_replaced(world, github, assignment):
     deliver(github.start_job(COMMIT))
     process_gate_connection(assignment.connection_id)
     github.tokens.clear()
-    world.signed(request)
+    world.approve(request)
     process_gate_connection(assignment.connection_id)
     assert "401" in GateConnection.objects.get().trouble
     process_gate_connection(assignment.connection_id)
@@ -177,7 +177,7 @@ def test_connection_test_names_a_missing_permission(github, assignment):
 
 
 def test_missed_webhooks_are_recovered_once_from_every_page(world, github, assignment):
-    world.signed(submit(world))
+    world.approve(submit(world))
     github.log_delivery(github.start_job(COMMIT, run=1), 502, age=timedelta(hours=5))
     github.log_delivery(github.start_job(COMMIT, run=2), 0, age=timedelta(minutes=3))
     github.log_delivery({"action": "requested"}, 403)

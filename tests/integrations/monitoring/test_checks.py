@@ -140,4 +140,4 @@ def test_finding_does_not_make_a_redeployment_a_rollback(site):
     site.add_rule()
     site.report({"auc": 0.51})
     with pytest.raises(InvalidInput, match="already deployed"):
-        site.scenario.asked(release=ChangeRequest.objects.get().release, kind="rollback")
+        site.scenario.submit(release=ChangeRequest.objects.get().release, kind="rollback")

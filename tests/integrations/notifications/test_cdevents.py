@@ -39,7 +39,7 @@ def test_events_match_the_schema_version_that_they_name(world, secrets, receiver
     queue_and_send()
     world.deployed(request)
     world.deployed(result="failed")
-    world.rejected(world.request())
+    world.reject(world.request())
     queue_and_send()
     events = [json.loads(body) for _, body in receiver.received]
     assert len({event["context"]["type"] for event in events}) >= 6

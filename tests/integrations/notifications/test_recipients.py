@@ -44,7 +44,7 @@ def test_email_links_to_request_and_summarizes_it(world, settings):
 def test_approver_who_already_approved_is_not_notified(world):
     request = world.request()
     queue_all()
-    world.signed(request, "tom")
+    world.approve(request, "tom")
     send_due()
     assert get_email_subjects() == {"sofia": ["[payments] CR-N needs approval for staging"]}
 
@@ -91,7 +91,7 @@ def test_rollback_is_not_presented_as_a_downgrade(world):
 
 
 def test_approver_is_not_asked_to_approve_ended_request_again(world):
-    request = world.signed(world.request(), "tom")
+    request = world.approve(world.request(), "tom")
     world.deployed()
     reevaluate(request.number, by=world.priya)
     assert request.approvals.get().voided_at
@@ -102,7 +102,7 @@ def test_approver_is_not_asked_to_approve_ended_request_again(world):
 def test_approval_for_pipeline_target_names_who_starts_the_job(world):
     set_notification_preferences(events=["approved"], pace=Frequency.IMMEDIATE, by=world.priya)
     set_target(world.staging, TargetSpec(executor="pipeline"), by=world.oskar)
-    world.signed(world.request())
+    world.approve(world.request())
     queue_and_send()
     assert any("start its deployment job" in message.body for message in mail.outbox)
 
@@ -140,8 +140,8 @@ def test_requester_is_notified_if_still_blocked_after_a_minute(world):
 
 def test_approver_is_notified_of_rejection(world):
     request = world.request()
-    world.signed(request, "tom")
-    world.rejected(request)
+    world.approve(request, "tom")
+    world.reject(request)
     subjects = queue_and_send()
     assert subjects == {
         "priya": ["[payments] CR-N is rejected"],
@@ -160,8 +160,8 @@ def test_preferences_filter_notifications(world):
     set_notification_preferences(events=["rejected"], pace="at_once", by=world.tom)
     request = world.request()
     assert set(queue_and_send()) == {"sofia"}
-    world.signed(request, "tom")
-    world.rejected(request)
+    world.approve(request, "tom")
+    world.reject(request)
     assert set(queue_and_send()) == {"tom", "priya"}
 
 

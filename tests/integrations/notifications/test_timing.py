@@ -45,7 +45,7 @@ def get_sent(subscription):
 
 def test_status_messages_do_not_delay_a_request_for_approval(world, subscription):
     reach_limit(subscription, "deployed")
-    rejected = world.rejected(world.signed(world.request(), "tom"))
+    rejected = world.reject(world.approve(world.request(), "tom"))
     request = world.request()
     assert get_sent(subscription) == [(request.label, "signature_missing")]
     advance_time(minutes=11)
@@ -69,7 +69,7 @@ def test_recovery_skips_limits_and_digests(world, subscription, kind, pace):
 
 def test_digest_starts_with_approvals_and_counts_each_request_once(world):
     set_notification_preferences(events=EVENTS, pace="daily", by=world.tom)
-    world.rejected(world.signed(world.request(), "tom"))
+    world.reject(world.approve(world.request(), "tom"))
     request = world.request()
     queue_all()
     advance_time(days=2)
@@ -112,7 +112,7 @@ def test_times_are_local_in_own_email_and_utc_in_chat(world, secrets, receiver):
     subscribe(
         channel="slack", secret="chat", events=["approved"], project=world.project, by=world.oskar
     )
-    request = world.signed(world.request(not_before=timezone.now() + timedelta(days=2)))
+    request = world.approve(world.request(not_before=timezone.now() + timedelta(days=2)))
     queue_and_send()
     assert format_time(request.not_before.astimezone(LOS_ANGELES)) in mail.outbox[0].body
     assert format_time(request.not_before) in receiver.received[0][1].decode()

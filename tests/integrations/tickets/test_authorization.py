@@ -57,7 +57,7 @@ def test_approved_request_is_queued_when_servicenow_allows_it(
     client.force_login(world.oskar)
     page = client.get(reverse("notifications:subscription", args=[ticket_gate.pk])).content.decode()
     assert "CHG0030001 is Authorize" in page
-    world.signed(request)
+    world.approve(request)
     assert request.state == "scheduled"
     assert request.held_by == ["Waiting for approval in ServiceNow: CHG0030001 is Authorize."]
     set_ticket_state(servicenow, request, "Implement")
@@ -66,7 +66,7 @@ def test_approved_request_is_queued_when_servicenow_allows_it(
 
 @pytest.mark.reasons("undecided_ticket")
 def test_request_waits_until_servicenow_has_ticket(world, ticket_gate):
-    request = world.signed(world.request())
+    request = world.approve(world.request())
     assert request.state == "scheduled"
     assert "has not reported a ticket yet" in request.held_by[0]
 
@@ -74,7 +74,7 @@ def test_request_waits_until_servicenow_has_ticket(world, ticket_gate):
 def test_queued_request_waits_again_when_ticket_is_canceled(world, servicenow, ticket_gate):
     request = world.request()
     set_ticket_state(servicenow, request, "Implement")
-    world.signed(request)
+    world.approve(request)
     assert request.state == "queued"
     set_ticket_state(servicenow, request, "Canceled", "4")
     assert request.state == "scheduled"
@@ -82,7 +82,7 @@ def test_queued_request_waits_again_when_ticket_is_canceled(world, servicenow, t
 
 
 def test_servicenow_outage_is_shown_on_request_page(world, servicenow, ticket_gate, client):
-    request = world.signed(world.request())
+    request = world.approve(world.request())
     servicenow.answers[LIST] = (503, {})
     poll()
     reevaluate(request.number, by=get_system_user())
@@ -92,7 +92,7 @@ def test_servicenow_outage_is_shown_on_request_page(world, servicenow, ticket_ga
 
 
 def test_http_410_does_not_remove_ticket_gate(world, servicenow, ticket_gate):
-    request = world.signed(world.request())
+    request = world.approve(world.request())
     servicenow.answers[LIST] = (410, {})
     poll()
     queue_test_message(ticket_gate.pk, by=world.oskar)
@@ -105,7 +105,7 @@ def test_http_410_does_not_remove_ticket_gate(world, servicenow, ticket_gate):
 
 
 def test_ending_subscription_unblocks_waiting_requests(world, ticket_gate):
-    request = world.signed(world.request())
+    request = world.approve(world.request())
     end_subscription(ticket_gate.pk, by=world.oskar)
     request.refresh_from_db()
     assert request.check_again_at <= timezone.now()
@@ -128,7 +128,7 @@ def test_start_state_is_configurable(world, secrets, servicenow):
     assert created["assignment_group"] == "Netz"
     assert "begins_in" not in created
     set_ticket_state(servicenow, request, "in durchführung", "2")
-    world.signed(request)
+    world.approve(request)
     assert request.state == "queued"
 
 
@@ -136,7 +136,7 @@ def test_ticket_gate_does_not_block_other_environments(world, secrets, serviceno
     connect_channel(
         world, servicenow, "servicenow-gate", environment=world.production, events=["failed"]
     )
-    assert world.signed(world.request()).state == "queued"
+    assert world.approve(world.request()).state == "queued"
 
 
 def test_ticket_gate_channel_names_end_with_gate():

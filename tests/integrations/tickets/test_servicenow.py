@@ -65,7 +65,7 @@ def test_change_follows_the_request_to_closed(world, instance):
 def test_scheduled_request_sets_planned_dates(world, instance):
     mirror(world, instance, planned_minutes="90")
     start = timezone.now() + timedelta(days=1)
-    world.signed(world.request(not_before=start))
+    world.approve(world.request(not_before=start))
     queue_and_send()
     (change,) = instance.changes
     assert change["history"] == WHOLE_WAY[:3]
@@ -92,11 +92,11 @@ def test_ends_close_the_change_without_being_subscribed(world, instance):
     connect_channel(world, instance, "servicenow", events=["signature_missing"])
     rejected = world.request(environment=world.staging)
     queue_and_send()
-    world.rejected(rejected)
-    world.rejected(world.request())  # ended before it was mirrored
+    world.reject(rejected)
+    world.reject(world.request())  # ended before it was mirrored
     aborted = world.request()
     queue_and_send()
-    world.begun(aborted)
+    world.start_deployment(aborted)
     aborted.refresh_from_db()
     with transaction.atomic():
         mark_aborted(aborted, by=get_system_user(), why="Year-end freeze.")
@@ -204,11 +204,11 @@ def test_gate_closes_its_change_but_never_clears_it(world, instance):
     queue_and_send()
     assert instance.changes == []
     poll()
-    world.signed(request)
+    world.approve(request)
     queue_and_send()
     (change,) = instance.changes
     assert (change["type"], change["history"], request.state) == ("normal", [], "scheduled")
-    world.rejected(request)
+    world.reject(request)
     queue_and_send()
     assert change["history"] == ["Canceled"]
 

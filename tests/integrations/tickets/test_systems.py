@@ -23,7 +23,7 @@ def test_mentioned_jira_issues_get_link_with_request_status(world, secrets, fake
     fake_api.answers[call] = (201, {"id": 1})
     request = world.request(reason="PAY-12: instant transfers, in UTF-8")
     queue_and_send()
-    world.rejected(request)
+    world.reject(request)
     queue_and_send()
     first, last = fake_api.said(call)
     assert first["globalId"] == last["globalId"] == f"gatehouse:{request.label}"

@@ -45,7 +45,7 @@ def test_raised_tier_adds_a_rule_and_invalidates_approvals(
     scenario, project, django_capture_on_commit_callbacks
 ):
     scenario.policy("tiered", approvals=[SECURITY, RISK])
-    request = scenario.asked(scenario.model())
+    request = scenario.submit(scenario.model())
     assert rule_names(request) == ["security"]
     approve_as(request, person("sofia"))
     with django_capture_on_commit_callbacks() as tasks:
@@ -56,12 +56,12 @@ def test_raised_tier_adds_a_rule_and_invalidates_approvals(
     assert refreshed(request).state == "awaiting_approval"
     assert rule_names(request) == ["security", "risk"]
     assert request.approvals.get().voided_at
-    assert rule_names(scenario.asked(scenario.version())) == ["security"]
+    assert rule_names(scenario.submit(scenario.version())) == ["security"]
 
 
 def test_tier_change_keeps_approvals_if_the_policy_ignores_tiers(scenario, project):
     scenario.policy("plain", approvals=[SECURITY])
-    request = scenario.asked(scenario.model())
+    request = scenario.submit(scenario.model())
     approve_as(request, person("sofia"))
     save(project, risk_tier="critical")
     assert "model_risk_tiers" not in refreshed(request).statement.document
@@ -80,7 +80,7 @@ def test_tier_change_keeps_approvals_if_the_policy_ignores_tiers(scenario, proje
 def test_gate_depends_on_the_tier(scenario, project, gate):
     gates = [{"name": "tier", **gate}]
     scenario.policy("tiered", gates=gates, approvals=[SECURITY])
-    request = scenario.asked(scenario.model(), scenario.version())
+    request = scenario.submit(scenario.model(), scenario.version())
     assert request.state == "awaiting_approval"
     save(project, risk_tier="critical")
     policy = Policy.from_document({**NO_APPROVALS_POLICY, "gates": gates})
@@ -98,7 +98,7 @@ def test_baseline_rule_holds_and_only_a_policy_author_releases_it(scenario, proj
     scenario.policy("own", approvals=[{**RISK, "model_risk_tiers": ["low"]}])
     version = scenario.model()
     save(project, risk_tier="critical")
-    assert rule_names(scenario.asked(version)) == ["base/risk"]
+    assert rule_names(scenario.submit(version)) == ["base/risk"]
     change = proposed(lambda: save(project, risk_tier="high"))
     with pytest.raises(NotPermitted, match="edit_policies"):
         approve_config_change(change, by=person("oskar"))
@@ -108,10 +108,10 @@ def test_baseline_rule_holds_and_only_a_policy_author_releases_it(scenario, proj
 def test_retired_model_cannot_be_promoted_under_any_name(scenario, project):
     scenario.policy("plain", approvals=[SECURITY])
     version = scenario.model()
-    request = scenario.asked(version)
+    request = scenario.submit(version)
     save(project, lifecycle="retired")
     copy = scenario.model("renamed", digest=version.digest)
-    for blocked in (refreshed(request), scenario.asked(copy)):
+    for blocked in (refreshed(request), scenario.submit(copy)):
         assert blocked.state == "blocked"
         assert "the model fraud-model is retired" in " ".join(blocked.blocking)
 
@@ -132,7 +132,7 @@ def test_deployed_retired_model_is_reported_until_reinstated(
     client.force_login(person("vera"))
     assert "Retired, but still deployed" in client.get(record.get_absolute_url()).text
     assert client.get(f"/findings/{finding.pk}/").status_code == 200
-    assert "retired" not in " ".join(scenario.asked(version, scenario.version()).blocking)
+    assert "retired" not in " ".join(scenario.submit(version, scenario.version()).blocking)
 
     approved(lambda: save(project, lifecycle="deprecated"), by=person("rashid"))
     recheck_project(project.pk)

@@ -54,7 +54,7 @@ def submit_with_token(world, release, *, token):
             world.project.environments.get(name="staging"),
             reason="the spring release",
             not_before=timezone.now() + timedelta(hours=8),
-            by=world.machine.user,
+            by=world.service_account.user,
         )
 
 
@@ -69,14 +69,14 @@ def scheduled(world):
 
 @cached_fixture
 def ci_token(scheduled, world):
-    return f"/api/v1/tokens/{get_latest_token(world.machine.user).pk}/"
+    return f"/api/v1/tokens/{get_latest_token(world.service_account.user).pk}/"
 
 
 def test_revoking_token_withdraws_its_scheduled_request(world, scheduled, ci_token):
     response = world.as_("oskar").post(f"{ci_token}revoke/")
     assert response.status_code == 200
     assert get_state(scheduled) == "withdrawn"
-    number = get_latest_token(world.machine.user).pk
+    number = get_latest_token(world.service_account.user).pk
     [description] = get_descriptions("releases.withdrawn")
     assert description == (
         f"Oskar Lind withdrew CR-{scheduled['number']}. Stopped because the API token "
@@ -104,7 +104,7 @@ def test_pending_work_can_continue_and_be_stopped_later(world, scheduled, ci_tok
 )
 def test_invalid_pending_work_option_changes_nothing(world, scheduled, ci_token, body):
     assert world.as_("oskar").post(f"{ci_token}revoke/", body).status_code == 400
-    assert get_latest_token(world.machine.user).revoked_at is None
+    assert get_latest_token(world.service_account.user).revoked_at is None
     assert get_state(scheduled) == "scheduled"
 
 
@@ -114,8 +114,8 @@ def test_unauthorized_revocation_stops_nothing(world, scheduled, ci_token):
 
 
 def test_revoking_token_does_not_affect_work_of_other_tokens(world, scheduled, ci_token):
-    create_api_client(world.machine.user)
-    other = get_latest_token(world.machine.user)
+    create_api_client(world.service_account.user)
+    other = get_latest_token(world.service_account.user)
     world.as_("oskar").post(f"/api/v1/tokens/{other.pk}/revoke/")
     assert get_state(scheduled) == "scheduled"
 
@@ -132,7 +132,10 @@ def test_token_lists_its_pending_work(world, scheduled, ci_token):
 
 def test_pages_list_pending_work_and_offer_to_stop_it(world, scheduled, client):
     client.force_login(factories.person("oskar"))
-    username, token = world.machine.user.username, get_latest_token(world.machine.user)
+    username, token = (
+        world.service_account.user.username,
+        get_latest_token(world.service_account.user),
+    )
     for name, args in [("token", [username, token.pk]), ("deactivate-service-account", [username])]:
         page = client.get(reverse(f"catalog:{name}", args=args)).content.decode()
         assert f"CR-{scheduled['number']}" in page
@@ -147,7 +150,7 @@ def test_pages_list_pending_work_and_offer_to_stop_it(world, scheduled, client):
 def test_sweep_withdraws_request_submitted_during_revocation(world, scheduled, ci_token):
     release = world.release()
     world.as_("oskar").post(f"{ci_token}revoke/")
-    late = submit_with_token(world, release, token=get_latest_token(world.machine.user).pk)
+    late = submit_with_token(world, release, token=get_latest_token(world.service_account.user).pk)
     sweep_revoked_tokens()
     late.refresh_from_db()
     assert late.state == "withdrawn"
@@ -204,7 +207,7 @@ def test_revoking_token_revokes_tokens_it_issued(world):
     ("body", "state"), [({}, "withdrawn"), ({"under_way": "go_on"}, "scheduled")]
 )
 def test_deactivating_service_account_stops_pending_work_by_default(world, scheduled, body, state):
-    url = f"/api/v1/service-accounts/{world.machine.user.username}/deactivate/"
+    url = f"/api/v1/service-accounts/{world.service_account.user.username}/deactivate/"
     assert world.as_("oskar").post(url, body).status_code == 200
     assert get_state(scheduled) == state
 
@@ -227,7 +230,7 @@ def test_deactivating_user_stops_pending_work_by_default(world, body, state):
 
 
 def test_expired_token_does_not_stop_pending_work(world, scheduled, ci_token):
-    ApiToken.objects.filter(user=world.machine.user).update(expires_at=timezone.now())
+    ApiToken.objects.filter(user=world.service_account.user).update(expires_at=timezone.now())
     sweep_revoked_tokens()
     assert get_state(scheduled) == "scheduled"
     world.as_("oskar").post(f"{ci_token}revoke/")

@@ -85,13 +85,13 @@ def test_events_are_found_by_project_type_and_actor(world):
     assert "releases.submitted" in get_event_types(
         client.get(f"{EVENTS}?project=payments&page_size=500")
     )
-    actor = world.machine.user.pseudonym
+    actor = world.service_account.user.pseudonym
     assert "catalog.project_created" not in get_event_types(client.get(f"{EVENTS}?actor={actor}"))
 
 
 def test_event_records_token_id_but_no_token_details(world):
     change_request = world.request()
-    token = ApiToken.objects.get(user=world.machine.user)
+    token = ApiToken.objects.get(user=world.service_account.user)
     submitted = Event.objects.get(type="releases.submitted")
     assert submitted.facts["source"]["token"] == token.pk
     entry = bytes(submitted.entry).decode()

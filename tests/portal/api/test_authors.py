@@ -27,10 +27,10 @@ def test_adding_authors_requires_register_permission(world):
 
 
 def test_service_account_identities_can_be_added_and_removed(world):
-    path = f"/api/v1/service-accounts/{world.machine.user.username}/identities/"
+    path = f"/api/v1/service-accounts/{world.service_account.user.username}/identities/"
     body = {"kind": "email", "value": "noreply@github.com"}
     assert world.as_("vera").post(path, body).status_code == 403
     created = world.as_("admin").post(path, body)
     assert created.status_code == 201
-    assert Identity.objects.get(pk=created.json()["id"]).user == world.machine.user
+    assert Identity.objects.get(pk=created.json()["id"]).user == world.service_account.user
     assert world.as_("admin").delete(f"{path}{created.json()['id']}/").status_code == 204

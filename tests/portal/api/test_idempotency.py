@@ -211,7 +211,7 @@ def test_issued_token_is_not_stored_with_response(world):
         "scopes": ["read"],
         "expires_at": (timezone.now() + timedelta(days=1)).isoformat(),
     }
-    path = f"/api/v1/service-accounts/{world.machine.user.username}/tokens/"
+    path = f"/api/v1/service-accounts/{world.service_account.user.username}/tokens/"
     oskar = world.as_("oskar")
     before = ApiToken.objects.count()
     first, second = post(oskar, path, body), post(oskar, path, body)

@@ -29,7 +29,7 @@ def with_token(plain):
 
 @pytest.fixture
 def tokens(world):
-    return f"/api/v1/service-accounts/{world.machine.user.username}/tokens/"
+    return f"/api/v1/service-accounts/{world.service_account.user.username}/tokens/"
 
 
 def test_a_service_account_is_created_listed_read_and_deactivated(world):

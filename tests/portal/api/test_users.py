@@ -39,7 +39,7 @@ def test_personal_fields_are_visible_only_to_user_and_administrators(world):
 
 
 def test_user_endpoint_excludes_service_accounts(world):
-    name = world.machine.user.username
+    name = world.service_account.user.username
     assert world.as_("admin").get(f"{USERS}{name}/").status_code == 404
     assert world.as_("admin").get(f"{USERS}gatehouse/").status_code == 404
 

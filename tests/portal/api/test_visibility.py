@@ -25,7 +25,7 @@ pytestmark = pytest.mark.core
 @cached_fixture
 def people(world):
     """All users, including one whose role expired an hour ago and one who is deactivated."""
-    _ = world.project, world.other_project, world.machine
+    _ = world.project, world.other_project, world.service_account
     factories.person("olga")
     Grant.objects.filter(user__username="vera").update(
         expires_at=timezone.now() - timedelta(hours=1)

@@ -70,7 +70,7 @@ class World:
         return world
 
     @classmethod
-    def there(cls) -> "World":
+    def load(cls) -> "World":
         """Load the project that `make` created, with fresh model instances."""
         project = Project.objects.get(slug="payments")
         return cls(project, *project.environments.order_by("position"))
@@ -120,7 +120,7 @@ class World:
             **{"reason": "The spring release.", "by": self.priya, **kwargs},
         )
 
-    def signed(self, change_request: ChangeRequest, *usernames: str) -> ChangeRequest:
+    def approve(self, change_request: ChangeRequest, *usernames: str) -> ChangeRequest:
         for username in usernames or ("tom", "sofia"):
             change_request.refresh_from_db()
             digest = change_request.statement.digest
@@ -128,7 +128,7 @@ class World:
         change_request.refresh_from_db()
         return change_request
 
-    def rejected(self, change_request: ChangeRequest) -> ChangeRequest:
+    def reject(self, change_request: ChangeRequest) -> ChangeRequest:
         digest = change_request.statement.digest
         reject(
             change_request.number,
@@ -139,14 +139,14 @@ class World:
         change_request.refresh_from_db()
         return change_request
 
-    def begun(self, change_request: ChangeRequest) -> Deployment:
-        self.signed(change_request)
+    def start_deployment(self, change_request: ChangeRequest) -> Deployment:
+        self.approve(change_request)
         run_deployment(change_request.number, worker="celery@one")
         return change_request.deployments.get()
 
     def deployed(self, change_request: ChangeRequest = None, result: str = "succeeded"):
         change_request = change_request or self.request()
-        deployment = self.begun(change_request)
+        deployment = self.start_deployment(change_request)
         submit_manual_result(
             deployment.pk, result=result, comment="as the runbook says", by=self.omar
         )

@@ -71,7 +71,7 @@ def test_auditor_pages_are_accessible(shared_world, waiting, sign_in):
 
 @pytest.mark.drill
 def test_project_pages_are_accessible(shared_world, waiting, sign_in):
-    shared_world.rejected(shared_world.request())
+    shared_world.reject(shared_world.request())
     version = waiting.release.items.get().artifact_version_id
     page = sign_in("priya")
     urls = [
@@ -94,7 +94,7 @@ def test_project_pages_are_accessible(shared_world, waiting, sign_in):
 
 @pytest.mark.parametrize("size", sample([DESKTOP, PHONE], [PHONE]), ids=["desktop", "phone"])
 def test_user_approves_from_the_inbox(size, shared_world, waiting, sign_in):
-    shared_world.signed(waiting, "tom")
+    shared_world.approve(waiting, "tom")
     page = sign_in("sofia", size)
     page.goto("/")
     page.get_by_role("link", name=re.compile("Review")).click()
@@ -127,10 +127,10 @@ def test_page_follows_the_deployment_without_a_reload(shared_world, waiting, sig
     page = sign_in("sofia")
     open_request(page, waiting)
     page.locator("#decision").get_by_label("Comment").fill("half a sen")
-    shared_world.signed(waiting, "tom")
+    shared_world.approve(waiting, "tom")
     expect(page.locator(".gh-signature", has_text="Tom Becker")).to_contain_text("Approved")
     expect(page.locator("#decision").get_by_label("Comment")).to_have_value("half a sen")
-    shared_world.signed(waiting, "sofia")
+    shared_world.approve(waiting, "sofia")
     run_deployment(waiting.number, worker="celery@one")
     expect(page.get_by_role("heading", name="Deployment")).to_be_visible()
     expect(page.locator("#cr-state")).to_contain_text("Deploying")
@@ -194,7 +194,7 @@ def test_approval_of_an_older_release_warns_about_undoing_a_hotfix(shared_world,
     shared_world.deployed()
     tonight = timezone.now() + timedelta(hours=8)
     release = shared_world.request(not_before=tonight)
-    shared_world.signed(release, "tom")
+    shared_world.approve(release, "tom")
     page = sign_in("sofia", size)
     open_request(page, release)
     hotfix = shared_world.deployed().release.items.get().artifact_version

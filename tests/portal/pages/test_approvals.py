@@ -49,7 +49,7 @@ def test_eligible_approver_approves_in_one_step(waiting, as_):
 
 
 def test_last_approval_reports_that_all_rules_are_met(world, waiting, as_):
-    world.signed(waiting, "tom")
+    world.approve(waiting, "tom")
     response = as_("sofia").post(action_url("approve", waiting), review_data(waiting), follow=True)
     assert "All approval rules are met: manual deployment" in response.content.decode()
     assert get_state(waiting) == "queued"
@@ -200,7 +200,7 @@ def test_get_on_an_action_url_redirects_to_the_request(waiting, as_):
 
 
 def test_deployer_reports_the_result_of_a_manual_deployment(world, waiting, as_):
-    world.begun(waiting)
+    world.start_deployment(waiting)
     assert "Deploy the release to this environment manually" not in get_page(as_("tom"), waiting)
     client = as_("omar")
     assert "Deploy the release to this environment manually" in get_page(client, waiting)
@@ -233,18 +233,18 @@ def test_last_approver_sees_the_effect_of_approving(world, waiting, as_):
     page = get_page(client, waiting)
     assert "1 more approval is required after yours." in page
     poll_url = page.partition('hx-get="')[2].partition('"')[0].replace("&amp;", "&")
-    world.signed(waiting, "tom")
+    world.approve(waiting, "tom")
     last = (
         "Yours is the last required approval: manual deployment to staging can start immediately."
     )
     assert last in client.get(poll_url).content.decode()
     assert last in get_page(client, waiting)
-    later = world.signed(world.request(not_before=timezone.now() + timedelta(days=3)), "tom")
+    later = world.approve(world.request(not_before=timezone.now() + timedelta(days=3)), "tom")
     assert "manual deployment to staging can start on " in get_page(client, later)
 
 
 def test_manual_deployer_gets_a_link_to_the_result_form(world, waiting, as_):
-    world.begun(waiting)
+    world.start_deployment(waiting)
     text = get_page(as_("omar"), waiting)
     assert "Ready for manual deployment" in text
     assert 'href="#attest-title"' in text
@@ -275,7 +275,7 @@ def test_poll_returns_204_until_the_request_changes(world, waiting, as_):
     page = get_page(client, waiting)
     poll_url = page.partition('hx-get="')[2].partition('"')[0].replace("&amp;", "&")
     assert client.get(poll_url).status_code == 204
-    world.signed(waiting, "tom")
+    world.approve(waiting, "tom")
     response = client.get(poll_url)
     assert response.status_code == 200
     assert "1 of 2" in response.text
@@ -285,7 +285,7 @@ def test_poll_returns_204_until_the_request_changes(world, waiting, as_):
 
 def test_polling_stops_when_the_request_is_closed(world, waiting, as_):
     client = as_("sofia")
-    world.rejected(waiting)
+    world.reject(waiting)
     response = client.get(action_url("live", waiting))
     assert response.status_code == 286
     assert "hx-trigger" not in response.content.decode()

@@ -180,7 +180,7 @@ def test_tables_are_dense_and_work_with_the_keyboard(shared_world, sign_in):  # 
 
 
 def test_agenda_defaults_to_requests_awaiting_approval(world, as_):
-    waiting, approved = world.request(), world.signed(world.request())
+    waiting, approved = world.request(), world.approve(world.request())
     client = as_("tom")
     assert get_position(client.get(START, follow=True)) == (waiting, 1, 1)
     assert get_position(client.get(START, {"state": "open"}, follow=True)) == (approved, 1, 2)

@@ -117,7 +117,7 @@ def test_request_waiting_for_a_new_window_is_listed_on_the_last_window(world, as
     times = {"starts_at": now + timedelta(hours=1), "ends_at": now + timedelta(hours=2)}
     window = create_calendar_period("window", **details, **times, by=world.priya)
     request = world.request(not_before=now + timedelta(hours=3))
-    world.signed(request, "tom", "sofia")
+    world.approve(request, "tom", "sofia")
     page = page_text(as_("priya").get(reverse("releases:period", args=[window.pk])))
     assert reverse("portal:change-request", args=[request.number]) in page
 
@@ -135,7 +135,7 @@ def test_invalid_recurrence_shows_a_field_error(world, as_):
 
 def test_freeze_is_shown_on_project_environment_and_request_pages(world, frozen, as_):
     client, slug = as_("tom"), world.project.slug
-    request = world.signed(world.request(), "tom", "sofia")
+    request = world.approve(world.request(), "tom", "sofia")
     for page in (
         reverse("portal:project", args=[slug]),
         reverse("deployments:environment", args=[slug, "staging"]),
@@ -152,7 +152,7 @@ def test_new_request_form_warns_about_a_freeze(world, frozen, as_):
 
 
 def test_override_is_shown_with_its_reason(world, frozen, as_):
-    request = world.signed(world.request(), "tom", "sofia")
+    request = world.approve(world.request(), "tom", "sofia")
     page = reverse("portal:change-request", args=[request.number])
     assert "Override freeze" in page_text(as_("priya").get(page))
     as_("priya").post(

@@ -23,12 +23,12 @@ from tests import factories
 def test_overtaken_request_is_marked_in_the_inbox(world, as_):
     older, newer = world.request(), world.request()
     unrelated = world.request(world.release(world.version("worker")))
-    world.signed(unrelated)
+    world.approve(unrelated)
     assert "Overtaken" not in as_("tom").get("/").text
     world.deployed(world.request(environment=world.production))
     assert "Overtaken" not in as_("tom").get("/").text
 
-    world.signed(newer)
+    world.approve(newer)
     assert as_("tom").get("/").text.count(f"Overtaken by {newer.label}") == 1
     assert f"Overtaken: {newer.label}" in as_("tom").get(f"/change-requests/{older.label}/").text
 
@@ -69,7 +69,7 @@ def test_finding_links_to_the_requests_that_resolve_it(world, as_):
     drift, regression, alert = Finding.objects.order_by("pk")
     world.request(world.release(world.version("worker")))
     world.request(environment=world.production)
-    world.rejected(world.request())
+    world.reject(world.request())
     assert "Pending fix" not in as_("omar").get(f"/findings/{drift.pk}/").text
 
     revert, upgrade = world.request(deployed.release, kind="rollback"), world.request()
@@ -89,7 +89,7 @@ def test_approval_names_whom_a_delegate_acts_for(world, as_):
     assign_delegate(
         absence, Membership.objects.get(user=world.sofia), person=vera, by=factories.admin()
     )
-    request = world.signed(world.request(), "tom", "vera")
+    request = world.approve(world.request(), "tom", "vera")
     text = as_("priya").get(f"/change-requests/{request.label}/").text
     assert text.count("as delegate for") == 1
     assert "as delegate for Sofia Marino" in text

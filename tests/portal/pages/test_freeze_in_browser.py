@@ -28,7 +28,7 @@ def test_freeze_can_be_created_and_overridden(width, shared_world, page, live_se
     page.get_by_role("button", name="Create freeze").click()
     expect(page.get_by_role("heading", name="Weekend")).to_be_visible()
 
-    shared_world.signed(repair, "tom", "sofia")
+    shared_world.approve(repair, "tom", "sofia")
     page.goto(f"/change-requests/{repair.label}/")
     expect(page.get_by_text("The freeze Weekend blocks staging").first).to_be_visible()
     page.locator("#cr-actions summary").click()

@@ -42,7 +42,7 @@ def pipeline(world):
 
 
 def test_row_shows_the_reason_gates_and_approvals(world, as_):
-    request = world.signed(world.request(), "tom")
+    request = world.approve(world.request(), "tom")
     [row] = load_inbox(factories.person("sofia"), 0).sections[0].rows
     assert (row.reason, row.ask, row.approvals) == (request.reason, "", "1 of 2")
     assert sorted(request.gate_results.values_list("outcome", flat=True)) == ["pass", "warn"]
@@ -60,7 +60,7 @@ def test_blocking_gate_outranks_other_gates(world):
 
 def test_manual_deployment_appears_in_deployers_inbox(world, as_):
     request = world.request()
-    deployment = world.begun(request)
+    deployment = world.start_deployment(request)
     assert get_sections("omar") == {"Manual deployments": [request.label]}
     assert count_pending_tasks(world.omar) == 1
     text = as_("omar").get("/").content.decode()
@@ -73,13 +73,13 @@ def test_manual_deployment_appears_in_deployers_inbox(world, as_):
 
 
 def test_approved_request_stays_in_progress_for_its_approver(world):
-    request = world.signed(world.request(), "sofia")
+    request = world.approve(world.request(), "sofia")
     assert get_sections("sofia") == {"In progress": [request.label]}
     assert get_row_message("sofia", request) == (
         f"You approved this request. Engineering: 0 of 1 approvals. Next step for {world.tom.display_name}: "
         "Review the request, then approve or reject it."
     )
-    world.signed(request, "tom")
+    world.approve(request, "tom")
     assert get_sections("sofia") == {"In progress": [request.label]}
 
 
@@ -98,18 +98,23 @@ def test_pipeline_request_appears_in_commit_authors_inbox(world, pipeline):
     assert "No JUnit report" in get_row_message("tom", blocked)
     assert get_sections("priya") == {"In progress": [waiting.label]}, "she uploaded its report"
     assert get_sections("vera") == {}
-    world.rejected(waiting)
+    world.reject(waiting)
     assert get_sections("tom") == {"Blocked or unsuccessful": [blocked.label, waiting.label]}
     assert get_row_message("tom", waiting) == "Not before the audit."
 
 
 def test_scheduled_request_shows_its_start_time(world):
-    request = world.signed(world.request(not_before=timezone.now() + timedelta(days=2)))
+    request = world.approve(world.request(not_before=timezone.now() + timedelta(days=2)))
     assert "Scheduled to start at" in get_row_message("sofia", request)
 
 
 def test_request_appears_in_only_one_section(world):
-    world.deployed(), world.begun(world.request()), world.request(), world.rejected(world.request())
+    (
+        world.deployed(),
+        world.start_deployment(world.request()),
+        world.request(),
+        world.reject(world.request()),
+    )
     world.request(world.release(tested=False))
     for username in ("priya", "tom", "sofia", "omar", "admin"):
         listed_labels = [label for labels in get_sections(username).values() for label in labels]

@@ -56,13 +56,13 @@ def test_inbox_sorts_by_risk_then_newest_first(world, as_):
 def test_inbox_lists_only_requests_that_need_the_users_approval(world, as_):
     waiting = world.request()
     assert "You can approve for Security" in as_("sofia").get("/").content.decode()
-    world.signed(waiting, "sofia")
+    world.approve(waiting, "sofia")
     assert "No pending tasks" in as_("sofia").get("/").content.decode()
     assert "No pending tasks" in as_("vera").get("/").content.decode()
 
 
 def test_request_summaries_match_rows_built_from_models(world):
-    world.deployed(), world.rejected(world.request()), world.request()
+    world.deployed(), world.reject(world.request()), world.request()
     world.request(world.release(tested=False))
     requests = ChangeRequest.objects.select_related(*LIST_RELATED_FIELDS).order_by("-number")
     assert [build_request_row(request) for request in load_request_summaries(requests)] == [
@@ -80,7 +80,7 @@ def test_request_summaries_match_rows_built_from_models(world):
 
 
 def test_inbox_count_matches_pending_requests(world):
-    world.signed(world.request(), "sofia")
+    world.approve(world.request(), "sofia")
     world.request()
     counts = {}
     for username in ("admin", "sofia", "tom", "vera", "priya"):
@@ -103,7 +103,7 @@ def test_inbox_is_paginated(world, as_):
 
 
 def test_blocked_requests_show_their_reason_to_the_requester(world, as_):
-    world.rejected(world.request())
+    world.reject(world.request())
     world.deployed(result="failed")
     world.request(world.release(tested=False))
     expired = world.request()
@@ -202,7 +202,7 @@ def test_next_step_of_a_replaced_request_links_to_its_replacement(world):
 
 def test_scheduled_request_shows_its_start_time(world):
     when = timezone.now() + timedelta(days=2)
-    scheduled = world.signed(world.request(not_before=when))
+    scheduled = world.approve(world.request(not_before=when))
     assert scheduled.state == "scheduled"
     step = get_next_step(load_detail(scheduled))
     assert f"{when.day} {when:%b %Y, %H:%M} UTC" in step.text
@@ -300,7 +300,7 @@ def test_unevaluated_request_has_no_statement(world, as_):
     ],
 )
 def test_next_step_describes_a_deployment_in_progress(changes, title, world):
-    started = world.begun(world.request()).change_request
+    started = world.start_deployment(world.request()).change_request
     detail = load_detail(started)
     assert get_next_step(detail).title == "Waiting for the deployment result"
     detail.deployment.state = "running"
@@ -310,7 +310,7 @@ def test_next_step_describes_a_deployment_in_progress(changes, title, world):
 
 
 def test_unknown_deployment_result_is_not_shown_as_failed(world):
-    started = world.begun(world.request())
+    started = world.start_deployment(world.request())
     time_out_deployment(started)
     detail = load_detail(started.change_request)
     assert detail.change_request.state == "errored"
@@ -333,13 +333,13 @@ def time_out_deployment(deployment):
 )
 def test_review_panel_explains_why_the_user_cannot_approve(username, reason, world):
     factories.member("tessa", world.project, "developer")
-    waiting = world.signed(world.request(), "tom")
+    waiting = world.approve(world.request(), "tom")
     assert reason in build_decision_panel(load_detail(waiting, username)).unavailable_reason
 
 
 def test_review_panel_shows_that_a_request_is_fully_approved(world):
     factories.member("tessa", world.project, "developer")
-    queued = world.signed(world.request())
+    queued = world.approve(world.request())
     assert build_decision_panel(load_detail(queued, "tessa")).title == "Fully approved"
 
 
@@ -367,7 +367,7 @@ def test_blocked_request_shows_its_gates_and_evidence(world, as_):
 
 
 def test_invalidated_approval_is_shown_with_its_reason(world, as_):
-    waiting = world.signed(world.request(), "tom")
+    waiting = world.approve(world.request(), "tom")
     world.evidence(waiting.release.items.get().artifact_version, FAILED)
     reevaluate(waiting.number, by=get_system_user())
     text = as_("vera").get(reverse("portal:change-request", args=[waiting.number])).content.decode()
@@ -386,7 +386,7 @@ def test_audit_log_link_requires_permission(world, as_):
 
 def test_request_list_can_be_filtered_by_state_and_environment(world, as_):
     waiting = world.request()
-    rejected = world.rejected(world.request(environment=world.production))
+    rejected = world.reject(world.request(environment=world.production))
     url = reverse("releases:change-requests", args=["payments"])
     client = as_("vera")
 

@@ -127,7 +127,7 @@ def test_query_count_is_independent_of_the_number_of_quarantines(world, running,
 
 def test_manual_deployer_is_warned_about_a_new_quarantine(world, as_):
     request = world.request()
-    world.begun(request)
+    world.start_deployment(request)
     add_quarantine(request.release, reason=REASON, by=world.sofia)
     page = reverse("portal:change-request", args=[request.number])
     assert "Do not deploy this release." in page_text(as_("omar").get(page))

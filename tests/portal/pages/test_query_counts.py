@@ -28,7 +28,7 @@ def add_requests(world, number):
     for _ in range(number):
         world.deployed(world.request(world.release(world.version(), world.version("worker"))))
         world.request()
-        world.rejected(world.request())
+        world.reject(world.request())
         world.request(world.release(tested=False))
 
 
@@ -78,7 +78,7 @@ def test_change_request_query_count_is_constant(world, as_):
     small = world.request(world.release())
     versions = [world.version(f"part-{number}") for number in range(8)]
     large = world.request(world.release(*versions))
-    world.signed(large, "sofia")
+    world.approve(large, "sofia")
     world.deployed()
     urls = [reverse("portal:change-request", args=[request.number]) for request in (small, large)]
     few, many = (count_page_queries(client, url) for url in urls)

@@ -11,7 +11,7 @@ from tests.support.cached_fixtures import cached_fixture
 def pages(world):
     """Return the URLs of the project's pages."""
     done = world.deployed(world.request(world.release(world.version(), world.version("worker"))))
-    world.rejected(world.request())
+    world.reject(world.request())
     waiting = world.request(done.release, world.production)
     version = done.release.items.first().artifact_version
     world.evidence(version, b"<testsuite/>")

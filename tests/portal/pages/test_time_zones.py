@@ -44,7 +44,7 @@ def test_start_time_is_entered_and_shown_in_the_users_zone(world, berlin):
         datetime(day.year, day.month, day.day, hour, tzinfo=UTC) for hour in (5, 6)
     }
     assert request.statement.document["not_before"].endswith("+00:00")
-    world.signed(request)
+    world.approve(request)
     text = berlin.get(reverse("portal:change-request", args=[request.number])).content.decode()
     assert f"Deployment starts on {day.day} {day:%b %Y}, 07:00 CE" in text
     assert " UTC." not in text
@@ -156,8 +156,11 @@ TIME_WITHOUT_ZONE = re.compile(r"\b\d{1,2}:\d\d(?::\d\d)?\b(?! (?:CES?T|[a-z]))[
 def test_every_page_shows_times_in_the_users_zone(world, client):
     """Crawl one page of each kind. Raw log entries and statements are exempt."""
     world.deployed(), world.request(not_before=timezone.now() + timedelta(days=2))
-    world.signed(world.request(not_before=timezone.now() + timedelta(days=2)))
-    world.begun(world.request(environment=world.production)), world.rejected(world.request())
+    world.approve(world.request(not_before=timezone.now() + timedelta(days=2)))
+    (
+        world.start_deployment(world.request(environment=world.production)),
+        world.reject(world.request()),
+    )
     admin = factories.admin()
     update_user(admin, time_zone="Europe/Berlin", by=admin)
     client.force_login(admin)

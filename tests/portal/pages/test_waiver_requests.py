@@ -98,7 +98,7 @@ def test_invalid_requests_are_rejected(world, blocked):
     with pytest.raises(AlreadyExists):
         ask()
     with pytest.raises(InvalidState, match="already started or ended"):
-        ask(world.rejected(world.request()).number)
+        ask(world.reject(world.request()).number)
     User.objects.filter(username__in=["sofia", "rashid"]).update(is_active=False)
     with pytest.raises(InvalidState, match="No other user can waive"):
         ask(world.request(world.release(tested=False)).number)

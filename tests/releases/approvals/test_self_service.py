@@ -341,6 +341,9 @@ def test_author_may_not_approve_rollback_to_content_quarantined_since(cached_sce
 def test_report_is_not_late_because_another_item_was_requested(cached_scenario):
     site = Production(cached_scenario, gates=[{**TESTS_PASS, "applies_to": {"kinds": ["image"]}}])
     chart, image = site.version(artifact="chart", kind="chart"), site.version()
-    site.submit(release=cached_scenario.sealed(chart, site.version()))
+    site.submit(release=cached_scenario.create_release(chart, site.version()))
     site.upload(image, by=site.priya)
-    assert get_acts(site.submit(release=cached_scenario.sealed(chart, image), by=site.priya)) == []
+    assert (
+        get_acts(site.submit(release=cached_scenario.create_release(chart, image), by=site.priya))
+        == []
+    )

@@ -113,24 +113,24 @@ def test_dialog_submits_only_what_it_showed(scenario, past, client):
 
 def test_copy_of_a_composed_release_is_never_a_rollback(scenario, deploy, past):
     request = rollback(scenario)
-    copy = scenario.sealed(*request.release.artifact_versions.all())
+    copy = scenario.create_release(*request.release.artifact_versions.all())
     with pytest.raises(InvalidInput, match="never was"):
-        scenario.asked(release=copy, kind="rollback")
+        scenario.submit(release=copy, kind="rollback")
     deploy(request=request)
     deploy(kind="emergency", incident="INC-1")
     with pytest.raises(InvalidInput, match="never was"):
-        scenario.asked(release=copy, kind="rollback")
+        scenario.submit(release=copy, kind="rollback")
     assert rollback(scenario).release == request.release
 
 
 @pytest.mark.reasons("composed_release")
 def test_composed_release_only_restores_its_own_environment(scenario, deploy, past):
     release = deploy(request=rollback(scenario), result="failed").release
-    assert "Submit it as a rollback" in scenario.asked(release=release).blocking[0]
+    assert "Submit it as a rollback" in scenario.submit(release=release).blocking[0]
     elsewhere = {"release": release, "environment": scenario.production}
     with pytest.raises(InvalidInput, match="never was"):
-        scenario.asked(**elsewhere, kind="rollback")
-    assert "another environment" in scenario.asked(**elsewhere).blocking[0]
+        scenario.submit(**elsewhere, kind="rollback")
+    assert "another environment" in scenario.submit(**elsewhere).blocking[0]
 
 
 def test_quarantine_of_a_source_blocks_the_rollback_and_the_next_one_skips_it(
@@ -164,7 +164,7 @@ def test_reports_of_a_source_cover_only_its_items(scenario, past, scope):
     assert len(request.blocking) == 1
     upload(past.pair.release)
     assert refresh(request).state == "queued"
-    upload(scenario.sealed(*past.image.release.artifact_versions.all()), failed=1)
+    upload(scenario.create_release(*past.image.release.artifact_versions.all()), failed=1)
     assert refresh(request).state == "blocked"
 
 
@@ -172,7 +172,7 @@ def test_reports_of_a_source_cover_only_its_items(scenario, past, scope):
 def test_waiver_of_a_source_covers_only_its_items(scenario, deploy, scope):
     worker = deploy(scenario.version("worker"))
     scenario.policy("tested", gates=[TESTS_PASS | scope])
-    waived, tomorrow = scenario.asked(), timezone.now() + timedelta(days=1)
+    waived, tomorrow = scenario.submit(), timezone.now() + timedelta(days=1)
     waive_gate(
         waived.number,
         gate="tests",
@@ -181,7 +181,7 @@ def test_waiver_of_a_source_covers_only_its_items(scenario, deploy, scope):
         by=factories.person("sofia"),
     )
     deploy(request=waived)
-    bad = scenario.sealed(scenario.version(), scenario.version("worker"))
+    bad = scenario.create_release(scenario.version(), scenario.version("worker"))
     upload(bad)
     deploy(release=bad)
     request = rollback(scenario)
@@ -214,7 +214,7 @@ def test_approved_state_is_composed_after_a_failed_deployment(scenario, deploy, 
     deploy(scenario.model(), result="failed")
     quarantine(past.bad.release)
     with pytest.raises(Quarantined):
-        scenario.asked(release=plan, kind="rollback")
+        scenario.submit(release=plan, kind="rollback")
 
 
 def test_team_of_two_rolls_back_releases_that_each_of_them_created(db):

@@ -70,11 +70,11 @@ def test_model_at_another_uri_has_no_approval_free_path(scenario, deploy):
     deploy(running)
     scenario.policy("free", **FREE_PATHS)
     moved = relabel(scenario, running, "1.0.2", uri="s3://scratch/")
-    needs_approval(scenario.asked(moved), "has the digest of 1.0.1, but")
+    needs_approval(scenario.submit(moved), "has the digest of 1.0.1, but")
     moved = relabel(scenario, old, "1.0.3", uri="s3://scratch/")
-    needs_approval(scenario.asked(moved, kind="rollback"), "has the digest of 1.0.0, but")
-    assert scenario.asked(release=good, kind="rollback").state == "queued"
-    assert scenario.asked(relabel(scenario, old, "1.0.4"), kind="rollback").state == "queued"
+    needs_approval(scenario.submit(moved, kind="rollback"), "has the digest of 1.0.0, but")
+    assert scenario.submit(release=good, kind="rollback").state == "queued"
+    assert scenario.submit(relabel(scenario, old, "1.0.4"), kind="rollback").state == "queued"
 
 
 @pytest.mark.reasons("side_effect")
@@ -86,9 +86,9 @@ def test_image_uri_counts_unless_it_is_pinned(scenario, deploy):
     deploy(scenario.version(version="1.1.0"))
     scenario.policy("free", **FREE_PATHS)
     mirror = relabel(scenario, old, "1.0.6", uri=f"mirror.example.com/api@{old.digest}")
-    assert scenario.asked(mirror, kind="rollback").state == "queued"
+    assert scenario.submit(mirror, kind="rollback").state == "queued"
     by_tag = relabel(scenario, old, "1.0.7", uri=f"{old.uri}:other")
-    needs_approval(scenario.asked(by_tag, kind="rollback"), "its URI")
+    needs_approval(scenario.submit(by_tag, kind="rollback"), "its URI")
 
 
 @pytest.mark.parametrize("requested", ["tagged", "pinned"])
@@ -99,7 +99,7 @@ def test_label_that_pins_a_tag_keeps_the_standard_change(scenario, deploy, reque
     scenario.policy("free", **FREE_PATHS)
     tagged = scenario.version(version="1.0.1", uri=f"{old.uri}:1.0.1")
     pinned = relabel(scenario, tagged, "1.0.2", uri=f"{old.uri}@{tagged.digest}")
-    assert scenario.asked(tagged if requested == "tagged" else pinned).state == "queued"
+    assert scenario.submit(tagged if requested == "tagged" else pinned).state == "queued"
 
 
 @pytest.mark.parametrize("difference", ["order", "registrar", "repository"])
@@ -117,7 +117,7 @@ def test_tag_gains_nothing_from_an_unrelated_pinned_label(scenario, deploy, diff
         scenario.version(**pinned)
     tagged = scenario.version(version="1.0.1", digest=digest, uri=f"{old.uri}:other")
     scenario.version(**pinned)
-    needs_approval(scenario.asked(tagged), "has the digest of 1.0.2, but")
+    needs_approval(scenario.submit(tagged), "has the digest of 1.0.2, but")
 
 
 @pytest.mark.reasons("not_verified_before")
@@ -128,8 +128,8 @@ def test_model_at_another_uri_was_not_verified_in_staging(scenario, deploy):
         "after-staging", only=scenario.production, requires={"verified_in": ["staging"]}
     )
     production = {"environment": scenario.production}
-    assert scenario.asked(relabel(scenario, verified, "1.0.1"), **production).blocking == []
-    moved = scenario.asked(relabel(scenario, verified, "1.0.2", uri="s3://scratch/"), **production)
+    assert scenario.submit(relabel(scenario, verified, "1.0.1"), **production).blocking == []
+    moved = scenario.submit(relabel(scenario, verified, "1.0.2", uri="s3://scratch/"), **production)
     assert "has not been deployed to staging" in moved.blocking[0]
 
 
@@ -137,10 +137,10 @@ def test_model_at_another_uri_was_not_verified_in_staging(scenario, deploy):
 def test_release_report_follows_the_digests_until_ci_reruns_it(scenario, upload, artifact):
     scenario.policy("tested", gates=[FROM_CI])
     version = scenario.version()
-    upload(scenario.sealed(version), "integration", failed=1)
+    upload(scenario.create_release(version), "integration", failed=1)
     copy = relabel(scenario, version, "2.0.0", artifact)
     upload(copy, "unit")
-    request = scenario.asked(copy)
+    request = scenario.submit(copy)
     assert "same content as release" in request.blocking[0]
     upload(request.release, "smoke")
     assert evaluate(ChangeContext(request)).blocking
@@ -148,7 +148,7 @@ def test_release_report_follows_the_digests_until_ci_reruns_it(scenario, upload,
     assert "same content as release" in evaluate(ChangeContext(request)).blocking[0]
     upload(request.release, "integration")
     assert not evaluate(ChangeContext(request)).blocking
-    assert scenario.asked(copy).state == "queued"
+    assert scenario.submit(copy).state == "queued"
 
 
 @pytest.mark.reasons("failed_report")
@@ -156,10 +156,10 @@ def test_report_that_a_person_replaced_still_blocks_another_release(scenario, up
     scenario.policy("tested", gates=[FROM_CI])
     version = scenario.version()
     upload(version, "unit")
-    first = scenario.sealed(version)
+    first = scenario.create_release(version)
     upload(first, "integration", failed=1)
     upload(first, "integration", by=factories.admin())
-    assert "uploaded manually" in scenario.asked(version).blocking[0]
+    assert "uploaded manually" in scenario.submit(version).blocking[0]
 
 
 @pytest.mark.parametrize("alias", ["name", "platform"])
@@ -170,7 +170,7 @@ def test_version_report_fails_but_never_passes_an_alias(scenario, upload, alias)
     other = {"artifact": "renamed"} if alias == "name" else {"digest": platform}
     copy = relabel(scenario, version, "2.0.0", **other)
     upload(version, "unit")
-    request = scenario.asked(copy)
+    request = scenario.submit(copy)
     assert request.state == "blocked"
     upload(copy, "unit")
     assert not evaluate(ChangeContext(request)).blocking
@@ -182,7 +182,7 @@ def test_version_report_fails_but_never_passes_an_alias(scenario, upload, alias)
 def test_digest_keeps_its_earlier_authors(scenario, artifact):
     dana = factories.person("dana")
     version = scenario.version(authors=[{"email": dana.email}])
-    request = scenario.asked(relabel(scenario, version, "2.0.0", artifact, authors_since="0" * 40))
+    request = scenario.submit(relabel(scenario, version, "2.0.0", artifact, authors_since="0" * 40))
     assert dana.pk in evaluate(ChangeContext(request)).involvement.direct
 
 
@@ -192,8 +192,8 @@ def test_rejection_removes_the_approval_free_path(scenario, deploy, kind):
     deploy(old)
     deploy(scenario.version())
     scenario.policy("free", **FREE_PATHS)
-    refuse(scenario.asked(old))
-    request = scenario.asked(relabel(scenario, old, "2.0.0"), kind=kind, incident="INC-1")
+    refuse(scenario.submit(old))
+    request = scenario.submit(relabel(scenario, old, "2.0.0"), kind=kind, incident="INC-1")
     needs_approval(request, "(rejected)")
 
 
@@ -202,9 +202,9 @@ def test_rejection_does_not_count_against_the_deployed_version(scenario, deploy)
     api = scenario.version()
     good = deploy(api).release
     scenario.policy("free", **FREE_PATHS)
-    refuse(scenario.asked(api, scenario.version("worker")))
+    refuse(scenario.submit(api, scenario.version("worker")))
     deploy(scenario.version(), kind="emergency", incident="INC-1")
-    assert scenario.asked(release=good, kind="rollback").state == "queued"
+    assert scenario.submit(release=good, kind="rollback").state == "queued"
 
 
 def test_hosted_model_keeps_its_tier_and_retirement_under_other_settings(scenario):
@@ -213,13 +213,13 @@ def test_hosted_model_keeps_its_tier_and_retirement_under_other_settings(scenari
         scenario.project, "assistant", {"risk_tier": "critical"}, by=factories.admin()
     )
     scenario.policy("tiers", approvals=[{**SECURITY, "model_risk_tiers": ["critical"]}])
-    request = scenario.asked(hosted(scenario, "helper", "1.0.0", provider="ACME ", seed=1))
+    request = scenario.submit(hosted(scenario, "helper", "1.0.0", provider="ACME ", seed=1))
     assert request.state == "awaiting_approval"
     save_inventory_record(
         scenario.project, "assistant", {"lifecycle": "retired"}, by=factories.admin()
     )
     assert "assistant is retired" in evaluate(ChangeContext(request)).blocking[0]
-    assert scenario.asked(hosted(scenario, "third", "1.0.0", provider="other")).state == "queued"
+    assert scenario.submit(hosted(scenario, "third", "1.0.0", provider="other")).state == "queued"
 
 
 def test_decisions_follow_a_hosted_model_to_later_settings_only(scenario, deploy):
@@ -227,19 +227,19 @@ def test_decisions_follow_a_hosted_model_to_later_settings_only(scenario, deploy
     deploy(first)
     scenario.policy("free", **FREE_PATHS)
     bad = hosted(scenario, "assistant", "1.1.0", seed=1)
-    refuse(scenario.asked(bad))
+    refuse(scenario.submit(bad))
     later = hosted(scenario, "assistant", "1.0.1", seed=2)
-    needs_approval(scenario.asked(later), "(rejected)")
+    needs_approval(scenario.submit(later), "(rejected)")
     add_quarantine(bad, reason="Leaks data.", by=factories.admin())
     with pytest.raises(Quarantined):
-        scenario.asked(later)
-    assert scenario.asked(first).blocking == []
+        scenario.submit(later)
+    assert scenario.submit(first).blocking == []
 
 
 def test_release_quarantine_follows_the_digests(scenario):
     version = scenario.version()
-    request = scenario.asked(relabel(scenario, version, "2.0.0", "renamed"))
-    add_quarantine(scenario.sealed(version), reason="Broken.", by=factories.admin())
+    request = scenario.submit(relabel(scenario, version, "2.0.0", "renamed"))
+    add_quarantine(scenario.create_release(version), reason="Broken.", by=factories.admin())
     assert "is quarantined" in evaluate(ChangeContext(request)).blocking[0]
 
 
@@ -250,7 +250,7 @@ def test_quarantine_of_an_index_covers_its_platforms(scenario, everywhere):
     index = factories.version(project, platform_digests={platform: "linux/amd64"})
     add_quarantine(index, reason="Backdoor.", everywhere=everywhere, by=factories.admin())
     with pytest.raises(Quarantined):
-        scenario.asked(scenario.version(version="2.0.0", digest=platform))
+        scenario.submit(scenario.version(version="2.0.0", digest=platform))
 
 
 def test_rollback_inherits_a_waived_prerequisite(scenario, deploy):
@@ -259,7 +259,7 @@ def test_rollback_inherits_a_waived_prerequisite(scenario, deploy):
     scenario.policy("after-production", only=scenario.staging, requires=requires)
 
     def deploy_with_waiver():
-        request = scenario.asked(scenario.version())
+        request = scenario.submit(scenario.version())
         waive_gate(
             request.number,
             gate="verified in production",
@@ -272,9 +272,9 @@ def test_rollback_inherits_a_waived_prerequisite(scenario, deploy):
 
     hotfix = deploy_with_waiver()
     deploy_with_waiver()
-    assert scenario.asked(release=hotfix.release, kind="rollback").state == "queued"
-    assert scenario.asked(release=never_checked, kind="rollback").state == "blocked"
-    assert scenario.asked(*hotfix.release.artifact_versions.all()).state == "blocked"
+    assert scenario.submit(release=hotfix.release, kind="rollback").state == "queued"
+    assert scenario.submit(release=never_checked, kind="rollback").state == "blocked"
+    assert scenario.submit(*hotfix.release.artifact_versions.all()).state == "blocked"
 
 
 @pytest.mark.parametrize("problem", ["had a failed report", "was quarantined"])
@@ -287,13 +287,13 @@ def test_regrouping_an_adverse_release_needs_approval(scenario, deploy, upload, 
     patch, docs, fixed = scenario.version(), scenario.version("docs"), scenario.version("worker")
     for version in (patch, docs, fixed):
         upload(version, "unit")
-    release = scenario.sealed(patch, worker)
+    release = scenario.create_release(patch, worker)
     if problem == "was quarantined":
         add_quarantine(release, reason="Broken.", by=factories.admin())
     else:
         upload(release, "integration", failed=1)
-    needs_approval(scenario.asked(patch, docs), f"all of release {release}, which {problem}")
-    assert scenario.asked(patch, fixed).state == "queued"
+    needs_approval(scenario.submit(patch, docs), f"all of release {release}, which {problem}")
+    assert scenario.submit(patch, fixed).state == "queued"
 
 
 @pytest.mark.parametrize("how", ["is quarantined", "was held back here"])
@@ -306,10 +306,10 @@ def test_new_digest_for_a_held_back_uri_needs_approval(scenario, deploy, how, ur
     if how == "is quarantined":
         add_quarantine(bad, reason="Poisoned.", by=factories.admin())
     else:
-        refuse(scenario.asked(bad))
+        refuse(scenario.submit(bad))
     disguised = scenario.version("fraud", "1.0.1", kind="model", uri=uri)
-    needs_approval(scenario.asked(disguised), f"has the URI of {bad}, which {how}")
-    assert scenario.asked(model(scenario, "1.0.2")).state == "queued"
+    needs_approval(scenario.submit(disguised), f"has the URI of {bad}, which {how}")
+    assert scenario.submit(model(scenario, "1.0.2")).state == "queued"
 
 
 @pytest.mark.reasons("unproven_location")
@@ -320,7 +320,7 @@ def test_retirement_follows_a_model_to_another_kind_or_claimed_digest(scenario):
     claimed = relabel(scenario, retired, "1.0.0", "fresh", digest=factories.digest("made up"))
     respelled = scenario.version("other", "1.0.0", kind="model", uri="s3://models//1.0.0")
     for version in (as_file, claimed, respelled):
-        assert "fraud is retired" in scenario.asked(version).blocking[0]
+        assert "fraud is retired" in scenario.submit(version).blocking[0]
 
 
 SPELLINGS = [
@@ -369,7 +369,7 @@ def test_rollback_to_another_uri_of_the_deployed_digest_says_so(scenario, deploy
     with pytest.raises(
         InvalidInput, match=r"fraud 1\.0\.1 has the digest of 1\.0\.0, which runs in"
     ):
-        scenario.asked(relabel(scenario, running, "1.0.1", uri="s3://scratch/"), kind="rollback")
+        scenario.submit(relabel(scenario, running, "1.0.1", uri="s3://scratch/"), kind="rollback")
 
 
 @pytest.mark.parametrize("uri", ["s3://scratch/", "s3://models//1.0.0/"])
@@ -391,13 +391,13 @@ def test_new_label_of_the_deployed_digest_hides_no_skipped_author(scenario, depl
     deploy(running)
     scenario.version(authors=[{"email": dana.email}])
     deploy(relabel(scenario, running, "1.0.100"))
-    request = scenario.asked(scenario.version(version="1.1.0"))
+    request = scenario.submit(scenario.version(version="1.1.0"))
     assert dana.pk in evaluate(ChangeContext(request)).involvement.direct
 
 
 def test_person_cannot_name_the_unknown_author_with_a_new_label(scenario):
     unknown = scenario.version(authors=[])
     authors = [{"email": factories.person("tom").email}]
-    request = scenario.asked(relabel(scenario, unknown, "1.0.0", "renamed", authors=authors))
+    request = scenario.submit(relabel(scenario, unknown, "1.0.0", "renamed", authors=authors))
     [message] = ChangeContext(request).people.authors.unknown
     assert "lists no author" in message

@@ -27,7 +27,7 @@ def test_undone_release_is_not_a_rollback_target(scenario, deploy, undone_by):
     good, bad = deploy(), deploy()
     rollback_request = deploy(release=good.release, kind=undone_by, incident="INC-1")
     with pytest.raises(InvalidInput, match=f"rolled back by {rollback_request.label}"):
-        scenario.asked(release=bad.release, kind="rollback")
+        scenario.submit(release=bad.release, kind="rollback")
     with pytest.raises(InvalidState):
         rollback(scenario)
     check = simulate_change_request(
@@ -42,7 +42,7 @@ def test_new_label_and_release_do_not_hide_rolled_back_content(scenario, deploy)
     deploy(release=good.release, kind="rollback")
     relabelled = scenario.version(version="0.0.1", digest=broken.digest)
     with pytest.raises(InvalidInput, match="earlier good state"):
-        scenario.asked(relabelled, kind="rollback")
+        scenario.submit(relabelled, kind="rollback")
 
 
 def test_rollback_skips_bad_content_that_was_deployed_in_two_releases(scenario, deploy):
@@ -72,12 +72,12 @@ def test_queued_rollback_is_blocked_when_history_moves_past_its_target(scenario,
 def test_current_release_is_a_rollback_target_only_after_a_failed_deployment(scenario, deploy):
     current = deploy()
     with pytest.raises(InvalidInput, match="already deployed"):
-        scenario.asked(release=current.release, kind="rollback")
+        scenario.submit(release=current.release, kind="rollback")
     failed = run(scenario.request())
     submit_manual_result(
         failed.pk, result="failed", comment="It crashed.", by=factories.person("priya")
     )
-    assert scenario.asked(release=current.release, kind="rollback").state == "queued"
+    assert scenario.submit(release=current.release, kind="rollback").state == "queued"
 
 
 def test_content_deployed_again_by_a_regular_change_is_a_good_state_again(scenario, deploy):
@@ -95,7 +95,7 @@ def test_release_that_reverted_one_artifact_can_be_rolled_back_as_a_whole(scenar
     bad = deploy(scenario.version(), values)
     assert deploy(request=rollback(scenario)).release == good.release
     with pytest.raises(InvalidInput, match="earlier good state"):
-        scenario.asked(release=bad.release, kind="rollback")
+        scenario.submit(release=bad.release, kind="rollback")
 
 
 def test_environment_page_offers_only_earlier_good_states(scenario, deploy, client):
@@ -134,8 +134,8 @@ def test_expired_evidence_warns_on_a_rollback_and_blocks_a_promotion(
     good, _ = deploy(version), deploy()
     scenario.policy("fresh", gates=[TESTS_PASS | ({"max_age_hours": 72} if by_age else {})])
     later()
-    assert scenario.asked(version).state == "blocked"
-    rollback_request = scenario.asked(release=good.release, kind="rollback")
+    assert scenario.submit(version).state == "blocked"
+    rollback_request = scenario.submit(release=good.release, kind="rollback")
     result = rollback_request.gate_results.get(name="tests")
     assert (rollback_request.state, result.outcome) == ("queued", "warn")
     assert "Expired evidence does not block a rollback" in result.detail
@@ -145,7 +145,7 @@ def test_missing_or_failing_evidence_still_blocks_a_rollback(scenario, deploy, l
     version = scenario.version()
     good, _ = deploy(version), deploy()
     scenario.policy("fresh", gates=[TESTS_PASS | {"max_age_hours": 72}])
-    rollback_request = scenario.asked(release=good.release, kind="rollback")
+    rollback_request = scenario.submit(release=good.release, kind="rollback")
     assert rollback_request.state == "blocked"
     upload(version, junit(failed=1))
     later()

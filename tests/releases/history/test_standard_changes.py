@@ -54,21 +54,21 @@ def reject_request(request):
 def test_version_labels(scenario, deploy, deployed, requested, reason):
     deploy(scenario.version(version=deployed))
     allow(scenario)
-    request = scenario.asked(scenario.version(version=requested))
+    request = scenario.submit(scenario.version(version=requested))
     assert request.state == "queued" if reason is None else reason in reasons(request)
 
 
 def test_numeric_commit_hash_is_not_a_major_version(scenario, deploy):
     deploy(scenario.version(version="1234567"))
     allow(scenario, {"largest_jump": "major"})
-    assert "more than a major step" in reasons(scenario.asked(scenario.version(version="7654321")))
+    assert "more than a major step" in reasons(scenario.submit(scenario.version(version="7654321")))
 
 
 @pytest.mark.reasons("prerelease")
 def test_prerelease_needs_approvers_without_a_version_condition(scenario, deploy):
     deploy()
     allow(scenario, {"max_artifacts": 1})
-    assert "is a pre-release" in reasons(scenario.asked(scenario.version(version="2.0.0rc1")))
+    assert "is a pre-release" in reasons(scenario.submit(scenario.version(version="2.0.0rc1")))
 
 
 def test_prerelease_labels_of_other_schemes():
@@ -81,25 +81,25 @@ def test_adverse_history_follows_the_digest_to_a_new_label(scenario, deploy, how
     good, bad = deploy(scenario.version(version="1.4.1")), scenario.version(version="1.4.2")
     allow(scenario)
     if how == "rejected":
-        earlier = scenario.asked(bad, scenario.version("worker"))
+        earlier = scenario.submit(bad, scenario.version("worker"))
         reject_request(earlier)
     else:
         earlier = deploy(bad, result="failed" if how == "failed" else "succeeded")
     if how == "rolled back":
         deploy(release=good.release, kind="rollback")
     for version in (bad, scenario.version(version="1.4.3", digest=bad.digest)):
-        assert f"{earlier.label} ({how})" in reasons(scenario.asked(version))
+        assert f"{earlier.label} ({how})" in reasons(scenario.submit(version))
     # The next build includes the commit, which a failed deployment says nothing about.
     expected = {"queued", "scheduled"} if how == "failed" else {"awaiting_approval"}
-    assert scenario.asked(scenario.version(version="1.4.4")).state in expected
+    assert scenario.submit(scenario.version(version="1.4.4")).state in expected
 
 
 def test_rejection_in_another_environment_does_not_count(scenario, deploy):
     deploy(scenario.version(version="1.4.1"))
     allow(scenario)
     patch = scenario.version(version="1.4.2")
-    reject_request(scenario.asked(patch, environment=scenario.production))
-    assert scenario.asked(patch).state == "queued"
+    reject_request(scenario.submit(patch, environment=scenario.production))
+    assert scenario.submit(patch).state == "queued"
 
 
 def test_old_content_under_a_higher_label_needs_approvers(scenario, deploy):
@@ -107,7 +107,7 @@ def test_old_content_under_a_higher_label_needs_approvers(scenario, deploy):
     deploy(old)
     deploy(scenario.version(version="1.4.1"))
     allow(scenario)
-    request = scenario.asked(scenario.version(version="1.4.2", digest=old.digest))
+    request = scenario.submit(scenario.version(version="1.4.2", digest=old.digest))
     assert "later replaced" in reasons(request)
 
 
@@ -117,9 +117,9 @@ def test_second_label_does_not_shrink_a_version_jump(scenario, deploy):
     deploy(deployed)
     allow(scenario)
     disguised = scenario.version(version="1.4.2", digest=scenario.version(version="2.0.0").digest)
-    assert "same digest as 2.0.0" in reasons(scenario.asked(disguised))
+    assert "same digest as 2.0.0" in reasons(scenario.submit(disguised))
     stepping_stone = scenario.version(version="3.0.0", digest=deployed.digest)
-    assert "relabels the deployed version" in reasons(scenario.asked(stepping_stone))
+    assert "relabels the deployed version" in reasons(scenario.submit(stepping_stone))
 
 
 @pytest.mark.reasons("earlier_outcome", "earlier_rejection")
@@ -128,7 +128,7 @@ def test_rejection_of_the_same_content_stops_a_queued_standard_change(scenario, 
     allow(scenario)
     patch = scenario.version(version="1.4.2")
     queued = scenario.request(patch)
-    reject_request(scenario.asked(patch, scenario.version("worker")))
+    reject_request(scenario.submit(patch, scenario.version("worker")))
     assert "(rejected)" in reasons(reevaluate(queued.number, by=get_system_user()))
 
 
@@ -136,8 +136,8 @@ def test_approval_survives_another_reason_why_the_change_is_not_standard(scenari
     deploy(scenario.version(version="1.4.1"))
     allow(scenario, approvals=(SECURITY, ENGINEERING))
     minor = scenario.version(version="1.5.0")
-    waiting = scenario.asked(minor)
+    waiting = scenario.submit(minor)
     approve(waiting.number, statement_digest=waiting.statement.digest, by=factories.person("sofia"))
-    reject_request(scenario.asked(minor))
+    reject_request(scenario.submit(minor))
     assert "(rejected)" in reasons(reevaluate(waiting.number, by=get_system_user()))
     assert waiting.approvals.get().voided_at is None

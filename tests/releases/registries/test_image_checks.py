@@ -47,7 +47,7 @@ def test_a_missing_image_blocks_approval(scenario, registry, executor):
     else:
         scenario.set_executor(executor)
 
-    request = scenario.asked(scenario.version(uri=f"{registry.host}/never-pushed"))
+    request = scenario.submit(scenario.version(uri=f"{registry.host}/never-pushed"))
 
     assert request.state == "blocked"
     assert "does not exist in the registry. Push it again" in request.blocking[0]
@@ -56,7 +56,7 @@ def test_a_missing_image_blocks_approval(scenario, registry, executor):
 def test_other_registries_are_not_contacted(scenario, registry, failing):
     scenario.set_executor("manual")
 
-    request = scenario.asked(scenario.version(uri=f"{failing.url.removeprefix('http://')}/app"))
+    request = scenario.submit(scenario.version(uri=f"{failing.url.removeprefix('http://')}/app"))
 
     assert (start(request), failing.calls) == ("deploying", [])
 
@@ -87,7 +87,7 @@ def test_a_rate_limit_delays_the_deployment_and_keeps_its_approval(scenario, fai
     rule = {"name": "peer", "title": "Peer", "roles": ["security"], "required": 1}
     scenario.policy("one-approval", approvals=[rule])
     scenario.set_executor("manual")
-    request = scenario.asked(scenario.version(**serve(scenario, failing, (200, MANIFEST))))
+    request = scenario.submit(scenario.version(**serve(scenario, failing, (200, MANIFEST))))
     approve(request.number, statement_digest=request.statement.digest, by=factories.person("sofia"))
     serve(scenario, failing, (429, {}, {"retry-after": "120"}))
 
@@ -107,9 +107,9 @@ def test_a_rate_limit_delays_the_deployment_and_keeps_its_approval(scenario, fai
 def test_only_a_promotion_waits_for_a_failing_registry(scenario, failing, status, state):
     scenario.set_executor("manual")
     version = scenario.version(**serve(scenario, failing, (status, {})))
-    release = scenario.sealed(version)
+    release = scenario.create_release(version)
 
-    promotion = scenario.asked(release=release)
+    promotion = scenario.submit(release=release)
     assert (promotion.state, f"HTTP {status}" in promotion.blocking[0]) == (state, True)
     ChangeRequest.objects.filter(pk=promotion.pk).update(kind="emergency")
     let_time_pass()
@@ -118,7 +118,7 @@ def test_only_a_promotion_waits_for_a_failing_registry(scenario, failing, status
 
 def test_removing_the_registry_ends_the_check(scenario, registry):
     scenario.set_executor("manual")
-    request = scenario.asked(scenario.version(uri=f"{registry.host}/never-pushed"))
+    request = scenario.submit(scenario.version(uri=f"{registry.host}/never-pushed"))
 
     remove_oci_registry(
         scenario.project, scenario.project.oci_registries.get().pk, by=scenario.oskar
@@ -135,7 +135,7 @@ def test_the_check_records_platforms_and_their_quarantines_apply(scenario, regis
     add_quarantine(platform, reason="It leaks.", by=factories.admin())
     version = scenario.version(uri=image.uri, digest=image.digest)
 
-    request = scenario.asked(version)
+    request = scenario.submit(version)
 
     version.refresh_from_db()
     assert version.digests == {image.digest, *image.platforms.values()}
@@ -145,7 +145,7 @@ def test_the_check_records_platforms_and_their_quarantines_apply(scenario, regis
 @pytest.mark.parametrize(("status", "methods"), [(200, ["HEAD"]), (405, ["HEAD", "GET"])])
 def test_a_repeated_check_does_not_count_as_a_pull(scenario, failing, status, methods):
     scenario.set_executor("manual")
-    request = scenario.asked(scenario.version(**serve(scenario, failing, (200, MANIFEST))))
+    request = scenario.submit(scenario.version(**serve(scenario, failing, (200, MANIFEST))))
     failing.answers[f"HEAD /v2/app/manifests/{MANIFEST_DIGEST}"] = (status, {})
     let_time_pass()
 

@@ -12,7 +12,7 @@ pytestmark = pytest.mark.core
 
 def test_rejection_is_shown_when_the_content_returns_as_an_emergency(project):
     world, version = project.world, project.build()
-    rejected = world.rejected(project.request(version))
+    rejected = world.reject(project.request(version))
     assert project.get_risks(project.request(version, environment=world.production)) == {}
     relabeled = project.build(digest=version.digest)
     request = project.request(relabeled, kind="emergency", incident="INC-1")
@@ -30,7 +30,7 @@ def test_rejection_reaches_a_request_that_is_already_open(project):
     version = project.build()
     first, second = project.request(version), project.request(version, project.build("worker"))
     with capture_tasks() as tasks:
-        project.world.rejected(first)
+        project.world.reject(first)
     assert ("releases.reevaluate", second.number) in tasks
     assert project.get_risks(second).keys() == {"earlier_rejection"}
 
@@ -55,7 +55,7 @@ def test_failed_attempt_is_shown_until_the_content_is_deployed(project):
     assert f"{failed.label} (failed)" in project.get_risks(retry)["failed_attempt"]
     world.deployed(retry)
     assert project.get_risks(retry).keys() == {"failed_attempt"}  # as its approvers saw it
-    world.rejected(project.request(version, project.build("worker")))  # not about this version
+    world.reject(project.request(version, project.build("worker")))  # not about this version
     world.deployed(project.request(project.build()))
     rollback = project.request(release=retry.release, kind="rollback")
     assert project.get_risks(rollback).keys() == {"downgrade"}
@@ -64,7 +64,7 @@ def test_failed_attempt_is_shown_until_the_content_is_deployed(project):
 @pytest.mark.reasons("refused_commit")
 def test_rejection_follows_the_commit_to_another_build(project):
     version = project.build()
-    project.world.rejected(project.request(version))
+    project.world.reject(project.request(version))
     rebuilt = project.request(project.build(commit=version.commit))
     assert (
         f"another build of commit {version.commit[:8]}"

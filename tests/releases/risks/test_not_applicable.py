@@ -38,7 +38,7 @@ def test_gate_without_an_item_is_not_applicable(project):
 
 def test_stored_results_are_marked_and_approvals_stay_valid(project):
     project.activate(gates=IMAGES_ONLY)
-    request = project.world.signed(project.request(project.build(kind="file")), "tom")
+    request = project.world.approve(project.request(project.build(kind="file")), "tom")
     released_entry = {"gate": "tests", "item": None, "outcome": "pass", "evidence": None}
     assert request.statement.document["gates"][0] == released_entry
     GateResult.objects.update(applicable=True)

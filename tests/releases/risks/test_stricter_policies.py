@@ -25,7 +25,7 @@ def add_adverse_facts(project, version, rng) -> list[str]:
     for event in rng.sample(["rejection", "objection", "failure"], rng.randint(1, 3)):
         request = project.request(version)
         if event == "rejection":
-            facts.append(f"in {world.rejected(request).label}: “Not before the audit.”")
+            facts.append(f"in {world.reject(request).label}: “Not before the audit.”")
         elif event == "objection":
             add_comment(request.number, text="Add a limit.", kind="changes_asked", by=world.sofia)
             withdraw(request.number, by=project.ci)

@@ -103,7 +103,7 @@ def test_first_requester_cannot_approve_anywhere_in_the_chain(world):
         request = run_worker()
         assert request.environment == environment
         with pytest.raises(SelfApproval, match="promotes automatically"):
-            world.signed(request, "dana")
+            world.approve(request, "dana")
         world.deployed(request)
 
 
@@ -111,7 +111,7 @@ def test_first_requester_cannot_approve_anywhere_in_the_chain(world):
 def test_earlier_request_for_the_content_counts_under_any_label(world, outcome, client):
     earlier = world.request(environment=world.production)
     if outcome == "rejected":
-        world.rejected(earlier)
+        world.reject(earlier)
     elif outcome == "withdrawn":
         withdraw(earlier.number, by=world.priya)
     source = deploy(world, relabel(world, earlier.release))
@@ -150,7 +150,7 @@ def test_open_promotion_is_superseded(world, cause):
     good = world.deployed()
     withdraw(run_worker().number, by=world.omar)
     world.deployed()
-    request = world.signed(run_worker())
+    request = world.approve(run_worker())
     assert check_clearance(request).granted
     if cause == "rollback in staging":
         deploy(world, good.release, kind="rollback")

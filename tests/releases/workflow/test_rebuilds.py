@@ -128,12 +128,12 @@ def test_concurrent_rebuilds_get_their_own_labels(transactional_db):
 def test_rebuild_keeps_authors_commits_and_rejection(world):
     first = register(world, "one", commits=[{"id": COMMIT, "title": "Round down"}])
     add_authors(first, authors=[{"email": world.tom.email}], by=factories.admin())
-    rejected = world.rejected(world.request(build(world, "one")))
+    rejected = world.reject(world.request(build(world, "one")))
     request = world.request(build(world, "two"))
     assert request.release.artifact_versions.get().commit_list.commits == first.commit_list.commits
     assert rejected.label in str(request.risks)
     with pytest.raises(SelfApproval):
-        world.signed(request, "tom")
+        world.approve(request, "tom")
 
 
 def test_rebuild_needs_its_own_reports(world):
@@ -211,7 +211,7 @@ def test_only_approval_in_production_skips_the_build(world):
     first = world.deployed(world.request(build(world, "one"))).release
     request = world.request(first, world.production)
     assert get_builds(world).find_accepting_request(COMMIT) is None
-    world.signed(request, "tom")
+    world.approve(request, "tom")
     assert get_builds(world).find_accepting_request(COMMIT) == request
     assert build(world, "deliberate") == get_builds(world).select("production")
     assert get_builds(world).find_accepting_request(COMMIT) is None

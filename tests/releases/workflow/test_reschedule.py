@@ -28,7 +28,7 @@ def in_days(days):
 
 def test_new_time_invalidates_approvals_and_moves_the_expiry(world):
     first, second = in_days(1), in_days(30)
-    request = world.signed(world.request(not_before=first))
+    request = world.approve(world.request(not_before=first))
     assert reschedule(request.number, not_before=first, by=world.priya).state == "scheduled"
 
     local = second.astimezone(ZoneInfo("Asia/Kolkata"))
@@ -55,7 +55,7 @@ def test_calendar_applies_to_the_new_time(world):
             starts_at=start, ends_at=end, by=factories.admin(),
         )  # fmt: skip
     request = reschedule(world.request().number, when="next_window", by=world.priya)
-    request = world.signed(request)
+    request = world.approve(request)
     assert request.not_before is not None
     assert (request.state, request.held_until) == ("scheduled", freeze_end)
 
@@ -71,7 +71,7 @@ def test_invalid_calls_are_rejected(world):
     ChangeRequest.objects.update(expires_at=in_days(-1))
     with pytest.raises(InvalidState, match="has expired"):
         reschedule(request.number, not_before=in_days(1), by=world.priya)
-    started = world.begun(world.request()).change_request
+    started = world.start_deployment(world.request()).change_request
     with pytest.raises(InvalidState, match="already started or ended"):
         reschedule(started.number, not_before=in_days(1), by=world.omar)
 

@@ -164,7 +164,7 @@ def test_rejected_tags_do_not_undo_the_deployment(team, fake_mlflow):
 
 def test_model_from_elsewhere_is_blocked_before_approval(team):
     scenario = team.scenario
-    request = scenario.asked(team.version(1), scenario.model(), environment=scenario.production)
+    request = scenario.submit(team.version(1), scenario.model(), environment=scenario.production)
     assert request.state == "blocked"
     assert "cannot deploy fraud-model" in str(request.blocking)
 
@@ -181,7 +181,7 @@ def test_retired_model_can_be_rolled_back_but_not_promoted(team, client):
     team.deploy(1)
     team.deploy(2)
     save(team.scenario.project, name=team.name, lifecycle="retired")
-    promotion = team.scenario.asked(team.version(3), environment=team.scenario.production)
+    promotion = team.scenario.submit(team.version(3), environment=team.scenario.production)
     assert "is retired" in " ".join(promotion.blocking)
     recheck_project(team.scenario.project.pk)
     client.force_login(factories.person("priya"))

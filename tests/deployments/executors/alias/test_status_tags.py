@@ -47,8 +47,8 @@ def test_tag_follows_requests_in_every_environment(team):
     scenario.policy(
         "closed", scenario.staging, gates=[{"name": "card", "expression": "card.complete"}]
     )
-    waiting = scenario.asked(team.version(1), environment=scenario.production)
-    blocked = scenario.asked(team.version(2))
+    waiting = scenario.submit(team.version(1), environment=scenario.production)
+    blocked = scenario.submit(team.version(2))
     assert team.write_statuses() == [
         "awaiting approval (production); deployed (staging)",
         "blocked (staging)",
@@ -56,7 +56,7 @@ def test_tag_follows_requests_in_every_environment(team):
     ]
     reject(waiting.number, statement_digest=waiting.statement.digest, comment="No.", by=viktor)
     withdraw(blocked.number, by=priya)
-    withdraw(scenario.asked(team.version(1)).number, by=priya)
+    withdraw(scenario.submit(team.version(1)).number, by=priya)
     assert team.write_statuses() == [
         "rejected (production); deployed (staging)",
         "withdrawn (staging)",

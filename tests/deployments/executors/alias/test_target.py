@@ -58,7 +58,9 @@ def test_switch_to_alias_target_takes_over_findings_and_updates(team):
     team.move(2)
     [mirrored] = team.poll()
     assert (mirrored.kind, mirrored.severity) == ("alias_set", "critical")
-    queue_alias_updates(scenario.production, scenario.sealed(team.version(1)).pk, change_request=99)
+    queue_alias_updates(
+        scenario.production, scenario.create_release(team.version(1)).pk, change_request=99
+    )
     scenario.set_executor("alias", scenario.production)
     assert apply_pending_alias_updates(team.model_project.registry.pk) == 0
     assert (AliasOrder.objects.get().state, team.champion) == ("overtaken", 2)
@@ -75,7 +77,7 @@ def test_second_project_cannot_deploy_the_same_alias(team, fake_mlflow):
     )
     other.model_project.sync()
     scenario.set_executor("alias", scenario.production)
-    request = scenario.asked(other.version(2), environment=scenario.production)
+    request = scenario.submit(other.version(2), environment=scenario.production)
     assert request.state == "blocked"
     assert "Another project deploys credit-risk" in str(request.blocking)
     assert "payments" not in str(request.blocking)

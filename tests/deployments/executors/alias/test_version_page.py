@@ -45,7 +45,7 @@ def test_rejected_deploy_creates_no_release(team, client, url):
 
 def test_only_a_release_of_the_version_alone_is_reused(team):
     scenario, by = team.scenario, factories.admin()
-    own = scenario.sealed(team.version(1))
+    own = scenario.create_release(team.version(1))
     bundle = [team.version(2).pk, scenario.version().pk]
     create_release(scenario.project, version="credit-risk-2", artifact_versions=bundle, by=by)
     assert release_version(team.version(1), by=by) == own
@@ -70,4 +70,4 @@ def test_creator_of_a_reused_release_cannot_approve_it(team):
         "peer", approvals=[{"name": "peer", "roles": ["data-scientist"], "required": 1}]
     )
     release = release_version(team.version(1), by=dana)
-    assert is_excluded(dana, scenario.asked(release=release, environment=scenario.production))
+    assert is_excluded(dana, scenario.submit(release=release, environment=scenario.production))

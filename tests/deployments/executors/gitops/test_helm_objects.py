@@ -164,7 +164,7 @@ def test_image_that_stays_on_a_tag_is_blocked_under_enforcement(scenario, forge)
         probe="rejected",
         allowlist={"run": {}, "repositories": []},
     )
-    request = scenario.asked(scenario.version(version="1.0"))
+    request = scenario.submit(scenario.version(version="1.0"))
     assert f"would reject {IMAGE}:1.0 in Deployment api" in " ".join(request.blocking)
 
 

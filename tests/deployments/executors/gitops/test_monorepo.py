@@ -165,7 +165,7 @@ def test_reading_a_protected_environments_files_needs_its_reviewer(forge, stagin
 def test_later_overlap_blocks_the_writer(scenario, forge, staging, lending, remedy):
     staging.save()
     forge.repository.commit(READS_STAGING)
-    [reason] = scenario.asked().blocking
+    [reason] = scenario.submit().blocking
     assert "protected environment now reads staging" in reason
     assert "lending" not in reason
     assert lending.findings() == 1
@@ -197,7 +197,7 @@ def test_unreadable_neighbor_blocks_a_promotion_but_no_rollback(scenario, forge,
     staging.save()
     good, _ = deploy(scenario), deploy(scenario)
     forge.repository.commit({"lending/kustomization.yaml": "resources: ["})
-    assert "may read staging" in scenario.asked().blocking[0]
+    assert "may read staging" in scenario.submit().blocking[0]
     deploy(scenario, release=good.release, kind="rollback")
 
 

@@ -30,4 +30,4 @@ def test_commit_is_recognized_by_its_hash_and_not_its_address(scenario, forge, d
         version = scenario.version(
             authors=authors, authors_since=deployed.commit, commits=commits, by=by
         )
-        assert ("gatehouse@localhost" in str(scenario.asked(version).blocking)) == is_blocked
+        assert ("gatehouse@localhost" in str(scenario.submit(version).blocking)) == is_blocked

@@ -176,7 +176,7 @@ def test_changed_manifests_need_approval_again(scenario, forge):
         "security", approvals=[{"name": "security", "roles": ["security"], "required": 1}]
     )
     use_repository(scenario, forge.url)
-    request = scenario.asked()
+    request = scenario.submit()
     approve(request.number, statement_digest=request.statement.digest, by=factories.person("sofia"))
     forge.repository.replace("plain/api.yaml", "replicas: 1", "replicas: 9")
     assert turn(request) is None
@@ -185,7 +185,7 @@ def test_changed_manifests_need_approval_again(scenario, forge):
 
 def test_unused_image_blocks_the_request(scenario, forge):
     use_repository(scenario, forge.url)
-    request = scenario.asked(scenario.version("payments-worker"))
+    request = scenario.submit(scenario.version("payments-worker"))
     assert request.state == "blocked"
     assert "do not use payments-worker" in " ".join(request.blocking)
 

@@ -58,8 +58,8 @@ def test_image_written_to_another_workload_needs_approval(scenario, forge, layou
     untested = scenario.version("docs", "1.0.1", uri=IMAGE)
     swapped = scenario.version(version="1.0.1", digest=api.digest, uri=DOCS)
     reason = "It replaces the image of another artifact in Deployment/api"
-    assert_needs_approval(scenario.asked(untested, swapped), reason)
-    assert scenario.asked(scenario.version("docs", "1.0.2"), api).state == "queued"
+    assert_needs_approval(scenario.submit(untested, swapped), reason)
+    assert scenario.submit(scenario.version("docs", "1.0.2"), api).state == "queued"
 
 
 @needs_helm
@@ -67,7 +67,7 @@ def test_values_are_compared_with_the_file(scenario, forge):
     use_repository(scenario, forge.url, **HELM)
     deploy(scenario, scenario.version(version="1.0.0"))
     allow(scenario)
-    wiping = scenario.asked(scenario.version(version="1.0.1"), values={})
+    wiping = scenario.submit(scenario.version(version="1.0.1"), values={})
     assert_needs_approval(wiping, "It overwrites values that were set in Git: replicas.")
 
 
@@ -91,7 +91,7 @@ spec:
     good = deploy(scenario, scenario.version(version="1.0.0"))
     allow(scenario)
     deploy(scenario, scenario.version(version="1.0.1"))
-    assert scenario.asked(release=good.release, kind="rollback").state == "queued"
+    assert scenario.submit(release=good.release, kind="rollback").state == "queued"
 
 
 @pytest.mark.slow

@@ -70,7 +70,7 @@ def test_token_is_only_sent_to_its_hosts(scenario, forge):
 
 
 def test_request_form_offers_values_only_for_the_helm_format(scenario, forge, client):
-    scenario.sealed(scenario.version())
+    scenario.create_release(scenario.version())
     client.force_login(factories.admin())
     url = "/projects/payments/change-requests/new/"
     for fields in (KUSTOMIZE, PLAIN):

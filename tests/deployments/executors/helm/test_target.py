@@ -50,7 +50,7 @@ def test_shared_namespace_is_refused_also_if_it_is_shared_later(scenario, set_ta
     cluster = set_target().cluster
     cluster.shared_namespaces = ["payments"]
     cluster.save()
-    request = scenario.asked(scenario.version("shop", kind="chart", uri="oci://example.com/shop"))
+    request = scenario.submit(scenario.version("shop", kind="chart", uri="oci://example.com/shop"))
     assert request.state == "blocked"
     assert "shared between projects" in request.dry_run["sentence"]
     with pytest.raises(InvalidTarget, match="shared between projects"):
@@ -59,6 +59,6 @@ def test_shared_namespace_is_refused_also_if_it_is_shared_later(scenario, set_ta
 
 def test_release_without_a_chart_is_blocked(scenario, set_target):
     set_target()
-    request = scenario.asked()
+    request = scenario.submit()
     assert request.state == "blocked"
     assert "exactly one chart" in str(request.blocking)

@@ -123,7 +123,7 @@ def test_image_failure_rolls_back_model(bundle, api, first):
 
 def test_unloadable_model_uri_blocks_whole_bundle(bundle, api, first):
     image, model = first
-    change_request = bundle.asked(bundle.version(), bundle.model(uri="models:/fraud/3"))
+    change_request = bundle.submit(bundle.version(), bundle.model(uri="models:/fraud/3"))
     assert change_request.state == "blocked"
     assert api.digests() == {image.digest}
     assert api.serves() == {model.uri}
@@ -141,7 +141,7 @@ def test_failed_first_bundle_leaves_no_pods(empty, api):
     assert change_request.state == "failed", deployment.reason
     assert api.workload().replicas == 0
     assert api.service()["metadata"]["annotations"]["serving.kserve.io/stop"] == "true"
-    api.lift()
+    api.clear_faults()
     again = empty.request(empty.version(), good := empty.model())
     deployment = run(again)
     assert again.state == "deployed", deployment.reason
@@ -273,7 +273,7 @@ def test_failed_rollback_offers_redeploying_last_release(unknown, client):
         assert "Unknown state" in html
         assert offer in html
         assert "Promote" not in html
-    again = unknown.asked(release=release)
+    again = unknown.submit(release=release)
     for page in pages:
         assert offer not in client.get(page).content.decode()
     run(again)
@@ -283,7 +283,7 @@ def test_failed_rollback_offers_redeploying_last_release(unknown, client):
 
 
 def test_later_request_warns_about_unknown_state(unknown, client, failed):
-    later = unknown.asked(unknown.version())
+    later = unknown.submit(unknown.version())
     client.force_login(unknown.oskar)
 
     def shows_warning(request):
@@ -470,7 +470,7 @@ def test_bundle_rollback_skips_canary_steps(scenario, api, mode):
     image, model = deploy_bundle(scenario)
     first = ChangeRequest.objects.get().release
     deploy_bundle(scenario)
-    rollback = scenario.asked(release=first, kind="rollback")
+    rollback = scenario.submit(release=first, kind="rollback")
     deployment = run(rollback)
     assert rollback.state == "deployed", deployment.reason
     assert api.digests() == {image.digest}
@@ -481,7 +481,7 @@ def test_bundle_rollback_skips_canary_steps(scenario, api, mode):
 
 
 def test_request_page_shows_image_and_model_bindings(empty, client):
-    change_request = empty.asked(empty.version(), empty.model())
+    change_request = empty.submit(empty.version(), empty.model())
     client.force_login(empty.oskar)
     url = reverse("portal:change-request", args=[change_request.number])
     page = client.get(url, {"tab": "changes"}).text

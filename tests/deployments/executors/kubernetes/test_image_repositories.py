@@ -26,6 +26,6 @@ def test_standard_change_moves_no_other_image_to_another_repository(payments, li
     payments.policy("free", approvals=[SECURITY], standard={"largest_jump": "patch", **limit})
     patch = payments.version("docs")
     moved = relabel(payments, running, "1.0.100", uri="mirror.example.com/payments-api")
-    needs_approval(payments.asked(patch, moved), "moves payments-api to another image repository")
+    needs_approval(payments.submit(patch, moved), "moves payments-api to another image repository")
     retagged = relabel(payments, running, "1.0.101", uri=f"{running.uri}:1.0.101")
-    assert payments.asked(patch, retagged).state == "queued"
+    assert payments.submit(patch, retagged).state == "queued"

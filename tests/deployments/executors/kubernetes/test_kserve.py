@@ -241,7 +241,7 @@ def test_canary_hold_starts_at_target_traffic_and_restarts_after_drop(scenario, 
 )
 def test_unloadable_uri_blocks_request_before_approval(fraud, api, uri, expected):
     model = fraud.model(uri=uri)
-    change_request = fraud.asked(model)
+    change_request = fraud.submit(model)
     assert change_request.state == "blocked"
     (message,) = change_request.blocking
     assert message.startswith("KServe cannot load fraud-model 1.0.")
@@ -333,14 +333,14 @@ def test_unsupported_format_fails_with_cluster_reason(scenario, api):
 def test_unknown_model_format_blocks_request(scenario, api):
     scenario.on_cluster(api.url)
     scenario.bind_model(model_format="")
-    change_request = scenario.asked(scenario.model())
+    change_request = scenario.submit(scenario.model())
     assert change_request.state == "blocked"
     assert "Set the model format in the binding of fraud-model" in change_request.blocking[0]
 
 
 def test_cluster_without_kserve_blocks_request(fraud, api):
     api.fault("error", status=404, path="/inferenceservices/fraud", method="PATCH")
-    change_request = fraud.asked(fraud.model())
+    change_request = fraud.submit(fraud.model())
     assert change_request.state == "blocked"
     assert "was not found in the cluster" in change_request.blocking[0]
 

@@ -97,7 +97,7 @@ def test_cluster_without_traffic_splitting_blocks_request(scenario, api):
     api.fault("no_routes")
     first = deploy_with_canary(scenario, api, "Standard", 10)
     generation = api.service()["metadata"]["generation"]
-    change_request = scenario.asked(scenario.model())
+    change_request = scenario.submit(scenario.model())
     assert change_request.state == "blocked"
     assert "the service has no HTTPRoute" in change_request.blocking[0]
     assert api.service()["metadata"]["generation"] == generation

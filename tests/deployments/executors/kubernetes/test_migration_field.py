@@ -33,6 +33,6 @@ def test_invalid_migration(scenario, api, changes, message):
 
 def test_migration_of_an_unbound_container_blocks_the_request(payments, api):
     payments.on_cluster(api.url, migration=MIGRATION | {"container": "typo"})
-    request = payments.asked()
+    request = payments.submit()
     assert request.state == "blocked"
     assert "api/typo, which has no binding" in request.dry_run["sentence"]

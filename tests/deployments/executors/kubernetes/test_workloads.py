@@ -77,7 +77,7 @@ def test_workload_runs_approved_image(scenario, api, kind):
 def test_missing_workload_is_not_created(scenario, api, kind):
     scenario.on_cluster(api.url)
     scenario.bind(workload_kind=kind)
-    request = scenario.asked(scenario.version())
+    request = scenario.submit(scenario.version())
     assert request.state == "blocked"
     assert "does not exist in the cluster" in " ".join(request.blocking)
 

@@ -117,7 +117,7 @@ def test_denied_access_fails_the_connection_test_and_the_dry_run(team):
     version = team.version("1")
     team.platform.fail(403)
     assert team.test_connection().result == "refused"
-    assert team.scenario.asked(version).state == "blocked"
+    assert team.scenario.submit(version).state == "blocked"
 
 
 def test_target_is_validated(team):
@@ -134,5 +134,5 @@ def test_target_is_validated(team):
             team.set_target(**{field.name: value})
     with pytest.raises(InvalidTarget, match="Another environment already deploys"):
         team.set_target(team.scenario.production)
-    request = team.scenario.asked(team.scenario.version())
+    request = team.scenario.submit(team.scenario.version())
     assert "cannot deploy payments-api" in request.blocking[0]

@@ -21,7 +21,7 @@ def remedy(team, action):
 
 
 def test_code_that_is_not_published_is_blocked(team):
-    request = team.scenario.asked(team.version("1", digest=factories.digest("other")))
+    request = team.scenario.submit(team.version("1", digest=factories.digest("other")))
     assert "has no published version that matches" in request.blocking[0]
 
 

@@ -87,7 +87,7 @@ def test_endpoint_that_does_not_recover_is_not_reported_as_rolled_back(team, sta
 @drill
 def test_unsupported_requests_are_blocked_before_approval(team):
     def get_blocker(label, **changes):
-        return " ".join(team.scenario.asked(team.version(label, **changes)).blocking)
+        return " ".join(team.scenario.submit(team.version(label, **changes)).blocking)
 
     assert "SageMaker cannot load" in get_blocker("1", uri="gs://models/1")
     team.platform.create_config("split", "s3://models/0/model.tar.gz", variants=("a", "b"))

@@ -91,6 +91,6 @@ def test_invalid_settings_and_uris_are_rejected(team):
     for setting in [{"storageUri": "s3://other"}, {"replicas": True}, {"requirements": [1]}]:
         with pytest.raises(InvalidInput, match=next(iter(setting))):
             team.set_target(experiments={"fraud-model": {"name": "fraud", **setting}})
-    request = team.scenario.asked(team.version("1", uri="mlflow-artifacts:/1/model"))
+    request = team.scenario.submit(team.version("1", uri="mlflow-artifacts:/1/model"))
     assert "Seldon cannot load" in request.blocking[0]
     assert "does not support" in find_obstacle(team.scenario.staging, team.target, "warn")
