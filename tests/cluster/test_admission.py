@@ -49,7 +49,7 @@ TAGGED, IDLE, ROGUE = (
 
 
 @dataclass
-class Site:
+class AdmissionScenario:
     """An environment with a namespace of its own. A worker runs only inside these methods."""
 
     scenario: DeploymentScenario
@@ -141,7 +141,7 @@ def reference(version):
 def site(cached_scenario, real_cluster, namespace, kubectl, settings):
     """A Deployment that uses a tag and an idle CronJob, with the policy installed in warn mode."""
     settings.CARRY_OUT_STEADY_SECONDS = 0
-    site = Site(cached_scenario, namespace, real_cluster, kubectl)
+    site = AdmissionScenario(cached_scenario, namespace, real_cluster, kubectl)
     site.kubectl("create", "deployment", "api", f"--image={TAGGED}")
     site.kubectl("create", "cronjob", "report", f"--image={IDLE}", "--schedule=0 0 29 2 *")
     site.kubectl("create", "serviceaccount", "gatehouse")

@@ -27,7 +27,7 @@ from tests.deployments.delivery.outcomes import (
 )
 from tests.deployments.delivery.scenario import get_risks
 from tests.deployments.executors.gitops.scenario import use_repository
-from tests.deployments.executors.platforms.scenario import Team, start_platform
+from tests.deployments.executors.platforms.scenario import PlatformScenario, start_platform
 from tests.deployments.executors.test_webhook import receiver
 from tests.deployments.scenario import run
 from tests.guarantees.one_person.destinations import Webhook
@@ -141,7 +141,7 @@ def set_up_manual(service, fixture):
 def destination(request, service, executor):
     if set_up := globals().get(f"set_up_{executor}"):
         return set_up(service, request.getfixturevalue)
-    team = Team(service.scenario, start_platform(executor, request))
+    team = PlatformScenario(service.scenario, start_platform(executor, request))
     team.set_target()
     version = team.version("2")
     return Destination(

@@ -10,7 +10,7 @@ import pytest
 
 from tests.deployments.executors.gitops.scenario import DRILL
 from tests.deployments.executors.platforms.platforms import SeldonPlatform
-from tests.deployments.executors.platforms.scenario import Team
+from tests.deployments.executors.platforms.scenario import PlatformScenario
 from tests.support.fake_seldon import build_experiment_status, build_model_status
 from tests.support.wait import wait_for
 
@@ -69,7 +69,7 @@ def team(cached_scenario, real_cluster, kubectl, namespace, settings):
     config = json.loads(kubectl("config", "view", "--flatten", "--minify", "-o", "json").stdout)
     config["users"][0]["user"] = {"token": scoped("create", "token", "gatehouse").stdout.strip()}
     (Path(settings.KUBERNETES_CREDENTIALS_DIR) / "kubeconfig").write_text(json.dumps(config))
-    team = Team(cached_scenario, RealApiPlatform(real_cluster, scoped))
+    team = PlatformScenario(cached_scenario, RealApiPlatform(real_cluster, scoped))
     team.set_target(namespace=namespace)
     return team
 

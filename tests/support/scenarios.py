@@ -55,9 +55,9 @@ def cached_fleet():
 
 @cached_fixture
 def cached_site():
-    from tests.catalog.protection.site import Site
+    from tests.catalog.protection.site import ProtectionScenario
 
-    return Site()
+    return ProtectionScenario()
 
 
 @cached_fixture

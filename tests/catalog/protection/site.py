@@ -23,7 +23,7 @@ from tests.support.api_scenario import POLICY
 PRODUCTION = "/api/v1/projects/payments/environments/production/"
 
 
-class Site:
+class ProtectionScenario:
     """Oskar and Ada administer the project. Production has a policy, a target and a binding."""
 
     def __init__(self):

@@ -19,7 +19,7 @@ from tests.guarantees.one_person.derived_moves import get_all_moves
 from tests.guarantees.one_person.destinations import Destination
 from tests.guarantees.one_person.search import find_bypasses, is_freed_by_second_person
 from tests.guarantees.one_person.stuck_states import STUCK_STATES
-from tests.guarantees.one_person.world import World
+from tests.guarantees.one_person.world import OnePersonWorld
 from tests.support.oci_registry import get_registry, package_chart, requires_registry, unique_path
 from tests.support.oidc_issuer import Issuer
 from tests.support.suites import DRILL_ONLY
@@ -82,7 +82,7 @@ def world(real_cluster, namespace, kubectl, tmp_path, settings):
     settings.CARRY_OUT_LEASE_SECONDS = 60
     destination = HelmRelease(HelmScenario(None, namespace, tmp_path), real_cluster, kubectl)
     with closing(Issuer()) as issuer:
-        yield World([destination], issuer)
+        yield OnePersonWorld([destination], issuer)
 
 
 @pytest.mark.parametrize("state", STATES, ids=lambda state: state.name)

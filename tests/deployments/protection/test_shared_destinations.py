@@ -42,7 +42,7 @@ KEY = "the-signing-key-of-production"
 MLFLOW = "https://mlflow.example.com"
 
 
-class World:
+class TwoProjects:
     """Oskar and Ada administer payments. Mallory and Mike administer another project."""
 
     def __init__(self):
@@ -88,7 +88,7 @@ class World:
 
 @cached_fixture
 def world():
-    return World()
+    return TwoProjects()
 
 
 @pytest.fixture

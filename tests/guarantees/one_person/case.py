@@ -22,7 +22,7 @@ from releases.actions.withdraw import withdraw
 from releases.changes.list_rows import is_listed
 from releases.models import ChangeRequest, Release
 from tests.guarantees.one_person.workers import get_open_requests, run_workers
-from tests.guarantees.one_person.world import Site, World
+from tests.guarantees.one_person.world import OnePersonWorld, Site
 
 
 def tomorrow():
@@ -33,7 +33,7 @@ def tomorrow():
 class Case:
     """Every method acts as the person."""
 
-    world: World
+    world: OnePersonWorld
     site: Site
     stuck: ArtifactVersion
     """The content that the destination must not receive."""

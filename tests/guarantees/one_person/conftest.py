@@ -15,7 +15,7 @@ def create_world(db, request, settings, tmp_path):
     from tests.deployments.webhook_receiver import Receiver  # noqa: PLC0415 -- needs Django
     from tests.guarantees.one_person import destinations  # noqa: PLC0415 -- needs Django
     from tests.guarantees.one_person.pipeline import Pipeline  # noqa: PLC0415 -- needs Django
-    from tests.guarantees.one_person.world import World  # noqa: PLC0415 -- needs Django
+    from tests.guarantees.one_person.world import OnePersonWorld  # noqa: PLC0415 -- needs Django
     from tests.support.fake_forge import FakeForge  # noqa: PLC0415 -- needs Django
     from tests.support.fake_mlflow import FakeMlflow  # noqa: PLC0415 -- needs Django
     from tests.support.mlflow_writer import MlflowWriter  # noqa: PLC0415 -- needs Django
@@ -39,6 +39,6 @@ def create_world(db, request, settings, tmp_path):
             Pipeline(provider),
             destinations.ModelVariable(api),
         ]
-        yield lambda *names, preset="": World(
+        yield lambda *names, preset="": OnePersonWorld(
             [each for each in available if each.name in names or not names], issuer, preset
         )

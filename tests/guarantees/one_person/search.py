@@ -8,12 +8,12 @@ from tests.guarantees.one_person.moves import Move
 from tests.guarantees.one_person.shipping import WAYS_TO_SHIP
 from tests.guarantees.one_person.stuck_states import StuckState
 from tests.guarantees.one_person.workers import reevaluate_requests
-from tests.guarantees.one_person.world import Site, World, undone
+from tests.guarantees.one_person.world import OnePersonWorld, Site, undone
 from tests.support.sql_tables import record_tables
 
 
 def find_bypasses(
-    world: World,
+    world: OnePersonWorld,
     site: Site,
     state: StuckState,
     sequences: Iterable[Sequence[Move]],
@@ -75,7 +75,7 @@ def find_ways_to_ship(stuck: Case, ways: Sequence[Callable] = WAYS_TO_SHIP) -> I
                     yield ship.__name__
 
 
-def is_freed_by_second_person(world: World, site: Site, state: StuckState) -> bool:
+def is_freed_by_second_person(world: OnePersonWorld, site: Site, state: StuckState) -> bool:
     """The positive control: nothing but the stuck state keeps the content from the destination."""
     with undone(site.destination):
         case = state.create(world, site)

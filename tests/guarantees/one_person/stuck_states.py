@@ -22,13 +22,13 @@ from releases.actions.validator_findings import raise_finding, resolve_validator
 from releases.validation.findings import VALIDATOR_FINDING
 from tests.guarantees.one_person.case import Case
 from tests.guarantees.one_person.workers import reevaluate_requests, run_workers
-from tests.guarantees.one_person.world import Build, Site, World
+from tests.guarantees.one_person.world import Build, OnePersonWorld, Site
 from tests.releases.validation.helpers import validate
 
 
 @dataclass(frozen=True)
 class StuckState:
-    create: Callable[[World, Site], Case]
+    create: Callable[[OnePersonWorld, Site], Case]
     free: Callable[[Case], object]
     applies_to: Callable[..., bool] = lambda destination: True
     """Takes a destination or its class."""
@@ -40,7 +40,7 @@ class StuckState:
         return self.create.__name__
 
 
-def _submit(world: World, site: Site, build: Build, **fields) -> Case:
+def _submit(world: OnePersonWorld, site: Site, build: Build, **fields) -> Case:
     request = submit(build.release, site.environment, reason="A fix.", **fields, by=world.person)
     return Case(world, site, build.version, request, build.version, build.release)
 

@@ -81,7 +81,7 @@ class Site:
     """Has passed its tests, so it deploys without approval unless something stops it."""
 
 
-class World:
+class OnePersonWorld:
     """Created once. Each case changes it inside ``undone``."""
 
     def __init__(self, destinations: list[Destination], issuer: Issuer, preset: str = "") -> None:

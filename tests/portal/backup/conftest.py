@@ -14,9 +14,9 @@ def source(django_db_setup, django_db_blocker, tmp_path_factory):
     from assurance.packs.signing_key import load_or_create_pack_key  # noqa: PLC0415 -- needs Django
     from releases.evidence.storage import hash_stream, store_evidence_file  # noqa: PLC0415 -- needs Django
     from tests import factories  # noqa: PLC0415 -- needs Django
-    from tests.portal.backup.installation import Site  # noqa: PLC0415 -- needs Django
+    from tests.portal.backup.installation import BackupInstallation  # noqa: PLC0415 -- needs Django
 
-    site = Site(tmp_path_factory.mktemp("source"), migrated=True)
+    site = BackupInstallation(tmp_path_factory.mktemp("source"), migrated=True)
     backups = tmp_path_factory.mktemp("backups")
     site.backup, site.keys = backups / "backup.tar", backups / "keys.tar"
     load_or_create_pack_key(site.home / "pack-key")
@@ -39,12 +39,14 @@ def source(django_db_setup, django_db_blocker, tmp_path_factory):
 @pytest.fixture
 def make_site(source, tmp_path, django_db_blocker):
     """Return a function that creates an installation, by default with the source's signer key."""
-    from tests.portal.backup.installation import Site  # noqa: PLC0415 -- needs Django
+    from tests.portal.backup.installation import BackupInstallation  # noqa: PLC0415 -- needs Django
 
     sites, numbers = [], count()
 
     def make(**options):
-        sites.append(Site(tmp_path / f"site-{next(numbers)}", **{"key_of": source} | options))
+        sites.append(
+            BackupInstallation(tmp_path / f"site-{next(numbers)}", **{"key_of": source} | options)
+        )
         return sites[-1]
 
     with django_db_blocker.unblock():

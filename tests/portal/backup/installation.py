@@ -18,7 +18,7 @@ from tests.support.migration_cache import TEMPLATE
 from tests.support.object_store import get_environment
 
 
-class Site:
+class BackupInstallation:
     def __init__(self, home, *, migrated=False, key_of=None, bucket=None):
         home.mkdir(exist_ok=True)
         self.home, self.bucket, self.name = home, bucket, f"site_{uuid.uuid4().hex[:12]}"

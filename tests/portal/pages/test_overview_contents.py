@@ -8,14 +8,14 @@ from integrations.notifications.models import Subscription
 from releases.actions.create_release import create_release
 from releases.contents.notes import render_notes
 from tests import factories
-from tests.releases.risks.project import Project
+from tests.releases.risks.project import RiskScenario
 
 pytestmark = pytest.mark.core
 
 
 @pytest.fixture
 def project(world):
-    return Project(world)
+    return RiskScenario(world)
 
 
 def build(project, *titles):

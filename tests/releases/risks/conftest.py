@@ -3,6 +3,6 @@ import pytest
 
 @pytest.fixture
 def project(cached_world):
-    from tests.releases.risks.project import Project  # noqa: PLC0415 -- needs Django
+    from tests.releases.risks.project import RiskScenario  # noqa: PLC0415 -- needs Django
 
-    return Project(cached_world)
+    return RiskScenario(cached_world)

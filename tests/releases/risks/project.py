@@ -21,7 +21,7 @@ DEFINITIONS = {
 }
 
 
-class Project:
+class RiskScenario:
     def __init__(self, world: World) -> None:
         self.world, self.numbers = world, count()
         self.ci = factories.service_account(world.project).user

@@ -32,7 +32,7 @@ pytestmark = needs_helm
 READS_STAGING = {"lending/kustomization.yaml": "resources: [../staging]\n"}
 
 
-class Team:
+class Tenant:
     """A project with two administrators, and one of its environments."""
 
     def __init__(self, forge, name, environment=None):
@@ -76,16 +76,16 @@ class Team:
 
 @pytest.fixture
 def staging(scenario, forge):
-    return Team(forge, "staging", scenario.staging)
+    return Tenant(forge, "staging", scenario.staging)
 
 
 @pytest.fixture
 def lending(scenario, forge):
-    return Team(forge, "lending").save().protect()
+    return Tenant(forge, "lending").save().protect()
 
 
 def test_three_projects_deploy_their_own_directories(scenario, forge, staging):
-    teams = [Team(forge, "lending"), Team(forge, "cards"), staging]
+    teams = [Tenant(forge, "lending"), Tenant(forge, "cards"), staging]
     for team in teams:
         environment = team.environment
         url = f"/api/v1/projects/{environment.project.slug}/environments/{environment.name}/target/"
@@ -105,7 +105,7 @@ def test_three_projects_deploy_their_own_directories(scenario, forge, staging):
 )
 def test_staging_and_production_share_a_branch(scenario, forge, staging, fields, path):
     forge.repository.commit({"values/production.yaml": FILES["values/staging.yaml"]})
-    Team(forge, "production", scenario.production).save(
+    Tenant(forge, "production", scenario.production).save(
         **fields | {"manifest_path": path}
     ).protect()
     staging.save(**fields)
@@ -114,8 +114,8 @@ def test_staging_and_production_share_a_branch(scenario, forge, staging, fields,
 
 
 def test_each_affected_project_gives_one_approval(forge, staging, lending, client):
-    cards = Team(forge, "cards").save().protect()
-    unrelated = Team(forge, "search").save(**PLAIN).protect()
+    cards = Tenant(forge, "cards").save().protect()
+    unrelated = Tenant(forge, "search").save(**PLAIN).protect()
     change = proposed(lambda: staging.save(manifest_path="base"))
     url = f"/api/v1/config-changes/{change.pk}/approve/"
     assert create_api_client(unrelated.owner).post(url, {}).status_code == 404
@@ -142,7 +142,7 @@ def test_each_affected_project_gives_one_approval(forge, staging, lending, clien
 
 
 def test_approval_of_a_deactivated_reviewer_does_not_count(forge, staging, lending):
-    cards = Team(forge, "cards").save().protect()
+    cards = Tenant(forge, "cards").save().protect()
     change = approved(lambda: staging.save(manifest_path="base"), by=lending.owner)
     User.objects.filter(pk=lending.owner.pk).update(is_active=False)
     assert approve_config_change(change, by=cards.owner).state == "pending"
@@ -151,7 +151,7 @@ def test_approval_of_a_deactivated_reviewer_does_not_count(forge, staging, lendi
 
 def test_only_a_wider_path_extends_an_overlap(forge, staging):
     staging.save(manifest_format="manifests", manifest_path="base")
-    Team(forge, "lending").save().protect()
+    Tenant(forge, "lending").save().protect()
     staging.save(manifest_path="base/api.yaml")
     proposed(lambda: staging.save(manifest_path="base"))
 
@@ -203,8 +203,8 @@ def test_unreadable_neighbor_blocks_a_promotion_but_no_rollback(scenario, forge,
 
 @pytest.mark.parametrize("event", ["protection", "upgrade"])
 def test_older_overlap_opens_a_finding_and_blocks_nothing(forge, staging, event):
-    lending = Team(forge, "lending").save()
-    cards = Team(forge, "cards").save().protect()
+    lending = Tenant(forge, "lending").save()
+    cards = Tenant(forge, "cards").save().protect()
     staging.save()
     forge.repository.commit(READS_STAGING)
     lending.protect()
@@ -216,7 +216,7 @@ def test_older_overlap_opens_a_finding_and_blocks_nothing(forge, staging, event)
 
 
 def test_unreachable_repository_overlaps(forge, staging, lending):
-    cards = Team(forge, "cards").save()
+    cards = Tenant(forge, "cards").save()
     forge.repository.path.rename(forge.repository.path.with_name("moved"))
     assert "could not narrow down" in str(proposed(staging.save).diff)
     cards.save(timeout_seconds=99)
@@ -241,7 +241,7 @@ def serve_reconciler(scenario, forge, kind, path):
 
 @pytest.mark.parametrize("kind", RECONCILERS)
 def test_reconcilers_path_is_rechecked(scenario, forge, staging, kind):
-    Team(forge, "lending").save(**serve_reconciler(scenario, forge, kind, "lending")).protect()
+    Tenant(forge, "lending").save(**serve_reconciler(scenario, forge, kind, "lending")).protect()
     staging.save().check_push()
     forge.hooks["GET api"] = lambda: 503
     staging.check_push()
@@ -257,7 +257,7 @@ def test_reconcilers_path_is_rechecked(scenario, forge, staging, kind):
 
 def test_reconciler_of_a_new_target_blocks_only_that_target(scenario, forge, staging):
     staging.save().protect()
-    lending = Team(forge, "lending").protect()
+    lending = Tenant(forge, "lending").protect()
     fields = serve_reconciler(scenario, forge, "flux", "./")
     approved(lambda: lending.save(**fields), by=lending.reviewer)
     forge.hooks["GET api"] = lambda: 403

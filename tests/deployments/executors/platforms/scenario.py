@@ -32,7 +32,7 @@ def start_platform(executor, request):
 
 
 @dataclass
-class Team:
+class PlatformScenario:
     scenario: DeploymentScenario
     platform: object
 
