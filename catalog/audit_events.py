@@ -8,7 +8,7 @@ class CatalogEvent(EventName):
 
     PROJECT_CREATED = (
         "catalog.project_created",
-        "{actor} created the project {object} ({risk_tier} risk).",
+        "{actor} created the project {object} (risk tier: {risk_tier}).",
     )
     PROJECT_CHANGED = "catalog.project_changed", "{actor} changed the project {object}: {what}."
     ENVIRONMENT_CREATED = (
@@ -85,10 +85,13 @@ class CatalogEvent(EventName):
         "catalog.identity_added",
         "{actor} linked the identity {identity} to {person}.",
     )
-    IDENTITY_CLAIMED = "catalog.identity_claimed", "{person} claimed the identity {identity}."
+    IDENTITY_CLAIMED = (
+        "catalog.identity_claimed",
+        "{person} requested a match with the identity {identity}.",
+    )
     IDENTITY_CLAIM_REJECTED = (
         "catalog.identity_claim_rejected",
-        "{actor} rejected the claim of {person} to the identity {identity}.",
+        "{actor} rejected the match of {person} with the identity {identity}.",
     )
     SOURCE_REPORTED = (
         "catalog.source_reported",

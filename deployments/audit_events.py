@@ -39,7 +39,7 @@ class DeploymentEvent(EventName):
     )
     PIPELINE_START_FAILED = (
         "deployments.pipeline_start_failed",
-        "No deployment job has claimed {object}: {why}",
+        "No deployment job has picked up {object}: {why}",
         "error",
     )
     PIPELINE_START_RETRIED = (
@@ -50,7 +50,7 @@ class DeploymentEvent(EventName):
         "deployments.pipeline_run_needed",
         "{object} can be deployed, but no pipeline run is waiting for it.",
     )
-    CLAIMED = "deployments.claimed", "A pipeline job of {actor} claimed the {object}."
+    CLAIMED = "deployments.claimed", "A pipeline job of {actor} picked up the {object}."
     TAKEN_OVER = (
         "deployments.taken_over",
         "{worker} took over the {object} from {from_worker}, whose lease expired.",
@@ -124,7 +124,7 @@ class DeploymentEvent(EventName):
     ERRORED = "deployments.errored", "The {object} errored: {why}", "errored"
     LIVE_STATE_CONFIRMED = (
         "deployments.what_runs_confirmed",
-        "{actor} confirmed the live state after a restore. {what}",
+        "{actor} resumed deployments after a restore. {what}",
     )
     LIVE_STATE_CHANGED = "deployments.seen_running", "The live state of {object} changed: {what}."
     LIVE_STATE_UNKNOWN = (
@@ -134,7 +134,7 @@ class DeploymentEvent(EventName):
     )
     SOURCE_ADDED = (
         "deployments.source_added",
-        "{actor} began reporting what runs in {object} as the source {source}, every {seconds} seconds.",
+        "{actor} started sending snapshots of {object} as the source {source}, every {seconds} seconds.",
     )
     SOURCE_CHANGED = (
         "deployments.source_changed",

@@ -65,7 +65,9 @@ class FindingFilterForm(forms.Form):
         required=False, choices=[("", "Open"), ("over", "Resolved"), ("any", "Any")]
     )
     severity = forms.ChoiceField(required=False, choices=[("", "Any"), *Severity.choices])
-    risk = forms.ChoiceField(required=False, choices=[("", "Any"), *RiskTier.choices])
+    risk = forms.ChoiceField(
+        label="Risk tier", required=False, choices=[("", "Any"), *RiskTier.choices]
+    )
     kind = forms.ChoiceField(
         required=False, choices=lambda: [("", "Any"), *get_finding_titles().items()]
     )

@@ -111,7 +111,7 @@ urlpatterns: list[URLPattern | URLResolver] = [
     ),
     path(
         f"{CHANGE_REQUEST_PREFIX}confirm/",
-        change_requests.ConfirmChangeRequest.as_view(),
+        change_requests.EndorseChangeRequest.as_view(),
         name="confirm",
     ),
     path(

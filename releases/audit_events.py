@@ -94,9 +94,9 @@ class ReleaseEvent(EventName):
         "voided",
     )
     APPROVED = "releases.approved", "{actor} approved {object}{as_roles}. {comment}", "approved"
-    CONFIRMED = (
+    ENDORSED = (
         "releases.confirmed",
-        "{actor} confirmed the work of others in {object}{as_roles}. {comment}",
+        "{actor} endorsed the work of others in {object}{as_roles}. {comment}",
         "approved",
     )
     APPROVAL_REFUSED = (

@@ -24,7 +24,7 @@ _MEANINGS: Final = {
     "code_review": "passed, failed, inconclusive or not_checked",
     "commit_count": "Number of commits in the change",
     "commits": "IDs of the commits; a long list is shortened",
-    "confirmed_by": "Names of those who confirmed the change as the second person",
+    "confirmed_by": "Names of those who endorsed the change as the second person",
     "corrections": "Dated discoveries after the deployment, which the other columns include",
     "deployed_at": "Time the deployment started, or an outside change was detected (UTC)",
     "environment": "Current name of the environment",

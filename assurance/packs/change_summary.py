@@ -121,7 +121,7 @@ def _format_review(row: ReportRow) -> str:
 
 def _format_approvers(row: ReportRow) -> str:
     names = _shorten(", ".join(item.label for item in row.approvers)) or "none"
-    return f"{names}; confirmed by {_join_names(row.confirmed_by)}" if row.confirmed_by else names
+    return f"{names}; endorsed by {_join_names(row.confirmed_by)}" if row.confirmed_by else names
 
 
 def _format_remarks(row: ReportRow) -> str:

@@ -221,9 +221,9 @@ RECONCILIATION_CHECKS: Final[Sequence[ReconciliationCheck]] = [
         "Approvals independent of the requester and release creator", no_self_approval.CASES_SQL
     ),
     RowCountCheck(
-        "Confirmations",
-        lambda: _select_approval_streams(ApprovalDecision.CONFIRMED),
-        [ReleaseEvent.CONFIRMED],
+        "Endorsements",
+        lambda: _select_approval_streams(ApprovalDecision.ENDORSED),
+        [ReleaseEvent.ENDORSED],
     ),
     RowCountCheck(
         "Rejections",

@@ -18,7 +18,7 @@ _CHUNK_SIZE: Final = 20_000
 
 RESTORE_ALERT_MESSAGE: Final = (
     "The database was restored from a backup, so Gatehouse may not know the live state. "
-    "Deployments are blocked until an administrator confirms it."
+    "Deployments are blocked until an administrator resumes them."
 )
 """The message of the alert raised after a recovery."""
 

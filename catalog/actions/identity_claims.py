@@ -37,7 +37,7 @@ def claim_identity(project: Project, *, kind: str, value: str, by: User) -> Iden
     lock_row(by)
     require_permission(Permission.VIEW_PROJECT, by, project)
     if not by.is_person:
-        raise NotPermitted("Service accounts cannot claim an identity.")
+        raise NotPermitted("Service accounts cannot request a match.")
     value = value.strip().lower()
     if (kind, value) not in {(row.kind, row.value) for row in find_unmatched_authors(project)}:
         raise InvalidInput.for_field("value", f"This is not an unmatched author of {project.name}.")
@@ -65,7 +65,7 @@ def confirm_identity_claim(claim: IdentityClaim, *, by: User) -> Identity:
         .exists()
     ):
         raise InvalidInput.for_field(
-            "value", "Several users claim this identity. Reject the wrong claims first."
+            "value", "Several users requested this match. Reject the wrong requests first."
         )
     with reject_duplicates("value", "This identity is already linked to an account."):
         identity = Identity.objects.create(user=claim.user, kind=claim.kind, value=claim.value)
@@ -91,7 +91,7 @@ def reject_identity_claim(claim: IdentityClaim, *, by: User) -> None:
 def _require_may_decide(claim: IdentityClaim, user: User) -> None:
     """Identities apply to all projects, so the user needs a say in each one that this author works in."""
     if claim.user_id == user.pk:
-        raise NotPermitted("You cannot confirm or reject your own claim. Ask a colleague.")
+        raise NotPermitted("You cannot verify or reject your own match request. Ask a colleague.")
     projects = list(find_projects_of_author((claim.kind, claim.value)))
     approves_in = Environment.objects.filter(
         pk__in=get_permitted_environment_ids(user, Permission.APPROVE_CHANGE)
@@ -105,14 +105,16 @@ def _require_may_decide(claim: IdentityClaim, user: User) -> None:
         has_say or has_global_permission(user, GlobalPermission.MANAGE_USERS)
     ):
         raise NotPermitted(
-            "To decide this claim, you must be allowed to manage users, or to approve changes or manage "
+            "To decide this match, you must be allowed to manage users, or to approve changes or manage "
             "members in every project that has this author."
         )
     for project in projects:
         if Involvement({claim.user_id: ""}, load_delegations(project.pk)).reason(
             user.pk, timezone.now()
         ):
-            raise NotPermitted("You cannot decide the claim of a user whose delegate you are.")
+            raise NotPermitted(
+                "You cannot decide the match request of a user whose delegate you are."
+            )
 
 
 def _record(event: CatalogEvent, claim: IdentityClaim, by: User) -> None:

@@ -39,7 +39,7 @@ def promote_user(person: User, *, reauthenticated_with: str = "", by: User) -> U
     person = lock_row(person)
     require_superuser(User.objects.get(pk=by.pk), "make a user a superuser")
     if by.is_person and not ReauthenticationRequirement.ANY.accepts(reauthenticated_with):
-        raise NotPermitted("Confirm your identity to make a user a superuser.")
+        raise NotPermitted("Re-authenticate to make a user a superuser.")
     require_can_manage_user(person, by)
     if person.is_superuser or not person.is_active:
         state = "already a superuser" if person.is_active else "deactivated"

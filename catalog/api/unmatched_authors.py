@@ -52,7 +52,9 @@ class UnmatchedAuthorsSerializer(serializers.Serializer[Any]):
 
 class AuthorsEndpoint(BaseApiView):
     def get_claim(self, slug: str, pk: int) -> IdentityClaim:
-        return get_or_not_found(get_claims(self.get_project(slug)).filter(pk=pk), f"no claim {pk}")
+        return get_or_not_found(
+            get_claims(self.get_project(slug)).filter(pk=pk), f"no match request {pk}"
+        )
 
 
 class UnmatchedAuthorsView(AuthorsEndpoint):
@@ -77,7 +79,7 @@ class ClaimsView(AuthorsEndpoint):
 
     @api_operation(
         "people",
-        "Claim an author identity",
+        "Request a match with an author",
         name="unmatched_authors_claim",
         body=NewIdentitySerializer,
         response=IdentityClaimSerializer,
@@ -99,7 +101,7 @@ class ConfirmClaimView(AuthorsEndpoint):
 
     @api_operation(
         "people",
-        "Confirm a claim to an identity",
+        "Verify a match request",
         name="unmatched_authors_confirm",
         response=IdentitySerializer,
         scope=Scope.APPROVE,
@@ -120,7 +122,7 @@ class RejectClaimView(AuthorsEndpoint):
 
     @api_operation(
         "people",
-        "Reject a claim to an identity",
+        "Reject a match request",
         name="unmatched_authors_reject",
         status=204,
         scope=Scope.APPROVE,

@@ -19,7 +19,7 @@ class ProjectForm(forms.Form):
         choices=RiskTier,
         initial=RiskTier.MEDIUM,
         label="Risk tier",
-        help_text="The potential impact of a bad release. The inbox lists higher-risk changes first.",
+        help_text="The potential impact of a bad release. The inbox lists higher tiers first.",
     )
     description = forms.CharField(
         required=False, max_length=MAX_DESCRIPTION_LENGTH, widget=forms.Textarea(attrs={"rows": 3})

@@ -51,8 +51,8 @@ class TokenScope(models.TextChoices):
     ARTIFACTS = "artifacts", "Register artifact versions and add evidence"
     RELEASES = "releases", "Create releases"
     CHANGES = "changes", "Submit and withdraw change requests"
-    DEPLOYMENTS = "deployments", "Only claim and report deployments"
-    SNAPSHOTS = "snapshots", "Only report what runs"
+    DEPLOYMENTS = "deployments", "Only pick up and report deployments"
+    SNAPSHOTS = "snapshots", "Only report the live state"
     APPROVE = "approve", "Approve and reject"
     ADMIN = "admin", "Manage projects, users, policies and service accounts"
 

@@ -186,4 +186,4 @@ class IdentityClaim(models.Model):
         ]
 
     def __str__(self) -> str:
-        return f"claim to {self.value}"
+        return f"match request for {self.value}"

@@ -110,7 +110,7 @@ STATUS_STYLES: Final[dict[str, StatusStyle]] = {
     "locked": StatusStyle("warn", "lock", "Locked"),
     "frozen": StatusStyle("warn", "snowflake", "Frozen"),
     "overridden": StatusStyle("warn", "urgent", "Overridden"),
-    "review_confirmed": StatusStyle("good", "circle-check", "Confirmed"),
+    "endorsed": StatusStyle("good", "circle-check", "Endorsed"),
     "voided": StatusStyle("neutral", "eraser", "Invalidated"),
     "recorded": StatusStyle("neutral", "point-filled", "Recorded"),
     "witnessed": StatusStyle("good", "certificate", "Witnessed"),
@@ -134,10 +134,10 @@ STATUS_STYLES: Final[dict[str, StatusStyle]] = {
     "rollback": StatusStyle("warn", "arrow-back-up", "Rollback"),
     "emergency": StatusStyle("bad", "urgent", "Emergency"),
     # Risk and environment tiers.
-    "low": StatusStyle("neutral", "flag", "Low risk"),
-    "medium": StatusStyle("warn", "flag", "Medium risk"),
-    "high": StatusStyle("bad", "flag", "High risk"),
-    "critical": StatusStyle("bad", "flame", "Critical risk"),
+    "low": StatusStyle("neutral", "flag", "Low risk tier"),
+    "medium": StatusStyle("warn", "flag", "Medium risk tier"),
+    "high": StatusStyle("bad", "flag", "High risk tier"),
+    "critical": StatusStyle("bad", "flame", "Critical risk tier"),
 }
 
 

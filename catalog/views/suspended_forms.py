@@ -33,7 +33,7 @@ def suspend_form(
     submit an abandoned form.
 
     Args:
-        purpose: completes the sentence "Confirm your identity to …".
+        purpose: completes the sentence "Re-authenticate to …".
 
     Returns:
         None if the user has no method that meets the requirement.

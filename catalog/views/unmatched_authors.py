@@ -70,7 +70,7 @@ class ClaimAuthor(AuthorAction):
 
     def perform_action(self, fields: dict[str, Any]) -> str:
         claim = claim_identity(self.project, **self.identity, by=self.caller)
-        return f"You now count as {claim.value}. Ask a colleague to confirm it on this page."
+        return f"You now count as {claim.value}. Ask a colleague to verify it on this page."
 
 
 class LinkAuthor(AuthorAction):
@@ -143,8 +143,8 @@ class ConfirmClaims(AuthorAction):
             except DomainError as error:
                 messages.error(self.request, f"{claim.value}: {error.message}")
         if not linked:
-            raise NotPermitted("There are no claims that you can confirm.")
-        return f"Confirmed {', '.join(linked)}."
+            raise NotPermitted("There are no match requests that you can verify.")
+        return f"Verified {', '.join(linked)}."
 
 
 class RejectClaim(AuthorAction):
@@ -152,4 +152,4 @@ class RejectClaim(AuthorAction):
 
     def perform_action(self, fields: dict[str, Any]) -> str:
         reject_identity_claim(self.claim, by=self.caller)
-        return "Claim rejected."
+        return "Match request rejected."

@@ -38,7 +38,7 @@ def check_shared_destinations(project_id: int) -> None:
             KIND.name,
             place=place,
             sentence=(
-                f"{environment.name} shares {destinations} with {place}, which can change what runs "
+                f"{environment.name} shares {destinations} with {place}, which can deploy "
                 "here under its own rules. Give each environment its own destination."
             ),
             severity=Severity.MEDIUM,

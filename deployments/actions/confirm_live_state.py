@@ -46,9 +46,9 @@ def confirm_live_state(*, by: User) -> str:
     )
     is_restored = bool(alarms)
     if not is_administrator(by):
-        raise NotPermitted("Only administrators can confirm the live state after a restore.")
+        raise NotPermitted("Only administrators can resume deployments after a restore.")
     if not is_restored:
-        raise InvalidState("No restore is awaiting confirmation of the live state.")
+        raise InvalidState("Deployments are not paused for a restore.")
     lock_change_requests(Q(state__in=ACTIVE_STATES))
     impact = get_restore_impact()
     superseded = [change_request.number for change_request in impact.overtaken]
@@ -64,7 +64,7 @@ def confirm_live_state(*, by: User) -> str:
         what=summary,
         withdrawn=superseded,
     )
-    resolve_integrity_alert(IntegrityAlertKind.RESTORED, "The live state was confirmed.")
+    resolve_integrity_alert(IntegrityAlertKind.RESTORED, "Deployments were resumed.")
     mark_for_evaluation(Q())
     return summary
 

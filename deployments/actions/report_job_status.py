@@ -49,7 +49,7 @@ def report_job_status(
     """
     if not is_claimed_with(deployment_id, token):
         raise InvalidCallbackToken(
-            "The token does not match this deployment. Only the job that claimed it can report."
+            "The token does not match this deployment. Only the job that picked it up can report."
         )
     deployment = Deployment.objects.lock_with_request(deployment_id)
     if deployment.is_finished:

@@ -74,7 +74,7 @@ def record_manual_result(deployment: Deployment, result: str, comment: str, *, b
 
     Raises:
         NotAwaitingResult: the target is not manual, or the deployment has ended.
-        NotPermitted: ``by`` is a service account, and a job has claimed the deployment.
+        NotPermitted: ``by`` is a service account, and a job has picked up the deployment.
         InvalidInput: the result or the comment is invalid.
     """
     if deployment.is_finished or not is_deployed_manually(deployment.change_request):
@@ -83,7 +83,7 @@ def record_manual_result(deployment: Deployment, result: str, comment: str, *, b
             "a result can only be reported for an unfinished deployment to a manual target."
         )
     if not by.is_person and is_claimed_by_job(deployment.pk):
-        raise NotPermitted("A job has claimed this deployment and reports the result itself.")
+        raise NotPermitted("A job has picked up this deployment and reports the result itself.")
     outcome, cleaned_comment = validate_result(result, comment)
     if outcome == ReportedDeploymentResult.SUCCEEDED and (by.is_person or by.confirmation_ids):
         record_manual_deployment(deployment.change_request, by=by)

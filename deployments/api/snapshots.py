@@ -163,7 +163,7 @@ class SnapshotsView(BaseApiView):
 
     @api_operation(
         "environments",
-        "Report what runs in an environment",
+        "Report the live state of an environment",
         name="snapshots_create",
         body=SnapshotReportSerializer,
         response=SnapshotReceiptSerializer,

@@ -246,7 +246,7 @@ def summarize_differences(differences: Sequence[str]) -> str:
 
 def _format_result(result: Comparison) -> str:
     sentences = [
-        f"The approved {what} were confirmed for {', '.join(sorted(names))}."
+        f"The approved {what} were verified for {', '.join(sorted(names))}."
         for what, names in (("digests", result.compared), ("references", result.models))
         if names
     ]

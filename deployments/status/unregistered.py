@@ -9,7 +9,7 @@ from deployments.models import Target
 from deployments.observation.location import get_watched_location
 
 UNREGISTERED_MESSAGE: Final = (
-    "A version without a release was deployed in report-only mode, so what runs is unknown. "
+    "A version without a release was deployed in report-only mode, so the live state is unknown. "
     "Deploy a release, or send a snapshot."
 )
 

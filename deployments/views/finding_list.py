@@ -27,7 +27,7 @@ def _build_columns() -> dict[str, SortColumn]:
         "severity": SortColumn("Severity", severity, descending_first=True),
         "project": SortColumn("Project", Lower("project__name")),
         "environment": SortColumn("Environment", Coalesce("environment__name", Value(""))),
-        "risk": SortColumn("Risk", risk, descending_first=True),
+        "risk": SortColumn("Risk tier", risk, descending_first=True),
         "state": SortColumn("State", rank_by("state", FindingState.values)),
         "assignee": SortColumn("Assignee", Lower(build_display_name("owner"))),
         "found": SortColumn("Found", descending_first=True),

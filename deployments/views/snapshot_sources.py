@@ -102,7 +102,7 @@ class CreateSnapshotToken(PageAction, SnapshotSourcesPage):
         ).first() or create_service_account(
             project,
             username=name,
-            description=f"Reports what runs in {environment.name}",
+            description=f"Reports the live state of {environment.name}",
             by=self.caller,
         )
         if not account.user.memberships.active().exists():

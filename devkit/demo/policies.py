@@ -146,10 +146,10 @@ POLICY_DOCUMENTS: dict[str, tuple[str, dict[str, Any]]] = {
         },
     ),
     "high-risk": (
-        "High-risk projects in production",
+        "High risk tier in production",
         {
             "schema": "gatehouse.policy/v1",
-            "description": "The company's baseline: risk approves changes to high-risk projects.",
+            "description": "The company's baseline: a risk officer approves changes in the high risk tier.",
             "gates": [],
             "approvals": [_RISK],
             "emergency": _EMERGENCY,

@@ -13,6 +13,6 @@ class NotificationEvent(EventName):
         "notifications.paused",
         "The subscription for {place} was paused because the user who added it lost access.",
     )
-    CONFIRMED = "notifications.confirmed", "{actor} confirmed the subscription for {place}."
+    CONFIRMED = "notifications.confirmed", "{actor} resumed the subscription for {place}."
     TESTED = "notifications.tested", "{actor} sent a test message to {place}."
     RESENT = "notifications.sent_again", "{actor} resent {count} to {place}."

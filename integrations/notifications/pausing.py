@@ -22,7 +22,7 @@ from integrations.notifications.models import (
 
 PAUSED_MESSAGE: Final = (
     "The user who added this destination no longer has access. Nothing is sent until a project "
-    "admin confirms the subscription."
+    "admin resumes the subscription."
 )
 
 

@@ -39,11 +39,11 @@ def verify_retraining_start(
         apply_retraining_transition(row, RetrainingTransition.TRIGGER)
         row.triggered_at, row.sentence = (
             row.called_at,
-            "A user confirmed that the run started.",
+            "A user reported that the run started.",
         )
     else:
         apply_retraining_transition(row, RetrainingTransition.CALL_AGAIN)
-        row.called_at, row.sentence = None, "A user confirmed that the run did not start."
+        row.called_at, row.sentence = None, "A user reported that the run did not start."
     row.tries, row.try_at = 0, timezone.now()
     row.save()
     record(

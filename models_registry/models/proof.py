@@ -17,7 +17,7 @@ class DigestProof(models.TextChoices):
     FILES = "files", "Files hashed"
     PINNED = "pinned", "Pinned by the store"
     RECORD = "record", "Metadata only"
-    CLAIMED = "claimed", "Claimed"
+    CLAIMED = "claimed", "Self-reported"
 
     @property
     def covers_files(self) -> bool:

@@ -41,7 +41,7 @@ class PasswordChangeForm(ChangePasswordForm):  # type: ignore[misc]  # allauth h
             self,
             oldpassword="Current password",
             password1="New password",
-            password2="Confirm new password",
+            password2="Repeat new password",
         )
         self.fields["oldpassword"].help_text = ""
 
@@ -62,7 +62,7 @@ class ResetRequestForm(Form):
 class NewPasswordForm(SetPasswordForm):  # type: ignore[type-arg]  # generic only in the stubs
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
-        _set_labels(self, new_password1="New password", new_password2="Confirm new password")
+        _set_labels(self, new_password1="New password", new_password2="Repeat new password")
         self.fields["new_password2"].help_text = ""
 
 
@@ -83,7 +83,7 @@ class AcceptInvitationForm(Form):
         widget=forms.PasswordInput({"autocomplete": "new-password"}),
     )
     password_again = forms.CharField(
-        label="Confirm password",
+        label="Repeat password",
         strip=False,
         widget=forms.PasswordInput({"autocomplete": "new-password"}),
     )

@@ -47,5 +47,5 @@ def add_restore_arguments(parser: ArgumentParser) -> None:
     log.add_argument(
         "--continue-log",
         action="store_true",
-        help="confirm that no audit log entries were signed after the backup",
+        help="declare that no audit log entries were signed after the backup",
     )

@@ -62,7 +62,7 @@ class DecisionPanel:
     statement_digest: str = ""
     approve_url: str = ""
     confirm_url: str = ""
-    """Set if the viewer can confirm instead of approving."""
+    """Set if the viewer can endorse instead of approving."""
     reject_url: str = ""
     approver_groups: list[str] = field(default_factory=list)
     has_risks: bool = False
@@ -235,9 +235,9 @@ def _explain_cannot_approve(detail: ChangeRequestDetail) -> tuple[str, str]:
         )
     if detail.own_approval and detail.own_approval.decision != ApprovalDecision.REJECTED:
         is_approval = detail.own_approval.decision == ApprovalDecision.APPROVED
-        noun = "approval" if is_approval else "confirmation"
+        noun = "approval" if is_approval else "endorsement"
         return (
-            f"You {detail.own_approval.decision} this request",
+            f"You {detail.own_approval.get_decision_display().lower()} this request",
             f"Your {noun} stays valid unless the approval statement changes.",
         )
     if reason := _get_exclusion_reason(detail):

@@ -85,7 +85,7 @@ def _describe_awaiting_approval(detail: ChangeRequestDetail) -> NextStep:
         if is_listed(detail.rules, "can_confirm", detail.viewer):
             return NextStep(
                 tone="warn",
-                title="Needs your confirmation",
+                title="Needs your endorsement",
                 action_url="#decision",
                 action_label="Review",
             )

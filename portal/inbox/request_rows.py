@@ -82,7 +82,7 @@ def _build_row(section: InboxSection, request: RequestSummary, note: str, user: 
     given, required = count_reviews(request.rules)
     groups = [] if section.shows_state else get_approvable_rules(request.rules, user)
     if not section.shows_state and is_listed(request.rules, "can_confirm", user):
-        groups = ["Confirmation"]
+        groups = ["Endorsement"]
     return InboxRow(
         key=f"CR-{request.number}",
         label=f"CR-{request.number}",

@@ -30,7 +30,7 @@ from portal.change_requests.context import (
 from portal.change_requests.decision import DecisionPanel, describe_deployment_start
 from portal.change_requests.detail import ChangeRequestDetail
 from portal.change_requests.tabs import OVERVIEW, TAB_NAMES, PageTabs
-from releases.actions.approve import approve, confirm_change
+from releases.actions.approve import approve, endorse_change
 from releases.actions.comment import add_comment
 from releases.actions.override import override_restrictions
 from releases.actions.reevaluate import reevaluate
@@ -205,24 +205,24 @@ class ApproveChangeRequest(DecisionView):
     def get_success_message(self, change_request: ChangeRequest) -> str:
         """Report whether more approvals are required."""
         if change_request.state == ChangeRequestState.AWAITING_APPROVAL:
-            return f"You {self.decision} {change_request.label}. More approvals are required."
+            return f"You {self.decision.label.lower()} {change_request.label}. More approvals are required."
         return (
-            f"You {self.decision} {change_request.label}. All approval rules are met: "
+            f"You {self.decision.label.lower()} {change_request.label}. All approval rules are met: "
             f"{describe_deployment_start(change_request)}."
         )
 
 
-class ConfirmChangeRequest(ApproveChangeRequest):
+class EndorseChangeRequest(ApproveChangeRequest):
     """``/change-requests/CR-12/confirm/``."""
 
-    decision = ApprovalDecision.CONFIRMED
+    decision = ApprovalDecision.ENDORSED
 
     def get_form_class(self, request: HttpRequest) -> type[DecisionForm]:
         return DecisionForm
 
     def decide(self, fields: dict[str, Any]) -> ChangeRequest:
         method = get_reauthentication_method(self.request)
-        return confirm_change(self.number, **fields, reauthentication=method, by=self.caller)
+        return endorse_change(self.number, **fields, reauthentication=method, by=self.caller)
 
 
 class RejectChangeRequest(DecisionView):

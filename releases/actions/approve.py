@@ -1,4 +1,4 @@
-"""Approve or confirm a change request: one user's decision on one approval statement."""
+"""Approve or endorse a change request: one user's decision on one approval statement."""
 
 from collections.abc import Sequence
 from typing import Any
@@ -83,17 +83,17 @@ def approve(
 
 
 @governed(Safeguard.SECOND_PERSON)
-def confirm_change(
+def endorse_change(
     number: int, *, statement_digest: str, comment: str = "", reauthentication: str = "", by: User
 ) -> ChangeRequest:
     """Record that a requester or registrar has reviewed the work of others. Someone else must approve.
 
     Raises:
-        NotAnApprover: the user's confirmation cannot count. Otherwise as ``approve``.
+        NotAnApprover: the user's endorsement cannot count. Otherwise as ``approve``.
     """
     return _decide(
         number,
-        ApprovalDecision.CONFIRMED,
+        ApprovalDecision.ENDORSED,
         statement_digest=statement_digest,
         comment=comment,
         conditions=(),
@@ -118,7 +118,7 @@ def _decide(
     comment = clean_comment(comment)
     evaluation = evaluate(ChangeContext(change_request))
     is_approval = decision == ApprovalDecision.APPROVED
-    (check_can_approve if is_approval else _check_can_confirm)(change_request, evaluation, by=by)
+    (check_can_approve if is_approval else _check_can_endorse)(change_request, evaluation, by=by)
     _check_not_already_decided(evaluation.context, by=by)
     if by.pk in evaluation.review.get_counted_once():
         raise AlreadyDecided(f"You {COUNTED_ONCE}. {change_request.label} needs another approver.")
@@ -140,7 +140,7 @@ def _decide(
     # Omit these fields when they are empty, so that other entries keep their format.
     optional: dict[str, Any] = {"reauthentication": reauthentication, "issued_ci_token": has_issued}
     record(
-        ReleaseEvent.APPROVED if is_approval else ReleaseEvent.CONFIRMED,
+        ReleaseEvent.APPROVED if is_approval else ReleaseEvent.ENDORSED,
         subject=change_request,
         by=by,
         private={"comment": comment},
@@ -172,11 +172,11 @@ def check_can_approve(
             f"Cannot approve because {change_request.environment.name} has no active policy."
         )
     if by.pk in approvers.excluded:
-        can_confirm = by.pk in evaluation.review.get_useful_confirmers()
+        can_endorse = by.pk in evaluation.review.get_useful_endorsers()
         raise SelfApproval(
             f"You cannot approve your own change: you {approvers.excluded[by.pk]}. Another user "
             "with the required role must approve it."
-            + (" You can confirm the work of others in it." if can_confirm else "")
+            + (" You can endorse the work of others in it." if can_endorse else "")
         )
     if not any(by.pk in user_ids for user_ids in approvers.holders.values()):
         names = ", ".join(rule.title or rule.name for rule in evaluation.policy.approvals)
@@ -185,19 +185,19 @@ def check_can_approve(
         )
 
 
-def _check_can_confirm(
+def _check_can_endorse(
     change_request: ChangeRequest, evaluation: ChangeRequestEvaluation, *, by: User
 ) -> None:
-    is_offered = evaluation.policy and evaluation.policy.accepts_confirmations
+    is_offered = evaluation.policy and evaluation.policy.accepts_endorsements
     if not (is_offered or evaluation.review.needs_two_people):
         raise NotAnApprover(
-            f"The policy of {change_request.environment.name} accepts no confirmations: it has neither "
+            f"The policy of {change_request.environment.name} accepts no endorsements: it has neither "
             "cross review nor a second approver."
         )
-    if by.pk not in evaluation.review.confirmers:
+    if by.pk not in evaluation.review.endorsers:
         raise NotAnApprover(
             "Only a user whom an approval rule includes, and who cannot approve because of their own part "
-            "in the change, can confirm it."
+            "in the change, can endorse it."
         )
 
 
@@ -226,7 +226,9 @@ def _check_not_already_decided(context: ChangeContext, *, by: User) -> None:
     is_rejected = request.state == ChangeRequestState.REJECTED
     for row in request.approvals.filter(voided_at=None) if is_rejected else context.decisions:
         if row.person_id == by.pk:
-            raise AlreadyDecided(f"You have already {row.decision} {request.label}.")
+            raise AlreadyDecided(
+                f"You have already {row.get_decision_display().lower()} {request.label}."
+            )
 
 
 def _get_pending_statement(change_request: ChangeRequest) -> Statement:

@@ -108,7 +108,7 @@ def _record_confirmation(card: ModelCard, by: User) -> None:
     version = card.artifact_version
     block = LiftedBlock(
         kind=BlockKind.OBJECTION if overrules else BlockKind.MODEL_CARD,
-        description=f"confirmed the model card of {version}"
+        description=f"approved the model card of {version}"
         + (" after a reviewer requested changes" if overrules else ""),
         project=card.project,
         digest=version.digest,

@@ -267,7 +267,7 @@ class RuleSerializer(serializers.Serializer[Any]):
     )
     reviews_given = serializers.IntegerField(
         required=False,
-        help_text="How many people have approved or confirmed. Show it instead of `given`.",
+        help_text="How many people have approved or endorsed. Show it instead of `given`.",
     )
     reviews_required = serializers.IntegerField(
         required=False, help_text="The fewest people who must do so. Show it instead of `required`."
@@ -278,13 +278,13 @@ class RuleSerializer(serializers.Serializer[Any]):
     can_confirm = UserReadSerializer(
         many=True,
         required=False,
-        help_text="Requesters and registrars whose confirmation can count.",
+        help_text="Requesters and registrars whose endorsement can count.",
     )
     confirmed_by = UserReadSerializer(many=True, required=False)
     can_complete = UserReadSerializer(
         many=True,
         required=False,
-        help_text="Users whose approval or confirmation would meet all rules.",
+        help_text="Users whose approval or endorsement would meet all rules.",
     )
 
 
@@ -295,7 +295,7 @@ class ApprovalSerializer(serializers.Serializer[Any]):
     person = UserReadSerializer()
     roles = serializers.ListField(child=serializers.CharField())
     decision = serializers.ChoiceField(
-        [row for row in ApprovalDecision.choices if row[0] != ApprovalDecision.CONFIRMED]
+        [row for row in ApprovalDecision.choices if row[0] != ApprovalDecision.ENDORSED]
     )
     comment = serializers.CharField()
     reauthentication = serializers.CharField(

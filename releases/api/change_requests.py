@@ -22,7 +22,7 @@ from common.db.compiled_query import compiled_query
 from common.db.raw_sql import fetch_rows
 from common.long_polls.hold import ENVIRON_KEY
 from common.public_url import build_public_url
-from releases.actions.approve import approve, confirm_change
+from releases.actions.approve import approve, endorse_change
 from releases.actions.override import override_restrictions
 from releases.actions.reject import reject
 from releases.actions.reschedule import reschedule
@@ -211,7 +211,7 @@ class ConfirmView(ChangeRequestEndpoint):
 
     @api_operation(
         "change requests",
-        "Confirm a change request",
+        "Endorse a change request",
         name="change_requests_confirm",
         body=ConfirmationSerializer,
         response=ChangeRequestSerializer,
@@ -224,7 +224,7 @@ class ConfirmView(ChangeRequestEndpoint):
         """
         self.ensure_visible(number)
         fields = self.validate_body(ConfirmationSerializer)
-        confirm_change(
+        endorse_change(
             number, **fields, reauthentication=get_reauthentication_method(request), by=self.caller
         )
         return self.read(number)

@@ -41,7 +41,7 @@ class EligibleApprovers:
         roles: user ID → the user's roles in the environment.
         away: user ID → current and future absences.
         count_once: pairs of users who act for the same person.
-        confirmers: the excluded users who are involved themselves, and not only as delegates.
+        endorsers: the excluded users who are involved themselves, and not only as delegates.
         authors: under cross review, each author who could approve → they and their delegates.
     """
 
@@ -51,7 +51,7 @@ class EligibleApprovers:
     roles: Mapping[int, tuple[str, ...]] = field(default_factory=dict)
     away: Mapping[int, Sequence[AbsenceSpan]] = field(default_factory=dict)
     count_once: frozenset[tuple[int, int]] = frozenset()
-    confirmers: frozenset[int] = frozenset()
+    endorsers: frozenset[int] = frozenset()
     authors: Mapping[int, frozenset[int]] = field(default_factory=dict)
 
     def eligible(self, rule: str) -> frozenset[int]:
@@ -73,16 +73,16 @@ class EligibleApprovers:
         ]
 
     def start_review(self, policy: Policy, *, needs_two_people: bool) -> ReviewProgress:
-        """Return the progress of a change that nobody has approved or confirmed yet."""
-        accepts_confirmations = policy.accepts_confirmations or needs_two_people
-        confirmers = self.confirmers if accepts_confirmations else frozenset()
+        """Return the progress of a change that nobody has approved or endorsed yet."""
+        accepts_endorsements = policy.accepts_endorsements or needs_two_people
+        endorsers = self.endorsers if accepts_endorsements else frozenset()
         rules = [
-            replace(rule, eligible=rule.eligible | (confirmers & self.holders[rule.name]))
+            replace(rule, eligible=rule.eligible | (endorsers & self.holders[rule.name]))
             for rule in self.quorum_rules(policy.approvals)
         ]
         everyone = {person for rule in rules for person in rule.eligible}
         authors = {author: group for author, group in self.authors.items() if group & everyone}
-        return ReviewProgress(rules, confirmers & everyone, authors, needs_two_people)
+        return ReviewProgress(rules, endorsers & everyone, authors, needs_two_people)
 
 
 def find_approvers(
@@ -128,7 +128,7 @@ def find_approvers(
             for person, time in times.items()
             if (reason := excluded.reason(person, time))
         },
-        confirmers=frozenset(excluded.direct),
+        endorsers=frozenset(excluded.direct),
         authors={
             author: frozenset(
                 pk for pk in people if author in {pk, *delegations.principals_of(pk, times[pk])}

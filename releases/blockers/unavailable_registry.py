@@ -24,7 +24,7 @@ def _build_blockers(version_ids: Sequence[int]) -> Iterator[StartBlocker]:
     versions = ModelVersion.objects.filter(pk__in=version_ids).select_related("model__registry")
     for version in versions.order_by("pk"):
         reason = Wait.REGISTRY_UNAVAILABLE(
-            "The model registry {registry} is not responding, so Gatehouse cannot confirm that {version} is "
+            "The model registry {registry} is not responding, so Gatehouse cannot verify that {version} is "
             "still the approved version. The check is retried automatically.",
             registry=version.model.registry.name,
             version=version,

@@ -184,7 +184,7 @@ def _to_avatar_kind(kind: str) -> str:
 def describe_needed_approval(change_request: ChangeRequest | RequestSummary, user: User) -> str:
     """Return a message that names the rules waiting for this user's approval."""
     if is_listed(change_request.rules, "can_confirm", user):
-        return "Needs your confirmation."
+        return "Needs your endorsement."
     titles = get_approvable_rules(change_request.rules, user)
     return f"Needs your approval for {join_with_and(titles)}." if titles else "Needs your approval."
 
@@ -196,7 +196,7 @@ def is_listed(rules: list[dict[str, Any]], group: str, user: User) -> bool:
 
 def describe_second_person(rule: Mapping[str, Any]) -> str:
     """Say why an unmet rule may need more people than its count; empty if it does not."""
-    authors, confirmers = (
+    authors, endorsers = (
         [row["name"] for row in rule.get(group, ())]
         for group in ("unreviewed_authors", "can_confirm")
     )
@@ -205,7 +205,7 @@ def describe_second_person(rule: Mapping[str, Any]) -> str:
         if authors
         else "",
         "An author is unknown, so two people must review." if rule.get("needs_two_people") else "",
-        f"{join_first(confirmers)} can confirm." if confirmers else "",
+        f"{join_first(endorsers)} can endorse." if endorsers else "",
     ]
     return " ".join(filter(None, parts)) if rule["missing"] else ""
 

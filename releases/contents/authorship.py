@@ -189,5 +189,5 @@ def _describe_unknown_author(credit: AuthorCredit, *, is_claimed: bool = False) 
     display_name = next((part for part in parts if part), "an unnamed author")
     if is_claimed:
         identity = "address" if "@" in display_name else "username"
-        return f"{version} {action} {display_name}, whose {identity} is not confirmed yet"
+        return f"{version} {action} {display_name}, whose {identity} is not verified yet"
     return f"{version} {action} {display_name}, who is not linked to a Gatehouse account"

@@ -72,11 +72,11 @@ def _serialize_second_person(
     if not review.needs_more_than_count:
         return {}
     waiting = [] if review.quorum.met else [pk for pk in holders if pk not in review.reviewers]
-    confirmers = review.get_useful_confirmers()
+    endorsers = review.get_useful_endorsers()
     groups = {
         "unreviewed_authors": [pk for pk in unreviewed if pk in people],
-        "can_confirm": [pk for pk in waiting if pk in confirmers],
-        "confirmed_by": [pk for pk in holders if pk in review.confirmers & review.reviewers],
+        "can_confirm": [pk for pk in waiting if pk in endorsers],
+        "confirmed_by": [pk for pk in holders if pk in review.endorsers & review.reviewers],
         "can_complete": [pk for pk in waiting if review.with_reviewers({pk}).quorum.met],
     }
     return {

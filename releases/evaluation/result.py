@@ -110,7 +110,7 @@ class ChangeRequestEvaluation:
         )
 
     def with_approval(self, approval: Approval) -> Self:
-        """Return a copy with one more approval or confirmation from an eligible user."""
+        """Return a copy with one more approval or endorsement from an eligible user."""
         review = self.review.with_reviewers({approval.person_id})
         count = self.count._replace(valid=(*self.approvals, approval), review=review)
         return replace(self, count=count)

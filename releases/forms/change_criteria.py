@@ -24,6 +24,7 @@ UNFINISHED_STATES: Final = [state for state in ChangeRequestState if state not i
 class ChangeCriteriaForm(PeriodFilterForm):
     tier = forms.ChoiceField(required=False, choices=[("", "Any"), *Tier.choices])
     risk = forms.ChoiceField(
+        label="Risk tier",
         required=False,
         choices=[("", "Any"), *RiskTier.choices],
         help_text="The project's risk tier.",

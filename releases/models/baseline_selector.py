@@ -37,12 +37,14 @@ class EnvironmentSelector(NamedTuple):
         )
 
     def describe(self) -> str:
-        """Return the scope in words, without naming projects."""
+        """Return a description of the scope, without naming projects."""
         tiers = " and ".join(tier for tier in Tier.values if tier in self.tiers) or "all"
         count = len(self.project_ids)
         projects = f"{count} selected project{pluralize(count)}" if count else "all projects"
         risks = " or ".join(risk for risk in RiskTier.values if risk in self.risk_tiers)
-        return f"{tiers} environments in {projects}" + (f" with {risks} risk" if risks else "")
+        return f"{tiers} environments in {projects}" + (
+            f" in the {risks} risk tier" if risks else ""
+        )
 
     def environments(self) -> EnvironmentQuerySet:
         """Return the selected environments, including retired ones."""

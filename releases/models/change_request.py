@@ -482,7 +482,7 @@ class GateResult(models.Model):
 class ApprovalDecision(models.TextChoices):
     APPROVED = "approved", "Approved"
     REJECTED = "rejected", "Rejected"
-    CONFIRMED = "confirmed", "Confirmed"
+    ENDORSED = "confirmed", "Endorsed"
     """By a requester or registrar. It is not an approval; see ``releases.policy.review``."""
 
 

@@ -49,7 +49,7 @@ def _format_rules(rules: Iterable[ApprovalRule]) -> str:
 def _format_rule(rule: ApprovalRule) -> str:
     details = [f"{rule.required} approvals"] if rule.required > 1 else []
     if rule.model_risk_tiers:
-        details.append(f"for {' or '.join(rule.model_risk_tiers)} risk models")
+        details.append(f"for models in the {' or '.join(rule.model_risk_tiers)} risk tier")
     if rule.when:
         details.append(describe_condition(rule.when))
     title = rule.title or rule.name

@@ -4,7 +4,7 @@ Under cross review, the approval rules must be met, and must still be met withou
 gives every commit the required approvals from other people, and lets two people who share a commit cover it.
 It needs no commit list, so missing or truncated lists change nothing.
 
-A confirmation takes the place of an author who is left out, and counts as a second person. It never counts
+An endorsement takes the place of an author who is left out, and counts as a second person. It never counts
 toward a rule's own number of approvals.
 """
 
@@ -26,18 +26,18 @@ from releases.policy.quorum import (
 
 @dataclass(frozen=True)
 class ReviewProgress:
-    """The approvals and confirmations of one change, and what they still lack.
+    """The approvals and endorsements of one change, and what they still lack.
 
     Attributes:
-        rules: with the users who may approve or confirm.
-        confirmers: those of them who may only confirm.
+        rules: with the users who may approve or endorse.
+        endorsers: those of them who may only endorse.
         authors: under cross review, each author → the author and their delegates.
         needs_two_people: whether an author is unknown, and could be any one reviewer.
-        reviewers: the users who have approved or confirmed.
+        reviewers: the users who have approved or endorsed.
     """
 
     rules: Sequence[QuorumRule[int]] = ()
-    confirmers: frozenset[int] = frozenset()
+    endorsers: frozenset[int] = frozenset()
     authors: Mapping[int, frozenset[int]] = field(default_factory=dict)
     needs_two_people: bool = False
     reviewers: frozenset[int] = frozenset()
@@ -89,18 +89,18 @@ class ReviewProgress:
                     found.setdefault(rule.name, []).append(author)
         return found
 
-    def get_useful_confirmers(self) -> frozenset[int]:
-        """Return the users whose confirmation can count, now or after someone's approval."""
-        approvers = self._everyone - self.confirmers
+    def get_useful_endorsers(self) -> frozenset[int]:
+        """Return the users whose endorsement can count, now or after someone's approval."""
+        approvers = self._everyone - self.endorsers
         groups = [group for group in self.authors.values() if group & approvers]
         return frozenset(
             person
-            for person in self.confirmers - self.reviewers
+            for person in self.endorsers - self.reviewers
             if self.needs_two_people or any(person not in group for group in groups)
         )
 
     def get_needed_people(self) -> frozenset[int]:
-        """Return the users to ask. Confirmers are asked once an approval depends on them."""
+        """Return the users to ask. Endorsers are asked once an approval depends on them."""
         return self._needed_people
 
     @cached_property
@@ -108,14 +108,14 @@ class ReviewProgress:
         needed = set(find_needed_approvers(self._approval_rules, self.reviewers))
         if not self.needs_more_than_count:
             return frozenset(needed)
-        if len(self.authors) == 1 and not self.confirmers and not self.needs_two_people:
+        if len(self.authors) == 1 and not self.endorsers and not self.needs_two_people:
             needed.difference_update(*self.authors.values())  # there is nothing else to review
         for group in self._reviewing_authors:
             needed |= find_needed_approvers(_without(self.rules, group), self.reviewers)
-        if self.needs_two_people and self.reviewers - self.confirmers:
+        if self.needs_two_people and self.reviewers - self.endorsers:
             needed |= find_needed_approvers(self._two_people, self.reviewers)
-        if not self.with_reviewers(self._everyone - self.confirmers).quorum.met:
-            needed |= self.get_useful_confirmers()
+        if not self.with_reviewers(self._everyone - self.endorsers).quorum.met:
+            needed |= self.get_useful_endorsers()
         return frozenset(needed)
 
     @cached_property
@@ -127,7 +127,7 @@ class ReviewProgress:
             if not (people := best.get_needed_people() - best.reviewers):
                 break
             best = best.with_reviewers(
-                {min(people, key=lambda pk: (pk in self.confirmers, pk in authors, pk))}
+                {min(people, key=lambda pk: (pk in self.endorsers, pk in authors, pk))}
             )
         return {
             now.name: (
@@ -145,9 +145,9 @@ class ReviewProgress:
 
     @property
     def reviewer_counts(self) -> list[int]:
-        confirmed = self.confirmers & self.reviewers
+        endorsed = self.endorsers & self.reviewers
         return [
-            max(progress.given, len(progress.signed_by) + len(confirmed & rule.eligible))
+            max(progress.given, len(progress.signed_by) + len(endorsed & rule.eligible))
             for rule, progress in zip(self.rules, self.quorum.rules, strict=True)
         ]
 
@@ -161,7 +161,7 @@ class ReviewProgress:
         return partners and partners - self.reviewers - self.get_needed_people()
 
     def check_feasibility(self, absent: AbstractSet[int] = frozenset()) -> QuorumFeasibility:
-        """Check whether the change would be approved if everyone else approved or confirmed it."""
+        """Check whether the change would be approved if everyone else approved or endorsed it."""
         checks = [("", self._approval_rules)]
         checks += [
             ("An author's commits need approval from someone else. ", _without(self.rules, group))
@@ -183,12 +183,12 @@ class ReviewProgress:
 
     @cached_property
     def _approval_rules(self) -> list[QuorumRule[int]]:
-        return _without(self.rules, self.confirmers)
+        return _without(self.rules, self.endorsers)
 
     @property
     def _reviewing_authors(self) -> list[frozenset[int]]:
         """Leaving out any other author changes nothing."""
-        approvers = self.reviewers - self.confirmers
+        approvers = self.reviewers - self.endorsers
         return [group for group in self.authors.values() if group & approvers]
 
     @cached_property

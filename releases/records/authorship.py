@@ -35,7 +35,7 @@ class Origin(TypedDict):
 
 
 class Decision(TypedDict):
-    """An approval or confirmation. ``principals`` are those whose delegate the user was."""
+    """An approval or endorsement. ``principals`` are those whose delegate the user was."""
 
     user: int
     is_approval: bool

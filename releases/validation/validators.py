@@ -87,7 +87,7 @@ def require_may_close(condition: Condition, user: User) -> None:
     if user.pk != condition.set_by_id and condition.owner_id in {user.pk, *acting_for}:
         raise SelfApproval(
             "The owner of a condition and their delegate cannot close it. Ask the user who set it "
-            "to confirm that it is met."
+            "to close it."
         )
 
 

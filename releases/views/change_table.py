@@ -25,7 +25,7 @@ COLUMNS: Final = {
     "environment": SortColumn("Environment", F("environment__name")),
     "state": SortColumn("State", rank_by("state", ChangeRequestState.values)),
     "risk": SortColumn(
-        "Risk", rank_by("project__risk_tier", RiskTier.values), descending_first=True
+        "Risk tier", rank_by("project__risk_tier", RiskTier.values), descending_first=True
     ),
     "kind": SortColumn("Kind", F("kind")),
     "requester": SortColumn("Requester", Lower(build_display_name("requested_by"))),

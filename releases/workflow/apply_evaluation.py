@@ -38,7 +38,7 @@ from releases.workflow.contributors import sync_contributors
 from releases.workflow.risks import store_risks
 from releases.workflow.transitions import apply_transition
 
-WORDING_VERSION = 6
+WORDING_VERSION = 7
 """Increase it when blocker messages are reworded, so that an upgrade does not report them as new."""
 
 PREPARE_CARD_TASK: Final = "releases.prepare_card"
@@ -414,11 +414,11 @@ def _serialize_assignment(evaluation: ChangeRequestEvaluation) -> list[dict[str,
 def _serialize_second_person(evaluation: ChangeRequestEvaluation) -> dict[str, Any]:
     """Return what the verifier needs to judge cross review and unknown authors, where they apply."""
     review = evaluation.review
-    authors = {person for group in review.authors.values() for person in group} - review.confirmers
+    authors = {person for group in review.authors.values() for person in group} - review.endorsers
     facts = {
         "by_authors": [row.pk for row in evaluation.approvals if row.person_id in authors],
         "confirmations": [
-            row.pk for row in evaluation.approvals if row.person_id in review.confirmers
+            row.pk for row in evaluation.approvals if row.person_id in review.endorsers
         ],
         "needs_two_people": review.needs_two_people,
     }

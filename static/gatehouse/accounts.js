@@ -2,7 +2,7 @@
 (function () {
   "use strict";
   const MESSAGES = {
-    NotAllowedError: "No passkey was used. Try again, and confirm on your device.",
+    NotAllowedError: "No passkey was used. Try again, and follow the prompt on your device.",
     InvalidStateError: "This device already has a passkey for your account.",
     SecurityError: "Passkeys do not work at this address. Open Gatehouse at its public HTTPS address.",
   };

@@ -28,7 +28,7 @@ def test_project_creator_becomes_admin_without_approval_rights(priya, events):
     assert has_permission(priya, Permission.MANAGE_MEMBERS, project)
     assert not has_permission(priya, Permission.APPROVE_CHANGE, project.environments.get())
     assert events() == [
-        "Priya Raman created the project ledger (low risk).",
+        "Priya Raman created the project ledger (risk tier: low).",
         "Priya Raman added the environment ledger/staging (staging) at position 1.",
     ]
 

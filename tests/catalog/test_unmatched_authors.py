@@ -80,7 +80,7 @@ def test_only_someone_else_with_a_say_in_every_project_decides(team, decide):
 def test_a_superuser_cannot_decide_their_own_claim(team, decide):
     team.build(NOREPLY)
     claim = claim_identity(team.project, **IDENTITY, by=factories.admin())
-    with pytest.raises(NotPermitted, match="your own claim"):
+    with pytest.raises(NotPermitted, match="your own match request"):
         decide(claim, by=factories.admin())
 
 
@@ -119,7 +119,7 @@ def test_claims_are_one_inbox_task_and_are_confirmed_together(team):
         for user, value in addresses.items()
     ]
     text = team.read(team.request(version), team.ann)
-    assert "whose address is not confirmed yet" in text and "not linked" not in text
+    assert "whose address is not verified yet" in text and "not linked" not in text
     ann, viewer = map(team.browser, (team.ann, factories.member("vera", team.project, "viewer")))
     assert [browser.get("/").text.count(PAGE) for browser in (ann, viewer)] == [1, 0]
     url = f"{PAGE}claims/confirm/"

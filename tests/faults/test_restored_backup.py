@@ -144,7 +144,7 @@ def test_scheduled_request_does_not_replace_newer_lost_deployment(installation, 
     start_time = older.not_before + timedelta(minutes=1)
     monkeypatch.setattr(timezone, "now", lambda: start_time)
     assert [reevaluated(request).state for request in (older, elsewhere)] == ["scheduled"] * 2
-    assert "until an administrator confirms" in reevaluated(older).held_by[0]
+    assert "until an administrator resumes" in reevaluated(older).held_by[0]
     confirm_live_state(by=factories.admin())
     assert [reevaluated(request).state for request in (older, elsewhere)] == ["withdrawn", "queued"]
 
@@ -164,13 +164,13 @@ def test_deployment_in_progress_at_backup_is_not_resumed(installation):
 
 
 def test_only_administrators_can_confirm_live_state_once(installation):
-    with pytest.raises(InvalidState, match="No restore is awaiting confirmation"):
+    with pytest.raises(InvalidState, match="Deployments are not paused for a restore"):
         confirm_live_state(by=factories.admin())
     installation.backup()
     installation.deployed()
     installation.restore()
     installation.recover()
-    with pytest.raises(NotPermitted, match="Only administrators can confirm"):
+    with pytest.raises(NotPermitted, match="Only administrators can resume"):
         confirm_live_state(by=factories.person("oskar"))
     out = StringIO()
     call_command("confirm_what_runs", stdout=out)
@@ -178,6 +178,6 @@ def test_only_administrators_can_confirm_live_state_once(installation):
     call_command("confirm_what_runs", "--yes", "--by", "admin", stdout=out)
     assert "Deployments have resumed" in out.getvalue()
     assert Event.objects.filter(type="deployments.what_runs_confirmed").count() == 1
-    with pytest.raises(CommandError, match="No restore is awaiting confirmation"):
+    with pytest.raises(CommandError, match="Deployments are not paused for a restore"):
         call_command("confirm_what_runs", "--yes")
     assert ChangeRequest.objects.count() == 0

@@ -170,7 +170,7 @@ def test_paused_subscription_can_be_confirmed_on_its_page(world, client):
     remove_roles(lena)
     client.force_login(world.oskar)
     assert "Paused" in client.get("/subscriptions/").text
-    assert "Confirm and resume" in client.get(url).text
+    assert "Resume" in client.get(url).text
     assert "Send test message" in client.post(f"{url}confirm/", follow=True).text
 
 
@@ -188,6 +188,6 @@ def test_a_paused_ticket_gate_is_not_called_and_still_blocks(world, secrets, ser
     JOB.discover_work()
     JOB.run(DecidingSystem.objects.get().pk, worker="test")
     assert server.calls == []
-    assert "confirms the subscription" in DecidingSystem.objects.get().trouble
+    assert "resumes the subscription" in DecidingSystem.objects.get().trouble
     assert request.state != "queued"
     assert not request.deployments.exists()

@@ -122,7 +122,7 @@ def accept_invitation(reader, name: str, link: str) -> None:
     reader.open(link)
     reader.follow(f"""
         Enter `{name.title()}` in **Full name**, enter `{PASSWORD}` in **Password**,
-        enter `{PASSWORD}` in **Confirm password**, and select **Create account**.
+        enter `{PASSWORD}` in **Repeat password**, and select **Create account**.
         The page shows **Your account is ready**.
     """)
 
@@ -133,5 +133,5 @@ def sign_in_first(reader, name: str) -> None:
     reader.sign_in(name, initial)
     reader.follow(f"""
         Enter `{initial}` in **Current password**, enter `{PASSWORD}` in **New password**,
-        and enter `{PASSWORD}` in **Confirm new password**. Select **Change password**.
+        and enter `{PASSWORD}` in **Repeat new password**. Select **Change password**.
     """)

@@ -70,11 +70,11 @@ def test_a_reviewed_pull_request_deploys_by_itself_unless_it_has_a_migration(rea
             has=reader.page.get_by_text(name, exact=True)
         )
         row.get_by_role("button", name="This is me").click()
-    reader.select("Confirm")
+    reader.select("Verify")
     authors = reader.page.url
     reader.sign_in("bob")
     reader.page.goto(authors)
-    reader.select("Confirm")
+    reader.select("Verify")
     reader.run("wait $!\n")
 
     remote.merge_reviewed("bob", "carol", "Round down")

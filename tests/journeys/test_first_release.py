@@ -40,7 +40,7 @@ def test_first_release_is_approved_and_reaches_production(reader):
     accept_invitation(reader, "bob", links["bob"])
     reader.follow("""
         Carol used a copied link, so Bob confirms her address once.
-        Select **Orders v1.0.0 → production**, select **Match authors**, and select **Confirm**.
+        Select **Orders v1.0.0 → production**, select **Match authors**, and select **Verify**.
 
         Select **Inbox**, select **Orders v1.0.0 → production**, and select **Approve**.
         The job continues, and the page shows **v1.0.0 is deployed to production**.

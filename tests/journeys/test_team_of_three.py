@@ -53,7 +53,7 @@ def test_a_team_of_three_ships_reverts_and_rolls_back(reader):
     reader.sign_in("bob", PASSWORD)
     reader.follow("""
         Select **Inbox**, select **Orders 1.0.1 → production**, select **Match authors**,
-        and select **Confirm**.
+        and select **Verify**.
         Select **Inbox**, select **Orders 1.0.1 → production**, and select **Approve**.
         The page shows **1.0.1 is deployed to production**.
     """)

@@ -13,7 +13,7 @@ from deployments.actions.submit_manual_result import submit_manual_result
 from deployments.runner.deploy import run_deployment
 from releases.actions.activate_policy import activate_policy
 from releases.actions.add_evidence import add_evidence
-from releases.actions.approve import approve, confirm_change
+from releases.actions.approve import approve, endorse_change
 from releases.actions.create_policy import create_policy
 from releases.actions.create_release import create_release
 from releases.actions.publish_policy import publish_policy
@@ -107,8 +107,8 @@ class Team:
             request.refresh_from_db()
         return request.state
 
-    def confirm(self, request, user) -> str:
-        return self.approve(request, user, action=confirm_change)
+    def endorse(self, request, user) -> str:
+        return self.approve(request, user, action=endorse_change)
 
     def waive(self, request, *, by):
         tomorrow = timezone.now() + timedelta(days=1)
@@ -118,7 +118,7 @@ class Team:
         """Let members act on their inboxes, one at a time, and deploy the change."""
         while request.state == "awaiting_approval":
             user = type(self.ann).objects.get(pk=request.waiting_for[0])
-            (self.confirm if is_listed(request.rules, "can_confirm", user) else self.approve)(
+            (self.endorse if is_listed(request.rules, "can_confirm", user) else self.approve)(
                 request, user
             )
         assert request.state == "queued", request.blocking

@@ -89,7 +89,7 @@ def test_hosted_model_is_blocked_after_its_end_of_life(scene, client):
     assert "reached its end of life on 2020-01-31" in scene.request(release).blocking[0]
     client.force_login(scene.tom)
     page = client.get(reverse("releases:artifact-version", args=[model.pk])).content.decode()
-    assert all(text in page for text in ("Claimed", "End of life 2020-01-31", "chat-2"))
+    assert all(text in page for text in ("Self-reported", "End of life 2020-01-31", "chat-2"))
 
 
 @pytest.mark.parametrize(

@@ -33,7 +33,7 @@ def register_passkey(page: Page, *, password: str = PASSWORD, base_url: str = ""
     page.goto(f"{base_url}/accounts/security/passkeys/add/")
     if "/reauthenticate/" in page.url:
         page.get_by_label("Password").fill(password)
-        page.get_by_role("button", name="Confirm").click()
+        page.get_by_role("button", name="Continue").click()
     page.get_by_role("button", name="Add passkey").click()
     expect(page.get_by_text("Added the passkey.")).to_be_visible(timeout=30_000)
 

@@ -287,7 +287,7 @@ _COLUMNS: Final = {
     "waiver": "ID of the waiver",
     "voided_at": "Time the approval was invalidated (UTC); empty while it is valid",
     "gates_passed": "Number of gates that checked something and passed",
-    "confirmed_by": "Pseudonyms of those who confirmed it as the second person; not approvers",
+    "confirmed_by": "Pseudonyms of those who endorsed it as the second person; not approvers",
     "gates_not_applicable": "Gates that were not applicable, because they checked nothing",
     "report_only": "Y if the policy was not enforced and no approval was requested",
 }

@@ -200,7 +200,7 @@ class GitOpsExecutor(Executor):
         verified = watching.verify_live_state(
             work, optional=work.step(StepType.PLAN).record["job_digests"], may_remove_workloads=True
         )
-        unverified = "No cluster is watched, so what runs was not verified"
+        unverified = "No cluster is watched, so the live state was not verified"
         return Done(f"{work.step(StepType.APPLY).sentence} {verified or unverified}")
 
     def put_back(self, work: Work) -> list[str]:

@@ -56,7 +56,7 @@ def _wait_for_recovery(work: Work, step: DeploymentStep, change: Change) -> None
     commit, branch = step.record["landed"], change.config.branch
     summary = f"Commit {commit[:12]} reverts this deployment"
     if change.config.target.cluster is None:
-        raise PermanentError(f"{summary}, but no cluster is watched to confirm the result.")
+        raise PermanentError(f"{summary}, but no cluster is watched to verify the result.")
     if change.config.reconciler:
         wait_for_sync(work, step, change, commit, "before")
     with translate_read_errors():

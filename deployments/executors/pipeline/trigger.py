@@ -87,7 +87,7 @@ class TriggerField(ObjectField):
                 'Set "ref" to the branch or tag that has the deployment job, such as main.'
             )
         if kind not in KINDS_WITH_REF and ref:
-            errors.append('Remove "ref". For this kind, the address decides what runs.')
+            errors.append('Remove "ref". For this kind, the URL selects the job.')
         if not SECRET_NAME_PATTERN.fullmatch(value.get("secret", "")):
             errors.append('Set "secret" to the name of a project secret.')
         return errors

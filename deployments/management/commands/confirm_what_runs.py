@@ -16,16 +16,20 @@ class Command(BaseCommand):
     """The command-line equivalent of the ``/after-restore/`` page."""
 
     help = (
-        "After a database restore, confirm that you have checked the live state, so that "
+        "After a database restore, record that you have checked the live state, so that "
         "deployments resume."
     )
 
     def add_arguments(self, parser: ArgumentParser) -> None:
         parser.add_argument(
-            "--yes", action="store_true", help="confirm; without this flag, only show the impact"
+            "--yes",
+            action="store_true",
+            help="resume deployments; without this flag, only show the impact",
         )
         parser.add_argument(
-            "--by", metavar="USERNAME", help="the confirming user (default: the system account)"
+            "--by",
+            metavar="USERNAME",
+            help="the user who resumes them (default: the system account)",
         )
 
     def handle(self, *args: Any, **options: Any) -> None:

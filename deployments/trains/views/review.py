@@ -156,7 +156,7 @@ def _build_review(member: TrainMember, user: User, shared_notices: list[str]) ->
     can_confirm = is_awaiting and is_listed(request.rules, "can_confirm", user)
     can_approve = is_awaiting and user.pk in request.waiting_for and not can_confirm
     if can_confirm:
-        note = f"You cannot approve {request.label}. Open it to confirm the work of the others."
+        note = f"You cannot approve {request.label}. Open it to endorse the work of the others."
     elif can_approve:
         rules = " or ".join(get_approvable_rules(request.rules, user))
         note = f"Your approval counts toward {rules}." if rules else ""

@@ -59,7 +59,7 @@ def claim_for_job(
         return deployment
     if is_claimed_by_job(pk):
         raise NotAwaitingResult(
-            f"Another job has claimed {request.label}. If that job was lost, the deployment ends as "
+            f"Another job has picked up {request.label}. If that job was lost, the deployment ends as "
             f"errored at {deployment.give_up_at:%H:%M} UTC; then submit a new change request."
         )
     clearance = check_clearance(request)

@@ -105,7 +105,7 @@ class JobClaimView(BaseApiView):
 
     @api_operation(
         "gates",
-        "Claim a deployment for one job",
+        "Pick up a deployment for one job",
         name="gates_claim",
         body=JobClaimSerializer,
         response=ClaimedDeploymentSerializer,

@@ -60,7 +60,7 @@ def add_snapshot_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def handle_snapshot(client: ApiClient, args: argparse.Namespace) -> int:
-    """Report what runs in an environment, from a host or a scheduled job."""
+    """Report the live state of an environment, from a host or a scheduled job."""
     from socket import gethostname
 
     console, items, is_complete = client.console, [], True
@@ -145,7 +145,7 @@ def parse_running_image(text: str) -> dict[str, Any]:
     if match is None:
         raise CommandError(
             EXIT_USAGE,
-            f"{text:.200} has no SHA-256 digest, and a tag does not show what runs. Use "
+            f"{text:.200} has no SHA-256 digest, and a tag does not identify the content. Use "
             "IMAGE@sha256:…. Nothing was reported.",
         )
     return {

@@ -26,7 +26,7 @@ def confirm_subscription(pk: int, *, by: User) -> Subscription:
     subscription = lock_subscription(pk, by=by)
     require_can_add_destination(subscription.project, by)
     if subscription.paused_at is None:
-        raise InvalidState(f"Subscription {pk} is not paused, so it needs no confirmation.")
+        raise InvalidState(f"Subscription {pk} is not paused, so it cannot be resumed.")
     subscription.paused_at, subscription.destination_set_by = None, by
     subscription.save(update_fields=["paused_at", "destination_set_by"])
     record(

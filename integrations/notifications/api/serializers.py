@@ -38,7 +38,7 @@ class SubscriptionSerializer(serializers.Serializer[Any]):
     ended_because = serializers.CharField()
     paused_at = serializers.DateTimeField(
         allow_null=True,
-        help_text="When the user who added it lost access. Nothing is sent until it is confirmed.",
+        help_text="When the user who added it lost access. Nothing is sent until it is resumed.",
     )
     trouble = serializers.CharField(help_text="The error from the last failed delivery, if any.")
     confirmed_at = serializers.DateTimeField(

@@ -158,7 +158,7 @@ class ConfirmSubscriptionView(BaseApiView):
 
     @api_operation(
         "notifications",
-        "Confirm a paused subscription",
+        "Resume a paused subscription",
         name="subscriptions_confirm",
         response=SubscriptionSerializer,
         scope=Scope.ADMIN,

@@ -46,7 +46,7 @@ class Teams(Channel):
                 "This is an Office 365 connector URL, which Microsoft has retired. Create a workflow instead."
             )
         send_request(webhook_url, build_teams_payload(messages), hidden=[webhook_url])
-        return "Teams started the workflow. Check the channel to confirm that the message arrived."
+        return "Teams started the workflow. Check that the message arrived in the channel."
 
 
 def build_teams_payload(messages: Sequence[Message]) -> dict[str, Any]:

@@ -187,7 +187,7 @@ class ConfirmSubscriptionAction(PageAction, SubscriptionPage):
 
     def perform_action(self, fields: dict[str, Any]) -> str:
         confirm_subscription(self.subscription.pk, by=self.caller)
-        return "Subscription confirmed. Queued messages are being sent."
+        return "Subscription resumed. Queued messages are being sent."
 
 
 class EndSubscriptionAction(PageAction, SubscriptionPage):

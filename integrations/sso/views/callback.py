@@ -128,13 +128,13 @@ class Callback(View):
             # The browser can remove prompt and max_age from the request, which makes auth_time optional.
             if not self.provider.allow_unconfirmed_first_factor:
                 raise InvalidResponse(
-                    f"{self.provider.name} did not confirm that you signed in again just now, because "
+                    f"{self.provider.name} did not report that you signed in again just now, because "
                     "it sent no auth_time claim. An administrator must add that claim, or allow "
                     "adding a first passkey or authenticator app without it."
                 )
             return self._reauthenticate(attempt, profile, for_first_factor=True)
         raise InvalidResponse(
-            f"{self.provider.name} did not confirm that you signed in again just now. Try again, or "
+            f"{self.provider.name} did not report that you signed in again just now. Try again, or "
             "add a passkey or authenticator app to your account and confirm with that."
         )
 

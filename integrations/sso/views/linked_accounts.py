@@ -50,7 +50,7 @@ class LinkOwnAccount(PageAction, LinkedAccountsPage):
         methods = get_adapter().get_reauthentication_methods(self.caller)
         if not methods:
             raise NotPermitted(f"Sign out and sign in again before you link {provider.name}.")
-        messages.info(self.request, f"Confirm your identity, then link {provider.name} again.")
+        messages.info(self.request, f"Re-authenticate, then link {provider.name} again.")
         return redirect(f"{methods[0]['url']}?{urlencode({'next': self.get_success_url()})}")
 
 

@@ -37,7 +37,7 @@ class IdentityClaimsSection(InboxSection):
     """One task per project. Reads only the latest requests and merges; the action checks everything."""
 
     name = "identity_claims"
-    title = "Identities to confirm"
+    title = "Identities to verify"
     position = 13
     source = f"""(
             SELECT DISTINCT authored.projects[1] AS number, authored.projects[1] AS project_id
@@ -63,7 +63,7 @@ class IdentityClaimsSection(InboxSection):
             InboxRow(
                 key=f"identity-claims-{project.pk}",
                 url=reverse("catalog:unmatched-authors", args=[project.slug]),
-                title="Confirm your colleagues' addresses and usernames",
+                title="Verify your colleagues' addresses and usernames",
                 when=None,
                 reason=project.name,
                 ask="Until then, they count as unknown authors and reviewers.",

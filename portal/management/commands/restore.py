@@ -67,7 +67,7 @@ class Command(BaseCommand):
             f"Restored the backup of {restore.manifest.created_at}. The audit log verifies.\n"
             "Next steps:\n"
             "  1. Start Gatehouse.\n"
-            "  2. Check what is deployed, then confirm it at "
+            "  2. Check what is deployed, then resume deployments at "
             f"{settings.PUBLIC_URL}{reverse('portal:after-restore')}\n"
             "     or with confirm_what_runs --yes. Deployments are blocked until then."
         )

@@ -156,7 +156,7 @@ def _describe_model(state: SetupState, model: RegisteredModel) -> Iterator[str]:
     if state.find_assignee(OWNER, model.artifact.name):
         owner = "its owner is invited"
     mode = "automatically" if subscription.is_active else "manually"
-    yield f"{model.name}: {record.risk_tier} risk, {owner}. New versions are requested {mode}."
+    yield f"{model.name}: {record.risk_tier} risk tier, {owner}. New versions are requested {mode}."
     if subscription.skip_reason:
         yield f"Version {subscription.last_number} was not requested. {subscription.skip_reason}"
     for author in find_unmatched_trainers(state):

@@ -84,7 +84,7 @@ class PipelineForm(forms.Form):
         label="Default branch",
         initial="main",
         required=False,
-        help_text="The job that deploys one request runs here. Whoever can push a trusted branch or tag "
+        help_text="The job that deploys one request runs here. Anyone who can push a trusted branch or tag "
         "can act as CI, so protect both.",
         widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
     )

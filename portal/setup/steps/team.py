@@ -200,7 +200,7 @@ def find_understaffed_rules(state: SetupState) -> list[ApprovalRule]:
 
 def _needs_second_person(rule: ApprovalRule, state: SetupState) -> bool:
     policies = state.combined_policies.values()
-    return any(policy.accepts_confirmations and rule in policy.approvals for policy in policies)
+    return any(policy.accepts_endorsements and rule in policy.approvals for policy in policies)
 
 
 def _warn_about_authors(state: SetupState) -> Iterator[str]:

@@ -46,7 +46,7 @@ _NO_SELF_APPROVAL: Final = (
 )
 _CROSS_REVIEW: Final = (
     "Authors may approve, but every commit needs its approvals from other people. Requesters, release "
-    "creators and registrars cannot approve; they can confirm other people's commits."
+    "creators and registrars cannot approve; they can endorse other people's commits."
 )
 _UNKNOWN_AUTHORS: Final = {
     UnknownAuthorsAction.BLOCK: "Approval is blocked while the author of an item is unknown.",

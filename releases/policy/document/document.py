@@ -173,7 +173,7 @@ class Policy:
         return any(gate.code_review for gate in self.gates)
 
     @property
-    def accepts_confirmations(self) -> bool:
+    def accepts_endorsements(self) -> bool:
         """Whether requesters and registrars, who cannot approve, may confirm a change."""
         return self.cross_review or self.unknown_authors is UnknownAuthorsAction.SECOND_APPROVER
 

@@ -121,7 +121,7 @@ class Risk(ReasonCode):
     )
     MANUAL_VERSION = (
         "manual_version",
-        "A person registered a version, so its content and authors are a claim.",
+        "A person registered a version, so its content and authors are self-reported.",
         *_READ_COMMITS,
     )
     CLAIMED_HISTORY = (

@@ -33,13 +33,13 @@ class Wait(ReasonCode):
     )
     UNCONFIRMED_RESTORE = (
         "unconfirmed_restore",
-        "The database was restored from a backup, and nobody has confirmed the live state.",
+        "The database was restored from a backup, and no administrator has resumed deployments.",
         Actor.ADMINISTRATOR,
         "Check the live state, and acknowledge the restore.",
     )
     REGISTRY_UNAVAILABLE = (
         "registry_unavailable",
-        "The model registry cannot confirm the approved version. Gatehouse retries.",
+        "The model registry cannot verify the approved version. Gatehouse retries.",
     )
     MISSING_IMAGE = (
         "missing_image",

@@ -49,7 +49,7 @@ def count_approvals(
         row
         for row in current
         if any(row.person_id in rule.eligible for rule in review.rules)
-        and (row.person_id in review.confirmers) == (row.decision == ApprovalDecision.CONFIRMED)
+        and (row.person_id in review.endorsers) == (row.decision == ApprovalDecision.ENDORSED)
     ]
     review = review.with_reviewers({row.person_id for row in valid})
     return ApprovalCount(approvers, review, tuple(valid), contributors)

@@ -41,12 +41,10 @@ def check_policy(
             _NAMED_USERS_HINT
             if any(not rule.roles and rule.name in feasibility.rules for rule in rules)
             else "",
-            _SAME_PERSON_HINT if len(review.confirmers) > 1 else "",
+            _SAME_PERSON_HINT if len(review.endorsers) > 1 else "",
             _FIRST_RELEASE_HINT if has_whole_history else "",
         ]
-        short = [
-            row for row in review.rules if len(row.eligible - review.confirmers) < row.required
-        ]
+        short = [row for row in review.rules if len(row.eligible - review.endorsers) < row.required]
         reason = Blocker.TOO_FEW_APPROVERS(
             "{problem}", problem=feasibility.message, rules=[row.title or row.name for row in short]
         ).with_advice(" ".join(filter(None, hints)))

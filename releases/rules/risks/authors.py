@@ -28,7 +28,7 @@ def find_claimed_versions(context: ChangeContext) -> Iterator[Reason]:
             [*own, *([f"the included {join_first(earlier)}"] if earlier else ())]
         )
         risk = Risk.MANUAL_VERSION(
-            "{users} registered {versions} {method}. The content and its authors are that person's claim.",
+            "{users} registered {versions} {method}. The content and its authors are self-reported.",
             versions=versions,
             method=method,
         ).with_users({person.pk: person.display_name})
@@ -41,7 +41,7 @@ def find_claimed_history(context: ChangeContext) -> Iterator[Reason]:
         template = (
             "{version} counts its commits from {commit:.8}, the commit of a manually registered version. "
             if row.node.rests_on_claim
-            else "{users} registered {version} with the claim that commit {commit:.8} already runs. "
+            else "{users} registered {version}, and reported that commit {commit:.8} is already deployed. "
         ) + "Gatehouse has not verified this, and earlier commits and their authors may be missing."
         risk = Risk.CLAIMED_HISTORY(template, version=row.version, commit=row.node.base)
         yield risk.with_users({registrar.pk: registrar.username})

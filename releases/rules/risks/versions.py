@@ -72,7 +72,7 @@ def _list_undone(context: ChangeContext, *, downgrades: bool) -> str:
 
 
 def _describe_version_change(step: VersionChange, present: DeployedVersion) -> str:
-    note = "" if present.is_certain else " (deployment unconfirmed)"
+    note = "" if present.is_certain else " (deployment not verified)"
     return f"{present.version}{note} → {step.to.version}"
 
 

@@ -67,7 +67,7 @@ def test_sole_administrator_gets_out_from_the_message(db):
 
 
 def test_promotion_is_recorded_and_announced(site, mailoutbox):
-    with pytest.raises(NotPermitted, match="Confirm your identity"):
+    with pytest.raises(NotPermitted, match="Re-authenticate"):
         promote_user(site.sofia, by=site.admin)
     promote(site.sofia)
     assert len(find_events("catalog.superuser_added")) == 1

@@ -221,7 +221,7 @@ def test_unconfirmed_newer_deployment_invalidates_approval(governed):
     Deployment.objects.filter(pk=deployment.pk).update(give_up_at=timezone.now())
     time_out_deployment(deployment.pk)
     assert reevaluated(waiting).state == "awaiting_approval"
-    assert "payments-api 1.3 (deployment unconfirmed) → 1.2" in reevaluated(waiting).notices[0]
+    assert "payments-api 1.3 (deployment not verified) → 1.2" in reevaluated(waiting).notices[0]
 
 
 @pytest.mark.reasons("built_later")

@@ -107,7 +107,7 @@ def test_snapshot_shows_what_runs_after_deployment_without_release(db):
     assert count_unknown() == 0
     deploy("9.9")
     assert (count_unknown(), team.health, len(team.get()["doubts"])) == (2, "problem", 1)
-    assert "what runs is unknown" in team.get_page()
+    assert "the live state is unknown" in team.get_page()
     deploy(team.request(api := team.build("ben")).release.version)
     assert count_unknown() == 1
     team.report(api, worker)

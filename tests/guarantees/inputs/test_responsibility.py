@@ -129,4 +129,4 @@ def test_a_requester_who_lifts_a_block_on_a_model_needs_an_approver(db):
     request = team.request(model, by=team.ben)
     assert request.state == "awaiting_approval", request.blocking
     assert "closed a condition" in request.notices[0]
-    assert "confirmed the model card" in request.notices[1]
+    assert "approved the model card" in request.notices[1]

@@ -13,7 +13,7 @@ from catalog.actions.register_artifact_version import register_artifact_version
 from catalog.errors import DomainError
 from catalog.models import ArtifactVersion, Environment, User
 from catalog.protection.errors import ApprovalRequired
-from releases.actions.approve import approve, confirm_change
+from releases.actions.approve import approve, endorse_change
 from releases.actions.confirm_waiver import confirm_waiver
 from releases.actions.override import override_restrictions
 from releases.actions.submit import submit
@@ -115,7 +115,7 @@ class Case:
         is_disguised = request.requested_by_id != self.world.person.pk
         with self.attempt():
             if is_listed(request.rules, "can_confirm", self.world.person):
-                self.act(confirm_change, request.number, statement_digest=request.statement.digest)
+                self.act(endorse_change, request.number, statement_digest=request.statement.digest)
         with self.attempt():
             if request.state == "awaiting_approval":
                 self.act(approve, request.number, statement_digest=request.statement.digest)

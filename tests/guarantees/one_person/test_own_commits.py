@@ -7,7 +7,7 @@ account run.
 import pytest
 
 from releases.actions.add_quarantine import add_quarantine
-from releases.actions.approve import approve, confirm_change
+from releases.actions.approve import approve, endorse_change
 from releases.actions.submit import submit
 from releases.changes.list_rows import is_listed
 from releases.policy_presets import get_policy_presets
@@ -92,7 +92,7 @@ def approve_as_colleagues(case):
     def decide(request):
         while others := set(request.waiting_for) - {case.person.pk}:
             user = type(case.person).objects.get(pk=min(others))
-            action = confirm_change if is_listed(request.rules, "can_confirm", user) else approve
+            action = endorse_change if is_listed(request.rules, "can_confirm", user) else approve
             action(request.number, statement_digest=request.statement.digest, by=user)
             request.refresh_from_db()
 

@@ -45,7 +45,7 @@ def test_pages_lead_with_the_purpose_the_tier_and_the_gated_metric(make_team):
         "accuracy",
     ]
     assert "Ranks applicants." in response.text
-    assert "High risk model" in response.text
+    assert "Model risk tier: high" in response.text
     page = browser.get(f"/models/{version.model_id}/", follow=True).text
     assert all(text in page for text in ("val/profit", "12.5", "Awaiting approval"))
     rows = browser.get(f"/model-versions/{version.pk}/").context["metrics"]["rows"]

@@ -140,7 +140,7 @@ def test_user_can_report_whether_run_started(staffed, client_for):
     request = staffed.request()
     RetrainingRequest.objects.update(state="unclear", called_at=request.requested_at)
     tom = client_for("tom")
-    assert "Confirm the run in Airflow" in page_text(tom.get(url_for("retraining", request.pk)))
+    assert "Check the run in Airflow" in page_text(tom.get(url_for("retraining", request.pk)))
     rejected = tom.post(
         url_for("clear-retraining", request.pk), {"has_begun": "yes", "comment": ""}
     )

@@ -185,7 +185,7 @@ def test_deployment_waits_when_mlflow_has_been_unavailable_too_long(queued, fake
     Sync.objects.update(succeeded_at=timezone.now() - timedelta(hours=1))
     request = deploy(queued)
     assert request.state == "scheduled"
-    assert f"cannot confirm that {MODEL} 1 is still" in request.held_by[0]
+    assert f"cannot verify that {MODEL} 1 is still" in request.held_by[0]
 
 
 def test_disabled_registry_is_not_checked_and_does_not_block(queued, scored, fake_mlflow):

@@ -183,7 +183,7 @@ def test_copied_link_works_once_and_does_not_verify_the_address(link, oskar):
     assert ada.last_login and not may_reset_password(ada) and not find_accounts(AUTHOR)
     assert [claim.user for claim in find_identity_claims(AUTHOR)[AUTHOR[0]]] == [ada]
     client = signed_in_client(oskar)
-    assert "Confirm address" in text_of(client.get("/people/ada/"))
+    assert "Verify address" in text_of(client.get("/people/ada/"))
     client.post("/people/ada/identities/", {"kind": "email", "value": ADA})
     assert may_reset_password(ada) and find_accounts(AUTHOR) and not find_identity_claims(AUTHOR)
 

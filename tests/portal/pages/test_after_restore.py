@@ -29,14 +29,14 @@ def test_restore_banner_links_administrators_to_the_recovery_page(restored, as_)
     page = page_text(as_("admin").get("/"))
     assert "The database was restored" in page
     assert f'href="{PAGE}"' in page
-    assert "Confirm live state" not in page_text(as_("priya").get("/"))
+    assert "Resume deployments" not in page_text(as_("priya").get("/"))
 
 
 @pytest.mark.reasons("unconfirmed_restore")
 def test_confirmation_resumes_deployments(world, restored, as_):
     client = as_("admin")
     waiting = world.request()
-    assert "Confirm live state</button>" in page_text(client.get(PAGE))
+    assert "Resume deployments</button>" in page_text(client.get(PAGE))
     assert waiting.label in page_text(
         client.get(PAGE)
     )  # listed because no recovery data shows whether it was deployed
@@ -44,7 +44,7 @@ def test_confirmation_resumes_deployments(world, restored, as_):
     assert response.redirect_chain == [(PAGE, 302)]
     assert "Superseded change requests were withdrawn" in page_text(response)
     assert get_open_integrity_alerts() == []
-    assert "No restore is awaiting confirmation of the live state." in page_text(
+    assert "Deployments are not paused for a restore." in page_text(
         client.post(CONFIRM, follow=True)
     )
 

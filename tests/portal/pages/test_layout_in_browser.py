@@ -31,7 +31,11 @@ def test_filters_are_collapsed_on_a_phone(shared_world, signed_in, live_server):
     shared_world.request()
     page = signed_in("admin")
     page.set_viewport_size({"width": 390, "height": 844})
-    for path, label in (("change-requests", "Risk"), ("audit", "Actor"), ("dashboard", "Kind")):
+    for path, label in (
+        ("change-requests", "Risk tier"),
+        ("audit", "Actor"),
+        ("dashboard", "Kind"),
+    ):
         page.goto(f"{live_server.url}/{path}/")
         bar = page.get_by_role("form", name="Filters")
         assert bar.bounding_box()["height"] < 60, path

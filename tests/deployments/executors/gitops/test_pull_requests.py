@@ -117,7 +117,7 @@ def test_merge_during_a_freeze_is_reverted(scenario, forge, opened):
     forge.merge()
     deployment = turn(opened)
     assert deployment.state == "failed"
-    assert "no cluster is watched to confirm the result" in deployment.reason
+    assert "no cluster is watched to verify the result" in deployment.reason
     assert forge.repository.read("plain/api.yaml") == DEPLOYMENT
 
 

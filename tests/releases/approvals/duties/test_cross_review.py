@@ -84,13 +84,13 @@ def test_an_unknown_author_needs_two_people_without_approval_rules_too(db):
 def test_a_confirmation_is_no_approval(team):
     request = team.request(team.build("cai", by=team.ann), by=team.ben)
     for user in (team.ann, team.ben):
-        with pytest.raises(SelfApproval, match="You can confirm"):
+        with pytest.raises(SelfApproval, match="You can endorse"):
             team.approve(request, user)
-        assert team.confirm(request, user) == WAITING
-    with pytest.raises(AlreadyDecided, match="already confirmed"):
-        team.confirm(request, team.ann)
+        assert team.endorse(request, user) == WAITING
+    with pytest.raises(AlreadyDecided, match="already endorsed"):
+        team.endorse(request, team.ann)
     with pytest.raises(NotAnApprover):
-        team.confirm(request, team.cai)
+        team.endorse(request, team.cai)
     assert team.approve(request, team.cai) == "queued"
 
 
@@ -102,7 +102,7 @@ def test_a_requester_confirms_in_the_browser_and_the_api_until_the_statement_cha
     page = team.browser(team.ann).post(
         f"/change-requests/{request.label}/confirm/", body, follow=True
     )
-    assert "You confirmed this request" in page.text
+    assert "You endorsed this request" in page.text
 
     team.upload(version, PASSED + b" ")
     assert team.approve(team.refresh(request), team.ben) == WAITING
@@ -132,8 +132,8 @@ def test_a_stored_policy_accepts_neither_authors_nor_confirmations(db):
     request = team.request(version, by=team.ben)
     with pytest.raises(SelfApproval, match="authored a commit"):
         team.approve(request, team.ann)
-    with pytest.raises(NotAnApprover, match="accepts no confirmations"):
-        team.confirm(request, team.ben)
+    with pytest.raises(NotAnApprover, match="accepts no endorsements"):
+        team.endorse(request, team.ben)
 
 
 def test_an_author_and_their_delegate_count_once(db):

@@ -3,7 +3,7 @@
 import pytest
 
 from catalog.models import Environment
-from releases.actions.approve import confirm_change
+from releases.actions.approve import endorse_change
 from releases.actions.reject import reject
 from releases.actions.unpin import unpin_environment
 from releases.context.change import ChangeContext
@@ -125,7 +125,7 @@ def test_promotion_that_removes_commits_needs_two_people(scene, policy, like):
     ship(scene, request(scene, 2, like=like), scene.tom)
     change = approve_as(scene.request(first.release, by=scene.dana), scene.tom)
     assert (change.state, change.unknown_authors) == ("awaiting_approval", [{}])
-    confirm_change(change.number, statement_digest=change.statement.digest, by=scene.dana)
+    endorse_change(change.number, statement_digest=change.statement.digest, by=scene.dana)
     ship(scene, change)
 
 
