@@ -12,7 +12,7 @@ from catalog.actions.stop_revoked_token_work import (
     stop_work_from_revoked_tokens,
 )
 from catalog.actions.sync_delegations import sync_all_delegations
-from catalog.derived.maintenance import compare_table, get_derived_tables, refresh_stale_answers
+from catalog.derived.maintenance import compare_table, get_derived_tables, refresh_derived_tables
 
 
 @shared_task(name="catalog.expire_memberships", soft_time_limit=300, time_limit=330)
@@ -54,7 +54,7 @@ def sweep_erasures() -> None:
 @shared_task(name="catalog.sweep_derived_tables", soft_time_limit=300)
 def sweep_derived_tables() -> None:
     """Derive the stale and missing answers, such as all of them after an upgrade."""
-    refresh_stale_answers()
+    refresh_derived_tables()
 
 
 @shared_task(name="catalog.compare_derived_tables")

@@ -23,8 +23,8 @@ def get_derived_tables() -> list[DerivedTable[Any]]:
     return [resolve_name(path) for path in DERIVED_TABLES]
 
 
-def refresh_stale_answers() -> None:
-    """Derive the stale and missing answers, for a limited time."""
+def refresh_derived_tables() -> None:
+    """Recompute the stale and missing rows of each derived table, for a limited time."""
     for table in get_derived_tables():
         deadline = time.monotonic() + SWEEP_SECONDS
         table.spread_marks()

@@ -37,7 +37,7 @@ def discard_proposals() -> AbstractContextManager[None]:
 
 
 def dry_run() -> AbstractContextManager[None]:
-    """Store no confirmations either. The caller must roll back everything that the block does."""
+    """Store neither proposals nor confirmations. The caller must roll back the block's other writes."""
     return _use(ProposalContext(stores_proposals=False, stores_confirmations=False))
 
 

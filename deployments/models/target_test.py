@@ -51,7 +51,7 @@ class TargetTest(models.Model):
     """The models and prompts that could be bound; see ``deployments.targets.model_offers``."""
 
     inventory = models.JSONField(null=True, blank=True)
-    """What an import would register; see ``deployments.live_state.importing.inventory``."""
+    """What an import would register; see ``deployments.targets.importing.inventory``."""
 
     objects = TargetTestQuerySet.as_manager()
 

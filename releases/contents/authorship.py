@@ -81,7 +81,7 @@ def match_authors(credited: Sequence[AuthorCredit]) -> ReleaseAuthors:
         credit
         for credit in unmatched
         if not _is_before_start(credit)
-        and (needs_account(credit.author) or _hides_author(credit, credited))
+        and (needs_account(credit.author) or _is_merge_committer_without_author(credit, credited))
     ]
     return ReleaseAuthors(
         known={pk: _describe_contribution(credit) for pk, credit in matches},
@@ -122,7 +122,9 @@ def _match_claimants(unmatched: Sequence[AuthorCredit]) -> Iterator[tuple[int, A
     return ((claim.user_id, credit) for key, credit in keys for claim in claims.get(key, ()))
 
 
-def _hides_author(credit: AuthorCredit, credited: Sequence[AuthorCredit]) -> bool:
+def _is_merge_committer_without_author(
+    credit: AuthorCredit, credited: Sequence[AuthorCredit]
+) -> bool:
     """A Git provider commits for someone else, so it is never a commit's only author."""
     if not is_merge_committer(credit.author):
         return False

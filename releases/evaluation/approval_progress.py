@@ -69,7 +69,7 @@ def _serialize_second_person(
     holders: Sequence[int],
     unreviewed: Sequence[int],
 ) -> dict[str, Any]:
-    if not review.needs_more_than_count:
+    if not review.may_need_extra_reviewers:
         return {}
     waiting = [] if review.quorum.met else [pk for pk in holders if pk not in review.reviewers]
     endorsers = review.get_useful_endorsers()

@@ -213,7 +213,7 @@ def _have_paths(*reports: Evidence) -> bool:
     return all(_stored_run(report).path for report in reports)
 
 
-def may_be_another_job(earlier: Evidence, later: Evidence) -> bool:
+def may_come_from_different_jobs(earlier: Evidence, later: Evidence) -> bool:
     """Return whether an unnamed report came from another path, and is no retry of failed tests."""
     if later.named_by == ReportNameSource.SENDER:
         return False
@@ -311,7 +311,7 @@ def _may_be_rerun(earlier: Evidence, later: Evidence, kind: Kind) -> bool:
     return (
         covers_platform(now, before)
         and not kind.is_newer(earlier.facts, later.facts)
-        and (ignores_path or not may_be_another_job(earlier, later))
+        and (ignores_path or not may_come_from_different_jobs(earlier, later))
     )
 
 

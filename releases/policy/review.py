@@ -73,7 +73,7 @@ class ReviewProgress:
         return self.needs_two_people and not solve_quorum(self._two_people, self.reviewers).met
 
     @property
-    def needs_more_than_count(self) -> bool:
+    def may_need_extra_reviewers(self) -> bool:
         """Whether each rule's own number of approvals may not be enough."""
         return self.needs_two_people or bool(self.authors)
 
@@ -106,7 +106,7 @@ class ReviewProgress:
     @cached_property
     def _needed_people(self) -> frozenset[int]:
         needed = set(find_needed_approvers(self._approval_rules, self.reviewers))
-        if not self.needs_more_than_count:
+        if not self.may_need_extra_reviewers:
             return frozenset(needed)
         if len(self.authors) == 1 and not self.endorsers and not self.needs_two_people:
             needed.difference_update(*self.authors.values())  # there is nothing else to review
@@ -123,7 +123,7 @@ class ReviewProgress:
         """Rule name → the people who have reviewed, and the fewest that must. Every surface shows these."""
         best = self
         authors = {person for group in self.authors.values() for person in group}
-        while self.needs_more_than_count and not best.quorum.met:
+        while self.may_need_extra_reviewers and not best.quorum.met:
             if not (people := best.get_needed_people() - best.reviewers):
                 break
             best = best.with_reviewers(

@@ -9,7 +9,7 @@ from releases.context.change import ChangeContext
 from releases.context.reports import FAILED_OUTCOMES
 from releases.evidence.current_reports import get_effective_results
 from releases.evidence.related_reports import exclude_rerun_reports, is_about_earlier_build
-from releases.evidence.replacement import may_be_another_job
+from releases.evidence.replacement import may_come_from_different_jobs
 from releases.gates.explanations import describe_by_kind
 from releases.models import Evidence
 from releases.rules.gates.gate_finding import GateFinding
@@ -127,7 +127,7 @@ def _check_replacement(
     reruns = [row for row in later if not _overrides(row, report)]
     if later and not reruns:
         yield report, Replacement.MANUAL
-    elif reruns and all(may_be_another_job(report, row) for row in reruns):
+    elif reruns and all(may_come_from_different_jobs(report, row) for row in reruns):
         yield report, Replacement.OTHER_PATH
 
 

@@ -16,7 +16,7 @@ from django.db import connection
 from psycopg import sql
 
 from audit.models import Event
-from catalog.derived.maintenance import refresh_stale_answers
+from catalog.derived.maintenance import refresh_derived_tables
 from catalog.models import ConfigChange, Identity, Project, User
 from integrations.ci_gates.models import GateConnection
 from integrations.notifications.actions.subscribe import subscribe
@@ -305,7 +305,7 @@ def test_outsiders_never_see_a_marker(settings, tmp_path, server, caplog):
         by=lena,
     )
     server.answers["POST /"] = (200, {})
-    refresh_stale_answers()
+    refresh_derived_tables()
     queue_all()
     send_due()
     pack_builder = PackBuilder(settings.LOG_ROOT)

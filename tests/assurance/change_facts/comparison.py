@@ -14,7 +14,7 @@ from assurance.dora_metrics.calculation import compute_dora_report
 from assurance.dora_metrics.outcomes import list_outcomes
 from assurance.dora_metrics.scope import ReportScope
 from assurance.dora_metrics.waiting import compute_approval_waits
-from catalog.derived.maintenance import refresh_stale_answers
+from catalog.derived.maintenance import refresh_derived_tables
 from catalog.models import Project
 from releases.models import RecordCorrection
 
@@ -22,7 +22,7 @@ CHECKS = [check for check in get_all_checks().values() if check.is_about_changes
 
 
 def store():
-    refresh_stale_answers()
+    refresh_derived_tables()
     CHANGE_FACTS.refresh(
         RecordCorrection.objects.values_list("record", flat=True)
     )  # they mark their change

@@ -25,7 +25,7 @@ from audit.tlog.keys import SignatureType, SigningKey
 from audit.verify import gatehouse_verify as verifier
 from catalog.actions.end_membership import end_membership
 from catalog.actions.update_environment import update_environment
-from catalog.derived.maintenance import refresh_stale_answers
+from catalog.derived.maintenance import refresh_derived_tables
 from catalog.models import get_system_user
 from common.leases import LeaseLost
 from deployments.audit_events import DeploymentEvent
@@ -405,7 +405,7 @@ def test_build_records_progress_steps(world, pack_builder):
 
 def test_control_pack_ignores_stored_outcomes(world, pack_builder):
     world.deployed()
-    refresh_stale_answers()
+    refresh_derived_tables()
     ChangeFacts.objects.update(outcomes=b"")
     assert run_check("approved-before-deployment").cases == 0, "the page trusts the falsified row"
     pack = pack_builder.pack(world.audrey, project="payments", control="soc2/CC8.1")

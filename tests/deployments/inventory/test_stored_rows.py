@@ -8,7 +8,7 @@ import pytest
 from django.db import connection
 from django.utils import timezone
 
-from catalog.derived.maintenance import refresh_stale_answers
+from catalog.derived.maintenance import refresh_derived_tables
 from catalog.errors import DomainError
 from catalog.models import Artifact, ArtifactVersion, Bar, Environment
 from deployments.actions.submit_manual_result import submit_manual_result
@@ -174,7 +174,7 @@ def test_stored_rows_equal_a_fresh_derivation(world, monkeypatch, seed):
 
     for step in actions.random.sample(steps * 3, len(steps) * 3):
         if actions.random.random() < 0.8:
-            refresh_stale_answers()
+            refresh_derived_tables()
         with suppress(DomainError):  # such as a quarantine that exists already
             getattr(actions, step)(actions.random.choice(worlds))
             done.add(step)

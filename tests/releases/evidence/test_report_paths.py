@@ -9,7 +9,7 @@ import pytest
 from releases.actions.add_evidence import add_evidence
 from releases.evidence.current_reports import get_effective_results
 from releases.evidence.multi_file import ReportFile
-from releases.evidence.replacement import UploadMetadata, may_be_another_job
+from releases.evidence.replacement import UploadMetadata, may_come_from_different_jobs
 from releases.evidence.report_paths import get_path_key
 from releases.models import Evidence
 from tests import factories
@@ -177,4 +177,4 @@ def test_call_can_be_repeated_after_rerunning_only_the_failed_job(upload):
 def test_withdrawing_a_matrix_with_one_of_its_cells_is_no_rerun(upload):
     matrix = upload({"py39/junit.xml": suite(fails=True), "py312/junit.xml": suite(fails=True)})
     upload({"py39/junit.xml": suite()}, replaces=[matrix.pk])
-    assert may_be_another_job(*Evidence.objects.order_by("pk"))
+    assert may_come_from_different_jobs(*Evidence.objects.order_by("pk"))
