@@ -14,6 +14,10 @@ from catalog.actions.issue_token import issue_token
 from catalog.actions.register_artifact_version import register_artifact_version
 from catalog.models import Project, Role, ServiceAccount, TokenScope, User, get_system_user
 from common.db.compiled_query import compiled_query
+from releases.actions.create_policy import create_policy
+from releases.actions.publish_policy import publish_policy
+from releases.actions.save_policy_version import save_policy_version
+from releases.models import Policy, PolicyVersion
 
 PASSWORD = "three-quiet-harbours"
 
@@ -113,6 +117,13 @@ def token(account: User, scopes=None, days: float = 30) -> str:
         by=get_system_user(),
     )
     return plain
+
+
+def policy(name: str, document: dict) -> PolicyVersion:
+    """Publish the document as the next version of a policy, which is created if it is missing."""
+    by = admin()
+    row = Policy.objects.filter(name=name).first() or create_policy(name=name, by=by)
+    return publish_policy(save_policy_version(row, document=document, by=by), by=by)
 
 
 def digest(text: str) -> str:

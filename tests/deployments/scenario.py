@@ -9,7 +9,7 @@ from functools import cached_property, partial
 import httpx
 from django.utils import timezone
 
-from catalog.models import Environment, Project, get_system_user
+from catalog.models import get_system_user
 from deployments.actions.add_binding import BindingSpec, add_binding
 from deployments.actions.create_cluster import create_cluster
 from deployments.actions.set_target import TargetSpec, set_target
@@ -19,14 +19,10 @@ from deployments.clients.kubernetes import connect
 from deployments.models import Cluster, Deployment
 from deployments.runner.dry_run import dry_run
 from devkit.foreground import deploy_and_wait
-from releases.actions.activate_policy import activate_policy
-from releases.actions.create_policy import create_policy
-from releases.actions.create_release import create_release
-from releases.actions.publish_policy import publish_policy
-from releases.actions.save_policy_version import save_policy_version
 from releases.actions.submit import submit
-from releases.models import ChangeRequest, Release
+from releases.models import ChangeRequest
 from tests import factories
+from tests.support.project_scenario import ProjectScenario
 from tests.support.wait import wait_for
 
 NAMESPACE = "payments"
@@ -42,41 +38,17 @@ call = partial(httpx.request, verify=False)
 """Send a request to the sandbox cluster. It uses plain HTTP, and loading CA certificates is slow."""
 
 
-@dataclass
-class DeploymentScenario:
+class DeploymentScenario(ProjectScenario):
     """The payments project and its environments. Methods default to ``staging``."""
 
-    project: Project
-    staging: Environment
-    production: Environment
-    count: int = 0
+    default_policy = NO_APPROVALS_POLICY
 
     @classmethod
     def make(cls) -> "DeploymentScenario":
         project = factories.staffed_project("payments")
-        scenario = cls(project, *project.environments.order_by("position"))
+        scenario = cls.for_project(project)
         scenario.policy("nobody-signs")
         return scenario
-
-    @classmethod
-    def load(cls) -> "DeploymentScenario":
-        """Load the scenario that an earlier call created, using fresh model instances."""
-        project = Project.objects.get(slug="payments")
-        return cls(project, *project.environments.order_by("position"))
-
-    def policy(self, name: str, only: Environment | None = None, **changes) -> None:
-        """Activate a policy in one environment, or in both."""
-        admin = factories.admin()
-        policy = create_policy(name=name, by=admin)
-        draft = save_policy_version(policy, document={**NO_APPROVALS_POLICY, **changes}, by=admin)
-        version = publish_policy(draft, by=admin)
-        for environment in [only] if only else (self.staging, self.production):
-            activate_policy(environment, version, by=admin)
-
-    @cached_property
-    def oskar(self):
-        """The project's administrator."""
-        return factories.person("oskar")
 
     def set_executor(self, executor: str, environment=None, **more):
         spec = TargetSpec(executor=executor, **more)
@@ -92,38 +64,33 @@ class DeploymentScenario:
         )
 
     def bind(self, artifact="payments-api", workload="api", environment=None, **more):
-        version = factories.version(self.project, artifact, f"0.0.{self._next()}")
+        version = factories.version(self.project, artifact, f"0.0.{self.next_number()}")
         spec = BindingSpec(**{"workload": workload, "container": "app", **more})
         return add_binding(environment or self.staging, version.artifact, spec, by=self.oskar)
 
     def bind_model(self, artifact="fraud-model", workload="fraud", environment=None, **more):
-        version = factories.version(self.project, artifact, f"0.0.{self._next()}", kind="model")
+        version = factories.version(
+            self.project, artifact, f"0.0.{self.next_number()}", kind="model"
+        )
         defaults = {"workload": workload, "model_format": "sklearn", "canary_hold_seconds": 0}
         spec = BindingSpec(workload_kind="InferenceService", **{**defaults, **more})
         return add_binding(environment or self.staging, version.artifact, spec, by=self.oskar)
 
     def model(self, artifact="fraud-model", version="", **fields):
-        label = version or f"1.0.{self._next()}"
+        label = version or f"1.0.{self.next_number()}"
         fields.setdefault("uri", f"s3://models/{artifact}/{label}/")
         return factories.version(self.project, artifact, label, kind="model", **fields)
 
     def version(self, artifact="payments-api", version="", **fields):
-        return factories.version(self.project, artifact, version or f"1.0.{self._next()}", **fields)
+        return factories.version(
+            self.project, artifact, version or f"1.0.{self.next_number()}", **fields
+        )
 
     def request(self, *versions, environment=None, **more) -> ChangeRequest:
         """Submit a change request for these versions and assert that it needs no fix or approval."""
         change_request = self.submit(*versions, environment=environment, **more)
         assert change_request.state not in {"blocked", "awaiting_approval"}, change_request.blocking
         return change_request
-
-    def create_release(self, *versions) -> Release:
-        """Create a release of these versions."""
-        return create_release(
-            self.project,
-            version=f"2026.{self._next()}",
-            artifact_versions=[version.pk for version in versions],
-            by=factories.admin(),
-        )
 
     def submit(self, *versions, environment=None, release=None, **more) -> ChangeRequest:
         """Submit a change request, perform its dry run and return it in any resulting state."""
@@ -145,10 +112,6 @@ class DeploymentScenario:
             wait_for(lambda: not checking.exists(), seconds=120, every=0.05)
             change_request.refresh_from_db()
         return change_request
-
-    def _next(self) -> int:
-        self.count += 1
-        return self.count
 
 
 def run(change_request: ChangeRequest, worker: str = "celery@one") -> Deployment | None:

@@ -13,9 +13,6 @@ from catalog.permissions import GlobalPermission
 from deployments.actions.set_target import TargetSpec, set_target
 from integrations.alerts.actions.create_source import create_alert_source
 from releases.actions.activate_policy import activate_policy
-from releases.actions.create_policy import create_policy
-from releases.actions.publish_policy import publish_policy
-from releases.actions.save_policy_version import save_policy_version
 from tests import factories
 from tests.guarantees.ledger import Policy, Rules
 from tests.guarantees.oracle import COMPANY_CALENDAR_MANAGER, POLICY_EDITORS
@@ -145,11 +142,7 @@ def _publish(policy: Policy):
         document["reauthentication"] = "passkey"
     if policy.allows_standard_patches:
         document["standard"] = {"largest_jump": "patch"}
-    admin = factories.admin()
-    draft = save_policy_version(
-        create_policy(name=policy.name, by=admin), document=document, by=admin
-    )
-    return publish_policy(draft, by=admin)
+    return factories.policy(policy.name, document)
 
 
 def _build_rules(rules: Rules, **fields) -> list[dict]:

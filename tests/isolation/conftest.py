@@ -4,12 +4,6 @@ import pytest
 
 
 @pytest.fixture
-def world(cached_world):
-    """The project ``payments``, which ``oskar`` administers."""
-    return cached_world
-
-
-@pytest.fixture
 def lending(world):
     """Another project, which ``lena`` administers."""
     from tests import factories  # noqa: PLC0415 -- needs Django

@@ -155,7 +155,7 @@ class Scenario:
         production = create_environment(project, name=PRODUCTION, tier="production", by=admin)
         hidden = World(project, staging, production)
         other = factories.project(NEIGHBOR)
-        neighbor = World(other, *other.environments.order_by("position"))
+        neighbor = World.for_project(other)
         hidden.policy("standard")
         document = PolicyVersion.objects.get(policy__name="standard").document | {
             "description": TEXT

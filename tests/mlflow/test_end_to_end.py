@@ -19,10 +19,7 @@ from models_registry.actions.create_registry import RegistrySpec, create_registr
 from models_registry.models import Finding, ModelVersion
 from models_registry.sync.webhooks import build_webhook_url
 from releases.actions.activate_policy import activate_policy
-from releases.actions.create_policy import create_policy
 from releases.actions.create_release import create_release
-from releases.actions.publish_policy import publish_policy
-from releases.actions.save_policy_version import save_policy_version
 from releases.actions.submit import submit
 from releases.models import ChangeRequest
 from tests import factories
@@ -163,8 +160,7 @@ def sign_in(page, live_server):
 
 def activate(environment, name, document):
     admin = factories.admin()
-    draft = save_policy_version(create_policy(name=name, by=admin), document=document, by=admin)
-    activate_policy(environment, publish_policy(draft, by=admin), by=admin)
+    activate_policy(environment, factories.policy(name, document), by=admin)
 
 
 def wait_for_import(number):

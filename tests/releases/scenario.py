@@ -24,12 +24,10 @@ from catalog.models import (
 )
 from releases.actions.activate_policy import activate_policy
 from releases.actions.add_evidence import add_evidence
-from releases.actions.create_policy import create_policy
-from releases.actions.create_release import create_release
-from releases.actions.publish_policy import publish_policy
-from releases.actions.save_policy_version import save_policy_version
 from releases.actions.submit import submit
 from releases.models import ChangeRequest, Evidence, PolicyVersion, Release
+from tests import factories
+from tests.support.project_scenario import ProjectScenario
 
 TESTS_PASS = {
     "name": "tests",
@@ -72,16 +70,12 @@ def digest(seed: object) -> str:
     return canonical_digest(str(seed))
 
 
-@dataclass
-class Scene:
-    """The scenario's objects. Users are attributes, such as ``scene.priya``."""
+@dataclass(kw_only=True)
+class Scene(ProjectScenario):
+    """Has its own users, and a CI account that builds and requests."""
 
-    project: Project
-    staging: Environment
-    production: Environment
     admin: User
     people: dict[str, User] = field(default_factory=dict)
-    count: int = 0
 
     def __getattr__(self, name: str) -> User:
         try:
@@ -138,23 +132,13 @@ class Scene:
         if tested:
             for version in versions:
                 self.evidence(version, junit())
-        self.count += 1
-        return create_release(
-            self.project,
-            version=f"2026.{self.count}",
-            artifact_versions=[version.pk for version in versions],
-            by=by or self.ci,
-        )
+        return self.create_release(*versions, by=by or self.ci)
 
-    def policy(self, name: str = "standard", **changes: Any) -> PolicyVersion:
-        from releases.models import Policy  # noqa: PLC0415 -- only here
-
-        policy = Policy.objects.filter(name=name).first() or create_policy(name=name, by=self.admin)
-        version = save_policy_version(policy, document=policy_document(**changes), by=self.admin)
-        return publish_policy(version, by=self.admin)
+    def publish_policy(self, name: str = "standard", **changes: Any) -> PolicyVersion:
+        return factories.policy(name, policy_document(**changes))
 
     def use_policy(self, environment: Environment = None, **changes: Any) -> PolicyVersion:
-        version = self.policy(**changes)
+        version = self.publish_policy(**changes)
         activate_policy(environment or self.staging, version, by=self.admin)
         return version
 
@@ -181,7 +165,7 @@ def make_scene() -> Scene:
     production = Environment.objects.create(
         project=project, name="production", tier="production", position=2
     )
-    scene = Scene(project, staging, production, admin)
+    scene = Scene(project, staging, production, admin=admin)
     scene.person("ci", "ci")
     User.objects.filter(username="ci").update(kind="service")
     scene.people["ci"].refresh_from_db()

@@ -14,11 +14,8 @@ from deployments.runner.deploy import run_deployment
 from releases.actions.activate_policy import activate_policy
 from releases.actions.add_evidence import add_evidence
 from releases.actions.approve import approve, endorse_change
-from releases.actions.create_policy import create_policy
 from releases.actions.create_release import create_release
-from releases.actions.publish_policy import publish_policy
 from releases.actions.reevaluate import reevaluate
-from releases.actions.save_policy_version import save_policy_version
 from releases.actions.submit import submit
 from releases.actions.waive import waive_gate
 from releases.changes.list_rows import is_listed
@@ -48,10 +45,7 @@ class Team:
             setattr(self, name, factories.member(name, self.project, role))
         set_target(self.production, TargetSpec(executor="manual"), by=admin)
         document = get_policy_presets()[preset]["document"] | changes
-        draft = save_policy_version(
-            create_policy(name="orders", by=admin), document=document, by=admin
-        )
-        activate_policy(self.production, publish_policy(draft, by=admin), by=admin)
+        activate_policy(self.production, factories.policy("orders", document), by=admin)
         if protected:
             self.protect()
 

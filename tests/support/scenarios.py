@@ -1,6 +1,11 @@
-"""The cached fixtures that several test directories share."""
+"""The scenarios that several test directories share.
+
+A directory or file can override `world`, `scenario` or `scene`, and build on the cached fixture.
+"""
 
 # ruff: noqa: PLC0415 -- Django is not loaded yet when pytest imports this file
+
+import pytest
 
 from tests.support.cached_fixtures import cached_fixture
 
@@ -72,3 +77,18 @@ def cached_company():
     from tests.portal.search.company import make_company
 
     return make_company()
+
+
+@pytest.fixture
+def world(cached_world):
+    return cached_world
+
+
+@pytest.fixture
+def scenario(cached_scenario):
+    return cached_scenario
+
+
+@pytest.fixture
+def scene(cached_scene):
+    return cached_scene

@@ -12,7 +12,6 @@ from catalog.models import Environment
 from deployments.actions.submit_manual_result import submit_manual_result
 from deployments.runner.deploy import run_deployment
 from releases.actions.activate_policy import activate_policy
-from releases.actions.create_policy import create_policy
 from releases.actions.publish_policy import publish_policy
 from releases.actions.reevaluate import reevaluate
 from releases.actions.save_policy_version import save_policy_version
@@ -25,11 +24,6 @@ from tests.releases.team import Team
 from tests.support.api_clients import create_api_client
 
 PAYMENTS = ControlScope(projects=("payments",))
-
-
-@pytest.fixture
-def world(cached_world):
-    return cached_world
 
 
 def check(name, scope=PAYMENTS):
@@ -171,8 +165,7 @@ def test_modified_preset_is_an_exception_unless_it_only_adds_promotion_order(
     admin, since = factories.admin(), ControlScope(projects=("payments",), since=timezone.now())
     document = get_policy_presets()["soc-2"]["document"]
     document = document | change if change else get_former_document(document)
-    draft = save_policy_version(create_policy(name="soc-2", by=admin), document=document, by=admin)
-    activate_policy(world.production, publish_policy(draft, by=admin), by=admin)
+    activate_policy(world.production, factories.policy("soc-2", document), by=admin)
     assert check("policies-activated-by-others", since).exceptions == exceptions
 
 

@@ -2,12 +2,6 @@ import pytest
 
 
 @pytest.fixture
-def world(cached_world):
-    """Return a sample project with manual deployments."""
-    return cached_world
-
-
-@pytest.fixture
 def as_(client):
     """Return a function that signs the test client in as a sample user."""
     from tests import factories  # noqa: PLC0415 -- needs Django

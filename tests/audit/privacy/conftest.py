@@ -25,11 +25,6 @@ def pack_builder(transactional_db, settings, tmp_path):
 
 
 @pytest.fixture
-def world(cached_world):
-    return cached_world
-
-
-@pytest.fixture
 def officers(db):
     """Vera and Dora, who have the manage_privacy permission."""
     from catalog.actions.set_global_permissions import set_global_permissions  # noqa: PLC0415 -- needs Django

@@ -10,9 +10,6 @@ from catalog.models import ConfigChange
 from catalog.protection.errors import ApprovalRequired
 from catalog.protection.review import replay_action
 from tests import factories
-from tests.integrations.ci_gates.conftest import world
-
-__all__ = ["world"]
 
 
 def set_paths(world, setting):

@@ -12,9 +12,6 @@ from deployments.actions.add_binding import BindingSpec, add_binding
 from deployments.actions.create_cluster import create_cluster
 from deployments.actions.set_target import TargetSpec, set_target
 from releases.actions.activate_policy import activate_policy
-from releases.actions.create_policy import create_policy
-from releases.actions.publish_policy import publish_policy
-from releases.actions.save_policy_version import save_policy_version
 from releases.models import Policy
 from tests import factories
 from tests.support.api_clients import create_api_client
@@ -52,9 +49,7 @@ class ProtectionScenario:
         update_environment(self.production, protected=True, by=self.admin)
 
     def policy(self, **changes):
-        policy = create_policy(name=f"policy-{Policy.objects.count()}", by=self.admin)
-        draft = save_policy_version(policy, document=POLICY | changes, by=self.admin)
-        return publish_policy(draft, by=self.admin)
+        return factories.policy(f"policy-{Policy.objects.count()}", POLICY | changes)
 
     def target(self, namespace):
         return TargetSpec(executor="kubernetes", cluster=self.cluster, namespace=namespace)

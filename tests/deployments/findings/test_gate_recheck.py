@@ -16,11 +16,6 @@ from tests.portal.pages.sample_project import FAILED, PASSED, POLICY
 from tests.support.broker import capture_tasks, get_keys
 
 
-@pytest.fixture
-def world(cached_world):
-    return cached_world
-
-
 def open_findings(environment):
     return list(Finding.objects.unsettled().filter(environment=environment))
 

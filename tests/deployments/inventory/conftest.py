@@ -2,11 +2,6 @@ import pytest
 
 
 @pytest.fixture
-def world(cached_world):
-    return cached_world
-
-
-@pytest.fixture
 def find(world, client):
     """Return a function that queries the API as the security engineer."""
     client.force_login(world.sofia)

@@ -32,11 +32,6 @@ def pipeline(raw, features, name="features"):
     ).encode()
 
 
-@pytest.fixture
-def scene(cached_scene):
-    return cached_scene
-
-
 def train_model(scene, md5=ONE, artifact="credit"):
     version = model(scene, artifact=artifact, datasets=[])
     scene.evidence(version, lock(md5), kind="dvc")

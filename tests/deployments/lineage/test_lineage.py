@@ -4,7 +4,6 @@ import io
 from datetime import timedelta
 from itertools import pairwise
 
-import pytest
 from django.db import connection
 from django.test.utils import CaptureQueriesContext
 from django.urls import reverse
@@ -37,11 +36,6 @@ from tests.releases.model_review.test_comparison import mark_deployed, model
 from tests.releases.model_review.test_data_changes import ONE, TWO, lock
 
 NOW = "2026-11-01T00:00:00Z"
-
-
-@pytest.fixture
-def scene(cached_scene):
-    return cached_scene
 
 
 # Building the graph

@@ -8,10 +8,7 @@ from django.utils import timezone
 from deployments.actions.submit_manual_result import submit_manual_result
 from deployments.models import Deployment
 from releases.actions.activate_policy import activate_policy
-from releases.actions.create_policy import create_policy
-from releases.actions.publish_policy import publish_policy
 from releases.actions.reevaluate import reevaluate
-from releases.actions.save_policy_version import save_policy_version
 from releases.models import ChangeRequest
 from tests import factories
 from tests.deployments.scenario import NO_APPROVALS_POLICY, run
@@ -24,8 +21,7 @@ def soaking(scenario):
     scenario.set_executor("manual")
     admin = factories.admin()
     document = {**NO_APPROVALS_POLICY, "requires": {"verified_in": ["staging"], "soak_hours": 24}}
-    draft = save_policy_version(create_policy(name="soak", by=admin), document=document, by=admin)
-    activate_policy(scenario.production, publish_policy(draft, by=admin), by=admin)
+    activate_policy(scenario.production, factories.policy("soak", document), by=admin)
     return scenario
 
 

@@ -14,11 +14,6 @@ from releases.models import Evidence
 API = "payments-api"
 
 
-@pytest.fixture
-def world(cached_world):
-    return cached_world
-
-
 def add_metrics(world, version, *, minutes_ago, **values):
     evidence = world.evidence(version, values)
     at = timezone.now() - timedelta(minutes=minutes_ago)

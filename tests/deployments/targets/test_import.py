@@ -22,9 +22,6 @@ from releases.actions.activate_baseline import activate_baseline
 from releases.actions.add_evidence import add_evidence
 from releases.actions.add_quarantine import add_quarantine
 from releases.actions.approve import approve
-from releases.actions.create_policy import create_policy
-from releases.actions.publish_policy import publish_policy
-from releases.actions.save_policy_version import save_policy_version
 from releases.models import AutoPromotion
 from tests import factories
 from tests.deployments.scenario import NO_APPROVALS_POLICY, run
@@ -159,10 +156,7 @@ def test_missing_report_blocks_if_nobody_approves(scenario, target):
 
 def test_baseline_gate_is_not_exempt(scenario, target):
     admin, document = factories.admin(), {**NO_APPROVALS_POLICY, "gates": [TESTS_GATE]}
-    draft = save_policy_version(
-        create_policy(name="company", by=admin), document=document, by=admin
-    )
-    activate_baseline(publish_policy(draft, by=admin), by=admin)
+    activate_baseline(factories.policy("company", document), by=admin)
     require_gates(scenario)
     assert sorted(outcomes(submit_import(scenario, target)).values()) == [
         "inconclusive",

@@ -11,19 +11,11 @@ from deployments.live_state.rollback import roll_back
 from models_registry.sync.aliases import get_environment_alias
 from releases.actions.activate_policy import activate_policy
 from releases.actions.create_period import create_calendar_period
-from releases.actions.create_policy import create_policy
-from releases.actions.publish_policy import publish_policy
-from releases.actions.save_policy_version import save_policy_version
 from releases.errors import InvalidPolicy
 from releases.models import ChangeRequest
 from tests import factories
 from tests.portal.pages.sample_project import POLICY
 from tests.releases.scenario import in_an_hour
-
-
-@pytest.fixture
-def world(cached_world):
-    return cached_world
 
 
 def rename(world, name="rehearsal"):
@@ -133,8 +125,7 @@ def test_rename_is_rejected_when_gate_reads_environment_name(world, rule):
 
 def test_verified_in_former_name_is_met_under_new_name(world):
     admin, document = factories.admin(), {**POLICY, "requires": {"verified_in": ["staging"]}}
-    draft = save_policy_version(create_policy(name="after", by=admin), document=document, by=admin)
-    version = publish_policy(draft, by=admin)
+    version = factories.policy("after", document)
     activate_policy(world.production, version, by=admin)
     world.deployed()
     rename(world)

@@ -5,10 +5,7 @@ from playwright.sync_api import expect
 from deployments.actions.set_target import TargetSpec, set_target
 from deployments.trains.models import ReleaseTrain
 from releases.actions.activate_policy import activate_policy
-from releases.actions.create_policy import create_policy
 from releases.actions.create_release import create_release
-from releases.actions.publish_policy import publish_policy
-from releases.actions.save_policy_version import save_policy_version
 from tests import factories
 from tests.deployments.trains.scenario import ONE_APPROVER, deploy_and_sweep
 from tests.portal.pages.sample_project import POLICY
@@ -21,8 +18,7 @@ REGIONS = ["eu-west", "us-east", "ap-south", "eu-north", "us-west", "ap-east"]
 def create_projects():
     admin = factories.admin()
     document = {**POLICY, "gates": [], "approvals": ONE_APPROVER}
-    draft = save_policy_version(create_policy(name="one", by=admin), document=document, by=admin)
-    policy = publish_policy(draft, by=admin)
+    policy = factories.policy("one", document)
     for slug in [*PROJECTS, "gateway"]:
         names = REGIONS if slug == "gateway" else ["production"]
         project = factories.project(slug, environments=[(name, "production") for name in names])

@@ -17,10 +17,7 @@ from models_registry.inventory.actions.save_record import save_inventory_record
 from releases.actions.activate_baseline import activate_baseline
 from releases.actions.activate_policy import activate_policy
 from releases.actions.add_evidence import add_evidence
-from releases.actions.create_policy import create_policy
 from releases.actions.create_release import create_release
-from releases.actions.publish_policy import publish_policy
-from releases.actions.save_policy_version import save_policy_version
 from releases.actions.submit import submit
 from releases.models import Release
 from releases.policy_presets import get_policy_presets
@@ -109,9 +106,7 @@ class OnePersonWorld:
             site.environment.refresh_from_db()
 
     def publish(self, name: str, document: dict):
-        policy = create_policy(name=name, by=self.admin)
-        draft = save_policy_version(policy, document=NO_APPROVALS_POLICY | document, by=self.admin)
-        return publish_policy(draft, by=self.admin)
+        return factories.policy(name, NO_APPROVALS_POLICY | document)
 
     def _add_site(self, destination: Destination) -> Site:
         name, admin = destination.name, self.admin

@@ -32,11 +32,6 @@ LABELS = {"alertname": "Errors", "severity": "critical", "gatehouse_environment"
 
 
 @pytest.fixture
-def scenario(cached_scenario):
-    return cached_scenario
-
-
-@pytest.fixture
 def monitor(scenario):
     return Monitor(scenario)
 

@@ -10,10 +10,7 @@ from deployments.runner.deploy import run_deployment
 from deployments.runner.model_checks import check_deployed_models
 from models_registry.models import ModelVersion
 from releases.actions.activate_policy import activate_policy
-from releases.actions.create_policy import create_policy
 from releases.actions.create_release import create_release
-from releases.actions.publish_policy import publish_policy
-from releases.actions.save_policy_version import save_policy_version
 from releases.actions.submit import submit
 from tests import factories
 from tests.deployments.scenario import NO_APPROVALS_POLICY
@@ -23,12 +20,13 @@ def open_environment(project, name="staging", gates=()):
     """Give the environment a manual target and a policy without approvals."""
     admin, environment = factories.admin(), project.environments.get(name=name)
     set_target(environment, TargetSpec(executor="manual"), by=admin)
-    draft = save_policy_version(
-        create_policy(name=f"models-{uuid.uuid4().hex[:8]}", by=admin),
-        document={**NO_APPROVALS_POLICY, "gates": list(gates)},
+    activate_policy(
+        environment,
+        factories.policy(
+            f"models-{uuid.uuid4().hex[:8]}", {**NO_APPROVALS_POLICY, "gates": list(gates)}
+        ),
         by=admin,
     )
-    activate_policy(environment, publish_policy(draft, by=admin), by=admin)
     return environment
 
 

@@ -5,8 +5,3 @@ import pytest
 def project(cached_scenario):
     """The staffed project "payments", with the risk tier high and a policy without approvals."""
     return cached_scenario.project
-
-
-@pytest.fixture
-def scenario(cached_scenario):
-    return cached_scenario

@@ -8,9 +8,6 @@ from deployments.tasks import recheck_project
 from devkit.demo.pipeline import approve_as
 from models_registry.models import Finding
 from releases.actions.activate_baseline import activate_baseline
-from releases.actions.create_policy import create_policy
-from releases.actions.publish_policy import publish_policy
-from releases.actions.save_policy_version import save_policy_version
 from releases.context.change import ChangeContext
 from releases.evaluation.evaluator import evaluate
 from releases.policy.document import Policy
@@ -93,8 +90,7 @@ def test_gate_depends_on_the_tier(scenario, project, gate):
 def test_baseline_rule_holds_and_only_a_policy_author_releases_it(scenario, project):
     admin = factories.admin()
     document = {**NO_APPROVALS_POLICY, "approvals": [RISK]}
-    draft = save_policy_version(create_policy(name="base", by=admin), document=document, by=admin)
-    activate_baseline(publish_policy(draft, by=admin), by=admin)
+    activate_baseline(factories.policy("base", document), by=admin)
     scenario.policy("own", approvals=[{**RISK, "model_risk_tiers": ["low"]}])
     version = scenario.model()
     save(project, risk_tier="critical")

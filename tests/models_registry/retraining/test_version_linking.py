@@ -11,10 +11,7 @@ from models_registry.clients.naming import RETRAINING_TAG
 from models_registry.models import Finding, RetrainingRequest
 from releases.actions.activate_policy import activate_policy
 from releases.actions.approve import approve
-from releases.actions.create_policy import create_policy
 from releases.actions.create_release import create_release
-from releases.actions.publish_policy import publish_policy
-from releases.actions.save_policy_version import save_policy_version
 from releases.actions.submit import submit
 from releases.errors import SelfApproval
 from tests import factories
@@ -176,9 +173,7 @@ def test_withdrawn_request_is_not_linked(linked_retraining, model_project, anna)
 def submit_version(model_project, version):
     """Submit a change request that deploys the version to staging and needs two approvals."""
     admin, staging = factories.admin(), model_project.project.environments.get(name="staging")
-    policy = create_policy(name="two-sign", by=admin)
-    draft = save_policy_version(policy, document=TWO_APPROVALS_POLICY, by=admin)
-    activate_policy(staging, publish_policy(draft, by=admin), by=admin)
+    activate_policy(staging, factories.policy("two-sign", TWO_APPROVALS_POLICY), by=admin)
     set_target(staging, TargetSpec(executor="manual"), by=admin)
     release = create_release(
         model_project.project, version="2026.1", artifact_versions=[version.pk], by=admin

@@ -24,12 +24,9 @@ from models_registry.workers.pre_deployment_check import verify_model_versions
 from releases.actions.activate_policy import activate_policy
 from releases.actions.add_evidence import add_evidence
 from releases.actions.add_quarantine import add_quarantine
-from releases.actions.create_policy import create_policy
 from releases.actions.create_release import create_release
-from releases.actions.publish_policy import publish_policy
 from releases.actions.reevaluate import reevaluate
 from releases.actions.remove_quarantine import remove_quarantine
-from releases.actions.save_policy_version import save_policy_version
 from releases.actions.submit import submit
 from tests import factories
 from tests.deployments.scenario import NO_APPROVALS_POLICY
@@ -47,10 +44,7 @@ def scored(model_project, anna):
     model_project.sync()
     model_project.staging = model_project.project.environments.get(name="staging")
     set_target(model_project.staging, TargetSpec(executor="manual"), by=factories.person("oskar"))
-    draft = save_policy_version(
-        create_policy(name="free", by=admin), document=NO_APPROVALS_POLICY, by=admin
-    )
-    activate_policy(model_project.staging, publish_policy(draft, by=admin), by=admin)
+    activate_policy(model_project.staging, factories.policy("free", NO_APPROVALS_POLICY), by=admin)
     return model_project
 
 
@@ -148,12 +142,11 @@ def test_unreadable_files_block_the_deployment_until_they_are_back(queued, fake_
 def test_version_with_failing_evidence_after_approval_is_not_deployed(scored):
     admin, version = factories.admin(), scored.version(MODEL).artifact_version
     gate = {"name": "quality", "evidence": "metrics", "expression": "evidence.f1 >= 0.8"}
-    strict = save_policy_version(
-        create_policy(name="strict", by=admin),
-        document={**NO_APPROVALS_POLICY, "gates": [gate]},
+    activate_policy(
+        scored.staging,
+        factories.policy("strict", {**NO_APPROVALS_POLICY, "gates": [gate]}),
         by=admin,
     )
-    activate_policy(scored.staging, publish_policy(strict, by=admin), by=admin)
     add_metrics(version, 0.9)
     release = create_release(
         scored.project, version="2", artifact_versions=[version.pk], by=factories.admin()

@@ -139,7 +139,7 @@ def test_train_review_reauthenticates_once_for_the_members_that_need_it(scene):
 @pytest.mark.parametrize("options", [{}, {"kind": "emergency", "incident": "INC-1"}])
 def test_baseline_requirement_applies_over_a_weaker_policy(scene, options):
     activate_baseline(
-        scene.policy("company", approvals=[], reauthentication="passkey"), by=scene.admin
+        scene.publish_policy("company", approvals=[], reauthentication="passkey"), by=scene.admin
     )
     request = submit(scene, "any", **options)
     for method in ("", "password", "totp"):
@@ -180,4 +180,4 @@ def test_removing_the_requirement_from_a_protected_environment_needs_review(scen
 
 def test_unknown_requirement_is_rejected(scene):
     with pytest.raises(InvalidPolicy):
-        scene.policy(reauthentication="sms")
+        scene.publish_policy(reauthentication="sms")

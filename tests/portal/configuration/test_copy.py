@@ -68,7 +68,7 @@ def test_copies_ship_to_production_after_one_review(cached_world):
     ci = APIClient(headers={"Authorization": f"Bearer {result.copies[0].token}"})
     assert [row["slug"] for row in ci.get("/api/v1/projects/").json()["results"]] == ["billing"]
     project = result.copies[0].project
-    world = World(project, *project.environments.order_by("position"))
+    world = World.for_project(project)
     assert world.deployed(world.request(environment=world.production)).state == "deployed"
 
 
@@ -197,7 +197,7 @@ def test_copy_reaches_production_after_the_source_renamed_an_environment(cached_
     assert not preview("Billing").context["preview"].warnings
     copy("Billing")
     project = copy("Search", source="billing").copies[0].project
-    world = World(project, *project.environments.order_by("position"))
+    world = World.for_project(project)
     first = world.deployed(world.request(environment=world.staging))
     request = submit(first.release, world.production, reason="Promote.", by=first.requested_by)
     assert world.deployed(request).state == "deployed"

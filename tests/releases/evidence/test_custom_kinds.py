@@ -135,7 +135,7 @@ def test_saved_kind_is_detected_on_upload(scene):
         "evidence": "penetration_test",
         "expression": "evidence.critical == 0",
     }
-    assert scene.policy(gates=[gate])
+    assert scene.publish_policy(gates=[gate])
 
 
 def test_existing_custom_kind_takes_precedence_over_a_newer_built_in_kind(scene, request):

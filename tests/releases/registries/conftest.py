@@ -2,11 +2,6 @@ import pytest
 
 
 @pytest.fixture
-def scenario(cached_scenario):
-    return cached_scenario
-
-
-@pytest.fixture
 def registry(scenario):
     """The shared registry, added to the payments project."""
     from tests.support.oci_registry import get_registry  # noqa: PLC0415 -- needs Django

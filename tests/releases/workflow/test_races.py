@@ -153,7 +153,7 @@ def test_evidence_added_during_approval_is_evaluated(shared_scene):
 
 def test_policy_change_during_approval_is_evaluated(shared_scene):
     shared_scene.use_policy()
-    stricter = shared_scene.policy(
+    stricter = shared_scene.publish_policy(
         name="stricter", approvals=[{"name": "risk", "roles": ["risk"], "required": 1}]
     )
     request = shared_scene.request()

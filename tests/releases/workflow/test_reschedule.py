@@ -17,11 +17,6 @@ from tests import factories
 from tests.support.api_clients import create_api_client
 
 
-@pytest.fixture
-def world(cached_world):
-    return cached_world
-
-
 def in_days(days):
     return timezone.now().replace(second=0, microsecond=0) + timedelta(days=days)
 

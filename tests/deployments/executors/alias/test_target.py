@@ -70,7 +70,7 @@ def test_switch_to_alias_target_takes_over_findings_and_updates(team):
 def test_second_project_cannot_deploy_the_same_alias(team, fake_mlflow):
     team.deploy(1)
     project = factories.staffed_project("credit")
-    scenario = DeploymentScenario(project, *project.environments.order_by("position"))
+    scenario = DeploymentScenario.for_project(project)
     scenario.policy("other")
     other = AliasScenario(
         scenario, RegistryScenario.make(fake_mlflow.url, project), team.anna, team.name

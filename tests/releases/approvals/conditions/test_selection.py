@@ -5,13 +5,11 @@ from django.db import connection
 from django.test.utils import CaptureQueriesContext
 
 from releases.actions.activate_baseline import activate_baseline
-from releases.actions.create_policy import create_policy
-from releases.actions.publish_policy import publish_policy
-from releases.actions.save_policy_version import save_policy_version
 from releases.policy.document import Policy
 from releases.policy.document.conditions import RuleCondition
 from releases.policy.document.validate import validate
 from releases.simulation.policy_replay import replay_policy
+from tests import factories
 from tests.portal.pages.sample_project import FAILED
 from tests.releases.approvals.conditions.scenario import (
     DATABASE,
@@ -142,10 +140,7 @@ def test_baseline_has_its_own_coverage_and_shares_approvers():
     document = SMALL_TEAM | {
         "approvals": [rule("risk", artifacts=["churn"]), rule("security", gates=["tests"])]
     }
-    draft = save_policy_version(
-        create_policy(name="company", by=team.admin), document=document, by=team.admin
-    )
-    activate_baseline(publish_policy(draft, by=team.admin), by=team.admin)
+    activate_baseline(factories.policy("company", document), by=team.admin)
     assert get_rules(team.request(team.train())) == ["company/risk", "engineering"]
     assert get_rules(team.request(team.change())) == [
         "company/risk",

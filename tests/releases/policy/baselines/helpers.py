@@ -9,7 +9,7 @@ RISK = {"name": "risk", "roles": ["risk"], "required": 1}
 
 
 def add_baseline(scene, name="org", *, scope=None, **document):
-    version = scene.policy(name, **{"gates": [], "approvals": [], **document})
+    version = scene.publish_policy(name, **{"gates": [], "approvals": [], **document})
     return activate_baseline(version, **(scope or {}), by=scene.admin)
 
 

@@ -50,7 +50,7 @@ def test_one_action_rolls_a_stricter_version_out_everywhere(scene):
         for environment_row in (scene.staging, scene.production)
     ]
     scheduled = [request.check_again_at for request in requests]
-    version = scene.policy("org", gates=[TESTS_PASS], approvals=[RISK, SECURITY])
+    version = scene.publish_policy("org", gates=[TESTS_PASS], approvals=[RISK, SECURITY])
     assert activate_baseline(version, by=scene.admin).risk_tiers == ["high"]
     for request, before in zip(requests, scheduled, strict=True):
         request.refresh_from_db()
@@ -87,7 +87,7 @@ def test_widening_applies_immediately(scene):
 )
 def test_weakening_requires_second_user(scene, document, scope):
     baseline = add_baseline(scene, scope=SCOPE, **DOCUMENT)
-    version = scene.policy("org", **DOCUMENT | document)
+    version = scene.publish_policy("org", **DOCUMENT | document)
     if "projects" in scope:
         scope = {"projects": [scene.project]}
 
@@ -184,6 +184,8 @@ def test_unsuitable_policy_is_rejected(scene, name, document, message):
 
 
 def test_draft_is_rejected(scene):
-    draft = save_policy_version(scene.policy().policy, document=policy_document(), by=scene.admin)
+    draft = save_policy_version(
+        scene.publish_policy().policy, document=policy_document(), by=scene.admin
+    )
     with pytest.raises(InvalidPolicy, match="draft"):
         activate_baseline(draft, by=scene.admin)

@@ -20,7 +20,7 @@ def post(user, path=API, **body):
 
 
 def test_activate_weaken_and_remove(scene):
-    scene.policy("org", approvals=[RISK])
+    scene.publish_policy("org", approvals=[RISK])
     body = {"policy": "org", "version": 1, "tiers": ["production"], "projects": ["payments"]}
     assert post(scene.tom, **body).status_code == 403
     created = post(scene.admin, **body)
@@ -30,7 +30,7 @@ def test_activate_weaken_and_remove(scene):
     )
     assert create_api_client(scene.tom).get(API).json()["results"] == [created.json()]
 
-    scene.policy("org", approvals=[])
+    scene.publish_policy("org", approvals=[])
     weakened = post(scene.admin, policy="org", version=2)
     assert weakened.status_code == 202
     approve = f"/api/v1/config-changes/{weakened.json()['config_change']}/approve/"
@@ -54,7 +54,7 @@ def test_activate_weaken_and_remove(scene):
     ],
 )
 def test_invalid_field_is_named(scene, field, value):
-    scene.policy("org")
+    scene.publish_policy("org")
     response = post(scene.admin, **{"policy": "org", "version": 1, field: value})
     assert response.status_code == 400
     assert field in response.text
@@ -64,7 +64,7 @@ def test_invalid_field_is_named(scene, field, value):
 def test_replay_reports_blocked_requests_and_changes_nothing(scene):
     scene.use_policy()
     request = scene.request()
-    scene.policy("org", gates=[COVERAGE])
+    scene.publish_policy("org", gates=[COVERAGE])
     assert post(scene.tom, f"{API}org/replay/", version=1).status_code == 403
     report = post(scene.admin, f"{API}org/replay/", version=1).json()
     [result] = report["results"]
@@ -105,7 +105,7 @@ def test_hidden_projects_are_never_named(scene, client):
 def test_replay_then_activate_on_the_page(scene, client):
     scene.use_policy()
     request = scene.request()
-    version = scene.policy("org", gates=[COVERAGE])
+    version = scene.publish_policy("org", gates=[COVERAGE])
     url = f"{reverse('releases:baseline-edit')}?policy_version={version.pk}&tiers=staging"
     client.force_login(scene.tom)
     assert (client.get(url).status_code, client.post(url).status_code) == (403, 403)
