@@ -114,7 +114,7 @@ def test_missing_crd_affects_only_labeled_namespaces(plane):
     plane.label("enabled")
     plane.run("apply", CRD)
     commands = manifests.render_uninstall_commands().replace("\\\n", "").splitlines()
-    manual = (MANUAL.parent / "guides" / "admission-enforcement.md").read_text()
+    manual = (MANUAL / "existing-clusters.md").read_text()
     for command in map(shlex.split, commands):
         assert " ".join(command) in " ".join(manual.replace("\\\n", "").split())
         plane.kubectl(*command[1:])

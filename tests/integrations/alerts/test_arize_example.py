@@ -7,7 +7,7 @@ from pathlib import Path
 from models_registry.models import Finding
 from tests.integrations.alerts.test_alerts import Monitor
 
-PAGE = (Path(__file__).parents[3] / "docs/integrations/alerts.md").read_text("utf-8")
+PAGE = (Path(__file__).parents[3] / "docs/reference/live-state.md").read_text("utf-8")
 SECTION = PAGE.split("### Arize\n")[1].split("\n## ")[0]
 MAPPING, PAYLOAD = map(json.loads, re.findall(r"```json\n(.*?)```", SECTION, re.DOTALL))
 

@@ -28,7 +28,7 @@ from tests.support.closed_port import CLOSED_URL
 from tests.support.wait import wait_for
 
 EXAMPLE = "https://gatehouse.example.com"
-MANUAL = (ROOT / "docs" / "integrations" / "alerts.md").read_text()
+MANUAL = (ROOT / "docs" / "guides" / "monitoring-rules.md").read_text()
 DASHBOARD = json.loads((ROOT / "docker" / "grafana" / "gatehouse.json").read_text())
 # `up` itself drops to 0 whenever a scrape takes more than its one second.
 WAS_UP = 'max_over_time(up{job="gatehouse"}[1h])'

@@ -109,4 +109,4 @@ def test_tag_is_rejected(run):
 
 
 def test_page_and_manual_have_same_docker_recipe():
-    assert DOCKER_RECIPE in Path("docs/guides/snapshots.md").read_text()
+    assert DOCKER_RECIPE in Path("docs/guides/drift.md").read_text()
