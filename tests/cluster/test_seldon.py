@@ -15,7 +15,7 @@ from tests.support.fake_seldon import build_experiment_status, build_model_statu
 from tests.support.wait import wait_for
 
 pytestmark = list(DRILL)
-MANUAL = Path(__file__).parents[2] / "docs" / "integrations" / "seldon.md"
+MANUAL = Path(__file__).parents[2] / "docs" / "integrations" / "model-serving.md"
 STATUSES = {
     "Model": build_model_status("ModelAvailable"),
     "Experiment": build_experiment_status(is_active=True),
