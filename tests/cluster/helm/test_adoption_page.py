@@ -1,4 +1,4 @@
-"""Follow docs/integrations/helm-adoption.md step by step, from an empty installation."""
+"""Follow docs/integrations/helm.md step by step, from an empty installation."""
 
 import os
 import re
@@ -14,7 +14,7 @@ from tests.support.programs import find_program
 
 pytestmark = pytest.mark.slow
 
-PAGE = DOCS / "integrations" / "helm-adoption.md"
+PAGE = DOCS / "integrations" / "helm.md"
 WORKLOADS = """
 {{- range $name, $app := .Values.apps }}
 ---
@@ -43,7 +43,7 @@ def test_adoption_takes_eight_steps_as_written(browser, namespace, read, tmp_pat
     registry.push_chart("charts/shop", (tmp_path / "chart.tgz").read_bytes())
     image = registry.push_image("shop/api", "1.1.0")
     shop.helm("install", "shop", tmp_path / "chart.tgz", "--wait")
-    text = PAGE.read_text()
+    text, _ = PAGE.read_text().split("\n## Set up a target\n")
     assert re.findall(r"^## (\d+)\.", text, re.MULTILINE) == list("12345678")
     text = text.replace("https://registry.example.com", registry.url)
     text = text.replace("registry.example.com", registry.host)
