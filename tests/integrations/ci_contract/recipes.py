@@ -1,4 +1,4 @@
-"""Drivers that follow the recipes in docs/integrations/ci-gates.md. Another CI system builds."""
+"""Drivers that follow the recipes in docs/reference/ci-systems.md. Another CI system builds."""
 
 import httpx
 

@@ -21,7 +21,7 @@ from tests.support.api_clients import create_api_client, create_api_token
 COMMIT = "9f31" * 10
 BUILD = "GET /acme/p1/_apis/build/builds/7"
 EVENTS = "POST /acme/p1/_apis/distributedtask/hubs/checks/plans/plan1/events"
-TEMPLATE = re.search(r"## Azure DevOps\n.*?\| Body \| `(.*?)`", MANUAL, re.DOTALL)[1]
+TEMPLATE = re.search(r" in Azure DevOps\n.*?\| Body \| `(.*?)`", MANUAL, re.DOTALL)[1]
 VARIABLES = {"Build.BuildId": "7", "Build.SourceVersion": COMMIT}
 BODY = json.loads(re.sub(r"\$\((.*?)\)", lambda name: VARIABLES[name[1]], TEMPLATE))
 

@@ -1,4 +1,4 @@
-"""The recipes of docs/integrations/ci-gates.md, sent the way each system sends them."""
+"""The CI gate recipes in the manual, sent the way each system sends them."""
 
 import json
 import re
@@ -13,7 +13,9 @@ from tests import factories
 from tests.integrations.ci_gates.test_clearance import freeze
 from tests.support.api_clients import create_api_client
 
-MANUAL = (Path(__file__).parents[3] / "docs/integrations/ci-gates.md").read_text(encoding="utf-8")
+DOCS = Path(__file__).parents[3] / "docs"
+PAGES = ("integrations/ci-gates.md", "integrations/other-ci.md", "reference/ci-systems.md")
+MANUAL = "\n".join((DOCS / page).read_text(encoding="utf-8") for page in PAGES)
 
 
 def recipe(heading):
@@ -73,7 +75,9 @@ def test_argo_rollouts_waits_for_the_end_of_a_freeze(api, change):
 
 def test_every_circleci_job_runs_for_tags():
     """CircleCI runs a job for a tag only if it has a tag filter ("Workflow orchestration")."""
-    block = re.search(r"## CircleCI\n.*?\n( +workflows:.*?)```", MANUAL, re.DOTALL)[1]
+    block = re.search(r"## Wait in an approval job\n.*?\n( +workflows:.*?)```", MANUAL, re.DOTALL)[
+        1
+    ]
     jobs = yaml.safe_load(block)["workflows"]["release"]["jobs"]
     filters = [options["filters"] for job in jobs for options in job.values()]
     assert filters == [{"tags": {"only": "/^v.*/"}, "branches": {"ignore": "/.*/"}}] * 3
