@@ -48,7 +48,7 @@ def test_empty_installation_reproduces_the_export(admin):
 
 
 def test_example_in_the_guide_applies(admin):
-    guide = Path(__file__).parents[3] / "docs/guides/configuration-as-code.md"
+    guide = Path(__file__).parents[3] / "docs/reference/configuration-file.md"
     (example,) = re.findall(r"```yaml\n(.*?)```", guide.read_text(encoding="utf-8"), re.DOTALL)
     admin.send("apply", example)
     assert admin.apply(example, prune=True)["changes"] == []
