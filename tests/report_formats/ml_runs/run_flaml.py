@@ -1,4 +1,4 @@
-"""Runs a small FLAML search and writes automl.json as in docs/guides/custom-evidence.md."""
+"""Runs a small FLAML search and writes automl.json as in docs/reference/evidence-rules.md."""
 
 import json
 from pathlib import Path

@@ -21,7 +21,7 @@ from tests import factories
 from tests.report_formats.model_evidence import evaluate_gate, evaluate_presets
 
 HERE = Path(__file__).parent
-GUIDE = (HERE.parents[2] / "docs/guides/custom-evidence.md").read_text("utf-8")
+GUIDE = (HERE.parents[2] / "docs/reference/evidence-rules.md").read_text("utf-8")
 PACKAGES = {
     "tfx": [
         "tensorflow-model-analysis==0.47.1",
