@@ -10,7 +10,7 @@ from audit.models import Leaf
 from tests.support.audit_log import sequence, write
 
 DOCS = Path(__file__).resolve().parents[3] / "docs"
-PAGES = ("guides/verifying-the-log.md", "administration/log-signing.md", "administration/backup.md")
+PAGES = ("guides/audit-log.md", "administration/log-signing.md", "administration/backup.md")
 TEXT = "\n".join((DOCS / page).read_text() for page in PAGES)
 VERIFY_SCRIPT = next(
     block for block in re.findall(r"```sh\n(.*?)```", TEXT, re.DOTALL) if "vkey" in block
