@@ -1,1 +1,1 @@
-"""Stream sealed audit log entries to a SIEM, syslog server or file (docs/integrations/siem.md)."""
+"""Stream sealed audit log entries to a SIEM, syslog server or file (docs/guides/audit-log.md)."""

@@ -20,7 +20,7 @@ this as a limit. --strict treats every limit as a check that could not run.
 Requires Python 3.9 or newer and the `cryptography` package. Get this file from a trusted source, not
 from the pack being verified. It is a single file so that it is easy to review. Formats: RFC 6962
 trees; C2SP signed-note, tlog-checkpoint, tlog-cosignature, tlog-tiles, tlog-proof, tlog-policy; OpenSSH
-signatures (PROTOCOL.sshsig); RFC 3161 time stamps; docs/guides/evidence-packs.md for the pack.
+signatures (PROTOCOL.sshsig); RFC 3161 time stamps; docs/reference/evidence-pack-format.md.
 """
 
 from __future__ import annotations

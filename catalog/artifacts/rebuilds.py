@@ -1,4 +1,4 @@
-"""Rebuilds: other content for the same label and commit (docs/guides/rebuilds.md)."""
+"""Rebuilds: other content for the same label and commit (docs/integrations/ci-pipelines.md)."""
 
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Sequence

@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 from urllib.parse import urlsplit
 
+from django.http import QueryDict
 from django.urls import reverse
 from django.utils.html import strip_tags
 from django.utils.safestring import SafeString, mark_safe
@@ -68,8 +69,11 @@ class ManualPage:
         return page_url(self.name)
 
 
-def page_url(name: str) -> str:
-    return reverse("portal:help") if name == INDEX else reverse("portal:help-page", args=[name])
+def page_url(topic: str, query: QueryDict | None = None) -> str:
+    """Return the URL of a page, or of a section that is given as ``page#anchor``."""
+    name, _, anchor = topic.partition("#")
+    route, args = ("portal:help", []) if name == INDEX else ("portal:help-page", [name])
+    return reverse(route, args=args, query=query, fragment=anchor or None)
 
 
 @cache

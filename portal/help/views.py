@@ -18,8 +18,7 @@ class HelpPage(Page):
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
         """Show the page, or redirect if it has moved."""
         if new_name := MOVED_PAGES.get(kwargs.get("name", INDEX)):
-            query = request.GET.urlencode()
-            return redirect(page_url(new_name) + (f"?{query}" if query else ""), permanent=True)
+            return redirect(page_url(new_name, request.GET), permanent=True)
         return self.render_page()
 
     def get_context(self) -> dict[str, Any]:

@@ -272,7 +272,7 @@ RETRAINING_SETTLE_SECONDS = env_int("RETRAINING_SETTLE_SECONDS", default=60)
 
 # Extra sections of a model version's page, listed like UNDER_WAY: (version, caller) -> section or None.
 MODEL_VERSION_SECTIONS = ["built-in"]
-# The model card review interval in months, by risk tier (docs/integrations/mlflow.md).
+# The model card review interval in months, by risk tier (docs/reference/models.md).
 MODEL_CARD_REVIEW_MONTHS = {"critical": 3, "high": 6, "medium": 12, "low": 24}
 
 CLUSTER_CLIENT = "deployments.clients.kubernetes.connect"
@@ -292,7 +292,7 @@ CARRY_OUT_STEADY_SECONDS = env_int("CARRY_OUT_STEADY_SECONDS", default=10)
 # A directory of signing secrets for webhook executors. Deployment targets refer to them by file
 # name.
 WEBHOOK_SECRETS_DIR = env_str("WEBHOOK_SECRETS_DIR", default="")
-# Audit log streaming (docs/integrations/siem.md): a directory of secrets and certificates for
+# Audit log streaming (docs/guides/audit-log.md): a directory of secrets and certificates for
 # destinations. Only the streamer reads it, and only the streamer writes JSON Lines files to
 # STREAMING_ROOT.
 STREAMING_SECRETS_DIR = env_str("STREAMING_SECRETS_DIR", default=WEBHOOK_SECRETS_DIR)

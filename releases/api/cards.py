@@ -73,7 +73,7 @@ class CardImportReportSerializer(serializers.Serializer[Any]):
 
 
 class CardRevisionSerializer(serializers.Serializer[Any]):
-    """A saved revision of a model card. See docs/integrations/mlflow.md for the fields of ``content``."""
+    """A saved revision of a model card. See docs/reference/models.md for the fields of ``content``."""
 
     number = serializers.IntegerField()
     content = serializers.DictField()

@@ -1,4 +1,4 @@
-"""The releases that are builds of one label (docs/guides/rebuilds.md)."""
+"""The releases that are builds of one label (docs/integrations/ci-pipelines.md)."""
 
 from django.db.models import Prefetch
 

@@ -1,4 +1,4 @@
-"""Decide which earlier reports a new report replaces (docs/guides/evidence.md).
+"""Decide which earlier reports a new report replaces (docs/reference/evidence-rules.md).
 
 A report is replaced only by a rerun of the same tool on the same subject and platform, and never by a
 file of the same client call. Without a name, the rerun must also come from the same path.

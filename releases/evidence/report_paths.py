@@ -1,4 +1,4 @@
-"""Compare the paths of unnamed reports (docs/guides/evidence.md, "When a report replaces another").
+"""Compare the paths of unnamed reports (docs/reference/evidence-rules.md).
 
 A part of a path is ignored only if it clearly changes with each run. A short number may be a version in a
 build matrix, and mistaking one cell for a rerun of another would hide a failure.

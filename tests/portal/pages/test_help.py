@@ -12,12 +12,23 @@ from tests.support.browser import axe_violations
 LINK = re.compile(r'href="/help/(?:([^"#]+)/)?(?:#([^"]+))?"')
 
 
-# Every page that 0.1.0, 0.2.0 or the manual before its reorganization had, besides the index and ADRs.
+# Every page that an earlier manual had and this one lacks.
 FORMER_PAGES = """
     approvers architecture audit-log auditors baseline-policies calendar ci-authors ci/circleci
     ci/github ci/gitlab ci/jenkins compliance evidence evidence-packs executors gates glossary
     guarantees models notifications operators performance policies privacy protected-environments
     sandbox-cluster secrets siem threat-model watching witnesses
+    guides/absences guides/access-reviews guides/admission-enforcement guides/baseline-policies
+    guides/change-lists guides/configuration-as-code guides/custom-evidence guides/dora-metrics
+    guides/evidence-packs guides/lineage guides/manifest-diffs guides/model-cards
+    guides/model-integrity guides/model-metrics guides/model-validation guides/post-deploy-checks
+    guides/promotion guides/quarantine guides/rebuilds guides/search guides/signed-reports
+    guides/snapshots guides/verifying-the-log integrations/alerts integrations/alias-targets
+    integrations/aws-targets integrations/azure-pipelines integrations/circleci
+    integrations/github-app integrations/helm-adoption integrations/jenkins integrations/kserve
+    integrations/model-registries integrations/monorepos integrations/oci-registries
+    integrations/retraining integrations/seldon integrations/siem integrations/tested-against
+    integrations/tickets integrations/webhook-target
 """
 
 
@@ -42,6 +53,8 @@ def test_manual_links_point_to_existing_pages_and_headings():
         if (page or INDEX) not in anchors or (anchor and anchor not in anchors[page or INDEX])
     ]
     assert broken == []
+    for name, page in load_pages().items():
+        assert set(re.findall(r'href="#([^"]+)"', page.html)) <= anchors[name], name
 
 
 def test_help_topics_map_existing_routes_to_existing_sections():
@@ -119,8 +132,11 @@ def test_help_pages_keep_the_main_and_account_menus(world, as_):
 def test_former_pages_redirect_to_existing_pages(world, as_):
     client = as_("tom")
     current_urls = {page.url for page in load_pages().values()}
+    current_urls |= {section.url for page in load_pages().values() for section in page.sections}
     for name in FORMER_PAGES.split():
         response = client.get(f"/help/{name}/")
         assert response.status_code == 301, name
         assert response["Location"] in current_urls, name
     assert client.get("/help/gates/?q=argo")["Location"] == "/help/integrations/ci-gates/?q=argo"
+    response = client.get("/help/guides/quarantine/?q=ban")
+    assert response["Location"] == "/help/guides/rollback/?q=ban#quarantine-content"
