@@ -92,6 +92,7 @@ HELP_TOPICS: Final = {
     "deployments:environment": "guides/drift",
     "deployments:finding": "guides/drift#resolve-drift",
     "deployments:measured": "guides/monitoring-rules#see-a-metrics-history",
+    "deployments:snapshot": "guides/drift#send-snapshots-from-outside-kubernetes",
     "deployments:inventory": "guides/inventory",
     "deployments:data": "guides/models#trace-a-model-to-its-data",
     "deployments:environment-lineage": "guides/models#trace-a-model-to-its-data",

@@ -68,7 +68,7 @@ def test_help_topics_map_existing_routes_to_existing_sections():
         name, _, anchor = topic.partition("#")
         assert name in load_pages()
         assert not anchor or f'id="{anchor}"' in load_pages()[name].html, topic
-    assert get_help_topic("deployments:findings") == "/help/guides/drift/#findings"
+    assert get_help_topic("deployments:findings") == "/help/guides/drift/#resolve-drift"
     assert get_help_topic("nothing") == "/help/"
 
 
