@@ -15,18 +15,18 @@ from tests.deployments.live_state.test_authors import (
     approve_as,
     authors_named,
     deploy,
-    scenario,
+    governed,
 )
 from tests.deployments.scenario import run
 from tests.releases.history.test_content_identity import refuse
 
-__all__ = ["scenario"]
+__all__ = ["governed"]
 
 
 @pytest.fixture
-def build(scenario):
+def build(governed):
     """Register a version from CI. Each commit's ID and title are its author's name, newest first."""
-    ci = factories.service_account(scenario.project).user
+    ci = factories.service_account(governed.project).user
 
     def register(*names, since="", **fields):
         commits = [{"id": name, "title": name, "authors": authors_named(name)} for name in names]
@@ -37,18 +37,18 @@ def build(scenario):
             "authors": [],
             "by": ci,
         }
-        return scenario.version(authors_since=since, **(defaults | fields))
+        return governed.version(authors_since=since, **(defaults | fields))
 
     return register
 
 
-def get_history(scenario, *versions):
-    changes = load_version_changes(scenario.create_release(*versions), scenario.staging)
-    return find_change_history(scenario.staging.pk, changes)
+def get_history(governed, *versions):
+    changes = load_version_changes(governed.create_release(*versions), governed.staging)
+    return find_change_history(governed.staging.pk, changes)
 
 
-def get_authors(scenario, *versions):
-    authors = (credit.author for credit in get_history(scenario, *versions).credits)
+def get_authors(governed, *versions):
+    authors = (credit.author for credit in get_history(governed, *versions).credits)
     return {author["name"].lower() for author in authors if isinstance(author, dict)}
 
 
@@ -58,44 +58,44 @@ def finish(request):
     )
 
 
-def test_author_of_unchanged_item_can_approve(scenario, build):
-    worker = deploy(scenario, build("dana", artifact="worker"))
-    assert approve_as(scenario.submit(build("tom"), worker), "dana").state == "queued"
+def test_author_of_unchanged_item_can_approve(governed, build):
+    worker = deploy(governed, build("dana", artifact="worker"))
+    assert approve_as(governed.submit(build("tom"), worker), "dana").state == "queued"
 
 
 @pytest.mark.parametrize("was_approved", [True, False])
-def test_only_approved_content_returns_without_its_authors(scenario, build, was_approved):
-    old, new = deploy(scenario, build("ann")), build("dana", since="ann")
+def test_only_approved_content_returns_without_its_authors(governed, build, was_approved):
+    old, new = deploy(governed, build("ann")), build("dana", since="ann")
     if not was_approved:
-        scenario.policy("free")
-        finish(scenario.submit(new))
-        scenario.policy("again", approvals=[ENGINEERING])
-    finish(approve_as(scenario.submit(new, build("tom", artifact="worker")), "sofia"))
-    deploy(scenario, old)
-    assert get_authors(scenario, new) == (set() if was_approved else {"dana"})
-    assert get_history(scenario, new).commits == {"dana": "dana"}
+        governed.policy("free")
+        finish(governed.submit(new))
+        governed.policy("again", approvals=[ENGINEERING])
+    finish(approve_as(governed.submit(new, build("tom", artifact="worker")), "sofia"))
+    deploy(governed, old)
+    assert get_authors(governed, new) == (set() if was_approved else {"dana"})
+    assert get_history(governed, new).commits == {"dana": "dana"}
 
 
 @pytest.mark.parametrize("kind", ["person", "unconfirmed"])
-def test_deployed_claim_marks_no_commit_as_deployed(scenario, build, kind):
-    deploy(scenario, build("ann"))
+def test_deployed_claim_marks_no_commit_as_deployed(governed, build, kind):
+    deploy(governed, build("ann"))
     build("dana", since="ann")
     if kind == "person":
         claim = build("dana", since="ann", by=factories.admin())
     else:
         claim = build("dana", since="ann")
         ArtifactVersion.objects.filter(pk=claim.pk).update(confirmation_ids=[0])
-    deploy(scenario, claim)
-    assert get_authors(scenario, build("tom", since="dana")) == {"dana", "tom"}
+    deploy(governed, claim)
+    assert get_authors(governed, build("tom", since="dana")) == {"dana", "tom"}
 
 
 @pytest.mark.parametrize("since", ["ann", "unknown", NULL_COMMIT])
-def test_claim_neither_skips_nor_replaces_a_commit(scenario, build, since):
-    deploy(scenario, build("ann"))
+def test_claim_neither_skips_nor_replaces_a_commit(governed, build, since):
+    deploy(governed, build("ann"))
     build("dana", since="ann")
     commits = [{"id": "dana", "title": "Made up", "authors": authors_named("tom")}]
     history = get_history(
-        scenario, build("tom", since=since, commits=commits, by=factories.admin())
+        governed, build("tom", since=since, commits=commits, by=factories.admin())
     )
     assert history.commits["dana"] == "dana"
     assert {row.author["name"]: row.commits for row in history.credits} == {
@@ -105,41 +105,41 @@ def test_claim_neither_skips_nor_replaces_a_commit(scenario, build, since):
 
 
 @pytest.mark.parametrize("since", ["ann", NULL_COMMIT])
-def test_declared_base_hides_no_skipped_author(scenario, build, since):
-    deploy(scenario, build("ann"))
+def test_declared_base_hides_no_skipped_author(governed, build, since):
+    deploy(governed, build("ann"))
     build("dana", since="ann")
     version = build("tom", since="dana")
     add_authors(version, authors=authors_named("cy"), authors_since=since, by=factories.admin())
-    assert get_authors(scenario, version) == {"dana", "tom", "cy"}
+    assert get_authors(governed, version) == {"dana", "tom", "cy"}
 
 
 @pytest.mark.reasons("removed_commits")
-def test_rejected_version_keeps_its_authors_although_its_commits_are_deployed(scenario, build):
-    old = deploy(scenario, build("dana"))
-    deploy(scenario, build("ann", since="dana"))
-    assert not get_authors(scenario, old)
-    refuse(scenario.submit(old))
-    assert get_authors(scenario, old) == {"dana"}
+def test_rejected_version_keeps_its_authors_although_its_commits_are_deployed(governed, build):
+    old = deploy(governed, build("dana"))
+    deploy(governed, build("ann", since="dana"))
+    assert not get_authors(governed, old)
+    refuse(governed.submit(old))
+    assert get_authors(governed, old) == {"dana"}
 
 
-def test_ancestor_is_not_promoted_over_its_descendant(scenario, build):
-    deploy(scenario, build("ben", "ann"))
-    request = scenario.submit(build("ann"))
+def test_ancestor_is_not_promoted_over_its_descendant(governed, build):
+    deploy(governed, build("ben", "ann"))
+    request = governed.submit(build("ann"))
     assert request.goes_back
-    changes = load_version_changes(request.release, scenario.staging)
-    assert "The newer" in find_promotion_conflict(changes, scenario.staging).message
+    changes = load_version_changes(request.release, governed.staging)
+    assert "The newer" in find_promotion_conflict(changes, governed.staging).message
 
 
 @pytest.mark.parametrize("predates_upgrade", [True, False])
 def test_approval_keeps_the_order_of_versions_from_before_the_upgrade(
-    scenario, build, predates_upgrade
+    governed, build, predates_upgrade
 ):
-    scenario.policy("two", approvals=[{**ENGINEERING, "required": 2}])
+    governed.policy("two", approvals=[{**ENGINEERING, "required": 2}])
     descendant, ancestor = build("omar", "dana"), build("dana")
     if predates_upgrade:
         ArtifactVersion.objects.update(registered_since=None)
-    first = scenario.submit(descendant)
-    pending = approve_as(scenario.submit(ancestor), "tom")
+    first = governed.submit(descendant)
+    pending = approve_as(governed.submit(ancestor), "tom")
     finish(approve_as(approve_as(first, "tom"), "sofia"))
     pending = reevaluate(pending.number, by=pending.requested_by)
     assert pending.approvals.filter(voided_at=None).exists() == predates_upgrade
