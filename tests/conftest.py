@@ -82,9 +82,9 @@ def pytest_collection_modifyitems(items):
 
 @pytest.hookimpl(optionalhook=True)
 def pytest_xdist_make_scheduler(config, log):
-    from tests.support.xdist_scheduling import ByFile  # noqa: PLC0415 -- only with pytest-xdist
+    from tests.support.xdist_scheduling import ByGroup  # noqa: PLC0415 -- only with pytest-xdist
 
-    return ByFile(config, log, _plan_path())
+    return ByGroup(config, log, _plan_path())
 
 
 @pytest.hookimpl(trylast=True)

@@ -12,6 +12,7 @@ from releases.errors import SelfApproval
 from tests import factories
 from tests.releases.team import Team, author
 from tests.support.api_clients import create_api_client
+from tests.support.cached_fixtures import cached_fixture
 
 NOREPLY = "4711+ben@users.noreply.github.com"
 DEPENDABOT = "49699333+dependabot[bot]@users.noreply.github.com"
@@ -19,8 +20,8 @@ IDENTITY = {"kind": "email", "value": NOREPLY}
 PAGE = "/projects/orders/unmatched-authors/"
 
 
-@pytest.fixture
-def team(db):
+@cached_fixture
+def team():
     return Team()
 
 

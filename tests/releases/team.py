@@ -1,8 +1,8 @@
 """A team of developers whose pipeline builds for a protected production environment."""
 
 import io
+import sys
 from datetime import timedelta
-from itertools import count
 
 from django.test import Client
 from django.utils import timezone
@@ -34,7 +34,7 @@ class Team:
     """Members are attributes. Ann also reports the manual deployments, and nobody is a superuser."""
 
     def __init__(self, size=3, preset="small-team", *, protected=True, roles=(), **changes) -> None:
-        admin, self.numbers, self.heads = factories.admin(), count(), {}
+        admin, self.numbers, self.heads = factories.admin(), iter(range(sys.maxsize)), {}
         self.admin = admin
         self.project = factories.project("orders")
         self.production = self.project.environments.get(name="production")

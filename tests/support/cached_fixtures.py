@@ -199,8 +199,12 @@ class FixtureCache:
 
 def has_shared_fixtures(item) -> bool:
     """Return whether a fixture of the file or class may use the database before `prepare` runs."""
-    definitions = item._fixtureinfo.name2fixturedefs.values()
-    return any(stack[-1].scope not in {"function", "session"} for stack in definitions)
+    return any(
+        stack[-1].scope not in {"function", "session"}
+        # pytest-django gives every test a class fixture, which only serves unittest classes.
+        and not stack[-1].func.__module__.startswith("pytest_django")
+        for stack in item._fixtureinfo.name2fixturedefs.values()
+    )
 
 
 fixture_cache = FixtureCache()

@@ -103,13 +103,21 @@ def restore(snapshot: str = "migrated") -> None:
     """
     for attempt in range(1, MAX_ATTEMPTS + 1):
         try:
-            _superuser().execute("SELECT test_support.restore(%s)", [snapshot])
+            cursor = _superuser().execute("SELECT test_support.restore(%s)", [snapshot])
+            for table in cursor.fetchone()[0]:
+                _remove_dead_rows(table)
         except psycopg.OperationalError as error:
             disconnect()
             if attempt == MAX_ATTEMPTS or isinstance(error, psycopg.errors.LockNotAvailable):
                 raise
         else:
             return
+
+
+def _remove_dead_rows(table: str) -> None:
+    _superuser().execute(sql.SQL("VACUUM (FULL, SKIP_LOCKED) {}").format(sql.Identifier(table)))
+    # Otherwise the planner would expect the table to stay empty.
+    _superuser().execute("SELECT pg_clear_relation_stats('public', %s)", [table])
 
 
 def get_sequences() -> list:

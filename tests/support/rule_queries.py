@@ -5,6 +5,9 @@ import sys
 import psycopg
 import pytest
 
+_LAST_FRAMES = ("releases.context.", "django.core.handlers.", "_pytest.")
+"""The context may run queries. No rule calls the others, and walking past them takes time."""
+
 
 @pytest.fixture(scope="session", autouse=True)
 def forbid_queries_in_rules():
@@ -14,7 +17,7 @@ def forbid_queries_in_rules():
         frame = sys._getframe()
         while frame := frame.f_back:
             module = frame.f_globals.get("__name__", "")
-            if module.startswith("releases.context."):
+            if module.startswith(_LAST_FRAMES):
                 break
             if module.startswith("releases.rules."):
                 pytest.fail(f"The rule {module}.{frame.f_code.co_name} ran a query: {query!r:.200}")

@@ -36,7 +36,9 @@ $$;
 
 SELECT test_support.save('migrated');
 
-CREATE FUNCTION test_support.restore(wanted text) RETURNS void LANGUAGE plpgsql
+-- Returns the tables in which dead rows have piled up. It uses DELETE, because TRUNCATE would create new
+-- files for every table and index.
+CREATE FUNCTION test_support.restore(wanted text) RETURNS text[] LANGUAGE plpgsql
     -- Ordinary triggers and foreign keys do not fire on a replica.
     SET session_replication_role = replica
 AS $$
@@ -66,18 +68,10 @@ BEGIN
         IF differs THEN
             changed := changed || one.name;
         END IF;
-        IF one.bytes > 1024 * 1024 THEN
+        IF one.bytes > 256 * 1024 + coalesce(pg_relation_size(one.seed), 0) THEN
             bloated := bloated || one.name;
         END IF;
     END LOOP;
-
-    -- TRUNCATE creates new files for every table and index, which is much slower than DELETE. It is
-    -- used only once dead rows have piled up. (VACUUM would make the planner expect empty tables.)
-    IF bloated <> '{}' THEN
-        changed := ARRAY(
-            SELECT oid FROM pg_class WHERE relnamespace = 'public'::regnamespace AND relkind = 'r'
-        );
-    END IF;
 
     IF changed <> '{}' THEN
         -- Wait for transactions that the test left running in other threads.
@@ -89,9 +83,6 @@ BEGIN
             INTO disable, enable
             FROM pg_trigger WHERE tgenabled = 'A' AND NOT tgisinternal AND tgrelid = ANY(changed);
         EXECUTE coalesce(disable, '');
-        IF bloated <> '{}' THEN
-            EXECUTE 'TRUNCATE ' || array_to_string(changed, ', ');
-        END IF;
         FOR one IN
             SELECT oid::regclass AS name,
                 to_regclass(test_support.copy_name(wanted, relname)) AS seed
@@ -111,5 +102,6 @@ BEGIN
     END IF;
 
     PERFORM setval(name::regclass, value, is_called) FROM test_support.sequences WHERE snapshot = wanted;
+    RETURN bloated::text[];
 END
 $$;

@@ -1,6 +1,6 @@
-"""Scheduling for pytest-xdist: a file's tests stay in one process, and files start in order.
+"""Scheduling for pytest-xdist: a group of tests stays in one process, and groups start in order.
 
-A file that is split between processes sets up its shared fixtures in each of them. `--dist loadgroup`
+A group that is split between processes sets up its fixtures in each of them. `--dist loadgroup`
 has no effect here: pytest-xdist 3.8 writes the group into a field that pytest 9.2 no longer has.
 
 Only workers collect tests, so the first worker writes a plan for the scheduler to read.
@@ -12,24 +12,23 @@ from pathlib import Path
 
 from xdist.scheduler import LoadScopeScheduling
 
+from tests.support.ordering import group_tests
+
 SHARED_FIXTURE = "_stack"
 """Starts a whole Gatehouse installation. All files that use it run in the same process."""
 
 
 def write_plan(items, path: Path) -> None:
-    """Record the group of each file."""
-    groups = {_file(item.nodeid): _file(item.nodeid) for item in items}
-    for item in items:
-        if SHARED_FIXTURE in item.fixturenames:
-            groups[_file(item.nodeid)] = SHARED_FIXTURE
+    """Record the group of each test."""
+    groups = {}
+    for tests in group_tests(items):
+        is_sharing = any(SHARED_FIXTURE in item.fixturenames for item in tests)
+        name = SHARED_FIXTURE if is_sharing else tests[0].nodeid
+        groups |= {item.nodeid: name for item in tests}
     path.write_text(json.dumps(groups))
 
 
-def _file(nodeid: str) -> str:
-    return nodeid.split("::", 1)[0]
-
-
-class ByFile(LoadScopeScheduling):
+class ByGroup(LoadScopeScheduling):
     def __init__(self, config, log, plan_path: Path):
         super().__init__(config, log)
         self.plan_path = plan_path
@@ -40,4 +39,4 @@ class ByFile(LoadScopeScheduling):
         return json.loads(self.plan_path.read_text())
 
     def _split_scope(self, nodeid: str) -> str:
-        return self.plan[_file(nodeid)]
+        return self.plan[nodeid]

@@ -7,7 +7,7 @@ from audit.models import Event
 from catalog.actions.create_project import create_project
 from catalog.models import Project
 from tests import factories
-from tests.support.cached_fixtures import cached_fixture, fixture_cache
+from tests.support.cached_fixtures import cached_fixture, fixture_cache, has_shared_fixtures
 
 calls = []
 
@@ -86,3 +86,7 @@ def test_committed_changes_are_reset_between_tests(transactional_db, cached_paym
 @pytest.mark.django_db(transaction=True)
 def test_cached_rows_are_never_left_committed():
     assert not Project.objects.exists()
+
+
+def test_ordinary_test_can_reuse_the_previous_files_fixture(cached_payments, request):
+    assert not has_shared_fixtures(request.node)

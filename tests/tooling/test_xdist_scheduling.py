@@ -3,7 +3,7 @@
 from types import SimpleNamespace
 
 from tests.support.ordering import sort_tests
-from tests.support.xdist_scheduling import SHARED_FIXTURE, ByFile, write_plan
+from tests.support.xdist_scheduling import SHARED_FIXTURE, ByGroup, write_plan
 
 
 class Process:
@@ -41,7 +41,7 @@ def schedule(root, collection, *, slow=(), sharing=()):
         getvalue={"tx": ["popen"] * 2}.get,
         option=SimpleNamespace(loadscopereorder=True),
     )
-    scheduler = ByFile(config, None, root / "plan.json")
+    scheduler = ByGroup(config, None, root / "plan.json")
     processes = [Process(collection), Process(collection)]
     for process in processes:
         scheduler.add_node(process)

@@ -39,11 +39,12 @@ from tests.assurance.change_report.report import (
     store_as_version_0_5,
 )
 from tests.releases.team import Team
+from tests.support.cached_fixtures import cached_fixture
 
 pytestmark = pytest.mark.django_db
 
 
-@pytest.fixture
+@cached_fixture
 def team():
     return Team()
 

@@ -21,11 +21,12 @@ from releases.actions.submit import submit
 from tests import factories
 from tests.assurance.change_report.report import API, PAGE, api_client, read_csv
 from tests.releases.team import Team
+from tests.support.cached_fixtures import cached_fixture
 
 pytestmark = pytest.mark.django_db
 
 
-@pytest.fixture
+@cached_fixture
 def team():
     team = Team(roles=[("aud", "auditor")])
     team.ship(team.request(team.build("ben")))

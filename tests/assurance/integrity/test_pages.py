@@ -11,6 +11,7 @@ from audit.integrity.models import IntegrityAlertKind, VerificationRun, WitnessS
 from audit.integrity.progress import clear_progress, with_progress
 from audit.models import Event, Halt
 from tests import factories as make
+from tests.support.cached_fixtures import cached_fixture
 
 pytestmark = pytest.mark.django_db
 
@@ -24,7 +25,7 @@ def client_for(client):
     return signed_in
 
 
-@pytest.fixture
+@cached_fixture
 def project():
     return make.staffed_project()
 

@@ -18,6 +18,7 @@ from releases.tasks import reevaluate_project
 from tests import factories
 from tests.releases.approvals.conditions.scenario import MixedTeam, rule
 from tests.releases.model_card_scenario import CONTENT
+from tests.support.cached_fixtures import cached_fixture
 
 pytestmark = pytest.mark.django_db
 
@@ -34,7 +35,7 @@ def review(version, by, **fields):
     return review_model_card(card, revision=card.revision, comment="Read.", by=by, **fields)
 
 
-@pytest.fixture
+@cached_fixture
 def team():
     team = MixedTeam(gates=[GATE], approvals=[rule("risk")])
     team.project.environments.update(protected=False)

@@ -2,7 +2,7 @@
 
 import html
 import io
-from itertools import count
+import sys
 
 from django.test import Client
 from django.utils.html import strip_tags
@@ -23,7 +23,7 @@ DEFINITIONS = {
 
 class RiskScenario:
     def __init__(self, world: World) -> None:
-        self.world, self.numbers = world, count()
+        self.world, self.numbers = world, iter(range(sys.maxsize))
         self.ci = factories.service_account(world.project).user
         self.author = {"name": "Olga", "email": factories.person("olga").email}
         self.api, self.browser = create_api_client(world.tom), Client()

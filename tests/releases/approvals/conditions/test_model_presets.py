@@ -13,11 +13,12 @@ from releases.actions.save_policy_version import save_policy_version
 from releases.policy_presets import get_policy_presets
 from releases.policy_presets.updates import get_preset_update, list_former_documents
 from tests.releases.approvals.conditions.scenario import MixedTeam, get_rules
+from tests.support.cached_fixtures import cached_fixture
 
 pytestmark = pytest.mark.django_db
 
 
-@pytest.fixture
+@cached_fixture
 def team():
     team = MixedTeam("model-and-service", size=2)
     team.image, team.champion = team.change(), team.train(0.91, commit="c" * 40)

@@ -19,11 +19,12 @@ from tests.releases.approvals.conditions.scenario import (
     get_rules,
     rule,
 )
+from tests.support.cached_fixtures import cached_fixture
 
 pytestmark = pytest.mark.django_db
 
 
-@pytest.fixture
+@cached_fixture
 def team():
     """Tested changes deploy by themselves, unless they have a migration."""
     team = MixedTeam(approvals=[ENGINEERING, DATABASE], standard={"checked_by": ["tests"]})

@@ -7,6 +7,7 @@ from releases.actions.add_quarantine import add_quarantine
 from releases.actions.reject import reject
 from releases.errors import SelfApproval
 from tests.releases.team import Team
+from tests.support.cached_fixtures import cached_fixture
 
 APPROVAL_FREE = {
     "standard": {"largest_jump": "patch"},
@@ -16,8 +17,8 @@ APPROVAL_FREE = {
 EMERGENCY = {"kind": "emergency", "incident": "INC-1", "reason": "An outage."}
 
 
-@pytest.fixture
-def team(db):
+@cached_fixture
+def team():
     team = Team(**APPROVAL_FREE)
     team.running = team.build("ann")
     team.first = team.ship(team.request(team.running))

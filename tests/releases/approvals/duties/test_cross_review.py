@@ -15,13 +15,14 @@ from tests.portal.pages.sample_project import FAILED, PASSED
 from tests.releases.approvals.duties.helpers import delegate
 from tests.releases.team import Team, author
 from tests.support.api_clients import create_api_client
+from tests.support.cached_fixtures import cached_fixture
 
 WAITING = "awaiting_approval"
 SMALL_TEAM = get_policy_presets()["small-team"]["document"]
 
 
-@pytest.fixture
-def team(db):
+@cached_fixture
+def team():
     return Team(roles=[("ben", "security")])
 
 
