@@ -38,7 +38,7 @@ class ImportView(BaseApiView):
 
         Nothing in the cluster changes. Waits up to 15 seconds for a worker to read the namespace, then
         returns 409 with the code `live_state_pending`. Requires `register_artifact`,
-        `create_release` and `submit_change`.
+        `seal_release` and `submit_change`.
         """
         environment = self.get_environment(slug, name)
         fields = self.validate_body(LiveStateImportSerializer)

@@ -69,7 +69,7 @@ class ModelImportView(BaseApiView):
         scope=Scope.RELEASES,
     )
     def post(self, request: Request, slug: str) -> Response:
-        """Requires ``create_release``. Syncs the model. Poll with GET while the state is ``pending``."""
+        """Requires ``seal_release``. Syncs the model. Poll with GET while the state is ``pending``."""
         project = self.get_project(slug)
         fields = self.validate_body(NewModelImportSerializer)
         request_model_sync(project, fields["model"], fields["version"], by=self.caller)

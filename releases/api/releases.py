@@ -151,7 +151,7 @@ class ReleasesView(BaseApiView):
         scope=Scope.RELEASES,
     )
     def post(self, request: Request, slug: str) -> Response:
-        """Requires ``create_release`` in the project.
+        """Requires ``seal_release`` in the project.
 
         Returns 409 if the version exists with different content.
         """
@@ -188,7 +188,7 @@ class VersionReleaseView(BaseApiView):
         scope=Scope.RELEASES,
     )
     def post(self, request: Request, pk: int) -> Response:
-        """Requires ``create_release``. A new release is named like ``credit-risk-3``."""
+        """Requires ``seal_release``. A new release is named like ``credit-risk-3``."""
         visible = ArtifactVersion.objects.visible_to(self.caller).select_related(
             "artifact__project"
         )

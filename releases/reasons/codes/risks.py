@@ -99,7 +99,7 @@ class Risk(ReasonCode):
         "open_question",
         "A question is unanswered.",
         Actor.REQUESTER,
-        "Answer it, or remind the person who was asked.",
+        "Answer it, or remind its recipient.",
     )
     OPEN_CONDITION = (
         "open_condition",
@@ -126,7 +126,7 @@ class Risk(ReasonCode):
     )
     CLAIMED_HISTORY = (
         "claimed_history",
-        "The commit list starts at a commit that is only said to run.",
+        "The commit list starts at a commit whose deployment is only self-reported.",
         *_READ_COMMITS,
     )
     ONLY_BOTS = (

@@ -35,7 +35,7 @@ class Wait(ReasonCode):
         "unconfirmed_restore",
         "The database was restored from a backup, and no administrator has resumed deployments.",
         Actor.ADMINISTRATOR,
-        "Check the live state, and acknowledge the restore.",
+        "Check the live state, and resume deployments.",
     )
     REGISTRY_UNAVAILABLE = (
         "registry_unavailable",
