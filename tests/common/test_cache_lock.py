@@ -1,5 +1,6 @@
 import time
 
+import pytest
 from django.core.cache import cache
 
 from common.cache_lock import try_lock
@@ -11,6 +12,7 @@ def is_free(key):
         return is_locked
 
 
+@pytest.mark.integration
 def test_lock_lasts_as_long_as_slow_work():
     with try_lock("slow", 3) as is_locked:
         time.sleep(3.5)

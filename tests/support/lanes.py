@@ -75,7 +75,8 @@ def get_lane(item: pytest.Item) -> str:
     uses_database = "django_db" in markers or _DATABASE_FIXTURES.intersection(item.fixturenames)
     if "integration" in markers or (uses_database and "core" not in markers):
         return "connectors" if item.nodeid.startswith(_CONNECTOR_DIRECTORIES) else "integration"
-    return "core"
+    # The tests of the launcher and the sandbox cluster mostly wait for servers and timeouts.
+    return "integration" if get_directory(item) == "devkit" else "core"
 
 
 def _get_required_lane(item: pytest.Item) -> str | None:

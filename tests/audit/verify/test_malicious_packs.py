@@ -65,6 +65,7 @@ def test_symlink_member_is_rejected(verify_pack):
     assert "is a link or device" in verify_pack(out.getvalue())[1]
 
 
+@pytest.mark.integration
 def test_zip_bomb_is_not_opened(verify_pack, monkeypatch):
     bomb = zipped(("formats/events.jsonl", b"\x00" * (400 * 1024 * 1024)))
     monkeypatch.setattr(zipfile.ZipFile, "open", lambda *_: pytest.fail("A member was opened."))

@@ -18,8 +18,6 @@ from tests.portal.pages.sample_project import FAILED
 from tests.portal.pages.test_query_counts import count_page_queries
 from tests.portal.pages.test_vulnerabilities import add_scan
 
-pytestmark = pytest.mark.core
-
 NEW = "/release-trains/new/"
 
 

@@ -23,7 +23,7 @@ from tests.support.pgbouncer import run_pgbouncer
 from tests.support.programs import find_program
 from tests.support.wait import wait_for
 
-pytestmark = [pytest.mark.core, pytest.mark.usefixtures("make_site")]
+pytestmark = pytest.mark.usefixtures("make_site")
 LAST_RESULT = "SELECT type FROM audit_event WHERE type LIKE 'portal.back%' ORDER BY id DESC LIMIT 1"
 
 

@@ -23,8 +23,6 @@ from tests import factories
 from tests.support import database
 from tests.support.object_store import create_bucket, requires_object_store
 
-pytestmark = pytest.mark.core
-
 TABLES = "SELECT tablename FROM pg_tables WHERE schemaname = 'public'"
 PRIVILEGES = """
 SELECT relname, (SELECT array_agg(a::text ORDER BY a::text) FROM unnest(coalesce(

@@ -15,8 +15,6 @@ from tests.deployments.inventory.reports import LOG4SHELL, deploy, trivy, upload
 from tests.portal.pages.test_dashboard import STAGING, assert_health, get_grid
 from tests.portal.pages.test_inbox import get_sections
 
-pytestmark = pytest.mark.core
-
 HIGH = "CVE-2021-45105"
 ALL_CLEAR = "No known problems"
 

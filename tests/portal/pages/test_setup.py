@@ -30,8 +30,6 @@ from tests import factories
 from tests.portal.accounts.test_invitations import accept
 from tests.support.previews import confirm
 
-pytestmark = pytest.mark.core
-
 
 def submitted_value(field):
     """Return the value a browser would submit: the initial value, or else the first choice."""

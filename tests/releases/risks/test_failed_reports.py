@@ -24,6 +24,7 @@ APPROVAL_FREE = {
 
 
 @pytest.mark.parametrize("preset", sorted(get_policy_presets().keys() - {"nobody-signs"}))
+@pytest.mark.integration
 def test_failed_tests_block_or_are_a_risk_for_every_kind(project, preset):
     project.activate(**get_policy_presets()[preset]["document"])
     for kind in ArtifactKind.values:
