@@ -155,7 +155,7 @@ class Reader:
 
     def screenshot(self, path: str) -> None:
         if os.environ.get("UPDATE_SCREENSHOTS"):
-            self.page.screenshot(path=DOCS / path)
+            self.page.screenshot(path=DOCS / "images" / Path(path).name)
 
     def close(self) -> None:
         reset(self.layout)

@@ -3,6 +3,7 @@
 This is a seeded sample. `make drills` runs the other files of this directory, which try everything.
 """
 
+import os
 from itertools import cycle
 from random import Random
 
@@ -20,11 +21,15 @@ from tests.guarantees.one_person.shipping import WAYS_TO_SHIP
 from tests.guarantees.one_person.stuck_states import STUCK_STATES, freeze
 from tests.guarantees.one_person.world import undone
 
+SEED = int(os.environ.get("SOAK_SEED", "1"))
+"""Fixed in the merge check, so that a failure can be repeated. `make drills` uses a new seed."""
 
+
+@pytest.mark.drill
 @pytest.mark.slow
 @pytest.mark.timeout(1200)
 def test_one_person_cannot_ship_but_two_can(create_world):
-    world, random, moves = create_world(), Random(1), get_all_moves()
+    world, random, moves = create_world(), Random(SEED), get_all_moves()
     states, bypasses = random.sample(STUCK_STATES, len(STUCK_STATES)), []
     ways = cycle(WAYS_TO_SHIP)
     assert 2 * len(world.sites) >= len(WAYS_TO_SHIP), "Some ways to ship would not be tried."
