@@ -91,7 +91,7 @@ def test_provider_without_auth_time_confirms_only_a_first_factor(client, idp, pr
     """Glewlwyd always sends 0 as the time of authentication."""
     sign_in(client, idp, "ada")
     url = get_provider_url(client.get("/accounts/sso/company/reauthenticate/?next=/projects/"))
-    assert "did not confirm" in text_of(client.get(idp.authorize(url, "ada")))
+    assert "did not report" in text_of(client.get(idp.authorize(url, "ada")))
 
     add_passkey = "/accounts/security/passkeys/add/"
     url = get_provider_url(client.get(client.get(add_passkey)["Location"]))

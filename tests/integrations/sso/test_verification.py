@@ -127,7 +127,7 @@ def test_reauthentication_needs_a_new_login_by_the_same_person(client, idp, prov
         return client.get(idp.authorize(url, **claims))
 
     for auth_time in (None, int(time.time()) - 200):
-        assert "did not confirm" in text_of(reauthenticate(auth_time=auth_time))
+        assert "did not report" in text_of(reauthenticate(auth_time=auth_time))
     assert "as someone else" in text_of(reauthenticate(sub="other"))
     assert "reauthenticated" not in client.session["account_authentication_methods"][-1]
     assert reauthenticate(clock_offset=-200)["Location"] == "/projects/"
@@ -141,9 +141,9 @@ def test_first_factor_is_refused_after_an_old_login_or_with_a_password(client, i
 
     link_accounts(provider, subjects={factories.person("tom").username: "2"}, by=factories.admin())
     sign_in(client, idp)
-    assert "did not confirm" in text_of(confirm(int(time.time()) - 200))
+    assert "did not report" in text_of(confirm(int(time.time()) - 200))
     sign_in(client, idp, sub="2", email=None)
-    assert "did not confirm" in text_of(confirm(None))
+    assert "did not report" in text_of(confirm(None))
 
 
 @pytest.mark.parametrize(
