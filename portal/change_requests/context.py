@@ -330,11 +330,8 @@ def _can_review(detail: ChangeRequestDetail) -> bool:
 def _get_upcoming_restrictions(request: ChangeRequest) -> list[Reason]:
     """Return the restrictions that will delay deployment, while approvals are still pending."""
     is_unapproved = request.state in REEVALUATED_STATES and request.state not in APPROVED_STATES
-    return (
-        get_reasons(request, Effect.WAIT)
-        if is_unapproved and request.held_until != request.not_before
-        else []
-    )
+    starts_as_planned = request.held_until is not None and request.held_until == request.not_before
+    return get_reasons(request, Effect.WAIT) if is_unapproved and not starts_as_planned else []
 
 
 def _build_override_context(detail: ChangeRequestDetail) -> dict[str, Any]:

@@ -11,6 +11,7 @@ from django.utils import timezone
 
 from audit.models import Event
 from releases.actions.create_period import create_calendar_period
+from releases.actions.lock_environment import lock_environment
 from releases.actions.remove_period import remove_calendar_period
 from releases.models import Period
 from releases.views.calendar_days import MAX_PERIODS_PER_DAY
@@ -301,3 +302,10 @@ def test_consecutive_days_form_one_bar_per_week(world, as_, kind, hours, recurre
     found = re.findall(r'data-days="(\d)"(.*?)</a>', text)
     assert "".join(days for days, _ in found) == bars
     assert all(label in content for _, content in found)
+
+
+def test_unapproved_request_names_a_restriction_without_an_end(world, as_):
+    lock_environment(world.staging, reason="Database repair.", by=world.omar)
+    page = as_("priya").get(f"/change-requests/{world.request().label}/").text
+    assert "Deployment will be delayed after approval" in page
+    assert "is locked" in page
