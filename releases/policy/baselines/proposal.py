@@ -24,6 +24,10 @@ class BaselineProposal:
     current: BaselinePolicy | None
     proposed: BaselinePolicy
 
+    @property
+    def policy(self) -> Policy:
+        return Policy.from_document(self.proposed.policy_version.document)
+
 
 def build_baseline_proposal(
     policy_version: PolicyVersion,

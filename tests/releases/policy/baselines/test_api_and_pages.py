@@ -136,3 +136,11 @@ def test_list_has_a_constant_number_of_queries(scene, client):
         add_baseline(scene, name, scope={"projects": list(Project.objects.all())})
         costs.append(count_page_queries(client, reverse("releases:baselines")))
     assert len(set(costs)) == 1
+
+
+@pytest.mark.parametrize("authors", ["exclude", "cross_review"])
+def test_replay_warns_if_the_baseline_turns_off_cross_review(scene, client, authors):
+    version = scene.publish_policy("org", separation_of_duties={"authors": authors})
+    client.force_login(scene.admin)
+    page = client.get(reverse("releases:baseline-edit"), {"policy_version": version.pk}).text
+    assert ("turns off cross review" in page) == (authors == "exclude")
