@@ -20,6 +20,7 @@ MAX_LOOKBACK_EVENTS: Final = 20
 _APPROVAL_EVENTS: Final = (
     ReleaseEvent.SUBMITTED,
     ReleaseEvent.APPROVED,
+    ReleaseEvent.ENDORSED,
     ReleaseEvent.REJECTED,
     ReleaseEvent.APPROVALS_VOIDED,
     ReleaseEvent.ALL_RULES_MET,
@@ -80,6 +81,7 @@ class ApprovalHistory:
         policy: The statement's policy name, version and digest, if any.
         baselines: The baseline policies in the statement.
         signatures: The approvals that counted.
+        endorsements: The endorsements that were valid when the rules were met.
         more_reports: The number of other reports that existed for the release at the time.
         problems: Descriptions of inconsistencies.
     """
@@ -93,6 +95,7 @@ class ApprovalHistory:
     policy_published: Event | None = None
     baselines: list[PolicyReference] = field(default_factory=list)
     signatures: list[CountedApproval] = field(default_factory=list)
+    endorsements: list[Event] = field(default_factory=list)
     gates: list[RecordedGate] = field(default_factory=list)
     more_reports: int = 0
     problems: list[str] = field(default_factory=list)
@@ -140,12 +143,15 @@ def _get_statement_baselines(
 def _read_stream(decision: ApprovalHistory, history: EventHistory) -> None:
     """Read the submission and approvals from the request's stream. Runs one query."""
     approvals: dict[int, Event] = {}
+    endorsements: dict[int, Event] = {}
     events = history.events(*_APPROVAL_EVENTS).for_stream(decision.request.audit_stream)
     for event in history.iter_valid(events):
         if event.type == ReleaseEvent.SUBMITTED:
             decision.submitted = history.cite_optional(event)
         elif event.type == ReleaseEvent.APPROVED:
             approvals[get_event_data(event)["approval"]] = event
+        elif event.type == ReleaseEvent.ENDORSED:
+            endorsements[get_event_data(event)["approval"]] = event
         elif event.type == ReleaseEvent.ALL_RULES_MET:
             decision.rules_met, decision.report_only = event, None
         elif event.type == ReleaseEvent.REPORT_ONLY_QUEUED:
@@ -156,6 +162,9 @@ def _read_stream(decision: ApprovalHistory, history: EventHistory) -> None:
         return
     history.cite_optional(decision.rules_met)
     _add_counted_approvals(decision, approvals, history)
+    met = get_event_data(decision.rules_met) if decision.rules_met else {}
+    valid = met.get("confirmations") or ()
+    decision.endorsements = [history.cite(endorsements[pk]) for pk in valid if pk in endorsements]
 
 
 def _add_counted_approvals(

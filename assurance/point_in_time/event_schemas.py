@@ -78,7 +78,9 @@ _SCHEMAS: Final[Mapping[str, Mapping[str, FieldValidator]]] = {
     ReleaseEvent.ABORTED: _NUMERIC_OBJECT_SCHEMA,
     ReleaseEvent.SEALED: {"data.digests": _optional(_is_str_list)},
     ReleaseEvent.APPROVED: {"data.approval": _is_int, "data.roles": _optional(_is_str_list)},
+    ReleaseEvent.ENDORSED: {"data.approval": _is_int},
     ReleaseEvent.ALL_RULES_MET: {
+        "data.confirmations": _optional(_is_int_list),
         "data.statement_digest": _optional(_is_str),
         "data.counted": _optional(_is_counted_approvals),
     },

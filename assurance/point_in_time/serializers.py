@@ -85,6 +85,9 @@ class DecisionSerializer(serializers.Serializer[Any]):
     submitted = ProofSerializer(allow_null=True)
     rules_met = ProofSerializer(allow_null=True)
     signatures = SignatureAtSerializer(many=True)
+    endorsements = ProofSerializer(
+        many=True, help_text="Reviews by a requester or registrar. They are not approvals."
+    )
     gates = GateAtSerializer(many=True)
 
 
@@ -209,6 +212,7 @@ def _serialize_approvals(decision: ApprovalHistory) -> dict[str, Any]:
             }
             for signature in decision.signatures
         ],
+        "endorsements": [_serialize_proof(event) for event in decision.endorsements],
         "gates": [
             {
                 "name": gate.name,

@@ -75,6 +75,7 @@ def _serialize_second_person(
     endorsers = review.get_useful_endorsers()
     groups = {
         "unreviewed_authors": [pk for pk in unreviewed if pk in people],
+        "sole_author": [pk for pk in holders if pk in review.get_sole_author()],
         "can_confirm": [pk for pk in waiting if pk in endorsers],
         "confirmed_by": [pk for pk in holders if pk in review.endorsers & review.reviewers],
         "can_complete": [pk for pk in waiting if review.with_reviewers({pk}).quorum.met],

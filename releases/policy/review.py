@@ -99,6 +99,12 @@ class ReviewProgress:
             if self.needs_two_people or any(person not in group for group in groups)
         )
 
+    def get_sole_author(self) -> frozenset[int]:
+        """Return the only author and their delegates, if there is nothing else for them to review."""
+        if len(self.authors) != 1 or self.endorsers or self.needs_two_people:
+            return frozenset()
+        return frozenset(*self.authors.values())
+
     def get_needed_people(self) -> frozenset[int]:
         """Return the users to ask. Endorsers are asked once an approval depends on them."""
         return self._needed_people
@@ -108,8 +114,7 @@ class ReviewProgress:
         needed = set(find_needed_approvers(self._approval_rules, self.reviewers))
         if not self.may_need_extra_reviewers:
             return frozenset(needed)
-        if len(self.authors) == 1 and not self.endorsers and not self.needs_two_people:
-            needed.difference_update(*self.authors.values())  # there is nothing else to review
+        needed -= self.get_sole_author()
         for group in self._reviewing_authors:
             needed |= find_needed_approvers(_without(self.rules, group), self.reviewers)
         if self.needs_two_people and self.reviewers - self.endorsers:

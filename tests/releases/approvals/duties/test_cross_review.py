@@ -1,6 +1,7 @@
 """Cross review and the second approver, with the Small team preset."""
 
 import pytest
+from django.utils import timezone
 
 from catalog.errors import InvalidState, NotPermitted
 from releases.actions.confirm_waiver import confirm_waiver
@@ -199,3 +200,31 @@ def test_two_people_who_split_the_steps_are_told_how_to_go_on(db):
     team = Team(2)
     [blocker] = team.request(team.build("ann", by=team.ann), by=team.ben).blocking
     assert "let one person or CI register, release and request it" in blocker
+
+
+def test_sole_author_is_not_listed_as_eligible(team):
+    request = team.request(team.build("ben"))
+    [rule] = team.browser(team.ben).get(f"/change-requests/{request.label}/").context["rules"]
+    assert "Cai" in str(rule.eligible) and "Ben" not in str(rule.eligible)
+
+
+def test_point_in_time_view_names_the_second_person(team):
+    url = "/projects/orders/environments/production/at/"
+    request = team.request(team.build("ben"), by=team.ann)
+    team.approve(request, team.ben)
+    team.endorse(request, team.ann)
+    team.ship(request)
+    page = team.browser(team.admin).get(url)
+    assert "endorsed the work of others" in page.text
+    [event] = page.context["moment"].decision.endorsements
+    assert event.actor == team.ann.pseudonym
+
+    request = team.request(team.build("ann", "ben"))
+    team.approve(request, team.ann, team.ben)
+    team.ship(request)
+    response = create_api_client(team.admin).get(
+        f"/api/v1{url}", {"time": timezone.now().isoformat()}
+    )
+    decision = response.json()["decision"]
+    assert sorted(row["name"] for row in decision["signatures"]) == ["Ann", "Ben"]
+    assert decision["endorsements"] == []
