@@ -55,7 +55,9 @@ def test_only_a_release_of_the_version_alone_is_reused(team):
 def test_pages_link_to_mlflow(team, client, url, fake_mlflow):
     link = f'href="{fake_mlflow.url}/#/models/credit-risk'
     assert f'{link}/versions/2"' in client.get(url).text
-    assert f'{link}/versions/2"' in client.get(f"/change-requests/{team.request(2).label}/").text
+    version = team.model_project.version(team.name, 2)
+    run = f'href="{fake_mlflow.url}/#/experiments/{version.experiment_id}/runs/{version.run_id}"'
+    assert run in client.get(f"/change-requests/{team.request(2).label}/").text
     assert (
         f'{link}"'
         in client.get(f"/models/{team.model_project.model(team.name).pk}/", follow=True).text
