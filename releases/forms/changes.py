@@ -233,7 +233,7 @@ class DecisionForm(forms.Form):
         required=False,
         max_length=MAX_TEXT_LENGTH,
         widget=forms.Textarea(attrs={"rows": 3}),
-        help_text="Required to reject, optional to approve.",
+        help_text="Required only to reject.",
     )
 
 

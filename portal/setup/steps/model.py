@@ -7,6 +7,7 @@ from typing import Any, Final
 
 from django import forms
 from django.urls import reverse
+from django.utils.text import capfirst
 
 from catalog.actions.update_environment import update_environment
 from catalog.errors import InvalidState
@@ -97,7 +98,9 @@ class ModelStep(SetupStep):
                     write(by=state.caller)
                 except ApprovalRequired as required:
                     change = required.config_change
-                    message += f" {change} waits for a second person: {change.summary}."
+                    message += (
+                        f" {capfirst(str(change))} waits for a second person: {change.summary}."
+                    )
         return message
 
 
