@@ -135,7 +135,7 @@ class Callback(View):
             return self._reauthenticate(attempt, profile, for_first_factor=True)
         raise InvalidResponse(
             f"{self.provider.name} did not report that you signed in again just now. Try again, or "
-            "add a passkey or authenticator app to your account and confirm with that."
+            "add a passkey or authenticator app to your account and use that."
         )
 
     def _authenticate(self, profile: Profile, **details: float | None) -> User:
