@@ -35,9 +35,11 @@ def test_tarball_with_failing_tests_is_blocked_and_its_fix_deploys(reader):
         f"python3 gatehouse check production --version 1.0.1 --project orders "
         f"--url http://localhost:{reader.port}\n"
     )
-    reader.expect_output("verified in staging: Not applicable.")
+    reader.expect_output("Dry run passed.")
+    assert "Not applicable" not in reader.output
     open_from_inbox(reader, "Orders 1.0.1 → production")
-    reader.expect_text("2 passed, 1 not applicable")
+    reader.expect_text("3 of 3 passed")
+    expect(reader.page.locator("#cr-gates")).to_contain_text("was deployed to staging")
     expect(reader.page.locator("#cr-contents")).to_contain_text("Alice")
     expect(reader.page.locator("#cr-risks")).to_have_count(0)
     assert reader.page.evaluate("document.documentElement.scrollHeight") <= 1200
