@@ -8,6 +8,7 @@ import pytest
 from tests.journeys.team import copy
 from tests.runners.providers import Act
 from tests.runners.service import Service, check
+from tests.support.wait import wait_for
 
 
 def versions(*minors):
@@ -110,6 +111,10 @@ def roll_back_on_an_alert(service, token, version):
     send("resolved")
 
 
+def list_message_kinds(service, version):
+    return [row["kind"] for row in service.read_mail("alice") if version in str(row["facts"])]
+
+
 @pytest.mark.no_rerun
 @pytest.mark.timeout(2400)
 def test_deployed_files_match_the_records(reader):
@@ -134,5 +139,6 @@ def test_deployed_files_match_the_records(reader):
         assert len(service.provider.dispatched) == len(service.log.read_text().splitlines())
         service.check_records()
         service.check_inboxes_are_empty()
-        clean = [row["kind"] for row in service.read_mail("alice") if "1.12.0" in str(row["facts"])]
+        # Status messages that exceed the rate limit arrive in a digest, up to ten minutes later.
+        clean = wait_for(lambda: list_message_kinds(service, "1.12.0"), seconds=660, every=2)
         assert clean == ["deployed_to_production"]

@@ -337,3 +337,10 @@ def test_checkout_of_another_user_is_read_only_in_the_ci_workspace(run, checkout
     workspace = str(checkout.parent)
     result = run("register", API, at=checkout / "api", **other_owner, GITHUB_WORKSPACE=workspace)
     assert "1 author." in result.stdout, result.stderr
+
+
+def test_check_names_a_gate_that_checked_nothing(run, world):
+    gate = {"name": "auc", "evidence": "metrics", "expression": "evidence.auc > 0.8"}
+    world.policy("models", gates=[gate | {"applies_to": {"kinds": ["model"]}}])
+    ship(run)
+    assert "auc: Not applicable." in run("check", "staging").stdout
