@@ -135,3 +135,11 @@ def sign_in_first(reader, name: str) -> None:
         Enter `{initial}` in **Current password**, enter `{PASSWORD}` in **New password**,
         and enter `{PASSWORD}` in **Repeat new password**. Select **Change password**.
     """)
+
+
+def confirm_repository(reader) -> None:
+    """Start on a change request. A worker asks for the confirmation after it has read the repository."""
+    link = "a second person confirms it"
+    reader.select("View repositories")
+    wait_for(lambda: link in reader.page.reload().text(), seconds=90, every=1)
+    reader.follow(f"Select **{link}**, and select **Approve**.")

@@ -15,6 +15,7 @@ from tests.journeys.team import (
     ORDERS,
     TESTS,
     accept_invitation,
+    confirm_repository,
     create_first_account,
     open_from_inbox,
     read_emailed_link,
@@ -146,9 +147,7 @@ def play_clean_releases(orders) -> dict[str, str]:
     orders.pull()
     reader.run("sh ~/release.sh &\n")
     orders.open_request()
-    reader.follow(
-        "Select **View repositories**, select **a second person confirms it**, and select **Approve**."
-    )
+    confirm_repository(reader)
     return {first: "", orders.wait()[0]: ""}
 
 

@@ -7,6 +7,7 @@ from tests.journeys.team import (
     ORDERS,
     TESTS,
     accept_invitation,
+    confirm_repository,
     create_first_account,
     open_from_inbox,
     read_emailed_link,
@@ -57,9 +58,7 @@ def test_a_reviewed_pull_request_deploys_by_itself_unless_it_has_a_migration(rea
     remote.merge_reviewed("carol", "bob", "Round up")
     open_from_inbox(reader, release())
     request = reader.page.url
-    reader.follow("""
-        Select **View repositories**, select **a second person confirms it**, and select **Approve**.
-    """)
+    confirm_repository(reader)
     reader.page.goto(request)
     reader.select("Match usernames")
     for name in ("bob", "carol"):
