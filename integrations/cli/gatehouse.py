@@ -5578,7 +5578,7 @@ def parse_snapshot_input(text: str) -> list[dict[str, Any]]:
 
 # ── main.py ───────────────────────────────────────────────────────────────────────────────────────
 
-VERSION = "0.6.0"
+VERSION = "0.7.0"
 
 
 def build_parser() -> argparse.ArgumentParser:

@@ -178,7 +178,7 @@ SPECTACULAR_SETTINGS = {
         "deployments. Timestamps are in UTC. A timestamp without a time zone is interpreted "
         "as UTC, and the response reports this in the `understood` field."
     ),
-    "VERSION": "0.6.0",
+    "VERSION": "0.7.0",
     "OAS_VERSION": "3.1.0",
     "SERVE_INCLUDE_SCHEMA": False,
     "SCHEMA_PATH_PREFIX": "/api/v1",

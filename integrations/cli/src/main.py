@@ -92,7 +92,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
 
-VERSION = "0.6.0"
+VERSION = "0.7.0"
 
 
 def build_parser() -> argparse.ArgumentParser:
