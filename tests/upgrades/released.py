@@ -11,7 +11,14 @@ CLIENT = "gatehouse.py.gz"
 VERIFIER = "gatehouse_verify.py.gz"
 SOURCE = "source.tar.xz"
 
-DATA_FORMATS = {1: "5b7fbe4", 2: "fa761d8", 3: "99c30c40", 4: "b2e28b56", 5: "cf89bf17"}
+DATA_FORMATS = {
+    1: "5b7fbe4",
+    2: "fa761d8",
+    3: "99c30c40",
+    4: "b2e28b56",
+    5: "cf89bf17",
+    6: "6e406d10",
+}
 """The release that wrote each data format."""
 RELEASED = list(DATA_FORMATS.values())
 WITH_CLIENT = [version for version in RELEASED if (HERE / version / CLIENT).exists()]

@@ -28,32 +28,31 @@ SELECT model, codename FROM auth_permission JOIN django_content_type t ON t.id =
 WHERE app_label = 'catalog' AND model IN ('project', 'environment')
 """
 TABLES_WITH_DELETES = {
-    "account_emailaddress", "assurance_approvalfacts", "assurance_changefacts",
-    "assurance_controlcount", "assurance_deploymentfacts", "audit_destination", "audit_disclosure",
-    "audit_halt", "audit_leaf", "audit_pending", "audit_savedview", "catalog_absence",
-    "catalog_commitlist", "catalog_configchange_environments",
-    "catalog_environmentuserobjectpermission", "catalog_identity", "catalog_identityclaim",
-    "catalog_invitation", "catalog_membership_environments", "catalog_projectuserobjectpermission",
-    "catalog_stalemark", "catalog_syncedteammember", "catalog_team_members",
-    "catalog_user_user_permissions", "ci_identity_usedtoken", "deployments_cluster",
-    "deployments_configurationbaseline", "deployments_environmentsummary",
-    "deployments_environmentvulnerability", "deployments_inventoryentry",
-    "deployments_runningreport", "deployments_targettest", "deployments_workloadbinding",
-    "directory_directorygroup", "directory_directorygroup_members", "directory_directoryuser",
-    "directory_groupmapping", "directory_signingroups", "django_session", "github_app_githubapp",
-    "github_app_repositoryassignment", "mfa_authenticator",
+    "account_emailaddress", "advisories_advisory", "advisories_affectedpackage",
+    "advisories_exploitedvulnerability", "advisories_match", "advisories_matchedreport",
+    "assurance_approvalfacts", "assurance_changefacts", "assurance_controlcount",
+    "assurance_deploymentfacts", "audit_destination", "audit_disclosure", "audit_halt",
+    "audit_leaf", "audit_pending", "audit_savedview", "catalog_absence", "catalog_commitlist",
+    "catalog_configchange_environments", "catalog_environmentuserobjectpermission",
+    "catalog_identity", "catalog_identityclaim", "catalog_invitation",
+    "catalog_membership_environments", "catalog_projectuserobjectpermission", "catalog_stalemark",
+    "catalog_syncedteammember", "catalog_team_members", "catalog_user_user_permissions",
+    "ci_identity_usedtoken", "deployments_cluster", "deployments_configurationbaseline",
+    "deployments_environmentsummary", "deployments_environmentvulnerability",
+    "deployments_inventoryentry", "deployments_runningreport", "deployments_targettest",
+    "deployments_workloadbinding", "directory_directorygroup", "directory_directorygroup_members",
+    "directory_directoryuser", "directory_groupmapping", "directory_signingroups", "django_session",
+    "github_app_githubapp", "github_app_repositoryassignment", "mfa_authenticator",
     "model_inventory_inventorymodel_dependencies", "models_registry_hint",
     "models_registry_webhookdelivery", "notifications_delivery", "portal_idempotencykey",
-    "releases_contributor", "releases_gateresult", "releases_indexedreport",
-    "releases_reportcomponent", "releases_reportfinding", "releases_reportrun",
-    "sso_externalidentity", "sso_passwordpolicy_break_glass_users", "trains_traintemplate",
+    "releases_commitlookup", "releases_contributor", "releases_gateresult",
+    "releases_indexedreport", "releases_reportcomponent", "releases_reportfinding",
+    "releases_reportrun", "sso_externalidentity", "sso_passwordpolicy_break_glass_users",
+    "trains_traintemplate",
 }  # fmt: skip
 """The previous release deletes rows from these, without knowing of newer tables that refer to them."""
 
-REVIEWED = {
-    "guard_activation": "It applies only to policies with `when`, which the previous release cannot save.",
-    "guard_exemption": "The same. test_conditions.py checks both against the previous release.",
-}
+REVIEWED: dict[str, str] = {}
 """New rules on old tables, each with the reason why the previous release's writes satisfy it."""
 
 

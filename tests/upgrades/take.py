@@ -28,6 +28,7 @@ from tests.support.fake_mlflow import FakeMlflow
 from tests.support.mlflow_writer import MlflowWriter
 from tests.support.wait import wait_for
 from tests.upgrades.released import CLIENT, DATABASE, FILES, GUIDE, HERE, SCHEMA, VERIFIER
+from tests.upgrades.take_ledger import add_ledger_project
 
 SNAPSHOT_FILES = (
     "cluster.json", "evidence", "log", "pack-key", "packs", "signer/key", "signer/state.json", "witness",
@@ -92,6 +93,17 @@ class Demo:
             payload = {"statement_digest": digest, "comment": "I have read it."}
             caller.post(f"change-requests/{number}/approve/", payload, status=200)
 
+    def run_cli(self, project: str, *arguments: str, check: bool = True) -> None:
+        """Run the released CLI as the project's CI account."""
+        token = self.caller(f"ci-{project}").http.headers["Authorization"].split()[-1]
+        variables = {
+            "GATEHOUSE_URL": self.server,
+            "GATEHOUSE_PROJECT": project,
+            "GATEHOUSE_TOKEN": token,
+        }
+        command = [".venv/bin/python", "integrations/cli/gatehouse.py", *arguments]
+        subprocess.run(command, cwd=self.checkout, env=variables, check=check)
+
     def wait_for(self, path: str, state: str) -> None:
         by = self.caller("admin")
         deadline = time.monotonic() + TIMEOUT_SECONDS
@@ -125,6 +137,7 @@ def add_history(demo: Demo) -> None:
     add_churn_project(demo)
     add_unbound_model(demo)
     add_report_only_deployment(demo)
+    add_ledger_project(demo)
 
     auditor = demo.caller("audrey")
     emergencies = {"project": "payments", "text": "emergency"}
@@ -288,14 +301,7 @@ def add_report_only_deployment(demo: Demo) -> None:
     ci = demo.caller("ci-churn")
     request = {"release": "1.2.0", "environment": "trial", "reason": "Try the policy."}
     number = ci.post(f"{CHURN}change-requests/", request)["number"]
-    variables = {
-        "GATEHOUSE_URL": demo.server,
-        "GATEHOUSE_PROJECT": "churn",
-        "GATEHOUSE_TOKEN": ci.http.headers["Authorization"].split()[-1],
-    }
-    client = [".venv/bin/python", "integrations/cli/gatehouse.py"]
-    deploy = [*client, "deploy", "trial", "--version", "1.2.0", "--", "true"]
-    subprocess.run(deploy, cwd=demo.checkout, env=variables, check=True)
+    demo.run_cli("churn", "deploy", "trial", "--version", "1.2.0", "--", "true")
     demo.wait_for(f"change-requests/{number}/", "deployed")
 
 

@@ -21,6 +21,7 @@ CLI_SECTIONS = {
     "99c30c40": ("Register artifacts", "Create a release and submit a request"),
     "b2e28b56": ("Register artifacts", "Create a release and submit a request"),
     "cf89bf17": ("Register artifacts", "Create a release and submit a request"),
+    "6e406d10": ("Register artifacts", "Create a release and submit a request"),
 }
 """The sections of each version's CI guide that lead from a build to a change request."""
 

@@ -37,6 +37,8 @@ def test_previous_release_cannot_exempt_a_standard_change(opened, tmp_path):
             rolling.wait_for_state(admin, path, "deployed")
 
             body = rolling.prepare_change(admin, "2")
-            assert admin.http.post(requests, json=body).is_error
-            assert "has conditions, which need Gatehouse 0.6.0" in previous.log.read_text()
+            request = admin.post(requests, body)
+            assert request["state"] == "awaiting_approval"
+            assert [rule["name"] for rule in request["rules"]] == ["images"]
+            body = rolling.prepare_change(admin, "3")
             assert current.post(f"/api/v1/{requests}", body).json()["state"] == "awaiting_approval"

@@ -128,7 +128,7 @@ def test_previous_release_serves_beside_current_code(opened, tmp_path):
         rolling.wait_for_state(tom, path, "deployed")
         report = rolling.connect_to_current("admin").get("/api/v1/audit/change-report/").json()
         assert report["results"][0]["project"] == "rolling"
-        assert {row["reconstructed"] for row in report["results"] if row["deployment"]} == {True}
+        assert {row["reconstructed"] for row in report["results"] if row["deployment"]} == {False}
         rolling.use_new_features(rolling.connect_to_current("admin"))
         session = signed_in("admin").session.session_key
         start = (
@@ -218,7 +218,9 @@ def test_pending_approvals_stay_valid_after_upgrade(upgraded):
         assert snapshot(number) == stored, number
 
 
-@pytest.mark.parametrize("stored", ["fa761d8", "99c30c40", "b2e28b56", "cf89bf17"], indirect=True)
+@pytest.mark.parametrize(
+    "stored", ["fa761d8", "99c30c40", "b2e28b56", "cf89bf17", "6e406d10"], indirect=True
+)
 def test_reevaluation_keeps_states_and_waivers_and_blocks_nothing_again(upgraded):
     pending = ChangeRequest.objects.filter(state__in=["awaiting_approval", "blocked"])
     waived = GateResult.objects.filter(change_request__in=pending, outcome="waived")
@@ -249,13 +251,13 @@ def test_stored_credentials_are_confirmed_after_upgrade(upgraded):
             assert not model._default_manager.exclude(confirmation_ids=[]).exists(), model
 
 
-@pytest.mark.parametrize("stored", ["99c30c40", "b2e28b56", "cf89bf17"], indirect=True)
+@pytest.mark.parametrize("stored", ["99c30c40", "b2e28b56", "cf89bf17", "6e406d10"], indirect=True)
 def test_stored_quarantine_removal_and_validation_count_as_lifted_blocks(upgraded):
     blocks = set(LiftedBlock.objects.values_list("kind", "lifted_by__username"))
     assert blocks >= {("objection", "priya"), ("validation", "viktor")}
 
 
-@pytest.mark.parametrize("stored", ["99c30c40", "b2e28b56", "cf89bf17"], indirect=True)
+@pytest.mark.parametrize("stored", ["99c30c40", "b2e28b56", "cf89bf17", "6e406d10"], indirect=True)
 def test_pending_configuration_change_can_be_approved_after_upgrade(upgraded):
     change = ConfigChange.objects.pending().get(
         project__slug="payments", proposed_by__username="admin"
@@ -267,7 +269,7 @@ def test_pending_configuration_change_can_be_approved_after_upgrade(upgraded):
     assert not Environment.objects.get(project__slug="payments", name="production").protected
 
 
-@pytest.mark.parametrize("stored", ["b2e28b56", "cf89bf17"], indirect=True)
+@pytest.mark.parametrize("stored", ["b2e28b56", "cf89bf17", "6e406d10"], indirect=True)
 def test_unconfirmed_token_waits_for_its_confirmation_after_upgrade(upgraded):
     tokens = ApiToken.objects.filter(name="After protection")
     assert not tokens.get().is_confirmed
@@ -343,16 +345,31 @@ def test_scheduled_request_deploys_on_time_after_upgrade(upgraded, cluster, monk
     assert request.state == "deployed"
 
 
-def test_every_closed_request_gets_a_reconstructed_record(upgraded):
+def test_every_closed_request_has_an_original_or_reconstructed_record(upgraded):
+    predates_records = RELEASED.index(upgraded.version) < RELEASED.index("6e406d10")
     closed = ChangeRequest.objects.exclude(state__in=OPEN_STATES)
 
     CHANGE_FACTS.refresh(CHANGE_FACTS.get_stale_keys())
 
-    assert set(closed.values_list("record__is_reconstructed", flat=True)) == {True}
+    assert set(closed.values_list("record__is_reconstructed", flat=True)) == {predates_records}
     rows = [row for row in read_rows() if row.approvers]
     assert "yes" in {row.independent for row in rows}
     assert [row for row in rows if row.independent == "no"] == []
     assert run_check("policies-activated-by-others").cases
+
+
+@pytest.mark.parametrize("stored", ["6e406d10"], indirect=True)
+def test_waiting_deployment_accepts_its_result_after_upgrade(upgraded):
+    request = ChangeRequest.objects.get(project__slug="ledger", state="deploying")
+    client = create_api_client(User.objects.get(username="priya"))
+    [deployment] = client.get("/api/v1/deployments/?project=ledger&state=waiting").json()["results"]
+    response = client.post(
+        f"/api/v1/deployments/{deployment['id']}/attest/", {"result": "succeeded"}
+    )
+    assert response.status_code == 200, response.content
+    deploy_and_wait(request.number, worker="worker")
+    request.refresh_from_db()
+    assert request.state == "deployed"
 
 
 def test_evidence_files_are_readable_after_upgrade(upgraded):
