@@ -153,6 +153,10 @@ class DeploymentEvent(EventName):
         "deployments.artifact_retired",
         "{actor} retired {artifact} from {object}. {reason}",
     )
+    STATE_CONFIRMED = (
+        "deployments.state_confirmed",
+        "After an unsuccessful deployment, {object} was observed running the approved {artifacts}.",
+    )
     CONFIGURATION_RECORDED = (
         "deployments.configuration_recorded",
         "The configuration baseline of {object} was recorded {what}.",

@@ -9,14 +9,9 @@ from catalog.models import Environment
 from catalog.protection.overlaps import DESTINATION_SOURCE, DestinationSource
 from models_registry.display.sections import VERSION_SECTIONS, SectionProvider
 from models_registry.sync.hooks import VERSION_ENVIRONMENTS, EnvironmentFinder
-from releases.contents.deployed_versions import (
-    DEPLOYED_VERSIONS,
-    ROLLOUTS,
-    DeployedVersionsProvider,
-    RolloutFinder,
-)
 from releases.contents.own_commits import RECORDED_COMMITS, RecordedCommitFinder
 from releases.hooks import (
+    RECORD_HISTORY,
     STATEMENT_TARGET,
     TARGET_NOT_APPLIED,
     TARGET_OBSTACLES,
@@ -68,7 +63,7 @@ def _load_takes_values() -> Callable[[Environment], bool]:
 
 @WAS_VERIFIED.register
 def _load_was_verified() -> Callable[[], Exists]:
-    from deployments.live_state.version_history import was_verified
+    from deployments.live_state.verification import was_verified
 
     return was_verified
 
@@ -80,18 +75,11 @@ def _load_recorded_commits() -> RecordedCommitFinder:
     return find_recorded_commits
 
 
-@ROLLOUTS.register
-def _load_rollouts() -> RolloutFinder:
-    from deployments.live_state.version_history import rollouts_in
+@RECORD_HISTORY.register
+def _load_record_history() -> Callable[[int], None]:
+    from deployments.lifecycle.state_history import record_history
 
-    return rollouts_in
-
-
-@DEPLOYED_VERSIONS.register
-def _load_deployed_versions() -> DeployedVersionsProvider:
-    from deployments.live_state import version_history
-
-    return version_history
+    return record_history
 
 
 @VERSION_ENVIRONMENTS.register

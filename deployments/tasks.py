@@ -59,6 +59,7 @@ from releases.changes.queue import (
     enqueue_overdue_check,
 )
 from releases.models import Condition, Validation
+from releases.state_history.catch_up import catch_up_all
 
 
 @shared_task(name=DEPLOY_TASK, bind=True, acks_late=True)
@@ -231,6 +232,7 @@ def sweep() -> None:
             time_out_deployment(deployment_id)
         apply_deferred_protection(Project.objects.all())
         _refresh_observations()
+        catch_up_all()
 
 
 def _refresh_observations() -> None:

@@ -36,6 +36,9 @@ TARGET_TAKES_VALUES: Final = Hook[Callable[[Environment], bool]](
 )
 """Returns whether the target uses Helm values."""
 
+RECORD_HISTORY: Final = Hook[Callable[[int], None]]("record history")
+"""Adds the deployments and retirements that are missing from the history of the environment with this ID."""
+
 WAS_VERIFIED: Final = Hook[Callable[[], Exists]]("was verified")
 """Returns the condition that a change request's deployment verified the live state."""
 

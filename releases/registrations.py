@@ -5,6 +5,7 @@ from catalog.protection.rules import RULE_SOURCE, RuleSource
 from models_registry.display.sections import VERSION_SECTIONS, SectionProvider
 from models_registry.inventory.hooks import VALIDATOR_RULES, ValidatorRules
 from models_registry.sync.hooks import MODEL_CARDS, CardPreparer
+from releases.contents.deployed_versions import DEPLOYED_VERSIONS, DeployedVersionsProvider
 
 
 @RULE_SOURCE.register
@@ -12,6 +13,13 @@ def _load_rule_source() -> RuleSource:
     from releases.protection import rules
 
     return rules
+
+
+@DEPLOYED_VERSIONS.register
+def _load_deployed_versions() -> DeployedVersionsProvider:
+    from releases.state_history import reader
+
+    return reader
 
 
 @MODEL_CARDS.register

@@ -5,16 +5,18 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any, Final
 
+from django.db.models import OuterRef, Subquery
+
 from assurance.point_in_time.history import EventHistory, get_event_data, get_event_object_id
 from audit.models import Event
 from catalog.audit_events import CatalogEvent
-from catalog.models import ArtifactKind, Environment
+from catalog.models import Environment
 from deployments.audit_events import DeploymentEvent
 from deployments.live_state.deployed_versions import DeployedState, get_deployed_state
 from deployments.live_state.verification import DigestVerificationStatus
-from deployments.models import Deployment
 from releases.audit_events import ReleaseEvent
 from releases.models import ChangeRequest, ReleaseItem
+from releases.state_history.reader import select_last_success
 
 _MAX_LOOKBACK_EVENTS: Final = 20
 """The number of recent events to search for a well-formed one."""
@@ -103,17 +105,20 @@ def get_past_deployment(environment: Environment, history: EventHistory) -> Past
             [requests[entry] for entry in order if entry in requests], request_by_artifact
         )
     )
-    deployed_items = [
-        row for row in deployed_items if row[1].artifact_version_id not in state.retired
-    ]
     _add_proofs(result, deployed_items, deploy_events, history)
     return result
 
 
 def _get_state_after(environment: Environment, number: int, at: datetime) -> DeployedState:
-    """Return the state after a change request, including the request behind each artifact."""
-    last = Deployment.objects.filter(change_request=number).values_list("pk", flat=True).first()
-    return get_deployed_state(environment.pk, before=last + 1, at=at) if last else DeployedState()
+    """Return the state at that time, when the log shows this request as the last deployed one.
+
+    The log has the database's clock, so it decides about deployments that ended close to that time.
+    """
+    later = select_last_success(environment).filter(pk__gt=OuterRef("pk")).reverse()
+    own = environment.states.filter(change_request=number).exclude(finished_at=None)
+    row = own.values_list("finished_at", Subquery(later.values("deployment_id")[:1])).first()
+    finished_at, next_deployment = row or (at, None)
+    return get_deployed_state(environment.pk, before=next_deployment, at=max(at, finished_at or at))
 
 
 def _load_requests(deploy_events: Mapping[int, Event]) -> dict[int, ChangeRequest]:
@@ -126,20 +131,11 @@ def _load_requests(deploy_events: Mapping[int, Event]) -> dict[int, ChangeReques
 def _find_latest_items(
     requests: Sequence[ChangeRequest], request_by_artifact: Mapping[str, int]
 ) -> Iterator[tuple[ChangeRequest, ReleaseItem]]:
-    """Yield the latest request and item for each artifact.
-
-    Items other than images count only if they were applied and are still deployed.
-    """
-    seen: set[int] = set()
+    """Yield the request and the item behind each deployed artifact."""
     for request in requests:
         for item in request.release.items.all():
             artifact = item.artifact_version.artifact
-            is_replaced = (
-                artifact.kind != ArtifactKind.IMAGE
-                and request_by_artifact.get(artifact.name) != request.pk
-            )
-            if artifact.pk not in seen and not is_replaced:
-                seen.add(artifact.pk)
+            if request_by_artifact.get(artifact.name) == request.pk:
                 yield request, item
 
 

@@ -30,7 +30,8 @@ def compiled_query(*related: str) -> Callable[[Callable[P, QuerySet[M]]], Callab
     ORM would write ``IS NULL``, which is another query. For an optional value, pass a list to ``__in``.
 
     Args:
-        related: as for ``select_related``, with each relation after the one that leads to it.
+        related: as for ``select_related``, with each relation after the one that leads to it. The first
+            can be a ``FilteredRelation``.
     """
     return lambda build: _ModelQuery(build, related)
 
@@ -130,6 +131,17 @@ class _Part:
     pk_column: int
     parent: str = ""
     relation: Any = None
+    alias: str = ""
+    """The name of its ``FilteredRelation``, if it has one."""
+
+    def attach(self, parent: Model, instance: Model | None) -> None:
+        """Link the instances as ``select_related`` does."""
+        if not self.alias:
+            self.relation.set_cached_value(parent, instance)
+        elif instance is not None:
+            setattr(parent, self.alias, instance)
+        if instance is not None and (self.alias or self.relation.one_to_one):
+            self.relation.remote_field.set_cached_value(instance, parent)
 
 
 @dataclass
@@ -146,6 +158,9 @@ class _ModelQuery(CompiledQuery[P, M]):
         start = 0
         for path in ("", *self.related):
             parent, _, name = path.rpartition("__")
+            alias = ""
+            if filtered := vars(self._queryset.query)["_filtered_relations"].get(path):
+                alias, name = path, filtered.relation_name
             relation = parts[parent].model._meta.get_field(name) if path else None
             model = relation.related_model if relation else self._queryset.model
             mask = masks.setdefault(path, masks[parent].get(relation, {}))  # from only() or defer()
@@ -153,7 +168,7 @@ class _ModelQuery(CompiledQuery[P, M]):
             names = [field.attname for field in fields if not mask or field in mask]
             pk_column = start + names.index(model._meta.pk.attname)
             columns = slice(start, start + len(names))
-            parts[path] = _Part(model, names, columns, pk_column, parent, relation)
+            parts[path] = _Part(model, names, columns, pk_column, parent, relation, alias)
             start = columns.stop
         return parts
 
@@ -195,9 +210,7 @@ class _ModelQuery(CompiledQuery[P, M]):
                 instance = part.model.from_db(DEFAULT_DB_ALIAS, part.names, row[part.columns])
             instances[path] = instance
             if path and (parent := instances[part.parent]) is not None:
-                part.relation.set_cached_value(parent, instance)
-                if instance is not None and part.relation.one_to_one:
-                    part.relation.remote_field.set_cached_value(instance, parent)
+                part.attach(parent, instance)
         result: M = instances[""]
         if annotations := self._annotations:
             vars(result).update(zip(annotations, row[-len(annotations) :], strict=True))

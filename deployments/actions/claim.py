@@ -21,6 +21,7 @@ from deployments.lifecycle.pipeline_runs import (
     is_deployed_manually,
 )
 from deployments.lifecycle.queue import enqueue_deployment, enqueue_next_deployment
+from deployments.lifecycle.state_history import record_history
 from deployments.models import Deployment, DeploymentState, DeploymentStep
 from deployments.models.target import find_target
 from deployments.targets.importing.executor import get_request_executor
@@ -124,15 +125,15 @@ def _start_deployment(change_request: ChangeRequest, holder: str, *, by: User) -
         if target
         else FALLBACK_DEPLOYMENT_TIMEOUT
     )
+    steps = (
+        get_request_executor(change_request, target).steps(change_request, target) if target else []
+    )
     deployment = Deployment.objects.create(
         change_request=change_request,
         environment=change_request.environment,
         give_up_at=timezone.now() + timeout,
         lease_holder=holder,
         lease_until=get_lease_expiry() if holder else timezone.now(),
-    )
-    steps = (
-        get_request_executor(change_request, target).steps(change_request, target) if target else []
     )
     DeploymentStep.objects.bulk_create(
         DeploymentStep(
@@ -145,6 +146,7 @@ def _start_deployment(change_request: ChangeRequest, holder: str, *, by: User) -
         )
         for position, step in enumerate(steps, start=1)
     )
+    record_history(change_request.environment_id)
     transitions.mark_deploying(change_request, by=by)
     if change_request.report_only:
         # Released verifiers reject ``deployments.started`` without an approval.

@@ -13,11 +13,12 @@ from deployments.audit_events import DeploymentEvent
 from deployments.findings.kinds import not_running
 from deployments.findings.transitions import close_finding
 from deployments.lifecycle.queue import enqueue_environment_reevaluation
-from deployments.live_state.version_history import present_in
+from deployments.lifecycle.state_history import record_history
 from deployments.sources.live_state import combine_reports
 from deployments.targets.change_lock import require_no_deployment_in_progress
 from models_registry.models import Finding
 from releases.changes.queue import enqueue_overdue_check
+from releases.contents.deployed_versions import find_possible_versions
 from releases.models.artifact_retirement import ArtifactRetirement
 
 
@@ -41,7 +42,7 @@ def retire_artifact(
     reason = check_reason(reason, required_message="Enter a reason for retiring the artifact.")
     require_no_deployment_in_progress(environment)
     row = Artifact.objects.filter(project=environment.project_id).named(artifact).first()
-    deployed = present_in([environment.pk], [row.pk]) if row else []
+    deployed = find_possible_versions([environment.pk], [row.pk]) if row else []
     if row is None or not deployed:
         raise InvalidState(f"{artifact} is not deployed to {environment.name}.")
     if environment.protected:
@@ -54,6 +55,7 @@ def retire_artifact(
             environments=[environment],
         )
     retirement = ArtifactRetirement.objects.create(environment=environment, artifact=row)
+    record_history(environment.pk)
     record(
         DeploymentEvent.ARTIFACT_RETIRED,
         subject=environment,

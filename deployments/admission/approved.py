@@ -10,9 +10,10 @@ from deployments.admission.client import ImageInUse
 from deployments.executors.gitops.delivery import find_unmerged_step
 from deployments.lifecycle.pipeline_runs import is_deployed_manually
 from deployments.live_state.deployed_versions import get_deployed_state
-from deployments.models import Deployment, DeploymentState
+from deployments.models import Deployment
 from releases.clearance import check_clearance
 from releases.quarantine.lookup import find_release_quarantines, get_active_quarantines
+from releases.state_history.reader import find_last_success
 
 
 @dataclass(frozen=True)
@@ -112,7 +113,8 @@ def find_test_images(environment: Environment) -> dict[str, int]:
 def _find_listed(environment: Environment, in_diff: str, in_import: str) -> dict[str, int]:
     """Return the change request for each reference under these keys of its diff or its import."""
     deployments = Deployment.objects.filter(environment=environment)
-    latest = deployments.filter(state=DeploymentState.SUCCEEDED).values("pk")[:1]
+    state = find_last_success(environment.pk)
+    latest = [state.deployment_id] if state else []
     incoming = [row.pk for row in deployments.unfinished() if not _has_lost_clearance(row)]
     rows = deployments.filter(Q(pk__in=latest) | Q(pk__in=incoming)).values_list(
         "change_request",

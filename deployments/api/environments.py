@@ -19,8 +19,8 @@ from catalog.models import TokenScope as Scope
 from deployments.api.findings import FoundSerializer
 from deployments.findings.display import get_unresolved_findings
 from deployments.live_state.deployed_versions import (
+    DeployedArtifact,
     DeployedState,
-    DeployedVersion,
     get_deployed_state,
 )
 from deployments.live_state.quarantined_environments import get_quarantines_by_environment
@@ -149,7 +149,11 @@ class EnvironmentNowSerializer(EnvironmentSerializer):
     )
     doubts = serializers.ListField(
         child=serializers.CharField(),
-        help_text="A message for each deployment that left the environment in an unknown state.",
+        help_text="A message for each deployment that is running, or that left an unknown state.",
+    )
+    uncertain = serializers.ListField(
+        child=serializers.CharField(),
+        help_text="The deployed artifacts that a failed or errored deployment may have changed.",
     )
     pinned = PinnedSerializer(allow_null=True)
     observed = ObservedSerializer(help_text="The latest observation of the target.")
@@ -206,7 +210,7 @@ class EnvironmentView(BaseApiView):
         )
 
 
-def _serialize_verification(runs: Sequence[DeployedVersion]) -> list[dict[str, Any]]:
+def _serialize_verification(runs: Sequence[DeployedArtifact]) -> list[dict[str, Any]]:
     models = [run.version_id for run in runs if run.kind in MODEL_KINDS]
     details: dict[int, dict[str, Any]] = {
         pk: {"digest_proof": proof.value} for pk, proof in get_digest_proofs(models).items()
@@ -234,7 +238,7 @@ def _serialize_environment(environment: Environment) -> dict[str, Any]:
     runs = apply_findings(state.runs, ((row.kind, row.facts.get("artifact")) for row in findings))
     live_state = get_live_states([environment.pk])[environment.pk]
     runs = apply_doubts(runs, environment, live_state)
-    doubts = [unknown.sentence for unknown in state.doubts]
+    doubts = [unknown.sentence for unknown in (state.in_progress, *state.doubts) if unknown]
     if may_run_unregistered(environment, [run.since for run in state.applied]):
         doubts.append(UNREGISTERED_MESSAGE)
     return {
@@ -258,6 +262,9 @@ def _serialize_environment(environment: Environment) -> dict[str, Any]:
         "may_begin": _serialize_calendar_status(environment, at),
         "lock": LockSerializer(active_lock).data if (active_lock := lock.first()) else None,
         "doubts": doubts,
+        "uncertain": sorted(
+            name for doubt in state.doubts for name in doubt.artifacts if name in state.by_artifact
+        ),
         "pinned": PinnedSerializer(pinned).data if pinned else None,
         "findings": FoundSerializer(findings, many=True).data,
         "observed": serialize_live_state(live_state, state),
@@ -292,7 +299,7 @@ def _serialize_calendar_status(environment: Environment, at: datetime) -> dict[s
     ).data
 
 
-def _serialize_versions(versions: Iterable[DeployedVersion]) -> list[dict[str, Any]]:
+def _serialize_versions(versions: Iterable[DeployedArtifact]) -> list[dict[str, Any]]:
     return [
         {
             "artifact": version.artifact,

@@ -16,9 +16,15 @@ from releases.models import Release
 
 
 class WayBackSerializer(StrictSerializer):
-    """A rollback request. Without `release`, everything that the last change replaced is restored."""
+    """A rollback request. Without `to` or `release`, the last good state is restored."""
 
     reason = StrictCharField(max_length=4000)
+    to = StrictCharField(
+        max_length=128,
+        required=False,
+        help_text="The state to restore: that after a change request such as `CR-12`, or the latest "
+        "with this release version.",
+    )
     release = StrictCharField(
         max_length=128,
         required=False,
@@ -47,20 +53,26 @@ class RollbackView(BaseApiView):
         scope=Scope.CHANGES,
     )
     def post(self, request: Request, slug: str, name: str) -> HttpResponse:
-        """Submits a change request for a previously verified release. Requires `submit_change`.
+        """Submits a change request for a state that ran there before. Requires `submit_change`.
 
         After the rollback is deployed, the environment is pinned: only rollbacks and emergency
         changes can start until it is unpinned.
         """
         environment = self.get_environment(slug, name)
         fields = self.validate_body(WayBackSerializer)
+        if "to" in fields and "release" in fields:
+            raise InvalidInput.for_field("to", "Send either `to` or `release`, not both.")
         release = None
         if version := fields.get("release"):
             release = Release.objects.filter(project=environment.project, version=version).first()
             if release is None:
                 raise InvalidInput.for_field("release", f"{slug} has no release {version!r:.80}.")
         change_request = roll_back(
-            environment, reason=fields["reason"], release=release, by=self.caller
+            environment,
+            reason=fields["reason"],
+            to=fields.get("to", ""),
+            release=release,
+            by=self.caller,
         )
         return self.raw_json_response(
             fetch_change_request_json(change_request.number, caller=self.caller), 201

@@ -5,16 +5,13 @@ from collections.abc import Iterable
 from contextlib import suppress
 from typing import Final, NamedTuple
 
-from django.db.models import Exists, OuterRef
-
 from catalog.models import Artifact, ArtifactKind, ArtifactVersion, Environment
 from deployments.models import ModelBinding, ReferenceForm, Target
 from deployments.models.target import find_target
 from deployments.target_errors import PermanentError
 from models_registry.models import ModelVersion
 from models_registry.models.registry_kind import DEFAULT_KIND
-from releases.contents.deployed_versions import DeployedVersion, present_in
-from releases.models import ReleaseItem
+from releases.state_history.reader import find_deployed_models
 
 SCHEMES: Final[dict[str, str]] = {ArtifactKind.MODEL: "models", ArtifactKind.PROMPT: "prompts"}
 """MLflow's URI scheme for each kind of artifact that is loaded by reference."""
@@ -36,26 +33,12 @@ def list_model_artifacts(environment: Environment) -> list[Artifact]:
     return list(Artifact.objects.filter(project=environment.project_id, kind__in=SCHEMES))
 
 
-def find_deployed_models(environment: Environment) -> list[DeployedVersion]:
-    """Return the deployed models and prompts. Looking for any other would read the whole history."""
-    items = ReleaseItem.objects.filter(
-        artifact_version__artifact=OuterRef("pk"),
-        release__change_requests__environment=environment,
-        release__change_requests__deployed_at__isnull=False,
-    )
-    artifacts = Artifact.objects.filter(
-        Exists(items), project=environment.project_id, kind__in=SCHEMES
-    )
-    present = present_in([environment.pk], list(artifacts.values_list("pk", flat=True)))
-    return [row for row in present if row.is_certain]
-
-
 def find_expected_models(
     environment: Environment, released: Iterable[ArtifactVersion]
 ) -> dict[str, ArtifactVersion]:
     """Return each model's and prompt's released version, or else its deployed one, by name."""
     versions = [
-        *(row.version for row in find_deployed_models(environment)),
+        *(row.version for row in find_deployed_models(environment.pk)),
         *select_models(released),
     ]
     return {version.artifact.name: version for version in versions}

@@ -8,7 +8,11 @@ from typing import TypeVar
 from catalog.models import Environment, Tier
 from deployments.findings.configuration.changes import ConfigurationComparison
 from deployments.findings.sidecars import is_in_repositories, is_known_sidecar
-from deployments.live_state.deployed_versions import DeployedVersion
+from deployments.live_state.deployed_versions import (
+    EMPTY_DEPLOYED_STATE,
+    DeployedArtifact,
+    DeployedState,
+)
 from deployments.models import WorkloadBinding
 from deployments.observation.cache import NamespaceObservation
 from deployments.observation.model_references import ObservedModel
@@ -21,7 +25,7 @@ ContainerKey = tuple[str, str, str]
 ImageT = TypeVar("ImageT", ObservedImage, WorkloadSpecImage)
 
 
-def _use_index_digest(images: Sequence[ImageT], approved: DeployedVersion | None) -> list[ImageT]:
+def _use_index_digest(images: Sequence[ImageT], approved: DeployedArtifact | None) -> list[ImageT]:
     """Replace the digest of each platform of the approved version with the version's own."""
     return [
         replace(image, digest=approved.digest)
@@ -36,7 +40,7 @@ class BindingState:
     """A binding with its approved state and live state."""
 
     binding: WorkloadBinding
-    approved: DeployedVersion | None
+    approved: DeployedArtifact | None
     """The last deployed version, or None before the first deployment."""
     images: Sequence[ObservedImage]
     """The images that its pods run, usually one."""
@@ -78,13 +82,14 @@ class DetectionContext:
 
     environment: Environment
     bindings: Sequence[WorkloadBinding]
-    approved: Mapping[str, DeployedVersion]
+    approved: Mapping[str, DeployedArtifact]
     observation: NamespaceObservation
     bound_by_other_targets: frozenset[ContainerKey] = frozenset()
     sidecars: tuple[str, ...] = ()
     deployment_jobs: frozenset[tuple[str, str, str]] = frozenset()
     test_images: frozenset[str] = frozenset()
     models: Sequence[ObservedModel] = ()
+    state: DeployedState = EMPTY_DEPLOYED_STATE
     configuration: ConfigurationComparison = field(default_factory=ConfigurationComparison)
 
     @property

@@ -19,10 +19,12 @@ def build_detection_context(
         target__namespace=target.namespace,
         target__environment__project=environment.project_id,
     ).exclude(target=target)
+    state = get_deployed_state(environment.pk)
     return DetectionContext(
         environment=environment,
         bindings=list(bindings),
-        approved=get_deployed_state(environment.pk).by_artifact,
+        approved=state.by_artifact,
+        state=state,
         observation=observation,
         bound_by_other_targets=frozenset(
             others.values_list("workload_kind", "workload", "container")

@@ -6,11 +6,11 @@ from deployments.executors.port import Pointer, PointerState
 from deployments.findings.base import DetectedProblem
 from deployments.findings.kinds import drift, not_running, unapproved_image
 from deployments.findings.pending import Detection
-from deployments.live_state.deployed_versions import DeployedVersion
+from deployments.live_state.deployed_versions import DeployedArtifact
 
 
 def detect_pointer_problems(
-    states: Mapping[Pointer, PointerState], approved: Mapping[str, DeployedVersion]
+    states: Mapping[Pointer, PointerState], approved: Mapping[str, DeployedArtifact]
 ) -> Iterator[Detection]:
     """Yield at most one problem for each pointer, with the finding kinds that a cluster has."""
     for pointer, state in states.items():
@@ -37,7 +37,7 @@ def detect_pointer_problems(
 
 
 def _build_problem(
-    pointer: Pointer, state: PointerState, approved: DeployedVersion | None, detail: str
+    pointer: Pointer, state: PointerState, approved: DeployedArtifact | None, detail: str
 ) -> DetectedProblem:
     name = approved.display_name if approved else pointer.artifact
     location = pointer.location.replace(f" {pointer.artifact}@", f" {name}@")

@@ -9,7 +9,7 @@ from catalog.models import Artifact, ArtifactVersion, Environment, User
 from catalog.permissions import Permission
 from deployments.findings.permissions import require_finding_permission
 from deployments.findings.registry import get_finding_kinds
-from deployments.live_state.rollback import find_approved_release
+from deployments.live_state.rollback import plan_redeployment
 from deployments.models import Snapshot, Target
 from deployments.observation.objects import ObservedImage
 from models_registry.models import Finding, FindingState
@@ -29,10 +29,8 @@ def revert_drift(finding: Finding, *, reason: str, by: User) -> ChangeRequest:
         DomainError: ``submit`` rejects the request.
     """
     environment = _check_remediable(finding, capability="can_restore", verb="reverted", by=by)
-    plan = find_approved_release(environment, {str(finding.facts.get("artifact", ""))})
-    return submit(
-        plan, environment, kind=ChangeKind.ROLLBACK, keep_values=True, reason=reason, by=by
-    )
+    plan = plan_redeployment(environment, {str(finding.facts.get("artifact", ""))})
+    return submit(plan, environment, kind=ChangeKind.ROLLBACK, reason=reason, by=by)
 
 
 def adopt_live_state(finding: Finding, *, reason: str, by: User) -> ChangeRequest:
@@ -116,6 +114,6 @@ def _find_required_companions(
     """Return the rest of the deployed release for Helm, which needs the chart and all of its images."""
     if not Target.objects.filter(environment=environment, executor="helm").exists():
         return []
-    deployed = find_approved_release(environment, {version.artifact.name})
-    versions = load_release_versions(deployed.after.release_id)
-    return [row for row in versions if row.artifact_id != version.artifact_id]
+    state = plan_redeployment(environment, {version.artifact.name}).state
+    versions = load_release_versions(state.sources[version.artifact_id].release_id)
+    return [row for row in versions if row.artifact_id not in {version.artifact_id, *state.retired}]

@@ -22,7 +22,8 @@ from deployments.findings.pending import Detection, ProblemGracePeriodTracker
 from deployments.findings.pointers import detect_pointer_problems
 from deployments.findings.registry import detect_problems, get_finding_kinds
 from deployments.findings.transitions import close_finding, open_finding, reopen_finding
-from deployments.live_state.deployed_versions import DeployedVersion, get_deployed_state
+from deployments.findings.uncertain_items import confirm_observed_versions
+from deployments.live_state.deployed_versions import DeployedArtifact, get_deployed_state
 from deployments.models import Deployment, DeploymentState, Target
 from deployments.observation.cache import NamespaceObservation
 from deployments.observation.model_references import ObservedModel
@@ -59,10 +60,27 @@ def sync_findings(
     context = replace(context, configuration=compare_configuration(target, context))
     detected = list(detect_problems(context))
     _apply_detections(context, detected, pending.get_due(detected, now), pending, now)
+    if context.state.doubts:
+        matching = _find_matching(context) - {problem.artifact for _, problem in detected}
+        confirm_observed_versions(environment, context.state, dict.fromkeys(matching, now))
     if context.configuration.since:
         runs = set(sorted(pending.finished_jobs)[:MAX_FINDINGS_PER_SYNC])
         record_finished_jobs(context, runs)
         pending.finished_jobs -= runs
+
+
+def _find_matching(context: DetectionContext) -> set[str]:
+    """Return the artifacts whose workloads all run only the deployed version."""
+    results = [
+        (model.deployed.version.artifact.name, model.is_approved) for model in context.models
+    ]
+    for bound in context.bound:
+        if bound.approved:
+            digests = {image.digest for image in bound.images}
+            if bound.specified and bound.specified.digest:
+                digests.add(bound.specified.digest)
+            results.append((bound.approved.artifact, digests == {bound.approved.digest}))
+    return {name for name, _ in results} - {name for name, matches in results if not matches}
 
 
 def _detect_undeployed_images(context: DetectionContext) -> list[Detection]:
@@ -92,15 +110,19 @@ def sync_pointer_findings(environment: Environment, states: Mapping[Pointer, Poi
     """Update the environment's findings to match a reading of its polled target."""
     if Deployment.objects.unfinished().filter(environment=environment).exists():
         return
-    approved = {run.artifact: run for run in get_deployed_state(environment.pk).applied}
+    now, state = timezone.now(), get_deployed_state(environment.pk)
+    approved = state.by_artifact
     context = DetectionContext(environment, (), approved, NamespaceObservation())
-    detected = list(detect_pointer_problems(states, approved))
-    _apply_detections(context, detected, detected, ProblemGracePeriodTracker(), timezone.now())
+    detected = list(detect_pointer_problems(environment, states, approved))
+    _apply_detections(context, detected, detected, ProblemGracePeriodTracker(), now)
+    read = approved.keys() & {pointer.artifact for pointer in states}
+    matching = read - {problem.artifact for _, problem in detected}
+    confirm_observed_versions(environment, state, dict.fromkeys(matching, now))
 
 
 def sync_source_findings(
     environment: Environment,
-    approved: Mapping[str, DeployedVersion],
+    approved: Mapping[str, DeployedArtifact],
     detected: Sequence[Detection],
     checked: Q,
 ) -> None:

@@ -28,33 +28,19 @@ from models_registry.models import Finding
 from releases.models import Waiver
 from report_formats.port import Facts
 
-# Redeploying the same digest does not restart the time in the environment.
 _HISTORY_SQL: Final = f"""
 SELECT (
-    WITH earlier AS NOT MATERIALIZED (
-        SELECT d.id, d.finished_at, (
-            SELECT other.digest FROM releases_changerequest cr
-            JOIN releases_releaseitem i ON i.release_id = cr.release_id
-            JOIN catalog_artifactversion other ON other.id = i.artifact_version_id
-            WHERE cr.number = d.change_request_id AND other.artifact_id + 0 = v.artifact_id
-                AND v.artifact_id <> ALL(cr.not_applied)
-        ) AS digest
-        FROM deployments_deployment d
-        WHERE d.environment_id = own.environment_id AND d.state = 'succeeded' AND d.id <= own.id
-    )
-    SELECT finished_at FROM earlier
-    WHERE digest = v.digest
-        AND id > coalesce((SELECT id FROM earlier WHERE digest <> v.digest ORDER BY id DESC LIMIT 1), 0)
-    ORDER BY id LIMIT 1
+    SELECT since FROM releases_stateitem WHERE state_id = own.id AND version_id = v.id
 ), r.version, ARRAY(
     SELECT a.person_name FROM releases_approval a
-    WHERE a.change_request_id = own.change_request_id AND a.decision = 'approved' AND a.voided_at IS NULL
+    WHERE a.change_request_id = d.change_request_id AND a.decision = 'approved' AND a.voided_at IS NULL
     ORDER BY a.id
 ), EXISTS ({build_quarantines_sql("v.digest, r.content_digest", "item.project_id")})
 FROM unnest(%(projects)s::bigint[], %(versions)s::bigint[], %(deployments)s::bigint[], %(releases)s::bigint[])
     WITH ORDINALITY AS item (project_id, version_id, deployment_id, release_id, position)
 JOIN catalog_artifactversion v ON v.id = item.version_id
-LEFT JOIN deployments_deployment own ON own.id = item.deployment_id
+LEFT JOIN deployments_deployment d ON d.id = item.deployment_id
+LEFT JOIN releases_environmentstate own ON own.environment_id = d.environment_id AND own.deployment_id = d.id
 LEFT JOIN releases_release r ON r.id = item.release_id
 ORDER BY item.position
 """  # noqa: S608 -- composed of constants

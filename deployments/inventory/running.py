@@ -15,36 +15,23 @@ from catalog.models import Environment
 from common.db.arrays import format_ids
 from common.db.raw_sql import fetch_rows
 from deployments.live_state.deployed_versions import (
-    LEFT_UNKNOWN_STATE_SQL,
     UnknownDeploymentState,
-    build_retired_at_sql,
-    build_skipped_sql,
 )
 from deployments.models import UNFINISHED, DeploymentState
 from deployments.models.inventory import Observation
 from deployments.observation.display import NOT_OBSERVED_YET_MESSAGE
 from deployments.observation.polling import get_polled_kinds
 from deployments.status.unregistered import UNREGISTERED_MESSAGE, may_run_unregistered
+from releases.models import AttemptOutcome
 from releases.models.inventory import INDEX_FORMAT, INDEXED_KINDS
+from releases.state_history.reader import find_current_items
 
-# The subqueries with OFFSET 0 keep each lookup on its index, so that history does not slow it.
-_ITEMS_SQL: Final = f"""
-SELECT environment_id, item.* FROM unnest(%(environments)s::bigint[]) AS env (environment_id)
-CROSS JOIN LATERAL (
-    SELECT a.name, v.id, v.version, v.digest, bad.id, cr.number, cr.release_id,
-        coalesce(bad.finished_at, bad.started_at), bad.state
-    FROM deployments_deployment bad
-    JOIN releases_changerequest cr ON cr.number = bad.change_request_id
-    JOIN releases_releaseitem i ON i.release_id = cr.release_id
-    JOIN catalog_artifactversion v ON v.id = i.artifact_version_id
-    JOIN catalog_artifact a ON a.id = v.artifact_id
-    WHERE bad.environment_id = env.environment_id AND bad.replaced_by IS NULL
-        AND (bad.state NOT IN ('failed', 'errored') OR {LEFT_UNKNOWN_STATE_SQL})
-        AND NOT {build_skipped_sql("bad")} AND {build_retired_at_sql("bad")} IS NULL
-    OFFSET 0
-) AS item (name, id, version, digest, deployment)
-ORDER BY environment_id, name, deployment DESC
-"""  # noqa: S608 -- composed of constants
+_DEPLOYMENT_STATES: Final[Mapping[str, str]] = {
+    AttemptOutcome.RUNNING: DeploymentState.RUNNING.value,
+    AttemptOutcome.SUCCEEDED: DeploymentState.SUCCEEDED.value,
+    AttemptOutcome.FAILED: DeploymentState.FAILED.value,
+    AttemptOutcome.UNKNOWN: DeploymentState.ERRORED.value,
+}
 
 # A finding about pods has their digests, one about a workload's spec has its image, and one about a
 # polled target has the version. A tag identifies no content.
@@ -214,7 +201,7 @@ def doubt_live_state(reason: str) -> Doubt:
 def get_artifacts_in(environments: Sequence[Environment]) -> list[RunningArtifact]:
     """Return the running artifacts of environments from ``with_live_status``. Runs three queries."""
     parameters = {"environments": format_ids(environment.pk for environment in environments)}
-    items = _group(fetch_rows(_ITEMS_SQL, parameters, binary=True))
+    items = _group(_load_items(environments))
     drift = _group(fetch_rows(_DRIFT_SQL, parameters))
     running: list[RunningArtifact] = []
     for environment in environments:
@@ -235,6 +222,19 @@ def build_reports_sql(release: str) -> str:
     return f"""({_VERSION_REPORTS_SQL}) UNION ALL
     SELECT {_REPORT_COLUMNS} FROM releases_evidence e
     WHERE e.release_id = {release} AND e.replaced_by_id IS NULL AND e.kind IN ({_KINDS})"""  # noqa: S608 -- callers pass a column
+
+
+def _load_items(environments: Sequence[Environment]) -> list[tuple[Any, ...]]:
+    """Return the environment's ID and the first fields of ``RunningArtifact``, by name and newest first."""
+    rows = []
+    for item in find_current_items([environment.pk for environment in environments]):
+        version, state = item.version, item.state
+        rows.append((
+            item.environment_id, version.artifact.name, version.pk, version.version, version.digest,
+            state.deployment_id, state.change_request_id, item.release_id,
+            state.finished_at or state.started_at, _DEPLOYMENT_STATES[state.outcome],
+        ))  # fmt: skip
+    return sorted(rows, key=itemgetter(1))
 
 
 def _group(rows: Sequence[tuple[Any, ...]]) -> Mapping[int, Sequence[tuple[Any, ...]]]:

@@ -13,10 +13,9 @@ from audit.recording.record import record
 from catalog.models import get_system_user
 from catalog.workers.enqueue import RECHECK_PROJECT_TASK, enqueue_task
 from common.db.compiled_query import compiled_query
-from common.db.raw_sql import fetch_rows
 from common.long_polls.channels import get_request_channel, publish_on_commit
 from deployments.audit_events import DeploymentEvent
-from deployments.delivery.plan import Delivery, get_configured_names
+from deployments.delivery.plan import Delivery
 from deployments.executors.work import sanitize_message
 from deployments.findings.kinds.gate_regression import KIND as GATE_REGRESSION
 from deployments.findings.kinds.retired_model import KIND as RETIRED_MODEL
@@ -26,9 +25,9 @@ from deployments.inventory.table import SYNC_FINDINGS_TASK
 from deployments.lifecycle.observed_bindings import store_observed_bindings
 from deployments.lifecycle.queue import enqueue_auto_rollback, enqueue_next_deployment
 from deployments.lifecycle.setup_protection import protect_after_setup
+from deployments.lifecycle.state_history import get_outcome, record_history
 from deployments.live_state.deployed_versions import (
     get_deployed_state,
-    get_effective_deployments,
 )
 from deployments.models import (
     OPEN_STEPS,
@@ -37,7 +36,6 @@ from deployments.models import (
     DeploymentStep,
     StepState,
     StepType,
-    WorkloadBinding,
 )
 from deployments.models.deployment import load_steps
 from models_registry.models import Finding
@@ -49,23 +47,14 @@ from releases.changes.reevaluation import (
     mark_environment_for_evaluation,
 )
 from releases.models import ChangeRequest
+from releases.models.environment_state import UNCERTAIN_OUTCOMES
 from releases.policy.baselines.effective import get_evaluated_policy
 from releases.states import ChangeRequestState
 from releases.workflow import transitions
 
 ROLLBACK_TIMEOUT = timedelta(minutes=5)
 """The minimum time allowed for a rollback, however close the deployment is to its deadline."""
-MAX_DEPLOYMENTS_TO_KEEP_UNBOUND_ARTIFACT = 20
-"""The number of deployments after which an unbound artifact is no longer listed as deployed."""
-_NOT_UNDONE = Q(verb=StepType.ATTEST, state__in=[StepState.DONE, StepState.FAILED]) | Q(
-    verb=StepType.ROLL_BACK, state__in=[StepState.FAILED, StepState.SKIPPED]
-)
-"""Steps after which a failed deployment may have left changes behind."""
 _CHECK_LIVE_STATE = "The release may be partly deployed, so check what is running."
-_EARLIER_SUCCESS_SQL = """
-SELECT id FROM deployments_deployment WHERE environment_id = %s AND state = 'succeeded'
-ORDER BY id DESC OFFSET %s LIMIT 1
-"""
 
 
 def mark_succeeded(deployment: Deployment, *, summary: str) -> None:
@@ -73,13 +62,12 @@ def mark_succeeded(deployment: Deployment, *, summary: str) -> None:
     change_request, system_user = deployment.change_request, get_system_user()
     if change_request.state == ChangeRequestState.DEPLOYING:
         transitions.mark_verifying(change_request, by=system_user)
-    _close(deployment, DeploymentState.SUCCEEDED)
     steps = load_steps(deployment.pk)
     delivery = Delivery.from_steps(steps)
+    if skipped := {name for step in steps for name in step.record.get("skipped", ())}:
+        summary += _record_not_applied(change_request, skipped, delivery)
+    _close(deployment, DeploymentState.SUCCEEDED)
     store_observed_bindings(deployment, steps)
-    _mark_replaced(deployment, delivery)
-    if any(step.record.get("skipped") for step in steps):
-        summary += _record_not_applied(change_request, delivery)
     _settle_findings(deployment)
     record(DeploymentEvent.SUCCEEDED, subject=deployment, by=system_user)
     transitions.mark_deployed(change_request, by=system_user, what=sanitize_message(summary))
@@ -97,34 +85,22 @@ def mark_succeeded(deployment: Deployment, *, summary: str) -> None:
     enqueue_next_deployment(deployment.environment_id)
 
 
-def _record_not_applied(change_request: ChangeRequest, delivery: Delivery) -> str:
+def _record_not_applied(
+    change_request: ChangeRequest, skipped: set[str], delivery: Delivery
+) -> str:
     """Store the items that the deployment left out, and return the end of its summary.
 
     An unchanged item counts only if a workload names another version.
     """
-    runs = get_deployed_state(change_request.environment_id).not_applied
+    deployed = [run.version_id for run in get_deployed_state(change_request.environment_id).applied]
+    is_left_out = Q(artifact__name__in=skipped) & ~Q(pk__in=deployed)
     versions = change_request.release.artifact_versions.select_related("artifact").filter(
-        artifact__name__in=[*(run.artifact for run in runs), *delivery.contradicted]
+        is_left_out | Q(artifact__name__in=delivery.contradicted)
     )
     change_request.not_applied = sorted(version.artifact_id for version in versions)
     change_request.save(update_fields=["not_applied"])
     names = ", ".join(sorted(map(str, versions)))
     return f". Not applied: {names}" if names else ""
-
-
-def _mark_replaced(deployment: Deployment, delivery: Delivery) -> None:
-    """Mark earlier deployments that are fully replaced. Locked rows are marked next time."""
-    environment_id = deployment.environment_id
-    bindings = _load_bindings(environment_id)
-    bound = {binding.artifact_name for binding in bindings}
-    if bindings:
-        bound |= {*get_configured_names(bindings[0].target), *delivery.locations}
-    offset = MAX_DEPLOYMENTS_TO_KEEP_UNBOUND_ARTIFACT - 1
-    [(since,)] = fetch_rows(_EARLIER_SUCCESS_SQL, [environment_id, offset]) or [(0,)]
-    in_effect = get_effective_deployments(environment_id, bound=bound, since=since)
-    for earlier in _lock_replaced(environment_id, deployment.pk, list(in_effect)):
-        earlier.replaced_by = deployment.pk
-        earlier.save(update_fields=["replaced_by"])
 
 
 def _settle_findings(deployment: Deployment) -> None:
@@ -144,17 +120,6 @@ def _settle_findings(deployment: Deployment) -> None:
 def _load_earlier_findings(environment_id: int) -> QuerySet[Finding]:
     kinds = [NOT_TAKEN_BACK.name, GATE_REGRESSION.name, RETIRED_MODEL.name, VULNERABILITY_KIND]
     return Finding.objects.unsettled().filter(environment=environment_id, kind__in=kinds)
-
-
-@compiled_query("artifact", "target")
-def _load_bindings(environment_id: int) -> QuerySet[WorkloadBinding]:
-    return WorkloadBinding.objects.filter(target__environment=environment_id).order_by()
-
-
-@compiled_query()
-def _lock_replaced(environment_id: int, before: int, in_effect: list[int]) -> QuerySet[Deployment]:
-    earlier = Deployment.objects.filter(environment=environment_id, replaced_by=None, pk__lt=before)
-    return earlier.exclude(pk__in=in_effect).select_for_update(skip_locked=True, no_key=True)
 
 
 def may_have_applied(deployment: Deployment) -> bool:
@@ -209,13 +174,14 @@ def mark_failed(deployment: Deployment, *, why: str, comment: str = "") -> None:
     why, system_user = sanitize_message(why), get_system_user()
     reason = sanitize_message(f"{why} {comment}")
     close_open_steps(deployment, reason)
-    if deployment.steps.filter(_NOT_UNDONE).exists():
+    if get_outcome(DeploymentState.FAILED, load_steps(deployment.pk)) in UNCERTAIN_OUTCOMES:
         why, reason = (f"{text.removesuffix('.')}. {_CHECK_LIVE_STATE}" for text in (why, reason))
     _close(deployment, DeploymentState.FAILED, reason=reason)
     _queue_auto_rollback(deployment)
     record(DeploymentEvent.FAILED, subject=deployment, by=system_user, outcome="failure", why=why)
     end = transitions.mark_aborted if deployment.by_freeze else transitions.mark_failed
     end(deployment.change_request, by=system_user, why=why)
+    mark_environment_for_evaluation(deployment.environment_id)
     enqueue_next_deployment(deployment.environment_id)
 
 
@@ -223,12 +189,13 @@ def mark_errored(deployment: Deployment, *, why: str) -> None:
     """End the deployment as errored, which means its outcome is unknown."""
     why, system_user = sanitize_message(why), get_system_user()
     was_rolling_back = bool(deployment.reason)  # an outage alone does not trigger a rollback
-    _close(deployment, DeploymentState.ERRORED, reason=why)
     close_open_steps(deployment, why)
+    _close(deployment, DeploymentState.ERRORED, reason=why)
     if was_rolling_back:
         _queue_auto_rollback(deployment)
     record(DeploymentEvent.ERRORED, subject=deployment, by=system_user, outcome="error", why=why)
     transitions.mark_errored(deployment.change_request, by=system_user, why=why)
+    mark_environment_for_evaluation(deployment.environment_id)
     enqueue_next_deployment(deployment.environment_id)
 
 
@@ -275,3 +242,4 @@ def _close(deployment: Deployment, state: DeploymentState, *, reason: str = "") 
     deployment.try_again_at = None
     deployment.callback_digest = ""
     deployment.save()
+    record_history(deployment.environment_id)

@@ -1,14 +1,13 @@
-"""The deployed state of environments: the last successfully deployed version of each artifact.
+"""An environment's stored state, with how far each version was verified and whether it is quarantined.
 
-A release changes only the artifacts it contains, so an environment's versions can come from several
-releases of any age. Fully replaced deployments are marked (``Deployment.replaced_by``), so a long
-history does not slow the queries.
+A release changes only the artifacts it contains, so the versions can come from several releases.
 """
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
 from datetime import datetime
+from operator import itemgetter
 from typing import Final, NamedTuple
 
 from catalog.models import ArtifactKind, Environment
@@ -19,120 +18,74 @@ from deployments.live_state.verification import (
     SOURCES_KEY,
     DigestVerificationStatus,
 )
-
-LEFT_UNKNOWN_STATE_SQL: Final = """(bad.state IN ('failed', 'errored') AND EXISTS (
-    SELECT FROM deployments_deploymentstep s
-    WHERE s.deployment_id = bad.id AND CASE bad.state
-        WHEN 'errored' THEN s.verb <> 'plan' AND s.state IN ('done', 'failed')
-        -- Skipped when the cluster could not even be asked.
-        ELSE s.verb = 'put_back' AND s.state IN ('failed', 'skipped')
-    END
-))"""
-"""An SQL condition: the deployment aliased as ``bad`` left the environment in an unknown state."""
-
-
-def build_skipped_sql(deployment: str) -> str:
-    """Return the condition that a deployment does not apply the artifact aliased as ``a``.
-
-    Before version 0.6.0, a Kubernetes target listed only what it did apply.
-    """
-    return f"""(
-        SELECT bool_or(s.record -> 'skipped' ? a.name) IS TRUE OR (
-            a.kind <> 'image' AND bool_or(s.verb = 'verify' AND s.record ? 'artifacts') IS TRUE
-            AND bool_or(s.record -> 'artifacts' ? a.name OR s.record -> 'uncompared' ? a.name) IS NOT TRUE
-        )
-        FROM deployments_deploymentstep s WHERE s.deployment_id = {deployment}.id
-    )"""  # noqa: S608 -- callers pass an alias
-
-
-def build_retired_at_sql(deployment: str) -> str:
-    """Return when the artifact of the version ``v`` was first retired after a deployment, or null."""
-    return f"""(
-        SELECT min(retired_at) FROM releases_artifactretirement
-        WHERE environment_id = {deployment}.environment_id AND artifact_id = v.artifact_id
-            AND retired_at > {deployment}.started_at
-    )"""  # noqa: S608 -- callers pass an alias
-
-
-WAS_RETIRED_SQL: Final = f"""({build_retired_at_sql("d")} <= coalesce(
-    %(at)s::timestamptz, (SELECT started_at FROM deployments_deployment WHERE id = %(before)s::bigint),
-    'infinity'
-)) IS TRUE"""  # noqa: S608 -- composed of constants
-"""An SQL condition: ``v`` of the deployment ``d`` was retired by a time, before a deployment, or by now."""
+from releases.models import AttemptOutcome
+from releases.models.environment_state import UNCERTAIN_OUTCOMES
+from releases.state_history.catch_up import build_is_behind_sql, read_current
 
 _CONTENT_DIGESTS_SQL: Final = (
     "v.digest, r.content_digest, (SELECT content_digest FROM releases_release WHERE id = r.base_id)"
 )
-_EFFECTIVE_ITEMS_SQL: Final = f"""
-SELECT d.id, d.environment_id, d.finished_at, d.change_request_id, r.version, r.id, r.content_digest,
-    (
-        SELECT bool_or(s.record ? '{SOURCES_KEY}') FROM deployments_deploymentstep s
-        WHERE s.deployment_id = d.id AND s.verb = 'verify' AND s.state = 'done'
-    ),
-    EXISTS (
-        SELECT FROM deployments_deploymentstep s
-        WHERE s.deployment_id = d.id AND s.verb = 'verify' AND s.state = 'done'
-          AND s.record -> 'artifacts' ? a.name
-    ),
-    {build_skipped_sql("d")},
-    CASE WHEN NOT {WAS_RETIRED_SQL} THEN a.name END,
-    a.kind, v.version, v.id, v.digest, d.state = 'succeeded',
-    ARRAY({build_quarantines_sql(_CONTENT_DIGESTS_SQL, "r.project_id")}),
-    EXISTS (
-        SELECT FROM deployments_deploymentstep s
-        WHERE s.deployment_id = d.id AND s.record -> 'uncompared' ? a.name
-    ),
-    {MODEL_VERIFICATION_SQL}, v.uri, ARRAY(SELECT jsonb_object_keys(v.platform_digests)), a.registry_name,
-    cr.report_only,
-    EXISTS (
-        SELECT FROM deployments_deploymentstep s
-        WHERE s.deployment_id = d.id AND s.record -> 'verified_digests' ? v.digest
-    )
+_MAX_ID: Final = 2**63 - 1
+"""Greater than any ID."""
+
+# `bound` is the first state that is too late. The items of the last success are read even if they ended.
+_ITEMS_SQL: Final = f"""
+SELECT env.id, bound.is_behind, item.*
 FROM unnest(%(environments)s::bigint[]) AS env (id)
 CROSS JOIN LATERAL (
-    SELECT * FROM (
-        SELECT * FROM deployments_deployment WHERE environment_id = env.id AND replaced_by IS NULL
-        UNION ALL
-        SELECT * FROM deployments_deployment
-        WHERE environment_id = env.id AND replaced_by >= %(before)s::bigint
-    ) bad
-    WHERE bad.id < %(before)s::bigint AND (bad.state = 'succeeded' OR {LEFT_UNKNOWN_STATE_SQL})
-    OFFSET 0
-) d
-JOIN releases_changerequest cr ON cr.number = d.change_request_id
-JOIN releases_release r ON r.id = cr.release_id
-LEFT JOIN releases_releaseitem i ON i.release_id = r.id
-LEFT JOIN catalog_artifactversion v ON v.id = i.artifact_version_id
-LEFT JOIN catalog_artifact a ON a.id = v.artifact_id
-ORDER BY d.environment_id, d.id DESC, a.name
-"""  # noqa: S608 -- composed of constants
-
-_MAX_ID: Final = 2**63 - 1
-"""Greater than any deployment ID."""
-
-_LATEST_RELEASE_SQL: Final = """
-SELECT env.id, newest.version, (
-    SELECT count(*) FROM models_registry_finding f
-    WHERE f.environment_id = env.id AND f.state = 'open'
-)
-FROM unnest(%(environments)s::bigint[]) AS env (id)
+    SELECT {build_is_behind_sql("env.id")} AS is_behind, least({_MAX_ID}, (
+        SELECT id FROM releases_environmentstate
+        WHERE environment_id = env.id AND deployment_id >= %(before)s::bigint ORDER BY deployment_id LIMIT 1
+    ), (
+        SELECT min(id + 0) FROM releases_environmentstate
+        WHERE %(at)s::timestamptz IS NOT NULL AND environment_id = env.id
+            AND coalesce(finished_at, 'infinity') > %(at)s::timestamptz
+    )) AS id OFFSET 0
+) bound
 LEFT JOIN LATERAL (
-    SELECT r.version || CASE WHEN cr.report_only THEN ' (report-only)'
-        WHEN cardinality(cr.not_applied) > 0 THEN ' (items not applied)' ELSE '' END AS version
-    FROM deployments_deployment d
-    JOIN releases_changerequest cr ON cr.number = d.change_request_id
+    SELECT s.deployment_id, s.finished_at, s.change_request_id, r.version, r.id, r.content_digest,
+        steps.by_sources, steps.was_compared IS TRUE, i.is_applied,
+        (i.ended_by_id < bound.id) IS TRUE,
+        a.name, a.kind, v.version, v.id, v.digest, s.outcome,
+        ARRAY({build_quarantines_sql(_CONTENT_DIGESTS_SQL, "r.project_id")}), steps.was_uncompared IS TRUE,
+        {MODEL_VERIFICATION_SQL}, v.uri, ARRAY(SELECT jsonb_object_keys(v.platform_digests)), a.registry_name,
+        cr.report_only, steps.by_job IS TRUE
+    FROM (
+        SELECT * FROM releases_stateitem WHERE environment_id = env.id AND ended_by_id IS NULL
+        UNION ALL
+        SELECT * FROM releases_stateitem WHERE environment_id = env.id AND ended_by_id >= bound.id
+        UNION ALL
+        SELECT * FROM releases_stateitem WHERE ended_by_id < bound.id AND state_id = (
+            SELECT id FROM releases_environmentstate
+            WHERE environment_id = env.id AND outcome = 'succeeded' AND id < bound.id ORDER BY id DESC LIMIT 1
+        )
+    ) i
+    JOIN releases_environmentstate s ON s.id = i.state_id
+    CROSS JOIN LATERAL (SELECT s.deployment_id AS id, s.started_at) d
+    JOIN releases_changerequest cr ON cr.number = s.change_request_id
     JOIN releases_release r ON r.id = cr.release_id
-    WHERE d.environment_id = env.id AND d.state = 'succeeded'
-    ORDER BY d.id DESC LIMIT 1
-) newest ON true
-"""
+    JOIN catalog_artifactversion v ON v.id = i.version_id
+    JOIN catalog_artifact a ON a.id = i.artifact_id
+    CROSS JOIN LATERAL (
+        SELECT bool_or(record ? '{SOURCES_KEY}') FILTER (WHERE verb = 'verify' AND state = 'done')
+                AS by_sources,
+            bool_or(verb = 'verify' AND state = 'done' AND record -> 'artifacts' ? a.name) AS was_compared,
+            bool_or(record -> 'uncompared' ? a.name) AS was_uncompared,
+            bool_or(record -> 'verified_digests' ? v.digest) AS by_job
+        FROM deployments_deploymentstep WHERE deployment_id = d.id
+    ) steps
+    WHERE i.state_id < bound.id OFFSET 0
+) item ON true
+ORDER BY env.id, item.deployment_id DESC, item.name
+"""  # noqa: S608 -- composed of constants
 
 
 class _Item(NamedTuple):
-    """One artifact of a deployment. A retired artifact and an empty release have a row without a name."""
+    """One artifact of a deployment. An environment without any has one row of nulls."""
 
-    deployment: int
     environment: int
+    is_behind: bool
+    deployment: int
     finished_at: datetime
     number: int
     release: str
@@ -142,15 +95,14 @@ class _Item(NamedTuple):
     """None if the deployment was not verified at all."""
     was_compared: bool
     """Whether this artifact's workload was compared. Older steps do not record their artifacts."""
-    was_skipped: bool
-    """Whether the target did not apply the artifact."""
-    artifact: str | None
+    is_applied: bool
+    has_ended: bool
+    artifact: str
     kind: str
     version: str
     version_id: int
     digest: str
-    succeeded: bool
-    """Whether the deployment succeeded. Otherwise it left an unknown state."""
+    outcome: str
     barred: list[str]
     """The digests of the version, its release and that release's base, if they are quarantined."""
     was_uncompared: bool
@@ -167,25 +119,9 @@ class _Item(NamedTuple):
     def was_verified(self) -> bool:
         return self.was_verified_by_sources is not None
 
-    @property
-    def was_applied(self) -> bool:
-        """Without workloads to compare, a reported success covers the whole release."""
-        is_listed = self.kind == ArtifactKind.IMAGE or self.was_compared or self.was_uncompared
-        return not self.was_skipped and (is_listed or not self.was_verified)
-
-    @property
-    def is_certain(self) -> bool:
-        """Whether the artifact is known to have been deployed."""
-        return self.succeeded and self.was_applied
-
-    @property
-    def is_unknown(self) -> bool:
-        """Whether the deployment left the artifact in an unknown state."""
-        return not self.succeeded and not self.was_skipped
-
 
 @dataclass(frozen=True, kw_only=True)
-class DeployedVersion:
+class DeployedArtifact:
     """An artifact version that is deployed to an environment."""
 
     artifact: str
@@ -228,19 +164,23 @@ class DeployedVersion:
 
 @dataclass(frozen=True, kw_only=True)
 class UnknownDeploymentState:
-    """A change request whose rollback failed or whose outcome is unknown."""
+    """A change request that has not succeeded, and that may have changed some artifacts."""
 
     number: int
     artifacts: tuple[str, ...]
     display_names: tuple[str, ...] = ()
+    is_running: bool = False
+    ended_at: datetime | None = None
 
     @property
     def sentence(self) -> str:
         """A user-facing explanation."""
+        names = ", ".join(self.display_names or self.artifacts)
+        if self.is_running:
+            return f"CR-{self.number} is deploying, so the state of these artifacts is uncertain: {names}."
         return (
             f"CR-{self.number} did not complete and may not have been fully rolled back, so the "
-            f"state of these artifacts is unknown: {', '.join(self.display_names or self.artifacts)}. "
-            "Deploy them again to resolve this."
+            f"state of these artifacts is unknown: {names}. Roll back, deploy or retire them to resolve this."
         )
 
 
@@ -255,22 +195,28 @@ class DeployedState:
     since: datetime | None = None
     verified: bool = False
     """Whether the running pods' digests were compared at deployment time."""
-    runs: tuple[DeployedVersion, ...] = ()
+    runs: tuple[DeployedArtifact, ...] = ()
     """One for each artifact: its last applied version, or else the one in ``not_applied``."""
-    not_applied: tuple[DeployedVersion, ...] = ()
+    not_applied: tuple[DeployedArtifact, ...] = ()
     """The items of the latest release that the target did not apply, and that were not deployed before."""
     doubts: tuple[UnknownDeploymentState, ...] = ()
-    """Newest first. Covers only artifacts that have not been deployed successfully since."""
+    """Newest first. Covers only artifacts that have not been deployed or observed since."""
     barred: frozenset[str] = frozenset()
     """The quarantined digests among the deployed versions and the release."""
-    retired: frozenset[int] = frozenset()
-    """The IDs of the versions that these deployments included, and that were retired since."""
+    in_progress: UnknownDeploymentState | None = None
+    """The running deployment, if it changes any artifact."""
     is_partly_retired: bool = False
-    """Whether the latest release has any of them."""
+    """Whether an artifact of the latest release has been retired since."""
 
     @property
-    def by_artifact(self) -> dict[str, DeployedVersion]:
+    def by_artifact(self) -> dict[str, DeployedArtifact]:
         return {version.artifact: version for version in self.applied}
+
+    @property
+    def can_redeploy(self) -> bool:
+        """Whether an artifact is uncertain that deploying the latest release again would restore."""
+        latest = {run.artifact for run in self.applied if run.number == self.number}
+        return any(latest.intersection(doubt.artifacts) for doubt in self.doubts)
 
     @property
     def report_only(self) -> bool:
@@ -278,19 +224,19 @@ class DeployedState:
         return any(run.report_only for run in self.runs)
 
     @property
-    def applied(self) -> list[DeployedVersion]:
+    def applied(self) -> list[DeployedArtifact]:
         """The approved artifacts that were deployed."""
         return [
             run for run in self.runs if run.verification != DigestVerificationStatus.NOT_APPLIED
         ]
 
     @property
-    def items(self) -> list[DeployedVersion]:
+    def items(self) -> list[DeployedArtifact]:
         """The applied versions, then those that were not."""
         return [*self.applied, *self.not_applied]
 
     @property
-    def verified_by_job(self) -> list[DeployedVersion]:
+    def verified_by_job(self) -> list[DeployedArtifact]:
         """The versions whose files the pipeline job verified, and that were not observed."""
         return [
             run for run in self.runs if run.verification == DigestVerificationStatus.VERIFIED_BY_JOB
@@ -323,173 +269,109 @@ def get_deployed_state(
     """Return an environment's deployed state, optionally as of before a deployment. Runs one query.
 
     Args:
-        at: ignore later retirements. The default is the start of that deployment.
+        at: also ignore everything that finished after this time.
     """
     return _load_states([environment_id], before, at).get(environment_id, EMPTY_DEPLOYED_STATE)
-
-
-def get_latest_releases(environments: Iterable[int]) -> dict[int, tuple[str, int]]:
-    """Return each environment's latest release, for display, and its number of open findings."""
-    rows = fetch_rows(_LATEST_RELEASE_SQL, {"environments": list(environments)})
-    return {environment: (release or "", findings) for environment, release, findings in rows}
-
-
-def get_effective_deployments(
-    environment_id: int, *, bound: Collection[str], since: int
-) -> set[int]:
-    """Return the IDs of the deployments that determine the environment's current state.
-
-    Args:
-        bound: the names of the artifacts that the target binds, if any.
-        since: a deployment ID. Unbound artifacts last deployed before it are dropped.
-    """
-    items = _load_items([environment_id], None)
-    newest = list(_determining_items(items))
-    effective = {item.deployment for item in items[:1]}
-    artifacts = {
-        item.artifact
-        for item in items
-        if not bound
-        or item.artifact in bound
-        or item.registry_name in bound
-        or item.deployment >= since
-    }
-    # A retained deployment would expose old versions of its other artifacts, so retain their latest
-    # too.
-    while more := {item.deployment for item in newest if item.artifact in artifacts} - effective:
-        effective |= more
-        artifacts |= {item.artifact for item in items if item.deployment in more}
-    return effective
-
-
-def _determining_items(items: Sequence[_Item]) -> Iterator[_Item]:
-    """Yield, per artifact, the last item that applied it and the last that changed its certainty."""
-    oldest_first = items[::-1]
-    yield from {item.artifact: item for item in oldest_first if item.is_certain}.values()
-    yield from {
-        item.artifact: item for item in oldest_first if item.is_certain or item.is_unknown
-    }.values()
-
-
-def _load_items(
-    environments: Sequence[int], before: int | None, at: datetime | None = None
-) -> list[_Item]:
-    params = {"environments": list(environments), "before": before or _MAX_ID, "at": at}
-    return list(map(_Item._make, fetch_rows(_EFFECTIVE_ITEMS_SQL, params)))
 
 
 def _load_states(
     environments: Sequence[int], before: int | None = None, at: datetime | None = None
 ) -> dict[int, DeployedState]:
+    params = {"environments": list(environments), "before": before or _MAX_ID, "at": at}
+    rows = read_current(lambda: fetch_rows(_ITEMS_SQL, params), itemgetter(0, 1))
     by_environment: dict[int, list[_Item]] = defaultdict(list)
-    for item in _load_items(environments, before, at):
-        by_environment[item.environment].append(item)
+    for item in map(_Item._make, rows):
+        if item.deployment:
+            by_environment[item.environment].append(item)
     return {environment: _build_state(items) for environment, items in by_environment.items()}
 
 
 def _build_state(items: Sequence[_Item]) -> DeployedState:
-    unknown_states = _find_unknown_states(items)
-    succeeded = [item for item in items if item.succeeded]
+    """Build the state from its items, which are ordered newest first."""
+    succeeded = [item for item in items if item.outcome == AttemptOutcome.SUCCEEDED]
+    applied = [item for item in succeeded if item.is_applied and not item.has_ended]
+    digests = {(item.artifact, item.digest) for item in applied}
+    failed = [item for item in items if item.outcome in UNCERTAIN_OUTCOMES]
+    running = [item for item in items if item.outcome == AttemptOutcome.RUNNING]
+    incoming = [item for item in running if (item.artifact, item.digest) not in digests]
+    doubts, in_progress = _group_attempts(failed), next(iter(_group_attempts(incoming)), None)
     if not succeeded:
-        return DeployedState(doubts=unknown_states)
+        return DeployedState(doubts=doubts, in_progress=in_progress)
     newest = succeeded[0]
-    applied = [item for item in succeeded if not item.was_skipped]
-    latest = {run.artifact: run for run in _latest_versions(applied, newest, unknown_states)}
-    deployed = {run.version_id for run in latest.values()}
-    skipped = [item for item in succeeded if item.was_skipped and item.version_id not in deployed]
-    not_applied = {run.artifact: run for run in _latest_versions(skipped, newest, unknown_states)}
-    runs = tuple(run for _, run in sorted((not_applied | latest).items()))
-    release_digests = {*newest.barred} - {newest.digest}
-    digests = {*release_digests, *(version.digest for version in runs)}
+    latest = [item for item in succeeded if item.deployment == newest.deployment]
+    uncertain = {item.artifact for item in (*failed, *incoming)}
+    version_ids = {item.version_id for item in applied}
+    not_applied = {
+        item.artifact: _build_artifact(item, uncertain)
+        for item in latest
+        if not item.has_ended and item.version_id not in version_ids
+    }
+    runs = not_applied | {item.artifact: _build_artifact(item, uncertain) for item in applied}
+    quarantined = {digest for item in succeeded for digest in item.barred}
+    of_release = {*newest.barred} - {newest.digest}
     return DeployedState(
         release=newest.release,
         release_id=newest.release_id,
         content_digest=newest.content_digest,
         number=newest.number,
         since=newest.finished_at,
-        verified=newest.was_verified and not unknown_states,
-        runs=runs,
+        verified=newest.was_verified and not uncertain,
+        runs=tuple(runs[name] for name in sorted(runs)),
         not_applied=tuple(not_applied.values()),
-        doubts=unknown_states,
-        barred=frozenset(digests & _quarantined_digests(succeeded)),
-        is_partly_retired=any(
-            item.kind and not item.artifact
-            for item in succeeded
-            if item.deployment == newest.deployment
-        ),
-        retired=frozenset(
-            {item.version_id for item in items if item.kind and not item.artifact} - deployed
-        ),
+        doubts=doubts,
+        in_progress=in_progress,
+        barred=frozenset(of_release | (quarantined & {run.digest for run in runs.values()})),
+        is_partly_retired=any(item.artifact not in runs for item in latest),
     )
 
 
-def _quarantined_digests(items: Sequence[_Item]) -> set[str]:
-    return {digest for item in items for digest in item.barred}
-
-
-def _find_unknown_states(items: Sequence[_Item]) -> tuple[UnknownDeploymentState, ...]:
-    """Return the deployments that left an artifact in an unknown state that has not been resolved since."""
-    seen: set[str] = set()
-    unknown_artifacts: dict[int, dict[str, str]] = {}
+def _group_attempts(items: Sequence[_Item]) -> tuple[UnknownDeploymentState, ...]:
+    """Return the latest attempt of each artifact, newest first."""
+    latest: dict[str, _Item] = {}
     for item in items:
-        if item.artifact is None or item.artifact in seen:
-            continue
-        if item.is_certain:
-            seen.add(item.artifact)
-        elif item.is_unknown:
-            unknown_artifacts.setdefault(item.number, {})[item.artifact] = (
-                item.registry_name or item.artifact
-            )
-            seen.add(item.artifact)
+        latest.setdefault(item.artifact, item)
+    by_request = defaultdict(list)
+    for item in latest.values():
+        by_request[item.number].append(item)
     return tuple(
         UnknownDeploymentState(
-            number=number, artifacts=tuple(artifacts), display_names=tuple(artifacts.values())
+            number=number,
+            artifacts=tuple(item.artifact for item in own),
+            display_names=tuple(item.registry_name or item.artifact for item in own),
+            is_running=own[0].outcome == AttemptOutcome.RUNNING,
+            ended_at=own[0].finished_at,
         )
-        for number, artifacts in unknown_artifacts.items()
+        for number, own in by_request.items()
     )
 
 
-def _latest_versions(
-    items: Sequence[_Item], newest: _Item, unknown_states: Sequence[UnknownDeploymentState]
-) -> Iterator[DeployedVersion]:
-    seen: set[str] = set()
-    unknown_artifacts = {artifact for unknown in unknown_states for artifact in unknown.artifacts}
-    for item in items:
-        was_skipped = item.deployment != newest.deployment and not item.was_applied
-        if item.artifact is None or item.artifact in seen or was_skipped:
-            continue
-        seen.add(item.artifact)
-        was_compared = item.was_compared or (item.was_applied and not item.was_uncompared)
-        verified = item.was_verified and was_compared and item.artifact not in unknown_artifacts
-        yield DeployedVersion(
-            artifact=item.artifact,
-            kind=item.kind,
-            version=item.version,
-            version_id=item.version_id,
-            digest=item.digest,
-            release=item.release,
-            number=item.number,
-            verified=verified,
-            verification=_verification(
-                item, is_compared=verified, is_unknown=item.artifact in unknown_artifacts
-            ),
-            uri=item.uri,
-            platform_digests=tuple(item.platform_digests),
-            registry_name=item.registry_name,
-            report_only=item.report_only,
-            needs_sources=bool(item.was_verified_by_sources),
-            deployment_id=item.deployment,
-            since=item.finished_at,
-        )
-
-
-def _verification(item: _Item, *, is_compared: bool, is_unknown: bool) -> DigestVerificationStatus:
-    if item.was_skipped:
-        return DigestVerificationStatus.NOT_APPLIED
-    if item.was_verified_by_job and not is_compared and not is_unknown:
-        return DigestVerificationStatus.VERIFIED_BY_JOB
-    return (
-        DigestVerificationStatus(item.if_compared)
-        if is_compared
-        else DigestVerificationStatus.NOT_COMPARED
+def _build_artifact(item: _Item, uncertain: Collection[str]) -> DeployedArtifact:
+    is_certain = item.is_applied and item.artifact not in uncertain
+    is_listed = item.was_compared or (item.kind == ArtifactKind.IMAGE and not item.was_uncompared)
+    is_compared = is_certain and item.was_verified and is_listed
+    if not item.is_applied:
+        verification = DigestVerificationStatus.NOT_APPLIED
+    elif is_compared:
+        verification = DigestVerificationStatus(item.if_compared)
+    elif is_certain and item.was_verified_by_job:
+        verification = DigestVerificationStatus.VERIFIED_BY_JOB
+    else:
+        verification = DigestVerificationStatus.NOT_COMPARED
+    return DeployedArtifact(
+        artifact=item.artifact,
+        kind=item.kind,
+        version=item.version,
+        version_id=item.version_id,
+        digest=item.digest,
+        release=item.release,
+        number=item.number,
+        verified=is_compared,
+        verification=verification,
+        uri=item.uri,
+        platform_digests=tuple(item.platform_digests),
+        registry_name=item.registry_name,
+        report_only=item.report_only,
+        needs_sources=bool(item.was_verified_by_sources),
+        deployment_id=item.deployment,
+        since=item.finished_at,
     )

@@ -2,7 +2,9 @@
 
 from typing import Final
 
-from django.db.models import TextChoices
+from django.db.models import Exists, OuterRef, Q, TextChoices
+
+from deployments.models import DeploymentStep, StepState, StepType
 
 SOURCES_KEY: Final = "snapshot_sources"
 """Marks the step in which snapshot sources verified a deployment, and lists them."""
@@ -72,3 +74,15 @@ MODEL_VERIFICATION_SQL: Final = f"""CASE
     ELSE '{DigestVerificationStatus.UNVERIFIED_DIGEST.value}'
 END"""  # noqa: S608 -- only constants are interpolated
 """The verification of version ``v`` of artifact ``a`` if deployment ``d`` compared its workload."""
+
+
+def was_verified() -> Exists:
+    """Return the condition that a change request's deployment compared a digest or passed a check."""
+    steps = DeploymentStep.objects.filter(
+        ~Q(record__has_key="artifacts") | ~Q(record__artifacts=[]),
+        ~Q(record__has_key=SOURCES_KEY) | Q(record__uncompared=[]),
+        deployment__change_request=OuterRef("pk"),
+        verb=StepType.VERIFY,
+        state=StepState.DONE,
+    )
+    return Exists(steps)

@@ -11,8 +11,8 @@ from datetime import datetime
 from typing import Final, NamedTuple
 
 from catalog.models import Artifact, Environment
-from deployments.models import Deployment, DeploymentState
 from releases.models import Evidence
+from releases.state_history.reader import find_artifact_history
 from report_formats.discovery import get_evidence_kind
 
 MAX_DEPLOYED_PERIODS: Final = 50
@@ -51,28 +51,18 @@ class MetricSeries:
 def get_deployed_periods(environment: Environment, artifact: str) -> list[DeployedPeriod]:
     """Return the periods in which the artifact's versions were deployed, oldest first. Runs one query."""
     artifacts = Artifact.objects.filter(project=environment.project_id).named(artifact)
-    rows = (
-        Deployment.objects.filter(
-            environment=environment,
-            state=DeploymentState.SUCCEEDED,
-            change_request__release__items__artifact_version__artifact__in=artifacts,
+    periods = []
+    for item in find_artifact_history(environment.pk, artifacts, MAX_DEPLOYED_PERIODS):
+        state = item.state
+        period = DeployedPeriod(
+            at=state.finished_at or state.started_at,
+            version=item.version.version,
+            version_id=item.version_id,
+            release=item.release_name,
+            number=state.change_request_id or 0,
+            until=item.ended_by.finished_at if item.ended_by else None,
         )
-        .exclude(change_request__not_applied__overlap=artifacts.values("pk"))
-        .order_by("-finished_at")
-        .values_list(
-            "finished_at",
-            "change_request__release__items__artifact_version__version",
-            "change_request__release__items__artifact_version_id",
-            "change_request__release__version",
-            "change_request_id",
-        )[:MAX_DEPLOYED_PERIODS]
-    )
-    periods: list[DeployedPeriod] = []
-    until = None
-    for at, version, version_id, release, number in rows:
-        if at is not None:  # always true for a succeeded deployment
-            periods.append(DeployedPeriod(at, version, version_id, release, number, until))
-            until = at
+        periods.append(period)
     return periods[::-1]
 
 

@@ -96,7 +96,7 @@ class Deployment(models.Model):
     is_to_take_back = models.BooleanField(default=False, db_default=False)
     """Whether an automatic rollback request still has to be submitted after failed verification."""
     replaced_by = models.BigIntegerField(null=True, blank=True)
-    """The later deployment after which this one no longer affects the environment's state."""
+    """The later deployment after which this one had no effect. Only 0.6.0 and earlier set it."""
     callback_digest = models.CharField(max_length=64, blank=True)
     """The SHA-256 hash of the webhook callback token. Cleared when the deployment ends."""
 

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 from catalog.models import ArtifactKind
 from deployments.delivery.references import SCHEMES
-from deployments.live_state.deployed_versions import DeployedState, DeployedVersion
+from deployments.live_state.deployed_versions import DeployedArtifact, DeployedState
 from deployments.observation.display import ImageComparison, LiveState, compare_with_approved
 from deployments.observation.objects import ObservedImage, ReportedKind
 
@@ -14,7 +14,7 @@ from deployments.observation.objects import ObservedImage, ReportedKind
 class ArtifactRow:
     """An approved version, an observed image, or both if they match."""
 
-    approved: DeployedVersion | None
+    approved: DeployedArtifact | None
     image: ObservedImage | None
     status: str
     """The badge name in ``catalog.templatetags.status_styles``."""

@@ -12,7 +12,7 @@ from catalog.models import ArtifactKind, Environment
 from deployments.clients.autoscaling import AUTOSCALER_KIND
 from deployments.clients.cluster import WorkloadKind
 from deployments.clients.watching import CONFIG_MAP_KIND
-from deployments.live_state.deployed_versions import DeployedState, DeployedVersion
+from deployments.live_state.deployed_versions import DeployedArtifact, DeployedState
 from deployments.models import Snapshot, Target, Watcher
 from deployments.observation.location import NOT_WATCHED_MESSAGE, is_observed
 from deployments.observation.objects import ObservedImage, ReportedKind
@@ -124,7 +124,7 @@ class ImageComparison:
     """An observed image and the approved version that it matches."""
 
     image: ObservedImage
-    running: DeployedVersion | None
+    running: DeployedArtifact | None
     """The deployed version with this digest, or None if the digest is not approved here."""
 
     @property
@@ -152,7 +152,7 @@ def compare_with_approved(live_state: LiveState, state: DeployedState) -> list[I
     ]
 
 
-def _find_approved_version(image: ObservedImage, state: DeployedState) -> DeployedVersion | None:
+def _find_approved_version(image: ObservedImage, state: DeployedState) -> DeployedArtifact | None:
     """An InferenceService's digest is an annotation that survives an edit of its URI, so both must match."""
     is_annotated = image.workload_kind == WorkloadKind.INFERENCE_SERVICE
     for run in state.applied:

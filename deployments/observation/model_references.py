@@ -14,17 +14,16 @@ from deployments.delivery.mentions import Mention, find_mentions, get_bound_loca
 from deployments.delivery.plan import Delivery
 from deployments.delivery.references import (
     build_reference,
-    find_deployed_models,
     select_models,
 )
 from deployments.delivery.settings import Location
 from deployments.executors.live_models import find_foreign_workloads
-from deployments.live_state.version_history import find_retired_versions
 from deployments.models import Deployment, DeploymentState, DeploymentStep, ReferenceForm, Target
 from deployments.observation.cache import NamespaceObservation
 from deployments.observation.objects import ObservedImage
 from deployments.target_errors import PermanentError
 from releases.contents.deployed_versions import DeployedVersion
+from releases.state_history.reader import find_deployed_models, find_retired_versions
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -74,7 +73,7 @@ def observe_models(target: Target, observation: NamespaceObservation) -> list[Ob
     ]
     deployed = {
         row.version.artifact.name: row
-        for row in (*retired, *find_deployed_models(target.environment))
+        for row in (*retired, *find_deployed_models(target.environment_id))
     }
     if not deployed:
         return []

@@ -7,10 +7,11 @@ environment.
 from catalog.errors import AlreadyExists, DomainError, InvalidState
 from catalog.models import get_system_user
 from deployments.actions.report_rollback_unavailable import report_rollback_unavailable
-from deployments.live_state.rollback import find_approved_release
+from deployments.live_state.rollback import plan_redeployment
 from deployments.models import Deployment
 from releases.actions.create_release import compute_content_digest
 from releases.actions.submit import submit
+from releases.contents.deploy_commit import get_deploy_commit
 from releases.contents.values import changes_values
 from releases.history.rollback_plans import RollbackPlan
 from releases.models import ChangeKind, ChangeRequest
@@ -48,8 +49,9 @@ def _release_before(failed: ChangeRequest) -> RollbackPlan:
         InvalidState: there is none, or it has the same content as the failed release.
     """
     items = failed.release.items.values_list("artifact_version__artifact__name", flat=True)
-    plan = find_approved_release(failed.environment, set(items))
+    plan = plan_redeployment(failed.environment, set(items))
     is_same = compute_content_digest(plan.load_versions()) == failed.release.content_digest
-    if is_same and not changes_values(failed):
+    changes_commit = plan.commit not in {"", get_deploy_commit(failed)}
+    if is_same and not changes_commit and not changes_values(failed):
         raise InvalidState(f"The previous release, {plan.name}, has the same content.")
     return plan

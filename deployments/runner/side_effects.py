@@ -20,7 +20,8 @@ from deployments.runner.rendered_images import list_some
 from releases.contents.deployed_versions import present_in
 from releases.contents.values import changes_values
 from releases.contents.version_changes import VersionChange, build_version_changes
-from releases.history.rollbacks import find_restored_request, find_source_requests
+from releases.history.earlier_clearance import find_cleared_request, find_source_requests
+from releases.history.restorations import find_restored_request
 from releases.models import ChangeRequest
 
 _Field = tuple[str, ...]
@@ -50,8 +51,8 @@ def find_side_effects(
     present = present_in([environment], [version.artifact_id for version in versions])
     steps = build_version_changes(versions, present)
     changed = [step for step in steps if step.changes_content]
-    restored = find_restored_request(change_request, versions, find_source_requests(change_request))
-    restored = restored and (change_request.release.restores or restored)
+    restored = find_cleared_request(change_request, versions, find_source_requests(change_request))
+    restored = restored and (find_restored_request(change_request) or restored)
     approved = (
         restored.statement.document.get("diff", {}) if restored and restored.statement else {}
     )

@@ -13,7 +13,7 @@ from deployments.findings.base import DetectedProblem, FindingKind
 from deployments.findings.kinds import drift, not_running, unapproved_image, unbound_workload
 from deployments.findings.pending import Detection
 from deployments.findings.sync import sync_source_findings
-from deployments.live_state.deployed_versions import DeployedVersion
+from deployments.live_state.deployed_versions import DeployedArtifact
 from deployments.models.snapshot_source import SnapshotSource
 from deployments.observation.objects import ObservedImage, ReportedKind, format_location
 from deployments.sources.attribution import get_reported_images, group_digests
@@ -33,7 +33,7 @@ def get_source_findings(source: SnapshotSource) -> QuerySet[Finding]:
 
 def compare_report(
     source: SnapshotSource,
-    approved: Mapping[str, DeployedVersion],
+    approved: Mapping[str, DeployedArtifact],
     rollouts: Mapping[str, set[str]],
     allowed_before: AbstractSet[ObservedImage],
 ) -> list[Detection]:
@@ -60,7 +60,7 @@ def find_allowed_images(source: SnapshotSource) -> set[ObservedImage]:
 
 
 def update_findings(
-    source: SnapshotSource, approved: Mapping[str, DeployedVersion], detected: Sequence[Detection]
+    source: SnapshotSource, approved: Mapping[str, DeployedArtifact], detected: Sequence[Detection]
 ) -> None:
     """Open and resolve the source's findings."""
     checked = Q(facts__snapshot_source=source.name)
@@ -71,7 +71,7 @@ def update_findings(
 
 def _detect_unapproved(
     source: SnapshotSource,
-    approved: Mapping[str, DeployedVersion],
+    approved: Mapping[str, DeployedArtifact],
     rollouts: Mapping[str, set[str]],
     allowed_before: AbstractSet[ObservedImage],
 ) -> Iterator[Detection]:
@@ -91,7 +91,7 @@ def _classify(
     source: SnapshotSource,
     images: Sequence[ObservedImage],
     artifact: str,
-    run: DeployedVersion | None,
+    run: DeployedArtifact | None,
     *,
     is_new: bool,
 ) -> Detection:
@@ -122,7 +122,7 @@ def _classify(
 
 
 def _detect_missing(
-    source: SnapshotSource, approved: Mapping[str, DeployedVersion], rollouts: Collection[str]
+    source: SnapshotSource, approved: Mapping[str, DeployedArtifact], rollouts: Collection[str]
 ) -> Iterator[Detection]:
     reported = group_digests(source)
     for name, run in approved.items():
@@ -142,5 +142,5 @@ def _detect_missing(
             yield not_running.KIND, problem
 
 
-def _describe(run: DeployedVersion) -> str:
+def _describe(run: DeployedArtifact) -> str:
     return f"{run.display_name} {run.version} (CR-{run.number})"

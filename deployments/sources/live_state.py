@@ -10,7 +10,8 @@ from audit.recording.record import record
 from catalog.models import Environment, get_system_user
 from common.text_lists import join_first
 from deployments.audit_events import DeploymentEvent
-from deployments.live_state.deployed_versions import DeployedVersion, get_deployed_state
+from deployments.findings.uncertain_items import confirm_observed_versions
+from deployments.live_state.deployed_versions import DeployedArtifact, get_deployed_state
 from deployments.models import Deployment, Target
 from deployments.models.snapshot_source import SnapshotSource
 from deployments.observation.snapshots import take_snapshot
@@ -29,7 +30,8 @@ def combine_reports(environment: Environment) -> str:
     now = timezone.now()
     if not (active := list(environment.snapshot_sources.active())):
         return ""
-    approved = get_deployed_state(environment.pk).by_artifact
+    state = get_deployed_state(environment.pk)
+    approved = state.by_artifact
     deployments = Deployment.objects.in_bulk({run.deployment_id for run in approved.values()})
     matching = {source: _update_artifacts(source, approved, deployments) for source in active}
     # A source whose artifacts were all retired may stop reporting.
@@ -46,6 +48,7 @@ def combine_reports(environment: Environment) -> str:
             due_at=format_utc(since),
         )
     _verify(approved, deployments, matching)
+    confirm_observed_versions(environment, state, _find_matching_times(matching))
     target = Target.objects.filter(environment=environment)
     target.update(
         polled_at=now,
@@ -63,7 +66,7 @@ def combine_reports(environment: Environment) -> str:
 
 def _update_artifacts(
     source: SnapshotSource,
-    approved: Mapping[str, DeployedVersion],
+    approved: Mapping[str, DeployedArtifact],
     deployments: Mapping[int, Deployment],
 ) -> set[str]:
     """Store which artifacts the source covers. Return those of which it has only the deployed version."""
@@ -84,7 +87,7 @@ def _update_artifacts(
 
 
 def _find_gap(
-    sources: Sequence[SnapshotSource], approved: Mapping[str, DeployedVersion]
+    sources: Sequence[SnapshotSource], approved: Mapping[str, DeployedArtifact]
 ) -> tuple[str, datetime | None]:
     """Return why a change could go unnoticed, and when the first overdue report was due."""
     if overdue := [source for source in sources if source.is_overdue]:
@@ -112,16 +115,24 @@ def _find_gap(
     return "", None
 
 
+def _find_matching_times(matching: Mapping[SnapshotSource, set[str]]) -> dict[str, datetime]:
+    """Return the artifacts of which every source has only the deployed version, and since when."""
+    times: dict[str, datetime] = {}
+    differing: set[str] = set()
+    for source, names in matching.items():
+        differing |= source.artifacts.keys() - names
+        for name in names:
+            times[name] = min(source.reported_at, times.get(name, source.reported_at))
+    return {name: at for name, at in times.items() if name not in differing}
+
+
 def _verify(
-    approved: Mapping[str, DeployedVersion],
+    approved: Mapping[str, DeployedArtifact],
     deployments: Mapping[int, Deployment],
     matching: Mapping[SnapshotSource, set[str]],
 ) -> None:
     """A version is verified once every source that covers its artifact has only that version."""
-    differing = {
-        name for source, names in matching.items() for name in source.artifacts.keys() - names
-    }
-    verified = {name for names in matching.values() for name in names} - differing
+    verified = _find_matching_times(matching)
     for pk, deployment in deployments.items():
         runs = [
             run

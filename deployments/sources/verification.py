@@ -8,7 +8,7 @@ from audit.recording.record import record
 from catalog.models import get_system_user
 from common.text_lists import join_first
 from deployments.audit_events import DeploymentEvent
-from deployments.live_state.deployed_versions import DeployedVersion
+from deployments.live_state.deployed_versions import DeployedArtifact
 from deployments.live_state.verification import SOURCES_KEY
 from deployments.models import Deployment, DeploymentStep, StepState, StepType
 from deployments.models.deployment import load_steps
@@ -16,7 +16,7 @@ from releases.quarantine.lookup import load_release_versions
 
 
 def record_verification(
-    deployment: Deployment, runs: Sequence[DeployedVersion], sources: Collection[str]
+    deployment: Deployment, runs: Sequence[DeployedArtifact], sources: Collection[str]
 ) -> None:
     """Add the versions to the deployment's verification step, as an executor would have."""
     steps = load_steps(deployment.pk)

@@ -233,8 +233,10 @@ def _describe_finding(finding: Mapping[str, Any]) -> Condition:
 def _assess_verification(
     environment: Environment, state: DeployedState, live: LiveStatus
 ) -> tuple[HealthStatus, StatusStyle]:
-    if not state.release or (state.retired and not state.runs):
+    if not state.runs:
         return HealthStatus.EMPTY, get_status_style("empty")
+    if state.in_progress:
+        return HealthStatus.UNVERIFIED, get_status_style("deploying")
     if state.report_only:
         return HealthStatus.UNVERIFIED, _UNAPPROVED_STYLE
     if badge := _find_missing_verification(environment, state, live):
@@ -275,6 +277,9 @@ def _explain_verification(
         yield Condition("no_target", StatusStyle("warn", "server", "No target"), message)
         return
     if not state.release or state.doubts:
+        return
+    if state.in_progress:
+        yield Condition("not_verified", get_status_style("deploying"), state.in_progress.sentence)
         return
     executor = get_executor(target)
     if not state.verified and not (executor.compares_digests or target.reported_until):

@@ -5,15 +5,15 @@ from dataclasses import replace
 
 from catalog.models import Environment
 from deployments.findings.registry import get_finding_kinds
-from deployments.live_state.deployed_versions import DeployedVersion
+from deployments.live_state.deployed_versions import DeployedArtifact
 from deployments.live_state.verification import DigestVerificationStatus
 from deployments.observation.display import LiveState
 from deployments.status.unregistered import may_run_unregistered
 
 
 def apply_findings(
-    runs: Iterable[DeployedVersion], findings: Iterable[tuple[str, str | None]]
-) -> list[DeployedVersion]:
+    runs: Iterable[DeployedArtifact], findings: Iterable[tuple[str, str | None]]
+) -> list[DeployedArtifact]:
     """Mark the versions that do not run as deployed. Accepting the risk does not change that.
 
     Args:
@@ -30,12 +30,12 @@ def apply_findings(
 
 
 def apply_doubts(
-    runs: Iterable[DeployedVersion], environment: Environment, live_state: LiveState
-) -> list[DeployedVersion]:
+    runs: Iterable[DeployedArtifact], environment: Environment, live_state: LiveState
+) -> list[DeployedArtifact]:
     """Withdraw the verification of versions that no source reports, or that a job may have replaced."""
     reported = {image.digest for image in live_state.images}
 
-    def is_doubtful(run: DeployedVersion) -> bool:
+    def is_doubtful(run: DeployedArtifact) -> bool:
         is_missing = run.needs_sources and reported.isdisjoint(run.digests)
         return is_missing or may_run_unregistered(environment, [run.since])
 

@@ -6,7 +6,7 @@ from typing import NamedTuple
 from django import template
 
 from catalog.models import Environment, Project, User
-from deployments.live_state.deployed_versions import get_latest_releases
+from deployments.live_state.latest_releases import get_latest_releases
 from deployments.live_state.quarantined_environments import (
     QuarantinedEnvironment,
     find_quarantined_environments,

@@ -13,7 +13,7 @@ from django.db import transaction
 from catalog.errors import AlreadyExists, DomainError, InvalidState
 from catalog.models import User, get_system_user
 from deployments.live_state.deployed_versions import get_deployed_state
-from deployments.live_state.rollback import find_approved_release, find_rollback_release
+from deployments.live_state.rollback import plan_redeployment
 from deployments.trains import transitions
 from deployments.trains.audit_events import TrainEvent
 from deployments.trains.models import ReleaseTrain, TrainMember
@@ -21,11 +21,12 @@ from deployments.trains.states import FAILED_MEMBER_STATES, TrainState
 from releases.actions.submit import open_change_request
 from releases.errors import Quarantined
 from releases.history import DeploymentHistory
+from releases.history.rollback_planner import plan_rollback
 from releases.history.rollback_plans import RollbackPlan
-from releases.history.timeline import VALUES
+from releases.history.shipped import trace_shipped_artifacts
+from releases.history.timeline import COMMIT, VALUES
 from releases.models import ChangeKind, ChangeRequest
 from releases.states import ChangeRequestState
-from releases.workflow.shipped import trace_shipped_artifacts
 
 
 def continue_rollback(train: ReleaseTrain, members: Sequence[TrainMember], requester: User) -> None:
@@ -68,7 +69,9 @@ def _find_running(request: ChangeRequest) -> set[str]:
     if request.deployed_at is None:
         doubts = get_deployed_state(request.environment_id).doubts
         return {name for row in doubts if row.number == request.number for name in row.artifacts}
-    return set(trace_shipped_artifacts(request).running.values())
+    history = DeploymentHistory.load(request.environment_id)
+    state = history.get_state_after(request.number)
+    return set(trace_shipped_artifacts(history, state).running.values()) if state else set()
 
 
 def _roll_back_member(train: ReleaseTrain, member: TrainMember, requester: User) -> bool:
@@ -97,11 +100,12 @@ def _roll_back_member(train: ReleaseTrain, member: TrainMember, requester: User)
                 plan,
                 request.environment,
                 kind=ChangeKind.ROLLBACK,
-                keep_values=not is_deployed,
                 reason=f"Rollback of release train {train.label}: {train.rollback_reason}",
                 by=requester,
             )
     except AlreadyExists as error:  # a user or an automatic reaction was first
+        if "change_request" not in error.extra:
+            raise
         member.rollback_id = cast("int", error.extra["change_request"])
     member.save(update_fields=["rollback"])
     return False
@@ -109,21 +113,26 @@ def _roll_back_member(train: ReleaseTrain, member: TrainMember, requester: User)
 
 def _plan_rollback(request: ChangeRequest) -> RollbackPlan | None:
     """Return the plan that undoes a deployed request, or None if nothing is left."""
-    shipped = trace_shipped_artifacts(request)
+    history = DeploymentHistory.load(request.environment_id)
+    state = history.get_state_after(request.number)
+    if state is None:
+        return None
+    shipped = trace_shipped_artifacts(history, state)
     replaced = sorted(shipped.replaced.values())
     if replaced and request.state != ChangeRequestState.ROLLED_BACK:
         raise InvalidState(
             f"A later deployment has replaced {', '.join(replaced)}, and a rollback would undo it too."
         )
     running = shipped.running
-    history = DeploymentHistory.load(request.environment_id)
-    values_change = history.last_change([VALUES])
-    if request.helm_values_id and values_change and values_change.number == request.number:
+    if history.last_change([VALUES]) is state.after:
         running[VALUES] = "the Helm values"
+    if not running and history.last_change([COMMIT]) is state.after:
+        running[COMMIT] = "the deployed commit"
     if not running:
         return None
-    for pk in sorted(running.keys() - shipped.moved):
-        if plan := find_rollback_release(history, artifact_id=pk, subject_only=True):
+    for part in sorted(running.keys() - shipped.moved):
+        plan = plan_rollback(history, only=history.stacks[part][-1].change)
+        if plan and part in plan.changed:
             return plan
     raise InvalidState(
         f"Cannot roll back {', '.join(sorted(running.values()))}: {request.environment.name} has no "
@@ -134,4 +143,4 @@ def _plan_rollback(request: ChangeRequest) -> RollbackPlan | None:
 def _plan_restore(request: ChangeRequest) -> RollbackPlan | None:
     """Return the approved state if the request left the environment in an unknown state."""
     artifacts = _find_running(request)
-    return find_approved_release(request.environment, artifacts) if artifacts else None
+    return plan_redeployment(request.environment, artifacts) if artifacts else None

@@ -10,6 +10,7 @@ from django.db.models.functions import RowNumber
 
 from catalog.models import Environment
 from releases.models import ChangeKind, ChangeRequest, Release
+from releases.state_history.reader import select_latest_requests
 from releases.states import ChangeRequestState
 
 MAX_RELEASES_PER_PROJECT: Final = 10
@@ -93,7 +94,8 @@ def _load_requests(projects: list[int]) -> list[Any]:
     requests = ChangeRequest.objects.filter(project__in=projects)
     columns = (*_Request._fields[:-2], "environment__name", "environment__position")
     promotions = requests.open().filter(kind=ChangeKind.PROMOTION).order_by().values_list(*columns)
-    return list(promotions.union(requests.running().values_list(*columns), all=True))
+    running = requests.filter(pk__in=select_latest_requests(projects)).order_by()
+    return list(promotions.union(running.values_list(*columns), all=True))
 
 
 def _load_releases(projects: list[int], ids: list[int]) -> list[Release]:

@@ -20,7 +20,7 @@ from deployments.forms import ReasonForm
 from deployments.inventory.exposure import get_critical_vulnerabilities, with_exposure
 from deployments.live_state.deployed_versions import DeployedState, get_deployed_state
 from deployments.live_state.quarantined_environments import get_quarantines_by_environment
-from deployments.live_state.rollback import find_rollback_release, roll_back
+from deployments.live_state.rollback import roll_back
 from deployments.models import Deployment, DeploymentState
 from deployments.observation.artifact_rows import build_artifact_rows
 from deployments.observation.display import get_live_states
@@ -28,6 +28,7 @@ from deployments.observation.location import accepts_snapshots, is_observed
 from deployments.status.health import assess_health, find_restrictions
 from deployments.status.live_status import with_live_status
 from deployments.targets.unbound_containers import get_unbound_containers
+from deployments.views.rollback_dialog import build_rollback_dialog, can_restore
 from deployments.views.target_settings import BaseTargetPage, get_target_settings_url
 from releases.actions.lock_environment import lock_environment
 from releases.actions.unlock_environment import unlock_environment
@@ -41,13 +42,11 @@ from releases.changes.list_rows import (
 )
 from releases.changes.pinning import describe_who_can_unpin
 from releases.forms.calendar import LockForm
-from releases.history import DeployedChange, DeploymentHistory
-from releases.history.rollback_plans import describe_rollback
+from releases.history import DeploymentHistory
+from releases.history.rollback_links import DEFAULT_STATE, get_rollback_url
 from releases.models import ChangeKind, ChangeRequest, Pin, PolicyActivation
 from releases.policy.approval_preview import describe_required_approvals, parse_loaded_policies
 from releases.policy.baselines.scope import build_baselines_annotation, filter_applicable_summaries
-from releases.policy.guarded_paths import find_rollback_warnings
-from releases.quarantine.lookup import is_quarantined_expression
 from releases.states import ACTIVE_STATES
 
 MAX_DEPLOYMENTS_SHOWN = 15
@@ -80,15 +79,7 @@ class EnvironmentPage(BaseTargetPage):
         may_deploy = self._has_permission(Permission.DEPLOY)
         policy = self._policy()
         baselines = filter_applicable_summaries(environment, environment.baselines)  # type: ignore[attr-defined]  # annotated
-        timeline = DeploymentHistory.load(environment.pk) if may_submit else DeploymentHistory(())
-        targets = {target.release_id: target for target in timeline.rollback_targets()}
-        loaded = {
-            attempt.change_request.release_id: None
-            if attempt.is_quarantined  # type: ignore[attr-defined]  # annotated
-            else attempt.change_request.release
-            for attempt in past
-        }
-        rollback = find_rollback_release(timeline, loaded=loaded)
+        history = DeploymentHistory.load(environment.pk) if may_submit else None
         can_import = self.may_import and not state.release and not waiting
         return {
             **super().get_context(),
@@ -99,18 +90,7 @@ class EnvironmentPage(BaseTargetPage):
             "accepts_snapshots": accepts_snapshots(self.target),
             **self._live_state_context(state),
             "pinned": pinned,
-            "rollback": rollback,
-            "rollback_fields": [("shown", rollback.key)] if rollback else [],
-            "rollback_items": describe_rollback(rollback, timeline) if rollback else [],
-            "rollback_warnings": rollback
-            and find_rollback_warnings(
-                parse_loaded_policies(policy, baselines), rollback, timeline
-            ),
-            "rollback_approvers": describe_required_approvals(
-                policy, baselines, ChangeKind.ROLLBACK
-            )
-            if rollback
-            else "",
+            **(self._rollback_context(history, baselines) if history else {}),
             "back_form": ReasonForm(auto_id="id_back_%s"),
             "unpin_advice": describe_who_can_unpin(environment)
             if pinned and not may_deploy
@@ -120,9 +100,7 @@ class EnvironmentPage(BaseTargetPage):
             "again_url": self._get_redeploy_url(state, waiting) if may_submit else "",
             **self._calendar_context(may_lock=may_deploy),
             "policy": policy,
-            "past": [
-                self._build_deployment_row(deployment, targets, timeline) for deployment in past
-            ],
+            "past": [self._build_deployment_row(deployment, history) for deployment in past],
             "baselines": baselines,
             "waiting": [
                 build_request_row(request, ask=summarize_blockers(request), with_risk=False)
@@ -134,6 +112,25 @@ class EnvironmentPage(BaseTargetPage):
             "importable": get_unbound_containers(environment, self.target)
             if self.target and can_import
             else [],
+        }
+
+    def _rollback_context(
+        self, history: DeploymentHistory, baselines: Sequence[Mapping[str, Any]]
+    ) -> dict[str, Any]:
+        query, policy = self.request.GET, self._policy()
+        to = self.request.POST.get("to") or query.get("rollback", "")
+        dialog = build_rollback_dialog(
+            history,
+            parse_loaded_policies(policy, baselines),
+            to="" if to == DEFAULT_STATE else to,
+            show_all="all" in query,
+        )
+        return {
+            "rollback": dialog,
+            "rollback_approvers": describe_required_approvals(
+                policy, baselines, ChangeKind.ROLLBACK
+            ),
+            "environment_url": self.environment_url,
         }
 
     def _has_permission(self, permission: Permission) -> bool:
@@ -232,42 +229,36 @@ class EnvironmentPage(BaseTargetPage):
 
     def _get_recent_deployments(self) -> "QuerySet[Deployment]":
         attempts = self.environment.deployments.select_related("change_request__release")
-        quarantined = is_quarantined_expression("change_request__release__")
-        return attempts.annotate(is_quarantined=quarantined).order_by("-id")[:MAX_DEPLOYMENTS_SHOWN]
+        return attempts.order_by("-id")[:MAX_DEPLOYMENTS_SHOWN]
 
     def _get_redeploy_url(self, state: DeployedState, waiting: Sequence[ChangeRequest]) -> str:
         """Return the URL to redeploy the latest release, if the state is unknown and no request is open."""
         is_requested = any(request.release_id == state.release_id for request in waiting)
-        if is_requested or not (state.doubts and state.release_id):
+        if is_requested or not state.can_redeploy:
             return ""
         page = reverse("releases:new-change-request", args=[self.project.slug])
-        return f"{page}?release={state.release_id}&environment={self.environment.pk}"
+        return f"{page}?release={state.release_id}&environment={self.environment.pk}&kind=rollback"
 
     def _build_deployment_row(
-        self,
-        deployment: Deployment,
-        targets: Mapping[int, DeployedChange],
-        timeline: DeploymentHistory,
+        self, deployment: Deployment, history: DeploymentHistory | None
     ) -> dict[str, Any]:
         request = deployment.change_request
-        succeeded = deployment.state == DeploymentState.SUCCEEDED
-        is_quarantined = deployment.is_quarantined  # type: ignore[attr-defined]  # annotated
-        target = targets.get(request.release_id) if succeeded and not is_quarantined else None
-        page = reverse("releases:new-change-request", args=[self.project.slug])
-        query = f"release={request.release_id}&environment={self.environment.pk}&kind=rollback"
-        return {
+        row = {
             "deployment": deployment,
             "request": request,
             "url": get_change_request_url(request.number),
             "release": request.release.version,
             "look": _BADGES[DeploymentState(deployment.state)],
-            "back_url": f"{page}?{query}" if target else "",
-            "is_partial": target and timeline.left_behind(target.digests),
         }
+        state = history.get_state_after(request.number) if history else None
+        if history and state and can_restore(history, state):
+            row["back_url"] = get_rollback_url(self.environment, request.label)
+            row["is_rolled_back"] = not state.is_good()
+        return row
 
 
 class RollBackEnvironment(PageAction, EnvironmentPage):
-    """``/projects/<slug>/environments/<name>/rollback/``: roll back to the previous state."""
+    """``/projects/<slug>/environments/<name>/rollback/``: roll back to the state that the dialog showed."""
 
     form_name = "back_form"
 
@@ -276,8 +267,8 @@ class RollBackEnvironment(PageAction, EnvironmentPage):
 
     def perform_action(self, fields: dict[str, Any]) -> HttpResponse:
         """Submit the change request and redirect to it."""
-        shown = self.request.POST.get("shown", "")
-        change_request = roll_back(self.environment, **fields, shown=shown, by=self.caller)
+        shown, to = self.request.POST.get("shown", ""), self.request.POST.get("to", "")
+        change_request = roll_back(self.environment, **fields, to=to, shown=shown, by=self.caller)
         return redirect("portal:change-request", change_request.number)
 
     def get_success_url(self) -> str:

@@ -5,8 +5,7 @@ from django.db import transaction
 from catalog.db.locking import lock_row
 from catalog.errors import DomainError, InvalidState
 from catalog.models import Artifact, ArtifactKind, Environment, get_system_user
-from deployments.live_state.deployed_versions import get_deployed_state
-from deployments.live_state.rollback import find_rollback_release, get_active_pin
+from deployments.live_state.rollback import get_active_pin
 from integrations.alerts.models import Reaction, Signal
 from integrations.alerts.reactions.cancellation import cancel_reaction
 from integrations.alerts.reactions.subject import (
@@ -21,7 +20,9 @@ from models_registry.models import RegisteredModel, RetrainingRequest
 from releases.actions.composed_releases import get_or_compose_rollback
 from releases.actions.submit_automatically import RequestCause, open_automatic_request
 from releases.changes.lock_waiters import mark_as_urgent
-from releases.history import DeploymentHistory
+from releases.history import DeployedChange, DeploymentHistory
+from releases.history.rollback_planner import find_next_to_undo, plan_rollback
+from releases.history.rollback_plans import RollbackPlan
 from releases.models import ChangeKind, ChangeRequest
 
 
@@ -58,8 +59,8 @@ def cancel_outdated_retraining(alert_id: int) -> None:
     if alert.environment is None or alert.retraining is None:
         return
     subject = alert.retraining.model.artifact
-    timeline = DeploymentHistory.load(alert.environment.pk, [subject.pk])
-    change = timeline.last_change()
+    timeline = DeploymentHistory.load(alert.environment.pk)
+    change = timeline.last_change([subject.pk])
     if change is not None and change.deployed_at > alert.retraining.requested_at:
         cancel_reaction(alert, reason=f"{change.label} replaced the model that caused the alert.")
         alert.retraining = None
@@ -85,22 +86,14 @@ def _run_reaction(alert: Signal, environment: Environment) -> str:
 def _request_rollback(
     alert: Signal, environment: Environment, timeline: DeploymentHistory, subject: Artifact | None
 ) -> str:
-    change = timeline.last_change(None if subject is None else [subject.pk])
-    if change is not None and change.kind == ChangeKind.ROLLBACK:
+    change = find_next_to_undo(timeline, subject.pk if subject else None)
+    if earlier := _find_earlier_rollback(environment, timeline, subject, change):
         return (
-            f"No automatic rollback: {change.label} was already a rollback. Roll back further "
+            f"No automatic rollback: {earlier.label} was already a rollback. Roll back further "
             "manually if needed."
         )
-    pin = get_active_pin(environment)
-    if pin is not None and get_deployed_state(environment.pk).number == pin.change_request_id:
-        return (
-            f"No automatic rollback: {pin.change_request.label} was already a rollback. Roll back "
-            "further manually if needed."
-        )
-    plan = find_rollback_release(
-        timeline, artifact_id=subject.pk if subject else None, subject_only=True
-    )
-    if plan is None or change is None:
+    plan = plan_rollback(timeline, only=change) if change else None
+    if plan is None or change is None or not _is_safe_without_person(plan, change, subject):
         raise InvalidState(
             f"No automatic rollback: {environment.name} has no earlier healthy release that "
             "reverts only the change that the alert is about."
@@ -112,7 +105,7 @@ def _request_rollback(
         environment=environment, release=release, requested_by=system_user, takes_back=None
     )
     rollback = automatic.select_for_update(no_key=True).first() or open_automatic_request(
-        release,
+        plan,
         environment,
         _get_cause(alert),
         kind=ChangeKind.ROLLBACK,
@@ -120,6 +113,32 @@ def _request_rollback(
     )
     alert.change_request = rollback
     return f"Rollback requested in {rollback.label}."
+
+
+def _find_earlier_rollback(
+    environment: Environment,
+    timeline: DeploymentHistory,
+    subject: Artifact | None,
+    change: DeployedChange | None,
+) -> DeployedChange | None:
+    """Return the rollback that was the last thing to happen to the subject or to a pinned environment."""
+    if change and not change.succeeded:
+        return None
+    last = timeline.last_change([subject.pk] if subject else None)
+    if last and last.kind == ChangeKind.ROLLBACK:
+        return last
+    pin, current = get_active_pin(environment), timeline.current
+    if pin and current and current.after.number == pin.change_request_id:
+        return current.after
+    return None
+
+
+def _is_safe_without_person(
+    plan: RollbackPlan, change: DeployedChange, subject: Artifact | None
+) -> bool:
+    """Return whether the plan restores the subject, and nothing that was rolled back."""
+    restored = plan.changed if change.succeeded else plan.artifact_ids
+    return not plan.rolled_back_by and (subject is None or subject.pk in restored)
 
 
 def _get_only_deployed_model(environment: Environment, timeline: DeploymentHistory) -> Artifact:

@@ -1082,6 +1082,10 @@ def add_rollback_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("environment", type=parse_environment)
     help_text = "reason for the rollback, shown to approvers"
     parser.add_argument("--reason", type=require_non_empty, required=True, help=help_text)
+    help_text = (
+        "release version or request, such as CR-12, to return to (default: the last good state)"
+    )
+    parser.add_argument("--to", type=require_non_empty, metavar="STATE", help=help_text)
     parser.add_argument("--wait", action="store_true", help="wait for the verdict")
     parser.set_defaults(hold="")
     add_wait_options(parser)
@@ -3254,6 +3258,9 @@ def submit_change_request(client: ApiClient, release: int | str, args: argparse.
         "environment": args.environment,
         "kind": args.change_kind,
     }
+    is_repair = deployed_by and args.redeploy and current.get("uncertain") and not args.values
+    if is_repair and args.change_kind == "promotion":
+        body["kind"] = "rollback"
     names = ("reason", "not_before", "when", "ticket", "incident", "commit", "no_downgrade")
     body.update({name: getattr(args, name) for name in names if getattr(args, name)})
     body.update(describe_values(client, args) if args.values else {})
@@ -4060,6 +4067,8 @@ def find_failed_gates(client: ApiClient, release: int | str, environment: str) -
 # ── request_commands.py ───────────────────────────────────────────────────────────────────────────
 # The subcommands for change requests. Each docstring is also the help text of its command.
 
+ROLLBACK_WARNINGS = ("skipped_versions", "partial_rollback", "uncertain_state")
+
 
 def handle_request(client: ApiClient, args: argparse.Namespace) -> int:
     """Submit a change request to deploy a release to an environment."""
@@ -4087,33 +4096,41 @@ def request_release(client: ApiClient, release: int | str, args: argparse.Namesp
 
 
 def handle_rollback(client: ApiClient, args: argparse.Namespace) -> int:
-    """Request a rollback of everything that the environment's last change replaced."""
+    """Request a rollback to the last good state, or to the named one."""
     if args.version and args.version != os.environ.get("GATEHOUSE_VERSION"):
         raise CommandError(
             EXIT_USAGE,
-            "To roll back to a given version, use gatehouse request --change-kind rollback.",
+            "To roll back to a given version, use --to.",
         )
     path = f"{client.project_path}environments/{args.environment}/rollback/"
+    body = {"reason": args.reason}
+    if args.to:
+        body["to"] = args.to
     try:
-        created = client.post(path, {"reason": args.reason})
+        created = client.post(path, body)
     except CommandError as error:
         if "change_request" not in error.problem:
             raise
         created = client.get(f"change-requests/{error.problem['change_request']}/")
         if created["kind"] != "rollback":
             raise
+    print_rollback(client, created, args)
+    return track_change_request(client, int(created["number"]), args)
+
+
+def print_rollback(client: ApiClient, created: dict[str, Any], args: argparse.Namespace) -> None:
     items = client.get(f"releases/{created['release']['id']}/")["items"]
     versions = ", ".join(f"{item['artifact']} {item['version']}" for item in items)
     client.console.info(f"Rollback to {versions}.")
     for risk in created["risks"]:
-        if risk["code"] == "skipped_versions":
+        if risk["code"] == "skipped_versions" and not args.to:
             client.console.item(
-                f"{risk['message']} The later states have quarantined content or a deleted model."
+                f"{risk['message']} The later states have quarantined content or a deleted model, "
+                "or were rolled back."
             )
-        elif (risk["code"], risk["severity"]) == ("partial_rollback", "warning"):
+        elif risk["code"] in ROLLBACK_WARNINGS and risk["severity"] == "warning":
             client.console.item(risk["message"])
     print_warnings(client, created)
-    return track_change_request(client, int(created["number"]), args)
 
 
 def track_change_request(client: ApiClient, number: int, args: argparse.Namespace) -> int:
@@ -4694,6 +4711,10 @@ def request_redeployment(client: ApiClient, ended: dict[str, Any], args: argpars
         "reason": f"Redeploy {release['version']} after CR-{ended['number']}.",
         **({"no_downgrade": True} if args.no_downgrade else {}),
     }
+    environment = client.get(f"{client.project_path}environments/{ended['environment']}/")
+    is_deployed = any(row["release"] == release["version"] for row in environment["should_run"])
+    if is_deployed and environment.get("uncertain"):  # it restores the state from before a failure
+        body["kind"] = "rollback"
     return create_or_get_request(client, body, release["version"])[0]
 
 

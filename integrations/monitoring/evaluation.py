@@ -54,12 +54,12 @@ def find_monitored_reports(
 def evaluate_rule(rule: MonitoringRule, now: datetime) -> RuleResult:
     """Return the rule's status. Reports from before the deployment describe tests, and are ignored."""
     artifact = rule.artifact
-    change = DeploymentHistory.load(rule.environment_id, [artifact.pk]).last_change([artifact.pk])
+    change = DeploymentHistory.load(rule.environment_id).last_change([artifact.pk])
     if change is None:
         return RuleResult(RuleStatus.NOT_DEPLOYED, f"{artifact.display_name} is not deployed.")
     reports = Evidence.objects.filter(
         artifact_version__artifact=artifact,
-        artifact_version__digest=change.digests[artifact.pk],
+        artifact_version__digest=change.items[artifact.pk].digest,
         kind=rule.evidence,
         added_at__gte=change.deployed_at,
         **({"name": rule.report} if rule.report else {}),

@@ -72,6 +72,10 @@ class NotificationType(ABC):
             and request.state in OPEN_STATES
         )
 
+    def is_mandatory_for(self, context: EventContext) -> bool:
+        """Return whether the message is sent regardless of preferences."""
+        return self.is_mandatory
+
     def get_due_at(self, context: EventContext) -> datetime | None:
         """Return the earliest send time, or None to send immediately."""
         return None

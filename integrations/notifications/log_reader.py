@@ -98,7 +98,7 @@ def queue_deliveries(contexts: Collection[EventContext]) -> None:
         personal_targets = [
             personal[user_id]
             for user_id in sorted(user_ids & personal.keys())
-            if _is_subscribed(personal[user_id], kind)
+            if _is_subscribed(personal[user_id], kind, context)
             and not (kind.skips_actor and _is_actor(personal[user_id].owner, context))
         ]
         emailed_user_ids = {subscription.owner_id for subscription in personal_targets}
@@ -164,8 +164,10 @@ def _get_project_subscriptions(projects: Collection[str | None]) -> list[Subscri
     )
 
 
-def _is_subscribed(subscription: Subscription, kind: NotificationType) -> bool:
-    return kind.is_mandatory or kind.name in subscription.events
+def _is_subscribed(
+    subscription: Subscription, kind: NotificationType, context: EventContext
+) -> bool:
+    return kind.is_mandatory_for(context) or kind.name in subscription.events
 
 
 def _is_closing_event(subscription: Subscription, kind: NotificationType) -> bool:

@@ -83,10 +83,27 @@ SELECT json_build_object(
                 SELECT json_agg(to_json(st) ORDER BY st.position)
                 FROM deployments_deploymentstep st WHERE st.deployment_id = d.id
             ),
+            'is_retired', (
+                SELECT bool_and(later.retirement_id IS NOT NULL) FROM releases_environmentstate own
+                JOIN releases_stateitem item ON item.state_id = own.id
+                LEFT JOIN releases_environmentstate later ON later.id = item.ended_by_id
+                WHERE own.change_request_id = cr.number
+            ),
+            'uncertain_after', (
+                SELECT max(later.change_request_id) FROM releases_stateitem item
+                JOIN releases_environmentstate later ON later.id = item.state_id
+                WHERE item.environment_id = cr.environment_id AND item.ended_by_id IS NULL
+                  AND later.deployment_id > d.id AND later.outcome IN ('failed', 'unknown')
+                  AND item.artifact_id IN (
+                    SELECT own_item.artifact_id FROM releases_environmentstate own
+                    JOIN releases_stateitem own_item ON own_item.state_id = own.id
+                    WHERE own.change_request_id = cr.number
+                  )
+            ),
             'replaced_by', CASE WHEN d.state = 'succeeded' THEN (
-                SELECT later.change_request_id FROM deployments_deployment later
-                WHERE later.environment_id = cr.environment_id AND later.state = 'succeeded'
-                  AND later.id > d.id
+                SELECT nullif(later.change_request_id, cr.number) FROM releases_environmentstate later
+                WHERE later.environment_id = cr.environment_id AND later.outcome = 'succeeded'
+                  AND later.deployment_id >= d.id
                 ORDER BY later.id DESC LIMIT 1
             ) END
         )
@@ -102,7 +119,7 @@ SELECT json_build_object(
             ORDER BY back.deployed_at LIMIT 1
         ) END
     ),
-    'takes_back', coalesce(cr.takes_back_id, CASE WHEN cr.kind = 'rollback' THEN (
+    'takes_back', coalesce(cr.takes_back_id, cr.undoes_id, CASE WHEN cr.kind = 'rollback' THEN (
         SELECT min(bad.number) FROM releases_changerequest bad
         JOIN deployments_deployment d ON d.change_request_id = cr.number
         WHERE bad.environment_id = cr.environment_id AND bad.state = 'rolled_back'
@@ -111,9 +128,9 @@ SELECT json_build_object(
     'onward', CASE WHEN cr.state = 'deployed' THEN (
         SELECT json_build_object(
             'runs', (
-                SELECT last.release_id FROM deployments_deployment d
+                SELECT last.release_id FROM releases_environmentstate d
                 JOIN releases_changerequest last ON last.number = d.change_request_id
-                WHERE d.environment_id = e.id AND d.state = 'succeeded' ORDER BY d.id DESC LIMIT 1
+                WHERE d.environment_id = e.id AND d.outcome = 'succeeded' ORDER BY d.id DESC LIMIT 1
             ),
             'asked', (
                 SELECT other.number FROM releases_changerequest other

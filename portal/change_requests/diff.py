@@ -9,7 +9,7 @@ from django.urls import reverse
 
 from catalog.models import ArtifactVersion
 from deployments.delivery.plan import Delivery
-from deployments.live_state.deployed_versions import DeployedVersion
+from deployments.live_state.deployed_versions import DeployedArtifact
 from portal.change_requests.detail import ChangeRequestDetail
 from portal.change_requests.drift import Drift
 from releases.evidence.display import format_facts
@@ -92,7 +92,7 @@ def summarize_diff(rows: list[DiffRow]) -> str:
 
 def _build_row(
     version: ArtifactVersion,
-    old: DeployedVersion | None,
+    old: DeployedArtifact | None,
     workloads: list[str],
     *,
     is_downgrade: bool,
@@ -115,7 +115,7 @@ def _build_row(
     )
 
 
-def _build_unchanged_row(deployed: DeployedVersion) -> DiffRow:
+def _build_unchanged_row(deployed: DeployedArtifact) -> DiffRow:
     return DiffRow(
         name=deployed.display_name,
         kind="not in this release, unchanged",
@@ -143,7 +143,7 @@ def _get_workloads(detail: ChangeRequestDetail) -> Mapping[str, list[str]]:
 
 
 def _build_metric_rows(
-    detail: ChangeRequestDetail, version: ArtifactVersion, old: DeployedVersion | None
+    detail: ChangeRequestDetail, version: ArtifactVersion, old: DeployedArtifact | None
 ) -> Iterator[DiffRow]:
     """Yield the metrics that differ from those of the deployed version."""
     new = detail.context.reports.merged.get((version.pk, "metrics"))

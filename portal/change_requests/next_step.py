@@ -21,6 +21,7 @@ from portal.change_requests.step_notice import NextStep
 from releases.changes.list_rows import describe_needed_approval, get_change_request_url, is_listed
 from releases.clearance.queue_order import find_request_ahead_in_queue
 from releases.context.dry_run import DryRunResult
+from releases.history.rollback_links import get_rollback_url
 from releases.history.superseding import get_superseded_by
 from releases.models import ChangeKind
 from releases.reasons import Effect
@@ -243,6 +244,25 @@ def _describe_pull_request(detail: ChangeRequestDetail) -> NextStep | None:
     )
 
 
+def _describe_later_state(detail: ChangeRequestDetail) -> NextStep | None:
+    title = f"Previously deployed to {detail.change_request.environment.name}"
+    if detail.data.is_retired:
+        return NextStep(tone="neutral", title=title, text="Its artifacts have since been retired.")
+    number = detail.replaced_by or detail.data.uncertain_after
+    if number is None:
+        return None
+    tone, text = "neutral", f"CR-{number} has since replaced this deployment."
+    if detail.replaced_by is None:
+        tone, text = (
+            "unknown",
+            f"CR-{number} did not complete, and may have replaced this deployment.",
+        )
+    url = get_change_request_url(number)
+    return NextStep(
+        tone=tone, title=title, text=text, action_url=url, action_label=f"View CR-{number}"
+    )
+
+
 def _describe_deployed(detail: ChangeRequestDetail) -> NextStep:
     if warning := _describe_quarantine(detail):
         return warning
@@ -250,14 +270,8 @@ def _describe_deployed(detail: ChangeRequestDetail) -> NextStep:
     environment_name = request.environment.name
     if request.has_been_rolled_back:
         return NextStep(tone="warn", title="Partly rolled back", text=" ".join(request.notices))
-    if detail.replaced_by is not None:
-        return NextStep(
-            tone="neutral",
-            title=f"Previously deployed to {environment_name}",
-            text=f"CR-{detail.replaced_by} has since replaced this deployment.",
-            action_url=get_change_request_url(detail.replaced_by),
-            action_label=f"View CR-{detail.replaced_by}",
-        )
+    if later := _describe_later_state(detail):
+        return later
     title = f"{request.release.version} is deployed to {environment_name}"
     step = _suggest_promotion(detail, title) or NextStep(
         tone="good", title=title, text="" if detail.data.review else "No further action is needed."
@@ -328,9 +342,13 @@ def _describe_ended(detail: ChangeRequestDetail) -> NextStep:
     request = detail.change_request
     state = ChangeRequestState(request.state)
     tone, title, text = _FINAL_STATE_HANDLERS[state](detail)
-    is_allowed = state in _COPYABLE_STATES and detail.permissions.has(
-        Permission.SUBMIT_CHANGE, request.environment_id
-    )
+    may_submit = detail.permissions.has(Permission.SUBMIT_CHANGE, request.environment_id)
+    if request.kind == ChangeKind.ROLLBACK and state != _State.ROLLED_BACK and may_submit:
+        url = get_rollback_url(request.environment)
+        return NextStep(
+            tone=tone, title=title, text=text, action_url=url, action_label="Roll back again"
+        )
+    is_allowed = state in _COPYABLE_STATES and may_submit
     return NextStep(
         tone=tone,
         title=title,

@@ -71,6 +71,8 @@ class ChangeRequestData:
         approvals: All approvals and rejections, including invalidated ones, oldest first.
         deployment: The latest deployment attempt.
         replaced_by: The number of the request deployed to this environment after this one.
+        is_retired: Whether all artifacts that it deployed were retired.
+        uncertain_after: The number of a later, unsuccessful request that may have replaced one.
         rolled_back_by: The number of the request that rolls this one back.
         rolls_back: The number of the request that this one rolls back.
         environments: The project's environments in promotion order.
@@ -109,6 +111,8 @@ class ChangeRequestData:
     deployment: Deployment | None
     steps: list[DeploymentStep]
     replaced_by: int | None
+    is_retired: bool
+    uncertain_after: int | None
     rolled_back_by: int | None
     rolls_back: int | None
     environments: list[Environment]
@@ -176,6 +180,8 @@ def _build_data(data: dict[str, Any], user: User) -> ChangeRequestData:
         deployment=deployment,
         steps=[build_instance(DeploymentStep, row) for row in attempt.get("steps") or ()],
         replaced_by=attempt.get("replaced_by"),
+        is_retired=bool(attempt.get("is_retired")),
+        uncertain_after=attempt.get("uncertain_after"),
         rolled_back_by=data["taken_back_by"],
         rolls_back=data["takes_back"],
         environments=environments,

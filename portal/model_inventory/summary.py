@@ -13,7 +13,7 @@ from django.db.models.functions import JSONArray
 from django.utils import timezone
 
 from catalog.models import ArtifactVersion, Environment, RiskTier, Tier
-from deployments.live_state.deployed_versions import DeployedVersion, get_deployed_states
+from deployments.live_state.deployed_versions import DeployedArtifact, get_deployed_states
 from deployments.live_state.verification import DigestVerificationStatus
 from models_registry.inventory.models import InventoryModel
 from models_registry.models import Finding
@@ -30,7 +30,7 @@ class ModelDeployment:
     """A version in an environment. ``is_unknown`` is set if a deployment left it in doubt."""
 
     environment: Environment
-    version: DeployedVersion
+    version: DeployedArtifact
     is_unknown: bool
     is_drifted: bool = False
 

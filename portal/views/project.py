@@ -29,6 +29,7 @@ from releases.changes.list_rows import (
     get_change_request_url,
     summarize_blockers,
 )
+from releases.history.rollback_links import get_rollback_url
 from releases.models import ChangeKind, ChangeRequest, Release
 from releases.states import ACTIVE_STATES, ChangeRequestState
 
@@ -231,11 +232,12 @@ class OverviewPage(ProjectPage):
             query = urlencode({"release": state.release_id, "environment": destination.pk})
             page = reverse("releases:new-change-request", args=[self.project.slug])
             card.action_url = f"{page}?{query}"
-            card.action_label = (
-                f"Redeploy {state.release}"
-                if state.doubts
-                else f"Promote {state.release} to {destination.name}"
-            )
+            card.action_label = f"Promote {state.release} to {destination.name}"
+            if state.can_redeploy:
+                card.action_url += "&kind=rollback"
+                card.action_label = f"Redeploy {state.release}"
+            elif state.doubts:
+                card.action_url, card.action_label = get_rollback_url(environment), "Roll back"
 
 
 def _build_emergency_notices(requests: Sequence[ChangeRequest]) -> list[dict[str, str]]:

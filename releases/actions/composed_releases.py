@@ -13,7 +13,7 @@ from releases.actions.create_release import (
     store_items,
 )
 from releases.history.rollback_plans import RollbackPlan
-from releases.history.timeline import DeployedItem
+from releases.history.stored_changes import DeployedItem
 from releases.models import Release, ReleaseItem
 
 _MAX_NAME_LENGTH: Final = 120
@@ -21,12 +21,15 @@ _MAX_NAME_LENGTH: Final = 120
 
 def get_or_compose_rollback(plan: RollbackPlan, environment: Environment) -> Release:
     """Return the plan's release. A composed one is named like ``restore-CR-12``."""
-    return plan.release or _get_or_create(
+    if plan.release_id:
+        return Release.objects.get(pk=plan.release_id)
+    after = plan.state.after
+    return _get_or_create(
         environment,
         {item.version_id: item.source_id for item in plan.items.values()},
-        name=f"restore-{plan.after.label}",
-        notes=f"Versions that ran together in {environment.name} after {plan.after.label}.",
-        restores_id=plan.after.number,
+        name=f"restore-{after.label}",
+        notes=f"Versions that ran together in {environment.name} after {after.label}.",
+        restores_id=after.number,
     )
 
 

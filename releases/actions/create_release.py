@@ -14,11 +14,11 @@ from catalog.db.validation import check_fields
 from catalog.errors import AlreadyExists
 from catalog.models import ArtifactKind, ArtifactVersion, Project, User
 from catalog.permissions import Permission, require_permission
-from common.canonical import canonical_digest
 from common.db.compiled_query import compiled_query
 from common.governance import Safeguard, governed
 from releases.actions.prepare_cards import prepare_model_cards
 from releases.audit_events import ReleaseEvent
+from releases.contents.content_digest import digest_release_items
 from releases.contents.rebuilds import get_release_origin, is_rebuild_of, load_release_builds
 from releases.errors import InvalidRelease
 from releases.models import Release, ReleaseItem
@@ -116,12 +116,9 @@ def compute_content_digest(versions: Sequence[ArtifactVersion]) -> str:
 
     Labels, URLs and the release version are excluded, so equal content has an equal digest.
     """
-    items = [
-        {"artifact": item.artifact.name, "kind": item.artifact.kind, "digest": item.digest}
-        for item in versions
-    ]
-    items.sort(key=lambda item: item["artifact"])
-    return canonical_digest({"release": "gatehouse.release/v1", "items": items})
+    return digest_release_items(
+        (row.artifact.name, row.artifact.kind, row.digest) for row in versions
+    )
 
 
 def get_release_versions(project: Project, ids: Sequence[int]) -> list[ArtifactVersion]:

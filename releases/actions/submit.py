@@ -1,10 +1,11 @@
 """Submit a change request to deploy a release to an environment."""
 
 from collections.abc import Collection, Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
 from django.db import transaction
-from django.db.models import Q, QuerySet
+from django.db.models import Exists, Q, QuerySet
 from django.utils import timezone
 
 from audit.recording.record import record
@@ -30,9 +31,10 @@ from releases.contents.values_history import clean_values_source
 from releases.contents.version_changes import VersionChange
 from releases.context.change import ChangeContext, load_release_items
 from releases.evaluation.evaluator import evaluate
-from releases.history import find_rollback_values, has_failed_since_last_success
+from releases.history import DeploymentHistory
 from releases.history.model_additions import find_additions
 from releases.history.promotions import load_version_changes
+from releases.history.rollback_planner import plan_rollback
 from releases.history.rollback_plans import RollbackPlan
 from releases.models import (
     AutoPromotion,
@@ -42,6 +44,7 @@ from releases.models import (
     Release,
     ReleaseItem,
 )
+from releases.models.environment_state import FAILED_OUTCOMES
 from releases.policy.document import Policy
 from releases.quarantine.lookup import (
     check_not_quarantined,
@@ -49,6 +52,7 @@ from releases.quarantine.lookup import (
     reject_quarantined,
 )
 from releases.rules.blockers.rollbacks import check_rollback
+from releases.state_history.reader import find_last_success
 from releases.states import (
     ACTIVE_STATES,
     REEVALUATED_STATES,
@@ -78,7 +82,7 @@ def submit(
         when: ``next_window`` to start when the next change window opens; excludes ``not_before``.
         takes_back: the failed change that this one rolls back; at most one rollback per change.
         fields: the requester's input: ``reason`` and the other ``ChangeRequest.REQUESTER_FIELDS``;
-            also ``values`` and ``keep_values``, as for ``open_change_request``.
+            also ``values``, as for ``open_change_request``.
 
     Raises:
         NotPermitted: ``by`` may not submit change requests for this environment.
@@ -103,7 +107,6 @@ def open_change_request(  # noqa: PLR0913 -- the origins of a request
     promotion: AutoPromotion | None = None,
     values: str | Mapping[str, Any] | None = None,
     values_source: Mapping[str, Any] | None = None,
-    keep_values: bool = False,
     imported: dict[str, Any] | None = None,
     by: User,
     **fields: Any,
@@ -115,8 +118,6 @@ def open_change_request(  # noqa: PLR0913 -- the origins of a request
         promotion: the automatic promotion to link, because the evaluation reads its initiator.
         values: the complete Helm values, as a mapping or YAML. If omitted, the deployed ones carry over.
         values_source: their commits; see ``releases.contents.values_history``.
-        keep_values: for a rollback that restores the approved state. Any other rollback returns to the
-            values that the release last ran with.
         imported: the live state, for a request that approves it without deploying anything.
     """
     if fields.get("kind") in (ChangeKind.ROLLBACK, ChangeKind.EMERGENCY):
@@ -126,8 +127,9 @@ def open_change_request(  # noqa: PLR0913 -- the origins of a request
     require_permission(Permission.SUBMIT_CHANGE, by, locked)
     fields["not_before"] = resolve_start_time(locked, fields.get("not_before"), when)
     is_exact = fields.get("kind") == ChangeKind.ROLLBACK or imported is not None
+    plan = _get_plan(release, locked) if fields.get("kind") == ChangeKind.ROLLBACK else None
     release, items = _resolve_release(
-        release, locked, is_exact=is_exact, has_values=values is not None
+        plan or release, locked, is_exact=is_exact, has_values=values is not None
     )
     change_request = _build_change_request(release, locked, fields)
     change_request.imported = imported
@@ -139,12 +141,12 @@ def open_change_request(  # noqa: PLR0913 -- the origins of a request
         values_source if values is not None else None, by=by
     )
     if change_request.kind == ChangeKind.ROLLBACK:
-        values = _get_rollback_values(change_request, values, keep=keep_values or bool(takes_back))
+        values = _apply_plan(change_request, plan, values)
     if values is not None:
         change_request.helm_values = store_values(locked.pk, values)
     policy = context.active_policies.policy
     _validate_request(context, policy)
-    _set_deploy_commit(context, by=by)
+    _set_deploy_commit(context, plan, by=by)
     _supersede_blocked_promotion(change_request, by=by)
     _check_no_duplicate(change_request, takes_back)
     if values is not None and imported is None and change_request.kind != ChangeKind.ROLLBACK:
@@ -182,6 +184,26 @@ def open_change_request(  # noqa: PLR0913 -- the origins of a request
     _supersede_outdated_additions(change_request, by=by)
     _refresh_model_metrics(context.steps)
     return change_request
+
+
+def _get_plan(content: Release | RollbackPlan, environment: Environment) -> RollbackPlan | None:
+    """Return None for a release that never ran there. ``check_rollback`` explains that."""
+    if isinstance(content, RollbackPlan):
+        return replace(content, release_id=None) if _is_release_taken(content) else content
+    if content.project_id != environment.project_id:
+        return None
+    return plan_rollback(DeploymentHistory.load(environment.pk), to=content)
+
+
+def _is_release_taken(plan: RollbackPlan) -> bool:
+    """A release has one active request, which may be the change of values that the rollback undoes."""
+    if plan.release_id is None or plan.undoes is None:
+        return False
+    others = _load_active_requests(plan.release_id, plan.history.environment_id)
+    return any(
+        row.kind != ChangeKind.ROLLBACK and row.state != ChangeRequestState.BLOCKED
+        for row in others
+    )
 
 
 def _resolve_release(
@@ -309,23 +331,23 @@ def _build_change_request(
     )
 
 
-def _get_rollback_values(
-    change_request: ChangeRequest, given: object, *, keep: bool
+def _apply_plan(
+    rollback: ChangeRequest, plan: RollbackPlan | None, given_values: object
 ) -> Mapping[str, Any] | None:
-    if given is not None:
+    """Store what the rollback restores and undoes, and return its values."""
+    if given_values is not None:
         raise InvalidInput.for_field(
             "values",
             "A rollback uses the values that the release ran with. To change values, submit a "
             "promotion or an emergency change.",
         )
-    environment = change_request.environment
-    rows = HelmValues.objects.filter(environment=environment)
-    if keep or not rows.exists():
+    if plan is None:
         return None
-    digest = find_rollback_values(change_request.release, environment)
-    if digest is None:
+    rollback.restores_id, rollback.undoes_id = plan.state.after.state_id, plan.undoes
+    if plan.values is None:
         return None
-    return rows.get(digest=digest).content if digest else {}
+    rows = HelmValues.objects.filter(environment=rollback.environment_id)
+    return rows.get(digest=plan.values).content if plan.values else {}
 
 
 def _validate_request(context: ChangeContext, policy: Policy | None) -> None:
@@ -342,12 +364,15 @@ def _validate_request(context: ChangeContext, policy: Policy | None) -> None:
         raise InvalidInput.for_field("release", " ".join(problems))
 
 
-def _set_deploy_commit(context: ChangeContext, *, by: User) -> None:
+def _set_deploy_commit(context: ChangeContext, plan: RollbackPlan | None, *, by: User) -> None:
     request, target = context.change_request, context.target.description
     if request.commit and target["executor"] not in {PIPELINE_EXECUTOR, "manual"}:
         raise InvalidInput.for_field(
             "commit", f"No pipeline job deploys to {request.environment.name}. Omit the commit."
         )
+    if plan and not request.commit and _runs_from_restored_commit(context, plan):
+        request.commit = plan.commit
+        return
     if request.imported or not (request.commit or "trigger" in target):
         return
     request.commit = choose_deploy_commit(request)
@@ -362,6 +387,18 @@ def _set_deploy_commit(context: ChangeContext, *, by: User) -> None:
             "The release has no commit. Name the commit that the deployment job must check out "
             "(in the CLI, with --commit).",
         )
+
+
+def _runs_from_restored_commit(context: ChangeContext, plan: RollbackPlan) -> bool:
+    """Return whether the request has to name the commit of its state.
+
+    The CI gate of a manual target cannot check out a commit, so its run stays on that of the release.
+    """
+    built = {version.commit for version in context.versions} - {""}
+    executor = context.target.description["executor"]
+    if not plan.commit or built == {plan.commit}:
+        return False
+    return bool(executor == PIPELINE_EXECUTOR or (executor == "manual" and not built))
 
 
 def _supersede_blocked_promotion(rollback: ChangeRequest, *, by: User) -> None:
@@ -382,12 +419,11 @@ def _check_no_duplicate(change_request: ChangeRequest, takes_back: ChangeRequest
     other = next(iter(_load_active_requests(release.pk, environment.pk)), None) or (
         getattr(takes_back, "taken_back_by", None) if takes_back else None
     )
-    is_own = change_request.helm_values_id and change_request.kind != ChangeKind.ROLLBACK
-    if other is not None and is_own and other.helm_values_id != change_request.helm_values_id:
+    if other is not None and _has_other_settings(change_request, other):
         # Without `change_request`, so that clients do not adopt the other request.
         raise AlreadyExists(
             f"{other.label} already requests release {release.version} for {environment.name} with "
-            "other values. Withdraw it first."
+            "other values or another commit. Withdraw it first, or wait until it has ended."
         )
     if other is not None:
         raise AlreadyExists(
@@ -397,18 +433,24 @@ def _check_no_duplicate(change_request: ChangeRequest, takes_back: ChangeRequest
         )
 
 
+def _has_other_settings(request: ChangeRequest, other: ChangeRequest) -> bool:
+    if request.kind != ChangeKind.ROLLBACK:
+        return bool(request.helm_values_id) and other.helm_values_id != request.helm_values_id
+    if not (request.undoes_id and other.restores_id):
+        return False
+    return (request.helm_values_id, request.commit) != (other.helm_values_id, other.commit)
+
+
 def _check_values_not_deployed(change_request: ChangeRequest) -> None:
     """Point a pipeline's rerun to the deployed request. Clients cannot read values to compare them."""
     release, environment = change_request.release, change_request.environment
-    deployed = ChangeRequest.objects.filter(environment=environment, deployed_at__isnull=False)
-    last = deployed.order_by("deployed_at", "number").last()
-    if (
-        last is not None
-        and last.release_id == release.pk
-        and not changes_values(change_request)
-        and not may_apply_more(last)
-        and not has_failed_since_last_success(environment)
-    ):
+    state = find_last_success(environment.pk)
+    if state is None:
+        return
+    rerun = ChangeRequest.objects.filter(states=state, release=release)
+    failures = environment.states.filter(pk__gt=state.pk, outcome__in=FAILED_OUTCOMES)
+    last = rerun.filter(~Exists(failures)).first()
+    if last is not None and not changes_values(change_request) and not may_apply_more(last):
         raise AlreadyExists(
             f"{last.label} already deployed release {release.version} to {environment.name} with "
             "these values. To deploy it again, submit the request without values.",

@@ -20,8 +20,9 @@ from releases.history.promotions import (
     find_request_with_content,
     load_version_changes,
 )
+from releases.history.rollback_plans import RollbackPlan
 from releases.hooks import STATEMENT_TARGET
-from releases.models import ChangeKind, ChangeRequest, Pin, Release
+from releases.models import ChangeRequest, Pin, Release
 from releases.policy.baselines.effective import get_effective_policy
 from releases.quarantine.lookup import check_not_quarantined, load_release_versions
 from releases.states import ACTIVE_STATES, ChangeRequestState
@@ -48,7 +49,7 @@ class RequestCause:
 
 @governed(Safeguard.AUTHOR_RESPONSIBLE)
 def open_automatic_request(
-    release: Release, environment: Environment, cause: RequestCause, **fields: Any
+    release: Release | RollbackPlan, environment: Environment, cause: RequestCause, **fields: Any
 ) -> ChangeRequest:
     """Open the request in the caller's transaction, which has locked the environment.
 
@@ -59,7 +60,7 @@ def open_automatic_request(
         InvalidState: a promotion must not be opened automatically. The message has no text that a user
             entered.
     """
-    if fields.get("kind") != ChangeKind.ROLLBACK:
+    if isinstance(release, Release):
         _check_environment(environment, cause)
         _check_content(release, environment)
     return open_change_request(

@@ -37,6 +37,7 @@ _FIELD_LABELS = {
     "imported": "the imported live state",
     "report_only": "the report-only mode",
     "model_risk_tiers": "the risk tier of a model",
+    "overwritten": "what the rollback undoes",
     "standard": "the standard change classification",
 }
 
@@ -52,6 +53,7 @@ def build_approval_statement(  # noqa: PLR0913 -- one argument per part of the s
     target: Mapping[str, Any],
     diff: Mapping[str, Any],
     model_risk_tiers: Mapping[str, str],
+    overwritten: Sequence[int] = (),
 ) -> Mapping[str, Any]:
     """Return the statement document. It contains no floats and no personal data.
 
@@ -69,12 +71,16 @@ def build_approval_statement(  # noqa: PLR0913 -- one argument per part of the s
         fields["diff"] = dict(diff)
     if model_risk_tiers:
         fields["model_risk_tiers"] = dict(model_risk_tiers)
+    if overwritten and change_request.restores_id:  # an upgrade invalidates no approval
+        fields["overwritten"] = list(overwritten)
     if standard is not None:
         fields["standard"] = dict(standard)
     current = change_request.statement
     if current is not None and _get_binding_fields(current.document) == _get_binding_fields(fields):
         stated_versions = current.document.get("running", change_request.running)
-        if stated_versions is None or is_within_approved_change(stated_versions, steps):
+        if stated_versions is None or is_within_approved_change(
+            stated_versions, steps, undoes=change_request.undoes_id
+        ):
             return dict(current.document)
     return {**fields, "running": serialize_for_statement(steps)}
 

@@ -15,8 +15,9 @@ from releases.context.change import ChangeContext
 from releases.evaluation.evaluator import evaluate
 from releases.evaluation.result import ChangeRequestEvaluation
 from releases.history.superseding import find_superseding_request, get_superseded_by
-from releases.models import ChangeRequest
+from releases.models import ChangeRequest, StateCause
 from releases.reasons import ApprovalNeed, Reason, Wait
+from releases.state_history.reader import find_last_success
 from releases.states import FINAL_STATES, OPEN_STATES, STARTED_STATES, ChangeRequestState
 
 
@@ -124,8 +125,11 @@ def _deny_superseded(label: str, newer: str) -> Clearance:
 
 
 def _is_current(change_request: ChangeRequest) -> bool:
-    current = ChangeRequest.objects.running().filter(environment=change_request.environment_id)
-    return change_request.pk in current.values_list("pk", flat=True)
+    """Return whether it is the last deployed request, and none of its artifacts was retired since."""
+    state = find_last_success(change_request.environment_id)
+    if state is None or state.change_request_id != change_request.pk:
+        return False
+    return not state.items.filter(ended_by__cause=StateCause.RETIREMENT).exists()
 
 
 def _describe_missing_approvals(evaluation: ChangeRequestEvaluation) -> Iterator[Reason]:

@@ -113,7 +113,8 @@ def find_change_history(
         requests, [step for step in changed if step.to.artifact_id in returning]
     )
     disputed |= find_retired_ids(
-        environment_id, {step.to.artifact_id for step in changed if not step.present} & approved
+        environment_id,
+        {step.to.artifact_id for step in changed if step.deployed_id is None} & approved,
     )
     approved -= disputed
     # An ancestor adds no commit, but can bring back one that approvers saw only together with its revert.

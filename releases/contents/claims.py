@@ -21,4 +21,8 @@ class Claim(NamedTuple):
 
 def get_new_versions(steps: Iterable[VersionChange]) -> list[ArtifactVersion]:
     """Return the versions that are not deployed yet, including new labels of a deployed digest."""
-    return [step.to for step in steps if {row.version.pk for row in step.present} != {step.to.pk}]
+    return [
+        step.to
+        for step in steps
+        if {step.deployed_id, *(row.version.pk for row in step.present)} != {step.to.pk}
+    ]

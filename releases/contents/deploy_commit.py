@@ -8,11 +8,12 @@ from collections.abc import Iterable, Iterator
 from itertools import chain
 from typing import Final
 
-from django.db.models import Exists, OuterRef, QuerySet
+from django.db.models import QuerySet
 
 from catalog.errors import InvalidInput
 from catalog.models import ArtifactVersion
 from releases.models import ChangeRequest
+from releases.state_history.reader import find_last_success
 
 _FULL_HASH: Final = re.compile(r"[0-9a-f]{40}|[0-9a-f]{64}")
 
@@ -67,14 +68,12 @@ def _list_release_commits(request: ChangeRequest) -> list[str]:
 
 
 def _find_precedents(request: ChangeRequest) -> Iterator[str]:
-    """Yield the commit that deployed this release here before, and that of the last deployed build."""
+    """Yield the commit that deployed this release here before, and the deployed commit."""
     requests = request.environment.change_requests.all()
     yield from _list_named(requests.filter(release=request.release_id))
-    deployed = requests.exclude(deployed_at=None).filter(
-        Exists(_get_builds().filter(releases=OuterRef("release")))
-    )
-    if last := deployed.order_by("deployed_at").last():
-        yield last.commit or _list_release_commits(last)[0]
+    state = find_last_success(request.environment_id)
+    if state and state.commit:
+        yield state.commit
 
 
 def _get_builds() -> QuerySet[ArtifactVersion]:

@@ -1,40 +1,20 @@
-"""The versions deployed in an environment, now and in the past."""
+"""The deployed versions that rules compare with. The setting ``DEPLOYED`` can replace their source."""
 
-from collections.abc import Callable, Collection
-from dataclasses import dataclass
-from datetime import datetime
+from collections.abc import Collection, Iterable
 from typing import Final, Protocol
 
 from catalog.models import ArtifactVersion
 from common.hooks import Hook
+from releases.models import AttemptOutcome
+from releases.state_history.reader import DeployedTimeSpan, DeployedVersion
 
-
-@dataclass(frozen=True, kw_only=True)
-class DeployedVersion:
-    """A version deployed to an environment, and the change request that deployed it."""
-
-    environment_id: int
-    version: ArtifactVersion
-    """Loaded with its artifact."""
-    release: str
-    number: int
-    """The change request's number."""
-    since: datetime | None
-    is_certain: bool = True
-    """False if the deployment ended in an unknown state, so this or the previous version may be live."""
-    was_applied: bool = True
-    """False for a file that was approved, but that the target does not apply."""
-    report_only: bool = False
-
-
-@dataclass(frozen=True, kw_only=True)
-class DeployedTimeSpan:
-    """When an artifact's digest was live in an environment; open-ended if it still is."""
-
-    environment_id: int
-    artifact_id: int
-    began: datetime
-    ended: datetime | None
+__all__ = [
+    "DeployedTimeSpan",
+    "DeployedVersion",
+    "find_possible_versions",
+    "present_in",
+    "spans_in",
+]
 
 
 class DeployedVersionsProvider(Protocol):
@@ -50,16 +30,12 @@ class DeployedVersionsProvider(Protocol):
 
 
 DEPLOYED_VERSIONS: Final = Hook[DeployedVersionsProvider]("deployed versions", setting="DEPLOYED")
-RolloutFinder = Callable[[Collection[int], ArtifactVersion], dict[int, datetime]]
-ROLLOUTS: Final = Hook[RolloutFinder]("rollouts")
 
 
-def present_in(
+def find_possible_versions(
     environments: Collection[int], artifacts: Collection[int], *, before: int | None = None
 ) -> list[DeployedVersion]:
-    """Return the last deployed version per environment and artifact; one query.
-
-    Later deployments with an unknown result are included.
+    """Return the last deployed versions, and the attempts that may have replaced them; one query.
 
     Args:
         before: a deployment ID; return the state before that deployment.
@@ -69,6 +45,23 @@ def present_in(
     return DEPLOYED_VERSIONS.load().present_in(environments, artifacts, before=before)
 
 
+def present_in(
+    environments: Collection[int], artifacts: Collection[int], *, before: int | None = None
+) -> list[DeployedVersion]:
+    """Like ``find_possible_versions``, but return only the versions that a change starts from."""
+    return select_starting_versions(find_possible_versions(environments, artifacts, before=before))
+
+
+def select_starting_versions(versions: Iterable[DeployedVersion]) -> list[DeployedVersion]:
+    """Keep the last deployed versions, and the attempts that may have succeeded unnoticed.
+
+    A failed attempt is no starting point, so the change still has all of its commits and authors. After
+    a running one, the change is evaluated again.
+    """
+    ignored = {AttemptOutcome.FAILED, AttemptOutcome.RUNNING}
+    return [row for row in versions if row.outcome not in ignored]
+
+
 def spans_in(
     environments: Collection[int], versions: Collection[ArtifactVersion]
 ) -> list[DeployedTimeSpan]:
@@ -76,8 +69,3 @@ def spans_in(
     if not environments or not versions:
         return []
     return DEPLOYED_VERSIONS.load().spans_in(environments, versions)
-
-
-def rollouts_in(environments: Collection[int], version: ArtifactVersion) -> dict[int, datetime]:
-    """Return when the first deployment of the version's digest started, by environment; one query."""
-    return ROLLOUTS.load()(environments, version) if environments else {}

@@ -14,6 +14,7 @@ from typing import Any, Final
 from catalog.errors import InvalidInput
 from common.kubernetes_yaml import InvalidYaml, load_documents
 from releases.models import ChangeRequest, DigestKey, HelmValues
+from releases.state_history.reader import find_last_success
 
 MAX_VALUES_BYTES: Final = 256 * 1024
 
@@ -81,15 +82,9 @@ def store_values(environment_id: int, values: str | Mapping[str, Any]) -> HelmVa
 
 def find_previous_values(change_request: ChangeRequest) -> HelmValues | None:
     """Return the values that are deployed now or, if the request was deployed, were before it."""
-    requests = ChangeRequest.objects.filter(
-        environment=change_request.environment_id,
-        deployed_at__isnull=False,
-        helm_values__isnull=False,
-    )
-    if change_request.deployed_at:
-        requests = requests.filter(deployed_at__lt=change_request.deployed_at)
-    latest = requests.order_by("-deployed_at", "-number").values("helm_values")[:1]
-    return HelmValues.objects.filter(pk__in=latest).first()
+    before = change_request.pk if change_request.deployed_at else None
+    state = find_last_success(change_request.environment_id, before=before)
+    return state.helm_values if state else None
 
 
 def changes_values(change_request: ChangeRequest) -> bool:

@@ -145,14 +145,21 @@ def serialize_for_display(steps: Iterable[VersionChange]) -> list[dict[str, Any]
     ]
 
 
-def is_within_approved_change(stated: StatementVersions, steps: Iterable[VersionChange]) -> bool:
-    """Return whether the change is the one that approvers saw, or a smaller one."""
+def is_within_approved_change(
+    stated: StatementVersions, steps: Iterable[VersionChange], *, undoes: int | None = None
+) -> bool:
+    """Return whether the change is the one that approvers saw, or a smaller one.
+
+    Args:
+        undoes: the request that a rollback undoes. Its approvals cover any outcome of that request.
+    """
     digests = {(deployed["artifact"], deployed["digest"]) for deployed in stated}
     deployed_since = [
         (step.to, deployed.version)
         for step in steps
         for deployed in step.replaced
         if (step.to.artifact.name, deployed.version.digest) not in digests
+        and deployed.number != undoes
     ]
     if not deployed_since:
         return True

@@ -20,7 +20,11 @@ from releases.contents.commits import (
     ReleaseCommits,
     get_commits_between,
 )
-from releases.contents.deployed_versions import DeployedVersion, present_in
+from releases.contents.deployed_versions import (
+    DeployedVersion,
+    find_possible_versions,
+    select_starting_versions,
+)
 from releases.contents.included_versions import NON_CUMULATIVE_KINDS
 from releases.contents.same_releases import OverlappingRelease, find_overlapping_releases
 from releases.contents.values import changes_values
@@ -35,7 +39,7 @@ from releases.context.past import PastFacts
 from releases.context.people import PeopleFacts
 from releases.context.reports import ReportFacts
 from releases.context.target import TargetFacts
-from releases.history.rollbacks import find_restored_request
+from releases.history.earlier_clearance import find_cleared_request
 from releases.models import (
     Approval,
     ApprovalDecision,
@@ -182,8 +186,14 @@ class ChangeContext:
     # What it changes
 
     @fact
+    def possible_versions(self) -> list[DeployedVersion]:
+        """The deployed versions of its artifacts, and the attempts that may have replaced them."""
+        artifacts = [row.artifact_id for row in self.versions]
+        return find_possible_versions([self.environment.pk], artifacts)
+
+    @fact
     def deployed(self) -> list[DeployedVersion]:
-        return present_in([self.environment.pk], [row.artifact_id for row in self.versions])
+        return select_starting_versions(self.possible_versions)
 
     @fact
     def applied_ids(self) -> dict[int, int]:
@@ -211,8 +221,8 @@ class ChangeContext:
 
     @fact
     def restored(self) -> ChangeRequest | None:
-        """The request that a rollback returns to."""
-        return find_restored_request(
+        """The earlier request that cleared the content of a rollback."""
+        return find_cleared_request(
             self.change_request, self._identified_versions, self.past.source_requests
         )
 

@@ -17,6 +17,7 @@ from django.db.models import TextChoices
 
 from common.canonical import canonical_digest
 from releases.models import ChangeRequest
+from releases.state_history.reader import find_last_success
 
 WARNING_MARKER: Final = " Warning: "
 """Starts each part of a dry run's message that approvers see as a warning."""
@@ -79,10 +80,9 @@ def get_target_dry_run(change_request: ChangeRequest, target: Mapping[str, Any])
     """
     subject = dict(target)
     if needs_diff(change_request, target):
-        others = ChangeRequest.objects.filter(
-            environment=change_request.environment_id, deployed_at__isnull=False
-        ).exclude(pk=change_request.pk)
-        subject["follows"] = others.order_by("-deployed_at").values_list("pk", flat=True).first()
+        before = change_request.pk if change_request.deployed_at else None
+        state = find_last_success(change_request.environment_id, before=before)
+        subject["follows"] = state.change_request_id if state else None
     digest = canonical_digest(subject)
     if change_request.dry_run.get("target") == digest:
         return DryRun(**change_request.dry_run)

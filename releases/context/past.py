@@ -18,12 +18,15 @@ from releases.context.loaders.lifted_blocks import (
 )
 from releases.context.loaders.refusals import Refusal, find_builds, load_refusals
 from releases.context.loaders.regrouped_releases import RegroupedReleases, load_regrouped_releases
+from releases.history.earlier_clearance import find_source_requests
 from releases.history.outcomes import VersionOutcomes
-from releases.history.rollbacks import find_source_requests
-from releases.history.timeline import VALUES, DeploymentHistory, may_have_diverged
+from releases.history.restorations import Restoration, has_drift
+from releases.history.stored_changes import DeployedChange
+from releases.history.timeline import DeploymentHistory
 from releases.models import (
     Approval,
     ApprovalDecision,
+    ChangeKind,
     ChangeRequest,
     Comment,
     CommentKind,
@@ -109,24 +112,29 @@ class PastFacts(FactGroup):
 
     @fact
     def deployments(self) -> DeploymentHistory:
-        """The environment's successful deployments."""
-        return DeploymentHistory.load(self._change.environment.pk)
+        """The environment's history, without the request's own deployment."""
+        change = self._change
+        return DeploymentHistory.load(change.environment.pk, before=change.change_request.pk)
 
     @fact
-    def deployments_of_items(self) -> DeploymentHistory:
-        """Only those of the release's artifacts and of Helm values, which decide about a rollback."""
-        artifacts = [version.artifact_id for version in self._change.versions]
-        return DeploymentHistory.load(self._change.environment.pk, [VALUES, *artifacts])
+    def restoration(self) -> Restoration | None:
+        """What a rollback restores. None for another kind, and if its release never ran here."""
+        request = self._change.change_request
+        if request.kind != ChangeKind.ROLLBACK:
+            return None
+        return Restoration.of_request(self.deployments, request, self._change.versions)
+
+    @fact
+    def overwritten(self) -> list[DeployedChange]:
+        """The changes that a rollback would undo, although they were deployed after it was requested."""
+        if self.restoration is None:
+            return []
+        return self.restoration.find_overwritten(self._change.change_request)
 
     @fact
     def may_have_diverged(self) -> bool:
-        return may_have_diverged(self._change.environment)
-
-    @fact
-    def restore_point(self) -> ChangeRequest | None:
-        """The request whose state the release restores, if it was composed for a rollback here."""
-        release = self._change.release
-        return release.restores if release.composed_for_id == self._change.environment.pk else None
+        """Whether something other than the last deployed state may be running."""
+        return bool(self.deployments.open_attempts) or has_drift(self._change.environment.pk)
 
     @fact
     def source_requests(self) -> dict[int, ChangeRequest]:

@@ -10,7 +10,7 @@ from releases.contents.skipped_artifacts import find_skipped_artifacts
 from releases.context.dry_run import DryRun, get_target_dry_run, needs_diff
 from releases.context.fact import FactGroup, fact
 from releases.history.model_additions import select_additions
-from releases.history.timeline import DeployedItem
+from releases.history.stored_changes import DeployedItem
 from releases.hooks import STATEMENT_TARGET, TARGET_NOT_APPLIED, TARGET_OBSTACLES
 
 
@@ -80,4 +80,12 @@ class TargetFacts(FactGroup):
     def runs_new_commit(self) -> bool:
         """Whether the deployment job would run scripts that only the request names."""
         request = self._change.change_request
-        return bool(request.commit) and is_new_deploy_commit(request)
+        if not request.commit:
+            return False
+        restoration = self._change.past.restoration if request.restores_id else None
+        if restoration is None:
+            return is_new_deploy_commit(request)
+        state = restoration.state
+        changes = [state.after, *(state.sources[pk] for pk in restoration.artifact_ids)]
+        built = {version.commit for version in self._change.versions}
+        return request.commit not in built | {change.commit for change in changes}

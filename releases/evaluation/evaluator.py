@@ -41,5 +41,6 @@ def _build_statement(
         requirement.standard.statement_entry if requirement.standard else None,
         target=context.target.description,
         diff=dry_run.statement_entry if dry_run else {},
+        overwritten=[change.number for change in context.past.overwritten],
         model_risk_tiers=context.model_tiers,
     )

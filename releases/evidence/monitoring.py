@@ -10,10 +10,11 @@ from typing import NamedTuple
 
 from catalog.models import ArtifactVersion, Environment, Tier
 from models_registry.inventory.tiers import MODEL_KINDS
-from releases.contents.deployed_versions import rollouts_in, spans_in
+from releases.contents.deployed_versions import spans_in
 from releases.hooks import MONITORED_REPORTS, MonitoredReports
 from releases.models import Evidence, ReportNameSource
 from releases.models.evidence import MONITORING_KINDS
+from releases.state_history.reader import rollouts_in
 
 
 def is_monitoring_report(report: Evidence) -> bool:

@@ -5,17 +5,7 @@ the kind that a requester claims play no part.
 """
 
 from releases.history.outcomes import VersionOutcomes
-from releases.history.timeline import (
-    DeployedChange,
-    DeploymentHistory,
-    find_rollback_values,
-    has_failed_since_last_success,
-)
+from releases.history.stored_changes import DeployedChange
+from releases.history.timeline import DeploymentHistory
 
-__all__ = [
-    "DeployedChange",
-    "DeploymentHistory",
-    "VersionOutcomes",
-    "find_rollback_values",
-    "has_failed_since_last_success",
-]
+__all__ = ["DeployedChange", "DeploymentHistory", "VersionOutcomes"]

@@ -11,6 +11,7 @@ from catalog.environments.promotion_order import list_production_environments
 from catalog.models import Project, User
 from releases.contents.rebuilds import get_release_origin, load_release_builds
 from releases.models import ApprovalDecision, ChangeKind, ChangeRequest, Release
+from releases.state_history.reader import find_last_success
 from releases.states import ACTIVE_STATES, APPROVED_STATES, STARTED_STATES, ChangeRequestState
 
 
@@ -51,7 +52,8 @@ class LabelBuilds:
         if is_rollback and (
             ran := [row for row in own if row.state == ChangeRequestState.DEPLOYED]
         ):
-            live = requests.exclude(deployed_at=None).latest("deployed_at")
+            state = find_last_success(ran[0].environment_id)
+            live = requests.get(states=state) if state else ran[0]
             earlier = (row for row in ran if row.release != live.release)
             is_repeat = live == ran[0] and live.kind == ChangeKind.ROLLBACK
             return (live if is_repeat else next(earlier, ran[0])).release

@@ -5,7 +5,8 @@ from functools import partial
 from typing import Any, Final
 
 from catalog.models import ArtifactKind, ArtifactVersion, Environment
-from releases.history.timeline import DeployedItem, DeploymentHistory
+from releases.history.stored_changes import DeployedItem
+from releases.history.timeline import DeploymentHistory
 from releases.hooks import STATEMENT_TARGET
 
 _MODEL_KINDS: Final = (ArtifactKind.MODEL, ArtifactKind.PROMPT)
@@ -28,8 +29,10 @@ def select_additions(
 ) -> list[DeployedItem]:
     """Helm renders from the release alone. Git keeps the images, unless the values are replaced."""
     if target["executor"] == "helm":
-        latest = get_history().states[:1]
-        items = [item for change, _ in latest for item in change.items.values()]
+        state = get_history().current
+        if state is None:
+            return []
+        items = [item for pk, item in state.after.items.items() if pk in state.sources]
         charts = [item for item in items if item.kind == ArtifactKind.CHART]
         return charts and charts + [item for item in items if item.kind == ArtifactKind.IMAGE]
     if has_values and target.get("takes_values"):

@@ -1,143 +1,168 @@
-"""What a rollback deploys to return to an earlier state. Planning writes nothing."""
+"""What a rollback deploys to restore a state: a release that ran there, or versions of several."""
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass
 from datetime import datetime
-from itertools import takewhile
 
-from catalog.models import ArtifactVersion
-from common.text_lists import join_first
-from releases.history.timeline import VALUES, DeployedChange, DeployedItem, DeploymentHistory, State
-from releases.models import Release
+from catalog.artifacts.job_source import may_be_same_repository
+from catalog.models import ArtifactVersion, Environment
+from releases.contents.content_digest import digest_release_items
+from releases.history.restorations import Restoration
+from releases.history.stored_changes import DeployedChange
+from releases.history.timeline import VALUES, DeploymentHistory, State
+from releases.hooks import TARGET_NOT_APPLIED
+from releases.quarantine.lookup import load_release_versions
 
 
-@dataclass(frozen=True)
-class RollbackPlan:
-    """Versions that ran together, and the values that they ran with.
+@dataclass(frozen=True, kw_only=True)
+class RollbackPlan(Restoration):
+    """Versions that ran together, with the values and the commit that they ran with.
 
     Attributes:
-        state: the deployment that each of them comes from.
-        after: the deployment that left this state.
-        is_whole_release: whether they are exactly what that deployment applied.
-        release: its release, once loaded. Without one, the submission composes a release.
+        release_id: a release of exactly these versions. Without one, the submission composes it.
+        values: their digest; None if the deployed ones carry over.
+        commit: empty if the job runs from the commit of the release.
+        undoes: the number of the latest request that it undoes; None for a redeployment.
     """
 
-    state: State
-    after: DeployedChange
-    is_whole_release: bool = False
-    release: Release | None = None
-
-    @property
-    def digests(self) -> Mapping[int, str]:
-        return {pk: change.digests[pk] for pk, change in self.state.items()}
-
-    @property
-    def items(self) -> Mapping[int, DeployedItem]:
-        return {pk: change.items[pk] for pk, change in self.state.items() if pk != VALUES}
+    name: str
+    release_id: int | None
+    values: str | None
+    commit: str
+    undoes: int | None = None
 
     @property
     def version_ids(self) -> list[int]:
-        return [item.version_id for item in self.items.values()]
+        return sorted(item.version_id for item in self.items.values())
 
     @property
     def key(self) -> str:
         """Identifies the plan in a form."""
-        return "-".join(map(str, [self.after.number, *sorted(self.version_ids)]))
-
-    @property
-    def release_ids(self) -> set[int]:
-        """The releases whose quarantine rules this plan out."""
-        if self.is_whole_release and self.after.base_id:
-            return {self.after.release_id, self.after.base_id}
-        deployed = {self.state[pk].release_id for pk in self.items} or {self.after.release_id}
-        return deployed | {item.source_id for item in self.items.values()}
+        return "-".join(map(str, [self.state.after.number, self.undoes or 0, *self.version_ids]))
 
     @property
     def since(self) -> datetime:
-        """When the first of its deployments finished."""
-        return min(change.deployed_at for change in self.state.values())
+        """When the first of its versions was deployed."""
+        return min(self.state.sources[pk].deployed_at for pk in self.artifact_ids)
 
     @property
-    def name(self) -> str:
-        return self.release.version if self.release else f"the state after {self.after.label}"
+    def has_deleted_model(self) -> bool:
+        return any(item.deleted_at for item in self.items.values())
+
+    @property
+    def is_quarantined(self) -> bool:
+        """The versions of a source release that the plan leaves out do not count."""
+        digests = _list_digests(self.state, self.artifact_ids)
+        items = self.items.values()
+        digests.add(digest_release_items((row.artifact, row.kind, row.digest) for row in items))
+        for change in self.state.sources.values():
+            if change.release_id == self.release_id:
+                digests.update(item.digest for item in change.not_applied.values())
+        if self.release_id is None:
+            digests.update(item.source_digest for item in items)
+        return not digests.isdisjoint(self.history.quarantined)
 
     def load_versions(self) -> list[ArtifactVersion]:
         """Return the versions that the request will have."""
-        versions = ArtifactVersion.objects.select_related("artifact")
-        if self.release:
-            return list(versions.filter(releases=self.release))
-        return list(versions.filter(pk__in=self.version_ids))
+        if self.release_id:
+            return load_release_versions(self.release_id)
+        versions = ArtifactVersion.objects.filter(pk__in=self.version_ids)
+        return list(versions.select_related("artifact"))
 
 
-def iter_rollback_plans(
-    history: DeploymentHistory, artifact_ids: AbstractSet[int]
-) -> Iterator[RollbackPlan]:
-    """Yield a plan for each earlier good state in which any of the artifacts differed, newest first."""
-    for index, (_, state) in enumerate(history.states):
-        digests = {pk: state[pk].digests[pk] for pk in artifact_ids if pk in state}
-        if changed := history.changes(digests):
-            plan = _plan(history, history.states[index:], changed, with_values=True)
-            if not history.undone(plan.digests):
-                yield plan
+def is_state_quarantined(history: DeploymentHistory, state: State) -> bool:
+    """An artifact's only version does not count, because going further back would not remove it."""
+    replaceable = [pk for pk, row in state.revisions.items() if history.stacks[pk] != [row]]
+    digests = _list_digests(state, state.sources.keys() & replaceable)
+    return not digests.isdisjoint(history.quarantined)
 
 
-def plan_redeployment(history: DeploymentHistory, artifact_ids: AbstractSet[int]) -> RollbackPlan:
-    """Return the plan that applies the current versions of these deployed artifacts again."""
-    return _plan(history, history.states, artifact_ids, with_values=False)
-
-
-def describe_rollback(plan: RollbackPlan, history: DeploymentHistory) -> list[tuple[str, str]]:
-    """Return the name and the effect for each item of the plan and of the latest change."""
-    changes, items = history.changes(plan.digests), plan.items
-    replaced = history.find_next_to_undo()
-    rows = []
-    for pk, current in history.current_items.items():
-        if pk in changes & history.retired:
-            rows.append((current.name, f"was retired, and returns at {items[pk].label}"))
-        elif pk in changes:
-            rows.append((current.name, f"{current.label} → {items[pk].label}"))
-        elif pk in items:
-            rows.append((current.name, f"stays at {current.label}"))
-        elif pk in replaced:
-            rows.append((current.name, f"stays at {current.label} (no earlier version to restore)"))
-    rows.sort()
-    if VALUES in changes:
-        rows.append(("Helm values", f"return to those of {plan.after.label}"))
-    if skipped := history.find_skipped(plan.digests):
-        rows.append(
-            ("Skipped", f"{join_first(skipped)}, because of a quarantine or a deleted model")
-        )
-    return rows
-
-
-def _plan(
+def build_plan(
     history: DeploymentHistory,
-    states: Sequence[tuple[DeployedChange, State]],
+    state: State,
     required: AbstractSet[int],
     *,
-    with_values: bool,
+    keep_values: bool = False,
 ) -> RollbackPlan:
-    """Return the required artifacts as in the first state, as one deployed release if possible."""
-    after, state = states[0]
+    """Return the plan for these artifacts of the state, as one deployed release if possible."""
+    whole = _find_whole_release(history, state, required, keep_values=keep_values)
+    artifact_ids = frozenset(whole.items if whole else _add_related(history, state, required))
+    if whole and (state.retired & whole.not_applied.keys() or _would_apply_more(history, whole)):
+        whole = None
+    sets_values = history.has_values and not keep_values
+    return RollbackPlan(
+        history,
+        state,
+        artifact_ids,
+        name=whole.release_name if whole else f"the state after {state.after.label}",
+        release_id=whole.release_id if whole else None,
+        values=state.revisions[VALUES].content if sets_values else None,
+        commit=_choose_commit(state, artifact_ids),
+    )
 
-    def is_same(change: DeployedChange, pk: int) -> bool:
-        if pk == VALUES:
-            return not with_values or change.digests[pk] == state[pk].digests[pk]
-        return change.items[pk].version_id == state[pk].items[pk].version_id
 
-    for change, _ in takewhile(
-        lambda row: all(pk in row[1] and is_same(row[1][pk], pk) for pk in required), states
-    ):
-        if required <= change.digests.keys() and all(is_same(change, pk) for pk in change.digests):
-            return RollbackPlan(
-                dict.fromkeys(change.digests, change), change, is_whole_release=True
-            )
-    # Artifacts that were released together go back together. The newest of their releases is included
-    # as a whole, because Helm needs its chart and images.
-    related = set(required)
-    while more := {other for pk in related for other in state[pk].items} - related:
-        related |= more
-    newest = max((state[pk] for pk in related), key=lambda change: change.deployed_at)
-    changed = history.changes({pk: state[pk].digests[pk] for pk in related})
-    return RollbackPlan({pk: state[pk] for pk in {*required, *changed, *newest.digests}}, after)
+def _list_digests(state: State, artifact_ids: Iterable[int]) -> set[str]:
+    """Return those of the versions and their releases. A chart that was added to a model has no source."""
+    digests = set()
+    for pk in artifact_ids:
+        change = state.sources[pk]
+        item = change.items[pk]
+        digests |= {item.digest, change.content_digest}
+        if change.base_id in {None, item.source_id}:
+            digests.add(item.source_digest)
+    return digests
+
+
+def _find_whole_release(
+    history: DeploymentHistory, state: State, required: AbstractSet[int], *, keep_values: bool
+) -> DeployedChange | None:
+    """Return the latest deployment with the required artifacts, and no version that the state lacks."""
+    versions = {item.version_id for item in state.items.values()}
+    first_id = max(state.revisions[pk].change.state_id for pk in required)
+    for state_id, earlier in reversed(history.states.items()):
+        change = earlier.after
+        if state_id < first_id:
+            break
+        if state_id > state.after.state_id or not required <= change.items.keys():
+            continue
+        has_values = keep_values or (change.values or "") == (state.after.values or "")
+        if has_values and versions >= {item.version_id for item in change.items.values()}:
+            return change
+    return None
+
+
+def _add_related(history: DeploymentHistory, state: State, required: AbstractSet[int]) -> set[int]:
+    """Artifacts that were released together go back together.
+
+    The newest of their releases is included as a whole, because Helm needs its chart and images.
+    """
+    related, added = set[int](), set(required)
+    while added:
+        related |= added
+        together = {other for pk in added for other in state.sources[pk].items}
+        added = (together & state.sources.keys()) - related
+    newest = max((state.sources[pk] for pk in related), key=lambda change: change.state_id)
+    changed = history.changes({pk: state.revisions[pk].content for pk in related})
+    return {*required, *changed, *(related & newest.items.keys())}
+
+
+def _would_apply_more(history: DeploymentHistory, change: DeployedChange) -> bool:
+    """Return whether the target would now apply an item of the release that never ran."""
+    if not change.not_applied:
+        return False
+    environment = Environment.objects.get(pk=history.environment_id)
+    skipped = TARGET_NOT_APPLIED.load()(load_release_versions(change.release_id), environment, None)
+    return not skipped.keys() >= change.not_applied.keys()
+
+
+def _choose_commit(state: State, artifact_ids: Iterable[int]) -> str:
+    """Return the state's commit, unless it belongs to another repository than the restored builds."""
+    if not state.after.ran_scripts:
+        return ""
+    commit, items = state.after.commit, state.items
+    builds = [*state.after.items.values(), *items.values()]
+    repository = next((item.repository for item in builds if item.commit == commit), "")
+    if any(may_be_same_repository(repository, items[pk].repository) for pk in artifact_ids):
+        return commit
+    return ""

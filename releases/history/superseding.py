@@ -13,7 +13,8 @@ from releases.audit_events import ReleaseEvent
 from releases.changes.auto_promotion import get_auto_promotion
 from releases.history.later_builds import compare_with_deployed, was_requested_as_downgrade
 from releases.history.promotions import find_promotion_conflict, load_version_changes
-from releases.history.timeline import VALUES, DeploymentHistory
+from releases.history.restorations import Restoration, is_later, load_restoration
+from releases.history.timeline import COMMIT, get_digests
 from releases.models import ChangeKind, ChangeRequest
 from releases.states import ChangeRequestState
 
@@ -30,16 +31,9 @@ def find_superseding_request(change_request: ChangeRequest) -> str | None:
         later = ChangeRequest.objects.deployed_since(change_request.takes_back)
         newest = later.order_by("deployed_at").last()
         return newest.label if newest else None
-    if (
-        change_request.kind != ChangeKind.ROLLBACK
-        or change_request.requested_by.username != SYSTEM_USERNAME
-    ):
-        return None
-    artifact_ids = change_request.release.artifact_versions.values_list("artifact", flat=True)
-    change = DeploymentHistory.load(
-        change_request.environment_id, [VALUES, *artifact_ids]
-    ).last_change()
-    return change.label if change and change.deployed_at > change_request.requested_at else None
+    if change_request.kind == ChangeKind.ROLLBACK:
+        return _find_for_rollback(change_request)
+    return None
 
 
 def get_superseded_by(change_request: ChangeRequest) -> str:
@@ -47,6 +41,44 @@ def get_superseded_by(change_request: ChangeRequest) -> str:
     events = Event.objects.filter(stream=change_request.audit_stream, type=ReleaseEvent.SUPERSEDED)
     facts = events.values_list("facts", flat=True).first()
     return str(facts["data"]["by_request"]) if facts else "a newer request"
+
+
+def _find_for_rollback(rollback: ChangeRequest) -> str | None:
+    """A rollback ends once later requests have replaced all that it would undo.
+
+    An automatic one ends once they have replaced anything.
+    """
+    if not _find_deployed_since(rollback.environment_id, rollback.requested_at):
+        return None
+    restoration = load_restoration(rollback)
+    if restoration is None:
+        return None
+    history = restoration.history
+    last = history.last_change(restoration.parts)
+    if rollback.requested_by.username == SYSTEM_USERNAME and last and is_later(last, rollback):
+        return last.label
+    later = [state.after for state in history.states.values() if is_later(state.after, rollback)]
+    related = [row for row in later if row is last or row.items.keys() & restoration.artifact_ids]
+    if not related or _has_cause(rollback, restoration):
+        return None
+    return related[-1].label
+
+
+def _has_cause(rollback: ChangeRequest, restoration: Restoration) -> bool:
+    """Return whether anything may still run that it was requested to undo."""
+    history = restoration.history
+    current = history.current or restoration.state
+    for revision in restoration.undone:
+        is_deployed = current.revisions[revision.part] is revision
+        if revision.part == COMMIT:
+            is_deployed = revision.content == current.after.commit
+        if is_deployed and not is_later(revision.change, rollback):
+            return True
+    for attempt in history.open_attempts:
+        uncertain = history.get_uncertain(attempt) & history.changes(get_digests(attempt))
+        if uncertain & restoration.artifact_ids and not is_later(attempt, rollback):
+            return True
+    return False
 
 
 def _find_for_promotion(change_request: ChangeRequest) -> str | None:

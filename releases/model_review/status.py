@@ -8,8 +8,8 @@ from typing import Final
 from django.db.models import Exists, F, OuterRef
 
 from catalog.models import Environment
-from releases.contents.deployed_versions import DeployedVersion, present_in
-from releases.models import ChangeRequest, GateResult
+from releases.contents.deployed_versions import DeployedVersion, find_possible_versions
+from releases.models import AttemptOutcome, ChangeRequest, GateResult
 from releases.states import ChangeRequestState, GateVerdict
 
 REPLACED: Final = "replaced"
@@ -63,7 +63,9 @@ def load_version_statuses(
     requests: dict[tuple[int, int], list[ChangeRequest]] = defaultdict(list)
     for row in rows.annotate(version_id=F(path)):
         requests[vars(row)["version_id"], row.environment_id].append(row)
-    deployed = present_in([environment.pk for environment in environments], [artifact_id])
+    deployed = find_possible_versions(
+        [environment.pk for environment in environments], [artifact_id]
+    )
     statuses: dict[int, dict[int, VersionStatus]] = defaultdict(dict)
     for (version_id, environment_id), own in requests.items():
         present = [row for row in deployed if row.environment_id == environment_id]
@@ -78,6 +80,7 @@ def _derive_status(
     version_id: int, requests: Sequence[ChangeRequest], present: Sequence[DeployedVersion]
 ) -> VersionStatus:
     """Prefer the deployed state, then an open request, then the request that ended last."""
+    present = [row for row in present if row.outcome != AttemptOutcome.RUNNING]
     own = {row.number for row in present if row.version.pk == version_id}
     deployed_by = next((request for request in requests if request.number in own), None)
     if deployed_by and all(row.is_certain for row in present):

@@ -23,6 +23,12 @@ from releases.models.change_request import (
 from releases.models.comment import Comment, CommentKind
 from releases.models.contributor import Contributor
 from releases.models.custom_kind import CustomKind
+from releases.models.environment_state import (
+    AttemptOutcome,
+    EnvironmentState,
+    StateCause,
+    StateItem,
+)
 from releases.models.evidence import DATA_KINDS, Evidence, ReportNameSource, ReportRun
 from releases.models.inventory import (
     IndexedReport,
@@ -49,6 +55,7 @@ __all__ = [
     "Approval",
     "ApprovalDecision",
     "ArtifactRetirement",
+    "AttemptOutcome",
     "AutoPromotion",
     "BaselinePolicy",
     "BlockKind",
@@ -67,6 +74,7 @@ __all__ = [
     "CorrectionCause",
     "CustomKind",
     "DigestKey",
+    "EnvironmentState",
     "Evidence",
     "GateResult",
     "HelmValues",
@@ -94,6 +102,8 @@ __all__ = [
     "ReportRun",
     "Review",
     "ReviewOutcome",
+    "StateCause",
+    "StateItem",
     "Statement",
     "TrustedSigner",
     "Validation",

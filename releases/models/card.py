@@ -11,10 +11,9 @@ from django.utils import timezone
 
 from catalog.models import DIGEST, ArtifactVersion, Project, RiskTier, UserKind
 from common.canonical import canonical_bytes
-from releases.models.change_request import ChangeRequest
+from releases.models.environment_state import StateItem
 from releases.models.evidence import Evidence
 from releases.models.review_sql import build_reviewed_sql
-from releases.states import ChangeRequestState
 
 if TYPE_CHECKING:
     from datetime import datetime
@@ -38,23 +37,9 @@ class CardSource(models.TextChoices):
     CYCLONEDX = "cyclonedx", "CycloneDX"
 
 
-def is_deployed_expression(version: str, artifact: str) -> Exists:
-    """Return a condition for versions that are deployed somewhere and have not been replaced there.
-
-    Args:
-        version: the lookup path to the version.
-        artifact: the lookup path to its artifact.
-    """
-    deployed = ChangeRequest.objects.filter(state=ChangeRequestState.DEPLOYED)
-    later = deployed.applying(OuterRef(OuterRef(artifact))).filter(
-        environment=OuterRef("environment"),
-        deployed_at__gt=OuterRef("deployed_at"),
-        release__items__artifact_version__artifact=OuterRef(OuterRef(artifact)),
-    )
-    with_version = deployed.applying(OuterRef(artifact)).filter(
-        release__items__artifact_version=OuterRef(version)
-    )
-    return Exists(with_version.filter(~Exists(later)))
+def is_deployed_expression(version: str) -> Exists:
+    """Return the condition that the version at this lookup path is deployed in any environment."""
+    return Exists(StateItem.objects.deployed().filter(version=OuterRef(version)))
 
 
 def is_reviewed_expression(version: str) -> models.Func:
@@ -78,7 +63,7 @@ class ModelCardQuerySet(models.QuerySet["ModelCard"]):
             artifact_version__artifact=OuterRef(artifact),
             artifact_version__gt=OuterRef("artifact_version"),
         )
-        return self.filter(~Exists(newer) | is_deployed_expression("artifact_version", artifact))
+        return self.filter(~Exists(newer) | is_deployed_expression("artifact_version"))
 
     def overdue(self, at: "datetime | None" = None) -> "ModelCardQuerySet":
         """Return the cards whose review is overdue at that time (default: now)."""

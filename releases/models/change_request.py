@@ -89,14 +89,6 @@ class ChangeRequestQuerySet(models.QuerySet["ChangeRequest"]):
         """Return the deployed requests of which no part was rolled back."""
         return self.filter(IS_FULLY_DEPLOYED)
 
-    def running(self) -> "ChangeRequestQuerySet":
-        """Return the most recently deployed change request of each environment."""
-        return (
-            self.filter(state=ChangeRequestState.DEPLOYED)
-            .order_by("environment_id", "-deployed_at", "-number")
-            .distinct("environment_id")
-        )
-
 
 class ChangeRequest(Confirmable):
     """A request to deploy a release to an environment; the unit of approval and of audit sampling."""
@@ -242,6 +234,19 @@ class ChangeRequest(Confirmable):
         "self", models.PROTECT, null=True, blank=True, related_name="taken_back_by"
     )
     """For an automatic rollback, the change that failed its verification."""
+    restores = models.ForeignKey(
+        "EnvironmentState",
+        models.PROTECT,
+        null=True,
+        blank=True,
+        related_name="+",
+        db_index=False,
+    )
+    """For a rollback, the state that it returns to. Null before 0.7.0."""
+    undoes = models.ForeignKey(
+        "self", models.PROTECT, null=True, blank=True, related_name="+", db_index=False
+    )
+    """For a rollback, the latest change or attempt that it undoes. Null for a redeployment."""
     helm_values = models.ForeignKey(
         HelmValues, models.PROTECT, null=True, blank=True, related_name="+", db_index=False
     )

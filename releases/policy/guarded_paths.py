@@ -5,7 +5,6 @@ from collections.abc import Iterable, Iterator, Sequence
 from common.text_lists import join_first
 from releases.contents.changed_paths import Paths, find_changed_paths
 from releases.history.rollback_plans import RollbackPlan
-from releases.history.timeline import DeploymentHistory
 from releases.policy.baselines.effective import EffectivePolicy
 from releases.policy.document import ApprovalRule
 from releases.policy.document.conditions import RuleCondition
@@ -38,11 +37,9 @@ def find_guarded_paths(rules: Iterable[ApprovalRule], groups: Sequence[Paths]) -
             )
 
 
-def find_rollback_warnings(
-    effective: EffectivePolicy, plan: RollbackPlan, history: DeploymentHistory
-) -> list[str]:
+def find_rollback_warnings(effective: EffectivePolicy, plan: RollbackPlan) -> list[str]:
     """Return the messages for the rollback dialog. Runs no query unless a rule names paths."""
-    policy, current = effective.policy, history.current_items
+    policy, current = effective.policy, plan.history.current_items
     if policy is None or not any(condition.paths for condition in policy.conditions):
         return []
     pairs = [

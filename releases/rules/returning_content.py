@@ -90,7 +90,7 @@ def find_location_problems(context: ChangeContext) -> Iterator[Reason]:
 def _find_reused_uris(context: ChangeContext) -> Iterator[Reason]:
     """The files at a URI whose content was held back may be new, but nothing proves that."""
     for step in context.steps:
-        deployed = max((row.version.pk for row in step.present), default=0)
+        deployed = step.deployed_id or 0
         for version, other, is_quarantined in context.past.held_back_locations:
             if version == step.to and (is_quarantined or deployed < other.pk < version.pk):
                 yield Risk.UNPROVEN_LOCATION(

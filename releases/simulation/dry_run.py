@@ -13,6 +13,7 @@ from releases.context.change import ChangeContext, load_release_items
 from releases.evaluation.evaluator import evaluate
 from releases.evaluation.result import ChangeRequestEvaluation
 from releases.history.model_additions import find_additions
+from releases.history.rollback_planner import plan_rollback
 from releases.models import ChangeKind, ChangeRequest, HelmValues, Release, ReleaseItem
 from releases.states import ChangeRequestState
 
@@ -74,7 +75,24 @@ def simulate_change_request(
     context = ChangeContext(request, at=now)
     context.items = items
     context.values_history = ValuesHistory()  # only a submission has their commits
+    if kind == ChangeKind.ROLLBACK and isinstance(content, Release):
+        _plan_rollback(context)
     return evaluate(context)
+
+
+def _plan_rollback(context: ChangeContext) -> None:
+    """Choose the state, the items and the values as a submission would."""
+    request = context.change_request
+    plan = plan_rollback(context.past.deployments, to=context.release)
+    if plan is None:
+        return
+    request.restores_id, request.undoes_id = plan.state.after.state_id, plan.undoes
+    if plan.values is not None:
+        request.helm_values = HelmValues(pk=_UNSAVED_PK, digest=plan.values)
+    if plan.release_id is None:
+        context.items = [
+            item for item in context.items if item.artifact_version.artifact_id in plan.artifact_ids
+        ]
 
 
 def _complete_release(

@@ -428,7 +428,7 @@ class ModelCardsPage(Page):
         """Return each model's latest and deployed versions that have no card."""
         newer = ArtifactVersion.objects.filter(artifact=OuterRef("artifact"), pk__gt=OuterRef("pk"))
         rows = ArtifactVersion.objects.visible_to(self.caller).filter(
-            ~Exists(newer) | is_deployed_expression("pk", "artifact"),
+            ~Exists(newer) | is_deployed_expression("pk"),
             card=None,
             artifact__kind=ArtifactKind.MODEL,
             artifact__project__archived_at=None,

@@ -31,6 +31,7 @@ from releases.quarantine.lookup import (
     get_active_quarantines,
     is_quarantined_expression,
 )
+from releases.state_history.reader import select_latest_requests
 
 PAGE_SIZE = 25
 MAX_VERSIONS = 100
@@ -77,7 +78,9 @@ class ReleasesPage(ProjectPage):
 
 def get_environments_by_release(project_id: int) -> dict[int, list[dict[str, Any]]]:
     """Map release IDs to the environments where they are the latest deployment, in one query."""
-    running = ChangeRequest.objects.running().filter(environment__project_id=project_id)
+    running = ChangeRequest.objects.filter(pk__in=select_latest_requests([project_id])).order_by(
+        "environment_id"
+    )
     environments: dict[int, list[dict[str, Any]]] = {}
     for release_id, place in running.values_list("release_id", _DEPLOYED_TO):
         environments.setdefault(release_id, []).append(place)
@@ -86,9 +89,9 @@ def get_environments_by_release(project_id: int) -> dict[int, list[dict[str, Any
 
 def deployed_environments_subquery(project: Project) -> ArraySubquery:
     """Return a release annotation that lists the environments where it is the latest deployment."""
-    newest = ChangeRequest.objects.running().filter(environment__project=project)
+    newest = select_latest_requests([project.pk])
     running = ChangeRequest.objects.filter(
-        Q(release=OuterRef("pk")) | Q(release__base=OuterRef("pk")), pk__in=newest.values("pk")
+        Q(release=OuterRef("pk")) | Q(release__base=OuterRef("pk")), pk__in=newest
     )
     return ArraySubquery(running.order_by("environment__position").values(place=_DEPLOYED_TO))
 

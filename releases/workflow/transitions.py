@@ -4,8 +4,7 @@ These are not actions: an action or the deployment worker calls them in its own 
 the row locked.
 """
 
-from collections.abc import Iterator, Sequence
-from itertools import takewhile
+from collections.abc import Sequence
 from typing import Any, Final
 
 from django.utils import timezone
@@ -16,14 +15,14 @@ from releases.approvals.emergency_reviews import open_emergency_review
 from releases.audit_events import ReleaseEvent
 from releases.changes.pinning import pin_environment
 from releases.contents.earlier_requests import ADVERSE_OUTCOME_STATES
-from releases.contents.values import changes_values
+from releases.history import DeploymentHistory
+from releases.history.shipped import find_rolled_back_states, trace_shipped_artifacts
 from releases.models import ChangeKind, ChangeRequest
 from releases.reasons import Effect
 from releases.reasons.stored import REASON_FIELDS, get_reasons, set_reasons
 from releases.records.writing import write_record
 from releases.states import FINAL_STATES, OPEN_STATES, ChangeRequestTransition
 from releases.workflow.risks import refresh_related_risks
-from releases.workflow.shipped import trace_shipped_artifacts
 
 _CLEARED_FIELDS: Final = (*REASON_FIELDS, "waiting_for", "held_until", "check_again_at")
 
@@ -167,12 +166,14 @@ def _mark_rolled_back(change_request: ChangeRequest, *, by: User) -> None:
 
     A request stays deployed, with a notice, while an artifact that it shipped still runs.
     """
-    numbers = set(_find_replaced_requests(change_request))
-    if (change_request.takes_back_id is not None or numbers) and not change_request.report_only:
+    history = DeploymentHistory.load(change_request.environment_id)
+    states = {state.after.number: state for state in find_rolled_back_states(history)}
+    undoes_something = change_request.takes_back_id or change_request.undoes_id or states
+    if undoes_something and not change_request.report_only:
         pin_environment(change_request, by=by)
-    replaced = ChangeRequest.objects.filter(pk__in=numbers, state="deployed").order_by("number")
+    replaced = ChangeRequest.objects.filter(pk__in=states, state="deployed").order_by("number")
     for request in replaced.select_for_update(of=("self",), no_key=True):
-        running = trace_shipped_artifacts(request, finishing=change_request).running
+        running = trace_shipped_artifacts(history, states[request.pk]).running
         if names := sorted(running.values()):
             notice = f"{change_request.label} rolled back only a part of this change."
             request.notices = [f"{notice} It did not roll back {', '.join(names)}."]
@@ -186,26 +187,3 @@ def _mark_rolled_back(change_request: ChangeRequest, *, by: User) -> None:
             by=by,
             by_request=change_request.label,
         )
-
-
-def _find_replaced_requests(rollback: ChangeRequest) -> Iterator[int]:
-    """Yield the consecutive requests that deployed each artifact, or the values, being replaced."""
-    deployed = ChangeRequest.objects.filter(
-        environment=rollback.environment_id, deployed_at__isnull=False
-    ).order_by("-deployed_at", "-number")
-    if changes_values(rollback):
-        setters = list(deployed.exclude(helm_values=None).values_list("number", "helm_values"))
-        yield from (row[0] for row in takewhile(lambda row: row[1] == setters[0][1], setters))
-    for version in rollback.release.artifact_versions.all():
-        with_artifact = deployed.filter(release__artifact_versions__artifact=version.artifact_id)
-        if version.artifact_id not in rollback.not_applied:
-            with_artifact = with_artifact.applying(version.artifact_id)
-        last = with_artifact.values_list(
-            "release__content_digest", "release__artifact_versions__digest"
-        ).first()
-        if last is None or last[1] == version.digest:
-            continue
-        others = with_artifact.exclude(release__content_digest=last[0])
-        before = others.values_list("deployed_at", flat=True).first()
-        consecutive = with_artifact.filter(deployed_at__gt=before) if before else with_artifact
-        yield from consecutive.values_list("number", flat=True)

@@ -51,10 +51,9 @@ def find_promotion_violations(ledger: Ledger, request: Request) -> list[str]:
 
 
 def get_effective_kind(ledger: Ledger, request: Request) -> str:
-    """Only a return to an earlier good state is a rollback."""
+    """Only a return to an earlier state is a rollback."""
     was_deployed = any(earlier.build is request.build for earlier in ledger.deployed)
-    is_good = was_deployed and request.build not in ledger.rolled_back
-    return "promotion" if request.kind == "rollback" and not is_good else request.kind
+    return "promotion" if request.kind == "rollback" and not was_deployed else request.kind
 
 
 def is_standard(ledger: Ledger, request: Request) -> bool:
@@ -175,6 +174,8 @@ def _check_gates(ledger: Ledger, request: Request, policy: Policy) -> Iterator[s
         is_unknown = report is None or (is_expired and not is_rollback)
         if not is_unknown and not report.problems:
             continue
+        if gate == "scan" and report and is_rollback and request.build is ledger.running:
+            continue  # a rollback is not blocked by vulnerabilities that already run
         waivers = [
             waiver
             for waiver in request.waivers
@@ -224,6 +225,9 @@ def _check_approvals(ledger: Ledger, request: Request, policy: Policy) -> Iterat
         and not _is_involved(ledger, request, approval)
         and (approval.reauthentication == "passkey" or not policy.requires_passkey)
     }
+    is_return = request.kind == "rollback" and request.build in ledger.rolled_back
+    if is_return and not request.approvals and (policy.rules or any(special.values())):
+        yield "G4: nobody approved the return to a state that was rolled back"
     if not _is_met(ledger, rules, list(valid.values())):
         yield f"G2: {policy.name} requires {rules}; valid approvals: {sorted(valid)}"
 

@@ -19,6 +19,11 @@ def read_versions(request):
     return {row.artifact.name: row for row in request.release.artifact_versions.all()}
 
 
+def maybe_quarantine(running, previous, choices):
+    if choices.random() < 0.3:
+        quarantine(next(row for name, row in running.items() if row != previous[name]))
+
+
 @pytest.mark.parametrize("seed", range(4))
 def test_each_rollback_restores_the_state_before_the_last_change(scenario, deploy, seed):
     def release(names, **fields):
@@ -28,18 +33,23 @@ def test_each_rollback_restores_the_state_before_the_last_change(scenario, deplo
         return read_versions(deploy(*versions, **THROUGH_PINS, **fields))
 
     def roll_back():
+        if failures:  # the first rollback only undoes the failed attempts
+            failures.clear()
+            restored = read_versions(deploy(request=rollback(scenario)))
+            assert restored.items() <= states[-1].items()
         running = states.pop()
-        if choices.random() < 0.3:
-            quarantine(next(row for name, row in running.items() if row != states[-1][name]))
+        maybe_quarantine(running, states[-1], choices)
         assert running | read_versions(deploy(request=rollback(scenario))) == states[-1]
 
+    failures = []
     choices, states = random.Random(seed), [release(ARTIFACTS)]
     for action in choices.choices(["deploy", "fail", "roll back"], [4, 1, 2], k=10):
         names = choices.sample(ARTIFACTS, choices.randint(1, 3))
-        if action == "fail":
-            release(names, result="failed")
+        if action == "fail" and len(states) > 1:
+            failures.append(release(names, result="failed"))
         elif action == "deploy" or len(states) == 1:
             states.append(states[-1] | release(names))
+            failures.clear()
         else:
             roll_back()
     while len(states) > 1:

@@ -269,9 +269,8 @@ def plant_changes(world):
         reported_by=admin,
     )
     ArtifactRetirement.objects.create(
-        environment=world.staging,
+        environment=world.production,
         artifact=world.project.artifacts.first(),
-        retired_at=world.staging.created_at,
     )
     DeploymentStep.objects.update(sentence=TEXT)
     for request in world.project.change_requests.all():

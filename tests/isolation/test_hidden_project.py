@@ -57,6 +57,8 @@ MODELS_WITHOUT_MARKER = {
     "releases.AutoPromotion": LINKS_ONLY,
     "releases.BaselinePolicy": LINKS_ONLY,
     "releases.ArtifactRetirement": LINKS_ONLY,
+    "releases.EnvironmentState": LINKS_ONLY,
+    "releases.StateItem": LINKS_ONLY,
     "releases.ChangeRecord": "read only through its change request, which has the marker",
     "releases.CommitLookup": "a queue of the workers, which is never displayed",
     "releases.RecordCorrection": "read only through its change request, which has the marker",

@@ -16,6 +16,7 @@ from assurance.rules.environment_filter import (
     build_in_environment_sql,
 )
 from deployments.findings.kinds.monitoring import KIND
+from releases.state_history.reader import build_deployed_at_sql
 
 # A model that was deployed before the period still needs monitoring during it.
 _MODELS_MONITORED_SQL: Final = f"""
@@ -23,19 +24,17 @@ SELECT {CHANGE_COLUMNS_SQL}, c.at, coalesce(rules.is_complete, false) AS holds,
     c.model || ' has no monitoring threshold or no maximum silence in ' || c.environment || '.' AS why,
     1::bigint AS cases
 FROM (
-    SELECT DISTINCT ON (en.id, a.id) cr.number, cr.deployed_at AS at, en.id AS environment_id,
+    SELECT cr.number, cr.deployed_at AS at, en.id AS environment_id,
         en.name AS environment, a.id AS artifact_id,
         coalesce(nullif(a.registry_name, ''), a.name) AS model
     FROM catalog_artifact a
-        JOIN catalog_artifactversion v ON v.artifact_id = a.id
-        JOIN releases_releaseitem i ON i.artifact_version_id = v.id
-        JOIN releases_changerequest cr ON cr.release_id = i.release_id AND cr.deployed_at < {PERIOD_END_SQL}
+        JOIN ({build_deployed_at_sql(PERIOD_END_SQL)}) i ON i.artifact_id = a.id
+        JOIN releases_changerequest cr ON cr.number = i.change_request_id
         JOIN catalog_environment en ON en.id = cr.environment_id
         LEFT JOIN catalog_project p ON p.id = cr.project_id
-    WHERE a.kind = 'model' AND {IS_PRODUCTION_SQL} AND a.id <> ALL(cr.not_applied)
+    WHERE a.kind = 'model' AND {IS_PRODUCTION_SQL}
         AND (en.retired_at IS NULL OR en.retired_at > {PERIOD_END_SQL})
         AND {IN_PROJECTS_SQL.format("p.slug")} AND {IN_ENVIRONMENT_SQL}
-    ORDER BY en.id, a.id, cr.deployed_at DESC
 ) c LEFT JOIN (
     SELECT environment_id, artifact_id,
         bool_or(metric <> '') AND bool_or(max_silence_hours IS NOT NULL) AS is_complete

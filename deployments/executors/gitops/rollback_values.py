@@ -1,7 +1,7 @@
 """The Helm values of a rollback: those in Git, without what later change requests wrote."""
 
 from collections.abc import Callable, Iterator
-from typing import Any, Final
+from typing import Any
 
 from deployments.executors.gitops import yaml_editor
 from deployments.executors.gitops.yaml_editor import MISSING
@@ -10,9 +10,8 @@ from deployments.models import Deployment, StepType
 from deployments.rendering import RenderError
 from deployments.rendering.chart_values import Values
 from releases.contents.values import effective_values, find_previous_values
+from releases.history.restorations import find_restored_request
 from releases.models import ChangeRequest
-
-_MAX_CANDIDATES: Final = 20
 
 
 def find_value_edits(
@@ -22,7 +21,7 @@ def find_value_edits(
 
     Requests without values wrote only images, which the rollback sets anyway.
     """
-    if (restored := _find_restored_request(rollback)) is None:
+    if (restored := find_restored_request(rollback)) is None:
         return
     later = Deployment.objects.filter(
         environment=rollback.environment_id,
@@ -53,18 +52,6 @@ def undo_values(before: Any, after: Any, current: Any) -> Any:
         for key in {**current, **old}
     }
     return {key: value for key, value in merged.items() if value is not MISSING}
-
-
-def _find_restored_request(rollback: ChangeRequest) -> ChangeRequest | None:
-    values = effective_values(rollback)
-    deployed = ChangeRequest.objects.filter(
-        environment=rollback.environment_id,
-        release__content_digest=rollback.release.content_digest,
-        deployed_at__isnull=False,
-    )
-    candidates = deployed.order_by("-deployed_at")[:_MAX_CANDIDATES]
-    matching = (request for request in candidates if effective_values(request) == values)
-    return next(matching, rollback.release.restores)
 
 
 def _find_commits(deployment: Deployment) -> tuple[str, str] | None:

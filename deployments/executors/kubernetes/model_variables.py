@@ -10,7 +10,6 @@ from deployments.delivery.plan import Delivery, plan_delivery
 from deployments.delivery.references import (
     BoundVariable,
     build_variables,
-    find_deployed_models,
     select_models,
 )
 from deployments.delivery.settings import Location
@@ -21,6 +20,7 @@ from deployments.executors.live_models import read_live_settings
 from deployments.executors.live_workloads import list_live_workloads
 from deployments.executors.port import PermanentError
 from deployments.models import Target
+from releases.state_history.reader import find_deployed_models
 
 
 def add_variables(
@@ -59,7 +59,7 @@ def _build_kept_variables(
     versions: Sequence[ArtifactVersion], target: Target
 ) -> list[BoundVariable]:
     released = {version.artifact_id for version in versions}
-    deployed = (row.version for row in find_deployed_models(target.environment))
+    deployed = (row.version for row in find_deployed_models(target.environment_id))
     try:
         return build_variables([row for row in deployed if row.artifact_id not in released], target)
     except PermanentError:  # it was deployed another way, which must not block an image

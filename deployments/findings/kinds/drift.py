@@ -6,7 +6,7 @@ from typing import Final
 
 from deployments.findings.base import DetectedProblem, FindingKind
 from deployments.findings.context import BindingState, DetectionContext
-from deployments.live_state.deployed_versions import DeployedVersion
+from deployments.live_state.deployed_versions import DeployedArtifact
 from deployments.observation.model_references import ObservedModel
 from deployments.observation.objects import WorkloadSpecImage
 
@@ -68,7 +68,7 @@ def _describe_model(model: ObservedModel) -> DetectedProblem:
 
 
 def _tag_resolves_to(
-    bound: BindingState, specified: WorkloadSpecImage, approved: DeployedVersion
+    bound: BindingState, specified: WorkloadSpecImage, approved: DeployedArtifact
 ) -> bool:
     """Return whether the spec has a tag under which all pods run the approved digest."""
     if bound.is_idle:  # there is no digest to compare, so only the registered tag is accepted

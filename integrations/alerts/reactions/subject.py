@@ -133,7 +133,6 @@ def check_rollback_target(
             subject.display_name,
         }:
             raise InvalidState(
-                f"No automatic rollback: the alert “{alert.title}” was firing under release "
-                f"{plan.after.release_name} when {change.label} replaced it. Choose a release to "
-                "roll back to."
+                f"No automatic rollback: the alert “{alert.title}” was firing under "
+                f"{plan.name} when {change.label} replaced it. Choose a release to roll back to."
             )

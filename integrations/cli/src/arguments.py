@@ -166,6 +166,10 @@ def add_rollback_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("environment", type=parse_environment)
     help_text = "reason for the rollback, shown to approvers"
     parser.add_argument("--reason", type=require_non_empty, required=True, help=help_text)
+    help_text = (
+        "release version or request, such as CR-12, to return to (default: the last good state)"
+    )
+    parser.add_argument("--to", type=require_non_empty, metavar="STATE", help=help_text)
     parser.add_argument("--wait", action="store_true", help="wait for the verdict")
     parser.set_defaults(hold="")
     add_wait_options(parser)

@@ -36,6 +36,9 @@ def submit_change_request(client: ApiClient, release: int | str, args: argparse.
         "environment": args.environment,
         "kind": args.change_kind,
     }
+    is_repair = deployed_by and args.redeploy and current.get("uncertain") and not args.values
+    if is_repair and args.change_kind == "promotion":
+        body["kind"] = "rollback"
     names = ("reason", "not_before", "when", "ticket", "incident", "commit", "no_downgrade")
     body.update({name: getattr(args, name) for name in names if getattr(args, name)})
     body.update(describe_values(client, args) if args.values else {})

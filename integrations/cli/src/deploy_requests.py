@@ -70,4 +70,8 @@ def request_redeployment(client: ApiClient, ended: dict[str, Any], args: argpars
         "reason": f"Redeploy {release['version']} after CR-{ended['number']}.",
         **({"no_downgrade": True} if args.no_downgrade else {}),
     }
+    environment = client.get(f"{client.project_path}environments/{ended['environment']}/")
+    is_deployed = any(row["release"] == release["version"] for row in environment["should_run"])
+    if is_deployed and environment.get("uncertain"):  # it restores the state from before a failure
+        body["kind"] = "rollback"
     return create_or_get_request(client, body, release["version"])[0]

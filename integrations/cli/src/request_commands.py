@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import os
+from typing import Any
 
 from integrations.cli.src.api_client import ApiClient
 from integrations.cli.src.artifacts import resolve_version
@@ -30,6 +31,8 @@ from integrations.cli.src.verdicts import (
     report_current_verdict,
     wait_for_verdict,
 )
+
+ROLLBACK_WARNINGS = ("skipped_versions", "partial_rollback", "uncertain_state")
 
 
 def handle_request(client: ApiClient, args: argparse.Namespace) -> int:
@@ -58,33 +61,41 @@ def request_release(client: ApiClient, release: int | str, args: argparse.Namesp
 
 
 def handle_rollback(client: ApiClient, args: argparse.Namespace) -> int:
-    """Request a rollback of everything that the environment's last change replaced."""
+    """Request a rollback to the last good state, or to the named one."""
     if args.version and args.version != os.environ.get("GATEHOUSE_VERSION"):
         raise CommandError(
             EXIT_USAGE,
-            "To roll back to a given version, use gatehouse request --change-kind rollback.",
+            "To roll back to a given version, use --to.",
         )
     path = f"{client.project_path}environments/{args.environment}/rollback/"
+    body = {"reason": args.reason}
+    if args.to:
+        body["to"] = args.to
     try:
-        created = client.post(path, {"reason": args.reason})
+        created = client.post(path, body)
     except CommandError as error:
         if "change_request" not in error.problem:
             raise
         created = client.get(f"change-requests/{error.problem['change_request']}/")
         if created["kind"] != "rollback":
             raise
+    print_rollback(client, created, args)
+    return track_change_request(client, int(created["number"]), args)
+
+
+def print_rollback(client: ApiClient, created: dict[str, Any], args: argparse.Namespace) -> None:
     items = client.get(f"releases/{created['release']['id']}/")["items"]
     versions = ", ".join(f"{item['artifact']} {item['version']}" for item in items)
     client.console.info(f"Rollback to {versions}.")
     for risk in created["risks"]:
-        if risk["code"] == "skipped_versions":
+        if risk["code"] == "skipped_versions" and not args.to:
             client.console.item(
-                f"{risk['message']} The later states have quarantined content or a deleted model."
+                f"{risk['message']} The later states have quarantined content or a deleted model, "
+                "or were rolled back."
             )
-        elif (risk["code"], risk["severity"]) == ("partial_rollback", "warning"):
+        elif risk["code"] in ROLLBACK_WARNINGS and risk["severity"] == "warning":
             client.console.item(risk["message"])
     print_warnings(client, created)
-    return track_change_request(client, int(created["number"]), args)
 
 
 def track_change_request(client: ApiClient, number: int, args: argparse.Namespace) -> int:

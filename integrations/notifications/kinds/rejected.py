@@ -1,6 +1,7 @@
 """Notification: a change request was closed without being deployed."""
 
 from collections.abc import Collection
+from dataclasses import replace
 from typing import Final
 
 from integrations.notifications.kind import (
@@ -8,8 +9,10 @@ from integrations.notifications.kind import (
     explain_reasons,
     get_requester_ids,
 )
-from integrations.notifications.message import EventContext
+from integrations.notifications.message import EventContext, Message
+from integrations.outbound.text import build_absolute_url
 from releases.audit_events import ReleaseEvent
+from releases.history.rollback_links import get_rollback_url
 from releases.models import ChangeKind, ChangeRequest
 from releases.reasons import Notice
 
@@ -44,6 +47,25 @@ class RequestRejectedNotification(ChangeRequestNotification):
         approvers = {approval.person_id for approval in request.approvals.all()}
         return approvers if is_routine else approvers | get_requester_ids(request)
 
+    def is_urgent_for(self, context: EventContext) -> bool:
+        """The requester of a rollback may still be counting on it."""
+        return _get_superseded_rollback(context) is not None
+
+    def is_mandatory_for(self, context: EventContext) -> bool:
+        return self.is_urgent_for(context)
+
+    def compose(self, context: EventContext, message_id: str) -> Message:
+        message = super().compose(context, message_id)
+        rollback = _get_superseded_rollback(context)
+        if rollback is None:
+            return message
+        url = build_absolute_url(get_rollback_url(rollback.environment))
+        text = (
+            f"{context.data['by_request']} has superseded this rollback, so it will not be deployed. If "
+            f"the problem remains, roll back again: {url}"
+        )
+        return replace(message, text=text)
+
     def get_headline(self, request: ChangeRequest) -> str:
         return f"is {request.get_state_display().lower()}"
 
@@ -54,6 +76,12 @@ class RequestRejectedNotification(ChangeRequestNotification):
         if context.event.type != ReleaseEvent.REJECTED:
             return text
         return explain_reasons([Notice.REJECTED("{text}", text=text)])
+
+
+def _get_superseded_rollback(context: EventContext) -> ChangeRequest | None:
+    request = context.request
+    is_superseded = context.event.type == ReleaseEvent.SUPERSEDED
+    return request if is_superseded and request and request.kind == ChangeKind.ROLLBACK else None
 
 
 KIND: Final = RequestRejectedNotification()

@@ -1,19 +1,26 @@
-"""``manage.py migrate``: Django's command, with a shortcut for empty databases."""
+"""``manage.py migrate``: Django's command, with a shortcut for empty databases and the history's backfill."""
 
 from typing import Any, Final
 
 from django.core.management.commands import migrate
-from django.db import connections
+from django.db import DEFAULT_DB_ALIAS, connections
+from django.template.defaultfilters import pluralize
 
 from portal.initial_schema import load_initial_schema
+from releases.state_history.catch_up import catch_up_all
 
 _PARTIAL_RUN_OPTIONS: Final = ("app_label", "plan", "check_unapplied", "fake", "prune")
 
 
 class Command(migrate.Command):
     def handle(self, *args: Any, **options: Any) -> None:
-        if not any(options[name] for name in _PARTIAL_RUN_OPTIONS):
+        is_complete = not any(options[name] for name in _PARTIAL_RUN_OPTIONS)
+        if is_complete:
             is_loaded = load_initial_schema(connections[options["database"]])
             if is_loaded and options["verbosity"]:
                 self.stdout.write("Created the schema in the empty database.")
         super().handle(*args, **options)
+        if is_complete and options["database"] == DEFAULT_DB_ALIAS:
+            count = catch_up_all()
+            if count and options["verbosity"]:
+                self.stdout.write(f"Recorded the history of {count} environment{pluralize(count)}.")

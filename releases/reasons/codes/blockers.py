@@ -52,7 +52,7 @@ class Blocker(ReasonCode):
     )
     INVALID_ROLLBACK = (
         "invalid_rollback",
-        "The release is not an earlier good state of the environment.",
+        "The release is not an earlier state of the environment.",
         Actor.REQUESTER,
         "Roll back to another release, or submit a promotion or an emergency change.",
     )

@@ -154,6 +154,24 @@ class Risk(ReasonCode):
         "The rollback undoes only a part of a change.",
         *_CHECK_VERSIONS,
     )
+    ROLLED_BACK_STATE = (
+        "rolled_back_state",
+        "The rollback returns to a state that was rolled back.",
+        Actor.APPROVER,
+        "Check why that state was rolled back.",
+    )
+    UNDOES_LATER_CHANGE = (
+        "undoes_later_change",
+        "The rollback also undoes a change that was deployed after it was requested.",
+        Actor.APPROVER,
+        "Reject the rollback if that change has fixed the problem.",
+    )
+    UNCERTAIN_STATE = (
+        "uncertain_state",
+        "A deployment that did not succeed may have replaced a deployed version.",
+        Actor.APPROVER,
+        "Check what that deployment left behind.",
+    )
     RETIRED_ARTIFACT = (
         "retired_artifact",
         "The change brings back an artifact that was retired from the environment.",

@@ -17,6 +17,7 @@ from releases.rules.failed_reports import find_failed_reports
 from releases.rules.gates.gate_finding import GateFinding
 from releases.rules.returning_content import find_refused_commits, find_regrouped_releases
 from releases.rules.risks.target import find_side_effects
+from releases.rules.rollback_effects import find_overwritten_changes
 from releases.states import ChangeRequestState, GateVerdict
 
 
@@ -37,8 +38,7 @@ def find_content_reasons(context: ChangeContext, gates: Sequence[GateFinding]) -
     if request.kind != ChangeKind.PROMOTION:  # standard changes have stricter rules
         yield from _find_standing_rejections(context)
         yield from _find_rejected_values(context)
-    if request.kind == ChangeKind.ROLLBACK:
-        yield from _find_retired_artifacts(context)
+    yield from find_overwritten_changes(context)
     yield from find_refused_commits(context)
     if request.kind != ChangeKind.EMERGENCY:
         yield from find_side_effects(context)
@@ -107,15 +107,6 @@ def _find_standing_rejections(context: ChangeContext) -> Iterator[Reason]:
         decisive = (row for row in outcomes if row.was_rejected() or row.deployed_at)
         if (last := max(decisive, key=lambda row: row.at, default=None)) and last.was_rejected():
             yield explain_outcome(version, last)
-
-
-def _find_retired_artifacts(context: ChangeContext) -> Iterator[Reason]:
-    for version in context.versions:
-        if version.artifact_id in context.past.deployments_of_items.retired:
-            yield ApprovalNeed.EARLIER_OUTCOME(
-                "{artifact} was retired from this environment.",
-                artifact=version.artifact.display_name,
-            )
 
 
 def _find_rejected_values(context: ChangeContext) -> Iterator[Reason]:

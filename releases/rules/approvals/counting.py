@@ -30,9 +30,7 @@ def count_approvals(
     """The authors of a rollback's content may approve it, unless something is held against it."""
     people, policy = context.people, requirement.policy
     is_plain_rollback = context.restored and not (
-        requirement.objections
-        or context.restored_unapproved
-        or _ends_retirement_unattended(context)
+        requirement.objections or context.restored_unapproved
     )
     excluded = people.rollback_involvement if is_plain_rollback else requirement.involvement
     contributors = {
@@ -71,9 +69,3 @@ def _get_current_decisions(
         and (oldest is None or approval.given_at > oldest)
         and (requirement is None or requirement.accepts(approval.reauthentication))
     ]
-
-
-def _ends_retirement_unattended(context: ChangeContext) -> bool:
-    """If no person requested the rollback, an author's approval alone would undo a retirement."""
-    is_unattended = not context.change_request.requested_by.is_person
-    return is_unattended and bool(context.past.deployments_of_items.retired)

@@ -8,6 +8,7 @@ from catalog.access.involvement import InvolvementDetail
 from releases.approvals.duties.involvement import ChangeInvolvement
 from releases.approvals.eligibility import find_approvers
 from releases.context.change import ChangeContext
+from releases.models import ChangeKind
 from releases.policy.document import ApprovalRule, Policy
 from releases.policy.standard_change_result import StandardChangeResult
 from releases.reasons import ApprovalNeed, Effect, Ineligibility, Reason
@@ -16,6 +17,7 @@ from releases.rules.approvals.selection import select_approval_rules
 from releases.rules.approvals.self_service import find_self_service
 from releases.rules.gates.stage import GateCheck
 from releases.rules.returning_content import find_location_problems
+from releases.rules.rollback_effects import find_rolled_back_state
 
 _INDEPENDENT_REVIEW: Final = ApprovalRule(
     "independent-review", 1, title="Independent review", matches_anyone=True
@@ -60,13 +62,21 @@ def determine_requirement(context: ChangeContext, gates: GateCheck) -> ApprovalR
     policy, standard = select_approval_rules(context, context.policy, gates.findings, objections)
     is_lifted_alone = lifters and context.environment.protected
     needs_anyone = gates.needs_two_people or context.restored_unapproved or is_lifted_alone
-    if needs_anyone and not policy.approvals:
+    if (needs_anyone or _needs_approver_to_return(context)) and not policy.approvals:
         policy = replace(policy, approvals=(_INDEPENDENT_REVIEW,))
     involvement = gates.involvement.including(lifters, _LIFTED_BLOCK)
     if gates.needs_two_people and _has_one_candidate(context, policy, involvement):
         second = replace(_INDEPENDENT_REVIEW, name="second person")
         policy = replace(policy, approvals=(*policy.approvals, second))
     return ApprovalRequirement(policy, involvement, standard, objections, self_service)
+
+
+def _needs_approver_to_return(context: ChangeContext) -> bool:
+    """Returning to a state that was rolled back needs an approver, unless the policy never has one."""
+    policy = context.effective.policy
+    if policy is None or not any(find_rolled_back_state(context)):
+        return False
+    return any(policy.for_change_kind(kind).approvals for kind in ChangeKind)
 
 
 def _has_one_candidate(
@@ -88,6 +98,7 @@ def _find_objections(
 ) -> Iterator[Reason]:
     yield from find_content_reasons(context, gates.findings)
     yield from find_location_problems(context)
+    yield from find_rolled_back_state(context)
     if context.target.runs_new_commit:
         yield ApprovalNeed.NEW_DEPLOY_COMMIT(
             "The deployment job runs the scripts of commit {commit:.12}, which is not part of the release.",

@@ -81,6 +81,8 @@ def check_unreviewed_downgrades(context: ChangeContext, review: ReviewProgress) 
         return
     for step in context.steps:
         for deployed in step.undone:
+            if deployed.number == context.change_request.undoes_id:
+                continue
             if deployed.since is not None and deployed.since > context.change_request.requested_at:
                 yield Blocker.UNREVIEWED_DOWNGRADE(
                     "{deployed} was deployed to {environment} after this request was submitted, and the "

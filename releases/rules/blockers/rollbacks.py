@@ -1,4 +1,4 @@
-"""A rollback returns to an earlier good state.
+"""A rollback returns to a state that ran in the environment.
 
 It may restore the content that is deployed now only if something else may be running.
 """
@@ -7,6 +7,8 @@ from collections.abc import Iterator
 from typing import Final
 
 from releases.context.change import ChangeContext
+from releases.history.restorations import Restoration
+from releases.history.rollback_links import get_rollback_url
 from releases.history.timeline import VALUES
 from releases.models import ChangeKind
 from releases.reasons import Blocker, Reason
@@ -21,47 +23,37 @@ def check_rollback(context: ChangeContext) -> Iterator[Reason]:
 
 
 def _check_earlier_state(context: ChangeContext) -> Iterator[Reason]:
-    history, release = context.past.deployments_of_items, context.release
-    names = {"release": release.version, "environment": context.environment.name}
-    earlier_values = [row.digests.get(VALUES, "") for row in history.deployments_of(release)]
-    if context.past.restore_point:
-        earlier_values.append(history.values_after(context.past.restore_point) or "")
-    digests = _get_applied_digests(context)
-    if not earlier_values:
+    restoration = context.past.restoration
+    names = {"release": context.release.version, "environment": context.environment.name}
+    if restoration is None:
         yield Blocker.INVALID_ROLLBACK(
             "A rollback must target a release that was verified in {environment} before, and {release} "
             "never was.",
             **names,
         )
-    elif not history.changes(digests):
-        if not context.past.may_have_diverged:
-            yield _explain_unchanged_digests(context)
-    elif undone := history.undone(digests):
-        subjects = {version.artifact_id: f"{version} was" for version in context.versions}
-        for pk, change in undone.items():
-            yield Blocker.INVALID_ROLLBACK(
-                "A rollback must return to an earlier good state of {environment}, but {subject} rolled "
-                "back by CR-{change_request}.",
-                subject=subjects.get(pk, "its Helm values were"),
-                change_request=change.number,
-                **names,
-            ).with_advice(_DEPLOY_AGAIN)
-    elif digests.get(VALUES, "") not in earlier_values:
+    elif retired := _list_retired(context, restoration):
+        reason = Blocker.INVALID_ROLLBACK(
+            "A rollback cannot bring back what was retired from {environment}: {artifacts}.",
+            artifacts=retired,
+            **names,
+        ).with_advice(f"Roll back again to leave it out. {_DEPLOY_AGAIN}")
+        yield reason.with_link(get_rollback_url(context.environment), "Roll back again")
+    elif _get_values(context) != restoration.state.revisions[VALUES].content:
         yield Blocker.INVALID_ROLLBACK(
             "Release {release} was never verified in {environment} with these Helm values.", **names
         ).with_advice("Submit the rollback again.")
+    elif restoration.is_redeployment and not context.past.may_have_diverged:
+        yield _explain_unchanged_digests(context)
 
 
-def _get_applied_digests(context: ChangeContext) -> dict[int, str]:
-    history = context.past.deployments_of_items
-    digests = {version.artifact_id: version.digest for version in context.versions}
-    earlier = history.deployments_of(context.release)
-    if earlier and earlier[-1].not_applied:
-        skipped = context.target.skipped_artifacts & {*earlier[-1].not_applied}
-        digests = {pk: digest for pk, digest in digests.items() if pk not in skipped}
-    if (values := history.current_digest(VALUES)) is not None:
-        digests[VALUES] = context.helm_values.digest if context.helm_values else values
-    return digests
+def _list_retired(context: ChangeContext, restoration: Restoration) -> list[str]:
+    retired = restoration.state.retired
+    return [row.artifact.display_name for row in context.versions if row.artifact_id in retired]
+
+
+def _get_values(context: ChangeContext) -> str | None:
+    own = context.helm_values
+    return own.digest if own else context.past.deployments.current_digest(VALUES)
 
 
 def _explain_unchanged_digests(context: ChangeContext) -> Reason:

@@ -44,7 +44,9 @@ from releases.rules.risks.versions import (
     find_removed_commits,
     find_removed_quarantines,
     find_retired_artifacts,
+    find_uncertain_state,
 )
+from releases.rules.rollback_effects import find_overwritten_changes, find_rolled_back_state
 from releases.rules.vulnerabilities import summarize_vulnerabilities
 
 _LAST: Final = (Risk.GATE_WARNING, Risk.MANUAL_EVIDENCE)
@@ -59,6 +61,8 @@ def find_evaluated_risks(
     quoted = {risk.params["change_request"] for risk in earlier}
     return [
         *find_not_applied(context),
+        *find_rolled_back_state(context),
+        *find_overwritten_changes(context),
         *find_partial_rollback(context),
         *find_retired_artifacts(context),
         *find_skipped_path_rules(context),
@@ -86,6 +90,7 @@ def find_evaluated_risks(
         *find_in_diff(context),
         *find_in_dry_run(context),
         *find_downgrades(context),
+        *find_uncertain_state(context),
         *find_removed_quarantines(context),
         *find_location_problems(context),
         *find_gate_warnings(context, gates),

@@ -10,24 +10,24 @@ from releases.changes.list_rows import get_change_request_url
 from releases.contents.deployed_versions import DeployedVersion
 from releases.contents.version_changes import VersionChange
 from releases.context.change import ChangeContext
-from releases.models import ChangeKind
+from releases.models.environment_state import UNCERTAIN_OUTCOMES
 from releases.reasons import Reason, Risk
 
 
 def find_partial_rollback(context: ChangeContext) -> Iterator[Reason]:
-    if context.change_request.kind != ChangeKind.ROLLBACK:
+    restoration = context.past.restoration
+    if restoration is None:
         return
-    history, environment = context.past.deployments, context.environment.name
-    digests = {version.artifact_id: version.digest for version in context.versions}
-    for item in history.left_behind(digests, restorable=False):
+    environment = context.environment.name
+    for item in restoration.find_left_behind(restorable=False):
         yield Risk.PARTIAL_ROLLBACK(
             "{artifact} stays at {version}, because it has no earlier version to restore.",
             artifact=item.name,
             version=item.label,
         )
-    if skipped := history.find_skipped(digests):
+    if skipped := restoration.skipped:
         yield Risk.SKIPPED_VERSIONS("This rollback goes back past {versions}.", versions=skipped)
-    if items := history.left_behind(digests):
+    if items := restoration.find_left_behind(restorable=True):
         risk = Risk.PARTIAL_ROLLBACK(
             "This rollback undoes only a part of a change, and keeps {versions}. To restore everything, "
             "select Roll back on the environment's page, or run gatehouse rollback.",
@@ -39,16 +39,35 @@ def find_partial_rollback(context: ChangeContext) -> Iterator[Reason]:
 
 def find_retired_artifacts(context: ChangeContext) -> Iterator[Reason]:
     """The history is loaded only for content that was deployed once, and is absent now."""
-    for version in (step.to for step in context.steps if not step.present):
+    for version in (step.to for step in context.steps if step.deployed_id is None):
         if any(row.deployed_at for row in context.past.outcomes.of(version)):
-            history = context.past.deployments_of_items
+            history = context.past.deployments
             if version.artifact_id in history.retired:
                 yield Risk.RETIRED_ARTIFACT(
                     "This brings back {artifact}, which was retired from {environment} at version {version}.",
                     artifact=version.artifact.display_name,
                     environment=context.environment.name,
-                    version=history.current_items[version.artifact_id].label,
+                    version=history.retired[version.artifact_id].label,
                 ).serious()
+
+
+def find_uncertain_state(context: ChangeContext) -> Iterator[Reason]:
+    """Name the latest attempt at other versions. Only a rollback is about one that is still running."""
+    undoes = context.change_request.undoes_id
+    attempts = [
+        row
+        for row in context.possible_versions
+        if row.outcome in UNCERTAIN_OUTCOMES or (row.number == undoes and not row.is_certain)
+    ]
+    attempts = [row for row in attempts if row.version not in context.versions]
+    if not attempts:
+        return
+    number = max(row.number for row in attempts)
+    yield Risk.UNCERTAIN_STATE(
+        "CR-{change_request} has not succeeded, and may have deployed {versions}.",
+        change_request=number,
+        versions=sorted(str(row.version) for row in attempts if row.number == number),
+    ).with_link(get_change_request_url(number), f"View CR-{number}")
 
 
 def find_downgrades(context: ChangeContext) -> Iterator[Reason]:

@@ -34,6 +34,7 @@ from releases.actions.add_evidence import add_evidence
 from releases.model_review.comparison.datasets import Dataset, DatasetDigest
 from tests.releases.model_review.test_comparison import mark_deployed, model
 from tests.releases.model_review.test_data_changes import ONE, TWO, lock
+from tests.support.state_history import forget_history
 
 NOW = "2026-11-01T00:00:00Z"
 
@@ -232,6 +233,7 @@ def test_version_is_replaced_only_by_successful_deployment(scene):
     second = mark_deployed(scene, trained(scene))
     assert states(get_lineage(scene, version)) == {first.change_request.label: "replaced"}
     type(second).objects.filter(pk=second.pk).update(state=DeploymentState.FAILED)
+    forget_history()
     assert states(get_lineage(scene, version)) == {first.change_request.label: "serving"}
 
 
@@ -240,6 +242,7 @@ def test_later_failed_attempt_does_not_hide_live_deployment(scene):
     first = mark_deployed(scene, version)
     again = mark_deployed(scene, release=first.change_request.release)
     type(again).objects.filter(pk=again.pk).update(state=DeploymentState.FAILED)
+    forget_history()
     assert states(get_lineage(scene, version)) == {first.change_request.label: "serving"}
 
 

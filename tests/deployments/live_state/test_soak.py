@@ -33,6 +33,7 @@ def deploy_to_staging(scenario, hours_ago, release=None, *versions, **options):
     )
     when = timezone.now() - timedelta(hours=hours_ago)
     Deployment.objects.filter(change_request=request).update(started_at=when, finished_at=when)
+    request.states.update(started_at=when, finished_at=when)
     ChangeRequest.objects.filter(pk=request.pk).update(deployed_at=when)
     return request.release
 
@@ -71,7 +72,7 @@ def test_soak_time_resumes_after_redeployment(soaking):
     deploy_to_staging(soaking, 25)
     deploy_to_staging(soaking, 8, release, kind="rollback")
     assert gate(soaking, release).outcome == "inconclusive"
-    Deployment.objects.filter(change_request__kind="rollback").update(
+    soaking.staging.states.filter(cause="rollback").update(
         finished_at=timezone.now() - timedelta(hours=10)
     )
     request = ChangeRequest.objects.get(environment=soaking.production)

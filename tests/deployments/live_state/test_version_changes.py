@@ -144,13 +144,12 @@ def test_changes_to_other_artifacts_keep_approval(governed):
     assert reevaluated(waiting).state == "scheduled"
 
 
-@pytest.mark.reasons("skipped_versions")
-def test_newer_deployment_invalidates_rollback_approval(governed):
+def test_newer_deployment_supersedes_approved_rollback(governed):
     first = deploy(governed, governed.version())
     deploy(governed, governed.version())
     rollback = schedule_for_tonight(governed, release=first.release, kind="rollback")
     deploy(governed, governed.version())
-    assert reevaluated(rollback).state == "awaiting_approval"
+    assert reevaluated(rollback).state == "superseded"
 
 
 def test_statement_loaded_before_hotfix_cannot_be_approved(governed):

@@ -23,7 +23,7 @@ def add_metrics(world, version, *, minutes_ago, **values):
 def deploy(world, version, *, minutes_ago):
     request = world.deployed(world.request(world.release(version)))
     at = timezone.now() - timedelta(minutes=minutes_ago)
-    request.deployments.update(finished_at=at)
+    request.states.update(finished_at=at)
 
 
 @pytest.fixture

@@ -8,11 +8,11 @@ from django.utils import timezone
 from assurance.point_in_time.history import EventHistory
 from assurance.point_in_time.past_deployments import get_past_deployment
 from audit.models import Event
-from catalog.errors import NotPermitted
+from catalog.errors import InvalidInput, NotPermitted
 from deployments.live_state.rollback import roll_back
-from deployments.live_state.version_history import spans_in
 from models_registry.models import Finding
 from releases.actions.submit import submit
+from releases.contents.deployed_versions import spans_in
 from tests.deployments.sources.team import API, PAGE, SnapshotTeam
 
 
@@ -87,8 +87,7 @@ def test_source_of_retired_artifact_may_stop(team, wait):
     assert (team.findings, team.health) == ([], "in_sync")
 
 
-@pytest.mark.reasons("retired_artifact")
-def test_rollback_that_restores_retired_artifact_needs_approval(db):
+def test_pending_rollback_does_not_bring_back_retired_artifact(db):
     team = SnapshotTeam(rollback={"approvals": []})
     team.deploy("api", "worker")
     team.deploy("api")
@@ -97,31 +96,39 @@ def test_rollback_that_restores_retired_artifact_needs_approval(db):
 
     team.retire("worker")
 
-    assert team.refresh(request).state == "awaiting_approval"
-    assert "was retired, and returns at" in team.get_page()
-    assert "This brings back worker" in team.read(request, team.cai)
-    team.ship(request)
-    assert list_deployed(team) == ["api", "worker"]
+    assert "cannot bring back what was retired" in team.refresh(request).blocking[0]
+    assert "stays retired" in team.get_page()
+    team.ship(roll_back(team.production, reason="Errors.", by=team.ann))
+    assert list_deployed(team) == ["api"]
+    assert team.refresh(request).state == "superseded"
 
 
-@pytest.mark.parametrize("kind", ["promotion", "rollback"])
-def test_author_does_not_bring_artifact_back_alone(db, kind):
+@pytest.mark.reasons("retired_artifact")
+def test_author_does_not_bring_artifact_back_alone(db):
     team = SnapshotTeam(size=2)
     team.deploy("api")
     team.retire("api")
-    request = submit(
-        team.last_request.release, team.production, kind=kind, reason="Needed.", by=team.ci
-    )
+    with pytest.raises(InvalidInput, match="cannot bring back what was retired"):
+        team.roll_back(team.last_request, by=team.ci)
+
+    request = submit(team.last_request.release, team.production, reason="Needed.", by=team.ci)
+
+    assert "This brings back api" in team.read(request, team.ann)
     with suppress(NotPermitted):
         assert team.approve(request, team.ben) == "awaiting_approval"
     team.ship(request)
 
 
+@pytest.mark.parametrize("is_named", [False, True])
 @pytest.mark.parametrize("requester", ["ann", "ben"])
-def test_team_of_two_can_roll_back_to_retired_artifact(db, requester):
+def test_team_of_two_rolls_back_without_retired_artifact(db, requester, is_named):
     team = SnapshotTeam(size=2)
-    team.deploy("api", "worker")
+    api, _ = team.deploy("api", "worker")
+    release = team.last_request.release if is_named else None
     team.deploy("api")
     team.retire("worker")
-    team.ship(roll_back(team.production, reason="Errors.", by=getattr(team, requester)))
-    assert list_deployed(team) == ["api", "worker"]
+
+    by = getattr(team, requester)
+    team.ship(roll_back(team.production, reason="Errors.", release=release, by=by))
+
+    assert [row["digest"] for row in team.get()["should_run"]] == [api.digest]

@@ -113,13 +113,13 @@ def test_rollback_goes_through_the_stages_in_reverse_and_each_needs_approval(fle
     deploy(third, "failed")
     sweep()
     roll_back_train(train, reason="Errors.", by=fleet.omar)
-    for member in (second, first):
+    for member in (third, second, first):  # the failed one may have been partly deployed
         sweep()
         [rollback] = open_rollbacks()
         assert (rollback.environment, rollback.requested_by) == (member.environment, fleet.omar)
         assert not try_to_start(rollback)
         deploy_and_sweep(fleet.payments.approve(rollback, "sofia"))
-        assert state_of(member) == "rolled_back"
+        assert state_of(member) == ("failed" if member is third else "rolled_back")
     assert state_of(train) == "rolled_back"
     assert [get_deployed_state(row.environment_id).release for row in fleet.requests] == before
     erase(fleet.omar)

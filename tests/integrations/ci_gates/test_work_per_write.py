@@ -20,9 +20,9 @@ EXPECTED = {
     "comment": (0, 7, []),
     "first approval": (1, 38, []),
     "last approval": (1, 42, ["deployments.carry_out"]),
-    "start": (1, 79, []),  # eleven of them write the change record
+    "start": (1, 88, []),  # eleven of them write the change record, and nine the state
     "gate": (1, 65, []),
-    "result": (0, 37, ["releases.reevaluate"]),
+    "result": (0, 42, ["releases.reevaluate"]),
 }
 
 

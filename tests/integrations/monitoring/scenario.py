@@ -16,7 +16,7 @@ from integrations.monitoring.queue import get_due_rules
 from integrations.monitoring.spec import RuleSpec
 from integrations.monitoring.tasks import check
 from releases.actions.add_evidence import add_evidence
-from releases.models import ChangeRequest, Evidence
+from releases.models import ChangeRequest, EnvironmentState, Evidence
 from tests import factories
 from tests.deployments.scenario import DeploymentScenario, run
 
@@ -44,6 +44,7 @@ def pass_time(hours):
     for model, fields in (
         (Evidence, ["added_at"]),
         (ChangeRequest, ["deployed_at"]),
+        (EnvironmentState, ["started_at", "finished_at"]),
         (MonitoringRule, ["created_at", "checked_at", "next_check_at"]),
     ):
         model.objects.update(**{name: F(name) - timedelta(hours=hours) for name in fields})

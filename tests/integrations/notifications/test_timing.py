@@ -9,10 +9,13 @@ from django.urls import reverse
 from django.utils import timezone
 
 from catalog.actions.update_user import update_user
+from catalog.models import get_system_user
 from catalog.zones import format_time
+from deployments.live_state.rollback import roll_back
 from integrations.notifications.actions.set_preferences import set_notification_preferences
 from integrations.notifications.actions.subscribe import subscribe
 from integrations.notifications.models import Delivery, Frequency, Subscription
+from releases.actions.reevaluate import reevaluate
 from releases.actions.reschedule import reschedule
 from tests.integrations.notifications.helpers import advance_time, queue_all, queue_and_send
 
@@ -116,3 +119,15 @@ def test_times_are_local_in_own_email_and_utc_in_chat(world, secrets, receiver):
     queue_and_send()
     assert format_time(request.not_before.astimezone(LOS_ANGELES)) in mail.outbox[0].body
     assert format_time(request.not_before) in receiver.received[0][1].decode()
+
+
+def test_requester_learns_at_once_that_a_rollback_was_superseded(world):
+    set_notification_preferences(events=[], pace="daily", by=world.priya)
+    world.deployed(), world.deployed()
+    rollback = roll_back(world.staging, reason="Errors.", by=world.priya)
+    fix = world.deployed()
+    reevaluate(rollback.number, by=get_system_user())
+    queue_and_send()
+    [message] = (row for row in mail.outbox if row.to == [world.priya.email])
+    assert f"{fix.label} has superseded this rollback" in message.body
+    assert "/environments/staging/?rollback=default" in message.body

@@ -111,7 +111,7 @@ def test_unobserved_release_is_not_called_running_after_a_failure(world, as_):
     release = world.deployed().release
     world.deployed(result="failed")
     text = re.sub(r"<[^>]+>", "", as_("vera").get(STAGING).text)
-    assert f"deployed {release.version}" in text
+    assert "Unknown state" in text
     assert f"running {release.version}" not in text
 
 

@@ -218,7 +218,7 @@ def test_rollback_and_rolled_back_request_link_to_each_other(world, as_):
         as_("vera").get(get_change_request_url(item.number)) for item in (first, second, rollback)
     ]
     texts = [" ".join(page.content.decode().split()) for page in pages]
-    assert ["Rollback request:" in item for item in texts] == [False, True, True]
+    assert ["Rollback request:" in item for item in texts] == [True, True, True]
     assert (
         f'Rollback request: <a href="{get_change_request_url(rollback.number)}">{rollback.label}</a>.'
         in texts[1]

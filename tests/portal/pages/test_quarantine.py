@@ -53,9 +53,9 @@ def test_quarantined_release_is_not_offered_for_deployment_or_rollback(world, ru
     client, slug = as_("priya"), world.project.slug
     staging = reverse("deployments:environment", args=[slug, "staging"])
     release = reverse("releases:release", args=[slug, running.version])
-    assert "kind=rollback" in page_text(client.get(staging))
+    assert "?rollback=CR-" in page_text(client.get(staging))
     add_quarantine(running, reason=REASON, by=world.sofia)
-    assert "kind=rollback" not in page_text(client.get(staging))
+    assert "?rollback=CR-" not in page_text(client.get(staging))
     assert "New change request" not in page_text(client.get(release))
 
 

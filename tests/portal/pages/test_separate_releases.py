@@ -6,14 +6,16 @@ import pytest
 from django.db import connection, transaction
 
 from deployments.findings.transitions import open_finding
-from deployments.live_state.deployed_versions import get_deployed_state, get_effective_deployments
-from deployments.live_state.rollback import find_rollback_release, get_active_pin, roll_back
+from deployments.live_state.deployed_versions import get_deployed_state
+from deployments.live_state.rollback import get_active_pin, roll_back
 from deployments.models import Deployment
 from models_registry.models import Severity
 from portal.change_requests.detail import ChangeRequestDetail
 from releases.history import DeploymentHistory
+from releases.history.rollback_planner import plan_rollback
 from releases.models import ChangeRequest
 from tests.assurance.point_in_time.test_point_in_time import deployed_versions, get_state_at
+from tests.support.state_history import forget_history
 
 
 def deploy(world, *artifacts):
@@ -40,11 +42,11 @@ def test_rarely_released_artifact_stays_in_the_deployed_state(world):
     runs = {run.artifact: run.number for run in get_deployed_state(world.staging.pk).runs}
     assert runs == {"worker": rare.number, "payments-api": last.number}
     assert set(deployed_versions(get_state_at(world))) == set(runs)
-    assert Deployment.objects.filter(replaced_by=None).count() == 2
+    assert world.staging.state_items.filter(ended_by=None).count() == 2
 
 
 @pytest.mark.slow
-def test_history_is_the_same_with_runtime_migrated_or_no_replacement_marks(world):
+def test_history_is_the_same_when_backfilled_with_or_without_replacement_marks(world):
     for artifacts in ("ab", "a", "c", "b", "a", "abc", "b"):
         deploy(world, *(f"part-{artifact}" for artifact in artifacts))
 
@@ -52,12 +54,13 @@ def test_history_is_the_same_with_runtime_migrated_or_no_replacement_marks(world
         ids = [None, *Deployment.objects.values_list("pk", flat=True)]
         return [get_deployed_state(world.staging.pk, before=deployment_id) for deployment_id in ids]
 
-    marks, marked = list(Deployment.objects.values_list("replaced_by")), get_history()
-    Deployment.objects.update(replaced_by=None)
-    assert get_history() == marked
+    recorded = get_history()
+    forget_history()
+    assert get_history() == recorded
+    forget_history()
     with connection.cursor() as cursor:
         cursor.execute(import_module("deployments.migrations.0013_replaced_deployments").MARK)
-    assert list(Deployment.objects.values_list("replaced_by")) == marks
+    assert get_history() == recorded
 
 
 @pytest.mark.slow
@@ -97,12 +100,15 @@ def test_rollback_marks_the_original_deployment_and_its_redeployment(world):
 def test_release_that_only_adds_an_artifact_has_no_rollback_target(world):
     deploy(world, "payments-api")
     same = deploy(world, "payments-api").release.artifact_versions.get()
-    world.deployed(world.request(world.release(same, world.version("worker"))))
-    assert find_rollback_release(DeploymentHistory.load(world.staging.pk)) is None
+    worker = world.version("worker")
+    type(worker).objects.filter(pk=worker.pk).update(commit=same.commit)
+    world.deployed(world.request(world.release(same, worker)))
+    assert plan_rollback(DeploymentHistory.load(world.staging.pk)) is None
 
 
-def test_older_version_of_an_unbound_artifact_does_not_reappear(world):
-    deployed = [deploy(world, *item) for item in (("worker", "old"), ("old",), ("payments-api",))]
-    ids = [item.deployments.get().pk for item in deployed]
-    bound = {"worker", "payments-api"}
-    assert get_effective_deployments(world.staging.pk, bound=bound, since=ids[-1]) == set(ids)
+def test_unbound_artifact_that_an_earlier_release_dropped_does_not_reappear(world):
+    old, last = deploy(world, "old"), deploy(world, "payments-api")
+    old.deployments.update(replaced_by=last.deployments.get().pk)
+    forget_history()
+    assert set(get_deployed_state(world.staging.pk).by_artifact) == {"payments-api"}
+    assert len(DeploymentHistory.load(world.staging.pk).current_items) == 1

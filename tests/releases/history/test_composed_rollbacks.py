@@ -10,7 +10,7 @@ from django.utils import timezone
 
 from catalog.errors import AlreadyExists, InvalidInput, NotPermitted
 from catalog.models import get_system_user
-from deployments.live_state.rollback import find_approved_release, roll_back
+from deployments.live_state.rollback import plan_redeployment, roll_back
 from releases.actions.add_evidence import add_evidence
 from releases.actions.add_quarantine import add_quarantine
 from releases.actions.reevaluate import reevaluate
@@ -86,7 +86,7 @@ def test_dialog_lists_each_item_and_creates_no_release(scenario, deploy, past, c
     )
     client.force_login(factories.person("priya"))
     page = client.get(PAGE).text
-    for text in ("8 → 7", "1.5.0 → 1.4.0", "stays at 9 (no earlier version", "Partly roll back to"):
+    for text in ("8 → 7", "1.5.0 → 1.4.0", "stays at 9 (no earlier version"):
         assert text in page
     with pytest.raises(NotPermitted):
         roll_back(scenario.staging, reason="It fails.", by=factories.person("vera"))
@@ -133,6 +133,7 @@ def test_composed_release_only_restores_its_own_environment(scenario, deploy, pa
     assert "another environment" in scenario.submit(**elsewhere).blocking[0]
 
 
+@pytest.mark.reasons("skipped_versions")
 def test_quarantine_of_a_source_blocks_the_rollback_and_the_next_one_skips_it(
     scenario, past, client
 ):
@@ -209,8 +210,8 @@ def test_each_source_must_have_met_the_prerequisites(scenario, deploy):
 def test_approved_state_is_composed_after_a_failed_deployment(scenario, deploy, past):
     deploy(scenario.version(version="1.4.0"))
     deploy(scenario.model(), result="failed")
-    plan = find_approved_release(scenario.staging, {"fraud-model"})
-    assert contents(deploy(release=plan, kind="rollback", keep_values=True)) == {"7", "1.4.0"}
+    plan = plan_redeployment(scenario.staging, {"fraud-model"})
+    assert contents(deploy(release=plan, kind="rollback")) == {"7", "1.4.0"}
     deploy(scenario.model(), result="failed")
     quarantine(past.bad.release)
     with pytest.raises(Quarantined):

@@ -22,18 +22,32 @@ def rollback(scenario, **fields):
     return roll_back(scenario.staging, reason="It fails.", by=factories.person("priya"), **fields)
 
 
+def get_risks(request):
+    return {risk["code"]: risk["severity"] for risk in request.risks}
+
+
+@pytest.mark.reasons("rolled_back_state")
 @pytest.mark.parametrize("undone_by", ["rollback", "promotion", "emergency"])
-def test_undone_release_is_not_a_rollback_target(scenario, deploy, undone_by):
+def test_returning_to_an_undone_release_is_a_serious_risk(scenario, deploy, undone_by):
     good, bad = deploy(), deploy()
-    rollback_request = deploy(release=good.release, kind=undone_by, incident="INC-1")
-    with pytest.raises(InvalidInput, match=f"rolled back by {rollback_request.label}"):
-        scenario.submit(release=bad.release, kind="rollback")
-    with pytest.raises(InvalidState):
-        rollback(scenario)
+    undo = deploy(release=good.release, kind=undone_by, incident="INC-1")
     check = simulate_change_request(
         bad.release, scenario.staging, kind="rollback", by=factories.person("priya")
     )
-    assert "earlier good state" in check.blocking[0]
+    assert "rolled_back_state" in [risk.code for risk in check.find_risks()]
+    request = scenario.submit(release=bad.release, kind="rollback")
+    assert get_risks(request)["rolled_back_state"] == "serious"
+    assert f"rolled back by {undo.label}" in str(request.risks)
+
+
+@pytest.mark.reasons("invalid_rollback")
+def test_rolled_back_release_is_never_the_default(scenario, deploy):
+    good, _ = deploy(), deploy()
+    deploy(request=rollback(scenario))
+    with pytest.raises(InvalidState):
+        rollback(scenario)
+    with pytest.raises(InvalidInput, match="already deployed"):
+        rollback(scenario, to=good.label)
 
 
 def test_new_label_and_release_do_not_hide_rolled_back_content(scenario, deploy):
@@ -41,8 +55,7 @@ def test_new_label_and_release_do_not_hide_rolled_back_content(scenario, deploy)
     deploy(broken)
     deploy(release=good.release, kind="rollback")
     relabelled = scenario.version(version="0.0.1", digest=broken.digest)
-    with pytest.raises(InvalidInput, match="earlier good state"):
-        scenario.submit(relabelled, kind="rollback")
+    assert "rolled_back_state" in get_risks(scenario.submit(relabelled, kind="rollback"))
 
 
 def test_rollback_skips_bad_content_that_was_deployed_in_two_releases(scenario, deploy):
@@ -59,14 +72,13 @@ def test_rollback_skips_bad_content_that_was_deployed_in_two_releases(scenario, 
         rollback(scenario, artifact="unknown")
 
 
-def test_queued_rollback_is_blocked_when_history_moves_past_its_target(scenario, deploy):
+def test_queued_rollback_is_superseded_when_history_moves_past_its_target(scenario, deploy):
     oldest, middle, _ = deploy(), deploy(), deploy()
     first = scenario.request(release=oldest.release, kind="rollback")
     second = scenario.request(release=middle.release, kind="rollback")
     deploy(request=first)
     assert run(second) is None
-    assert second.state == "blocked"
-    assert f"rolled back by {first.label}" in " ".join(second.blocking)
+    assert second.state == "superseded"
 
 
 def test_current_release_is_a_rollback_target_only_after_a_failed_deployment(scenario, deploy):
@@ -94,17 +106,17 @@ def test_release_that_reverted_one_artifact_can_be_rolled_back_as_a_whole(scenar
     good = deploy(scenario.version(), scenario.version("values", kind="file"))
     bad = deploy(scenario.version(), values)
     assert deploy(request=rollback(scenario)).release == good.release
-    with pytest.raises(InvalidInput, match="earlier good state"):
-        scenario.submit(release=bad.release, kind="rollback")
+    assert "rolled_back_state" in get_risks(scenario.submit(release=bad.release, kind="rollback"))
 
 
-def test_environment_page_offers_only_earlier_good_states(scenario, deploy, client):
+def test_environment_page_tells_good_states_from_rolled_back_ones(scenario, deploy, client):
     oldest, good, bad = deploy(), deploy(), deploy()
     deploy(request=rollback(scenario))
     client.force_login(factories.person("priya"))
     page = client.get("/projects/payments/environments/staging/").content.decode()
-    offered = [f"release={request.release_id}&amp;" in page for request in (oldest, good, bad)]
+    offered = [f">Roll back to {request.release}</a>" in page for request in (oldest, good, bad)]
     assert offered == [True, False, False]
+    assert f">Return to {bad.release}</a>" in page
 
 
 def test_failed_rollback_can_be_retried(scenario, deploy):

@@ -28,6 +28,7 @@ from report_formats.errors import EvidenceRefused
 from tests import factories
 from tests.releases.cyclonedx_schema import find_schema_errors
 from tests.releases.model_card_scenario import CONTENT
+from tests.releases.model_review.test_comparison import mark_deployed
 
 
 def event_descriptions(version):
@@ -371,9 +372,7 @@ def test_overdue_includes_only_latest_and_deployed_versions(cards):
 
 
 def serve(cards, card):
-    request = cards.scene.request(cards.scene.release(card.artifact_version, tested=False))
-    fields = {"state": "deployed", "deployed_at": timezone.now()}
-    type(request).objects.filter(pk=request.pk).update(**fields)
+    mark_deployed(cards.scene, card.artifact_version)
 
 
 # Gates

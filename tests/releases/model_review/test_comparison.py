@@ -7,6 +7,7 @@ from decimal import Decimal
 import pytest
 from django.utils import timezone
 
+from deployments.lifecycle.state_history import record_history
 from deployments.models import Deployment, DeploymentState
 from models_registry.actions.create_registry import RegistrySpec, create_registry
 from models_registry.display.metric_names import get_metric_direction
@@ -89,6 +90,7 @@ def mark_deployed(scene, *versions, release=None):
     )
     request.state, request.deployed_at = "deployed", timezone.now()
     request.save()
+    record_history(environment.pk)
     return deployment
 
 

@@ -24,6 +24,7 @@ from tests.releases.model_review.test_comparison import (
     model,
     request_with_gates,
 )
+from tests.support.state_history import forget_history
 
 LIVE = {"environment": "staging", "auc": 0.759}
 FLAG = "it no longer uses production monitoring reports"
@@ -146,6 +147,7 @@ def test_a_report_during_the_rollout_does_not_replace_the_evaluation(scene):
     champion = model(scene, 0.781)
     rollout = Deployment.objects.filter(pk=mark_deployed(scene, champion).pk)
     rollout.update(state=DeploymentState.RUNNING, finished_at=None)
+    forget_history()
     assert scene.evidence(champion, LIVE).is_monitoring
     rollout.update(state=DeploymentState.SUCCEEDED, finished_at=timezone.now())
     assert get_auc_row(model(scene, 0.8)).champion == "0.781"

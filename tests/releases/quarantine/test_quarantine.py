@@ -16,6 +16,7 @@ from releases.actions.remove_quarantine import remove_quarantine
 from releases.errors import AlreadyQuarantined, QuarantineAlreadyRemoved, Quarantined
 from tests.releases.scenario import in_an_hour
 from tests.support.cached_fixtures import cached_fixture
+from tests.support.state_history import record_success
 
 pytestmark = pytest.mark.core
 
@@ -93,13 +94,9 @@ def test_quarantine_applies_to_release_with_same_content(no_approvals):
 
 
 def test_cannot_roll_back_to_quarantined_release(no_approvals):
-    from releases.workflow.transitions import mark_deployed, mark_deploying, mark_verifying  # noqa: PLC0415 -- what a worker does
-
     first, second = no_approvals.request(), no_approvals.request()
     for request in (first, second):
-        for step in (mark_deploying, mark_verifying):
-            step(request, by=get_system_user())
-        mark_deployed(request, by=get_system_user(), what="it runs")
+        record_success(request)
     add_quarantine(first.release, reason=REASON, by=no_approvals.priya)
     with pytest.raises(Quarantined):
         no_approvals.request(first.release, kind="rollback")

@@ -8,6 +8,7 @@ from assurance.point_in_time.history import EventHistory
 from assurance.point_in_time.past_deployments import get_past_deployment
 from audit.models import Event
 from deployments.actions.remove_binding import remove_binding
+from deployments.actions.retire_artifact import retire_artifact
 from deployments.clients.cluster import ClusterRejected, ClusterUnavailable
 from deployments.live_state.deployed_versions import get_deployed_state
 from deployments.models import Deployment, DeploymentState, DeploymentStep, StepState
@@ -66,16 +67,15 @@ def test_point_in_time_view_includes_model_after_image_only_deployment(bundle):
     assert {item.version.artifact.name for item in past.runs} == {"payments-api", "fraud-model"}
 
 
-def test_unbound_artifact_leaves_deployed_state_after_retention(bundle, monkeypatch):
-    monkeypatch.setattr(
-        "deployments.lifecycle.transitions.MAX_DEPLOYMENTS_TO_KEEP_UNBOUND_ARTIFACT", 1
-    )
+def test_unbound_artifact_stays_deployed_until_it_is_retired(bundle):
     run(bundle.request(bundle.version()))
     assert "fraud-model" in get_deployed_state(bundle.staging.pk).by_artifact
     remove_binding(
         bundle.staging, bundle.staging.target.bindings.get(workload="fraud").pk, by=bundle.oskar
     )
     run(bundle.request(bundle.version()))
+    assert "fraud-model" in get_deployed_state(bundle.staging.pk).by_artifact
+    retire_artifact(bundle.staging, artifact="fraud-model", reason="Stopped.", by=bundle.oskar)
     assert set(get_deployed_state(bundle.staging.pk).by_artifact) == {"payments-api"}
 
 

@@ -6,9 +6,8 @@ import pytest
 from django.utils import timezone
 
 from catalog.errors import InvalidInput, NotPermitted
-from catalog.models import Environment, get_system_user
+from catalog.models import Environment
 from deployments.live_state.gate_recheck import find_failing_gates
-from deployments.models import Deployment
 from releases.actions.waive import waive_gate
 from releases.errors import NotAnApprover
 from releases.models import BaselinePolicy
@@ -16,7 +15,6 @@ from releases.policy.baselines.effective import get_effective_policy, get_evalua
 from releases.policy.document import Policy
 from releases.simulation.dry_run import simulate_change_request
 from releases.simulation.policy_replay import replay_policy
-from releases.workflow import transitions
 from tests.releases.policy.baselines.helpers import (
     RISK,
     add_baseline,
@@ -36,23 +34,13 @@ from tests.releases.scenario import (
     policy_document,
 )
 from tests.support.cached_fixtures import cached_fixture
+from tests.support.state_history import record_success
 
 PATCHES = {"largest_jump": "patch"}
 
 
 def deploy(scene, request):
-    transitions.mark_deploying(request, by=get_system_user())
-    transitions.mark_verifying(request, by=get_system_user())
-    transitions.mark_deployed(request, by=get_system_user(), what="it runs")
-    now = timezone.now()
-    Deployment.objects.create(
-        change_request=request,
-        environment=request.environment,
-        state="succeeded",
-        give_up_at=now,
-        lease_until=now,
-        finished_at=now,
-    )
+    record_success(request)
     return request
 
 

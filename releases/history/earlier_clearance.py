@@ -1,4 +1,7 @@
-"""The earlier deployment that a rollback returns to."""
+"""The earlier request whose clearance gives a rollback its exemptions.
+
+The planner decides what a rollback restores. This decides whether exactly that content was cleared before.
+"""
 
 from collections.abc import Mapping, Sequence
 
@@ -12,7 +15,7 @@ from releases.contents.skipped_artifacts import find_skipped_artifacts
 from releases.models import ChangeKind, ChangeRequest, ReleaseItem
 
 
-def find_restored_request(
+def find_cleared_request(
     change_request: ChangeRequest,
     versions: Sequence[ArtifactVersion],
     by_source: Mapping[int, ChangeRequest],

@@ -1,0 +1,138 @@
+"""The contents of an environment's rollback dialog."""
+
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from itertools import islice
+from typing import Final, NamedTuple
+
+from catalog.errors import DomainError
+from common.text_lists import join_first
+from deployments.live_state.rollback import plan_named_rollback
+from releases.history import DeployedChange, DeploymentHistory
+from releases.history.rollback_planner import plan_rollback
+from releases.history.rollback_plans import RollbackPlan, is_state_quarantined
+from releases.history.timeline import VALUES, State
+from releases.models import AttemptOutcome
+from releases.policy.baselines.effective import EffectivePolicy
+from releases.policy.guarded_paths import find_rollback_warnings
+
+MAX_CHOICES: Final = 10
+
+
+class StateChoice(NamedTuple):
+    after: DeployedChange
+    is_good: bool
+
+
+@dataclass
+class RollbackDialog:
+    """The selected plan, and the other states.
+
+    Attributes:
+        to: the request whose state the user chose; empty for the default.
+        message: what became of the last attempt, or why there is no plan.
+        effects: the name of each item, and what happens to it.
+    """
+
+    to: str
+    plan: RollbackPlan | None = None
+    message: str = ""
+    effects: list[tuple[str, str]] = field(default_factory=list)
+    warnings: list[str] = field(default_factory=list)
+    choices: list[StateChoice] = field(default_factory=list)
+    has_more: bool = False
+    is_restored: bool = False
+    """Whether the target has already returned to the planned state."""
+
+
+def build_rollback_dialog(
+    history: DeploymentHistory, policies: EffectivePolicy, *, to: str, show_all: bool
+) -> RollbackDialog:
+    dialog = RollbackDialog(to)
+    try:
+        dialog.plan = plan_named_rollback(history, to) if to else plan_rollback(history)
+    except DomainError as error:
+        dialog.message = error.message
+    if dialog.plan:
+        _describe_plan(dialog, dialog.plan, policies)
+    choices = _iter_choices(history, dialog.plan)
+    dialog.choices = list(islice(choices, None if show_all else MAX_CHOICES))
+    dialog.has_more = any(choices)
+    return dialog
+
+
+def can_restore(history: DeploymentHistory, state: State) -> bool:
+    """The current state can be restored only after an attempt to change it."""
+    if not state.sources or is_state_quarantined(history, state):
+        return False
+    return bool(history.open_attempts) or state.identity != (history.current or state).identity
+
+
+def _iter_choices(history: DeploymentHistory, plan: RollbackPlan | None) -> Iterator[StateChoice]:
+    listed = {plan.state.identity} if plan else set()
+    for state in reversed(history.states.values()):
+        if state.identity not in listed and can_restore(history, state):
+            listed.add(state.identity)
+            yield StateChoice(state.after, state.is_good())
+
+
+def _describe_plan(dialog: RollbackDialog, plan: RollbackPlan, policies: EffectivePolicy) -> None:
+    dialog.effects = [*sorted(_describe_items(plan)), *_describe_settings(plan)]
+    if plan.skipped:
+        cause = (
+            "" if dialog.to else ", because of a quarantine, a deleted model or an earlier rollback"
+        )
+        dialog.effects.append(("Skipped", f"{join_first(plan.skipped)}{cause}"))
+    dialog.warnings = find_rollback_warnings(policies, plan)
+    if plan.rolled_back_by:
+        dialog.warnings.append(
+            f"{plan.rolled_back_by.label} rolled this state back. Returning to it is a serious risk, "
+            "and needs an approver if the policy has any."
+        )
+    attempts = plan.history.open_attempts
+    if not attempts:
+        return
+    is_unchanged = all(row.outcome == AttemptOutcome.RESTORED for row in attempts)
+    dialog.is_restored = is_unchanged and plan.state is plan.history.current
+    last = f"{attempts[-1].label} ({attempts[-1].release_name})"
+    if dialog.is_restored:
+        dialog.message = (
+            f"{last} failed, and the target has already restored {plan.name}. This rollback deploys it "
+            "again. To go further back, choose another state."
+        )
+    elif plan.history.running:
+        dialog.message = f"{last} is still deploying. The rollback starts after it has ended."
+    else:
+        dialog.message = f"{last} did not succeed."
+
+
+def _describe_items(plan: RollbackPlan) -> Iterator[tuple[str, str]]:
+    history = plan.history
+    current = history.current_items
+    uncertain = {
+        pk: item for row in history.attempts for pk, item in row.items.items() if not item.ended_by
+    }
+    for pk, item in plan.items.items():
+        if pk in plan.changed:
+            yield item.name, f"{current[pk].label} → {item.label}"
+        elif pk in uncertain and uncertain[pk].label != item.label:
+            yield item.name, f"possibly {uncertain[pk].label} → {item.label}"
+        elif current[pk].label != item.label:
+            yield item.name, f"{current[pk].label} → {item.label} (same digest)"
+        else:
+            yield item.name, f"stays at {item.label}"
+    for pk, item in {**uncertain, **current}.items():
+        if pk not in plan.state.sources:
+            label = item.label if pk in current else f"possibly {item.label}"
+            yield item.name, f"stays at {label} (no earlier version to restore)"
+    for pk in plan.state.after.items.keys() & history.retired:
+        yield history.retired[pk].name, "stays retired"
+
+
+def _describe_settings(plan: RollbackPlan) -> Iterator[tuple[str, str]]:
+    attempts = [row for row in plan.history.open_attempts if row.outcome != AttemptOutcome.RESTORED]
+    after = plan.state.after
+    if VALUES in plan.changed or any(row.values != after.values for row in attempts):
+        yield "Helm values", f"return to those of {after.label}"
+    if plan.commit and (plan.changes_commit or any(row.commit != plan.commit for row in attempts)):
+        yield "Deployed commit", f"returns to {plan.commit[:8]}"

@@ -1,0 +1,219 @@
+"""Rollbacks of a team with approval rules, while deployments fail, hang and overtake them."""
+
+import re
+
+import pytest
+from django.utils import timezone
+
+from catalog.errors import InvalidInput
+from deployments.actions.submit_manual_result import submit_manual_result
+from deployments.actions.time_out_deployment import time_out_deployment
+from deployments.live_state.deployed_versions import get_deployed_state
+from deployments.live_state.rollback import get_active_pin, roll_back
+from deployments.runner.deploy import run_deployment
+from releases.actions.add_quarantine import add_quarantine
+from releases.actions.submit import submit
+from releases.errors import Quarantined, SelfApproval
+from tests import factories
+from tests.deployments.sources.team import SnapshotTeam
+from tests.releases.history.test_rollbacks import get_risks
+from tests.releases.team import Team
+from tests.support.api_clients import create_api_client
+from tests.support.state_history import forget_history
+
+pytestmark = pytest.mark.django_db
+PAGE = "/projects/orders/environments/production/"
+
+
+def ship(team, *artifacts, **fields):
+    versions = [team.build("ben", artifact=name, **fields) for name in artifacts or ["api"]]
+    return team.ship(team.request(*versions))
+
+
+def start(team):
+    request = team.request(team.build("ben"))
+    team.approve(request, team.ann)
+    run_deployment(request.number, worker="celery@one")
+    return request
+
+
+def finish(team, request, result):
+    deployment = request.deployments.get()
+    if result == "errored":
+        request.deployments.update(give_up_at=timezone.now())
+        time_out_deployment(deployment.pk)
+    else:
+        submit_manual_result(deployment.pk, result=result, comment="Ended.", by=team.ann)
+    request.refresh_from_db()
+    return request
+
+
+def request_rollback(team, **fields):
+    return roll_back(team.production, reason="Errors.", **{"by": team.ben, **fields})
+
+
+@pytest.mark.reasons("uncertain_state")
+@pytest.mark.parametrize("result", ["succeeded", "failed", "errored"])
+def test_rollback_keeps_its_approval_when_the_attempt_ends(result):
+    team = Team(size=2)
+    _, good, attempt = ship(team), ship(team), start(team)
+    rollback = request_rollback(team)
+    assert (rollback.restores, rollback.undoes) == (good.states.get(), attempt)
+    assert f"{attempt.label} has not succeeded" in team.read(rollback, team.ann)
+    team.approve(rollback, team.ann)
+
+    finish(team, attempt, result)
+
+    assert team.refresh(rollback).state == "queued"
+    assert team.ship(rollback).release == good.release
+    assert not team.refresh(good).has_been_rolled_back
+    assert team.refresh(attempt).state == {"succeeded": "rolled_back"}.get(result, result)
+    assert get_active_pin(team.production)
+
+
+def test_redeploy_link_follows_the_rollback_rules():
+    team = Team(size=2)
+    good = ship(team)
+    finish(team, start(team), "errored")
+    page = team.browser(team.ben).get(PAGE).text
+    assert re.search(rf"release={good.release_id}&amp;environment=\d+&amp;kind=rollback", page)
+    request = team.roll_back(good, by=team.ben)
+    assert team.approve(request, team.ann) == "queued"
+    team.ship(request)
+    assert not get_deployed_state(team.production.pk).doubts
+    assert get_active_pin(team.production) is None
+
+
+@pytest.mark.parametrize("result", ["failed", "errored"])
+def test_attempt_removes_no_author_from_the_next_request(result):
+    team = Team()
+    ship(team)
+    finish(team, start(team), result)
+    request = team.request(team.build("cai"))
+    assert {team.ben, team.cai} <= {row.person for row in request.contributors.all()}
+
+
+@pytest.mark.parametrize("requester", ["ann", "ben"])
+@pytest.mark.parametrize("rules", [{}, {"rollback": {"approvals": []}}])
+def test_team_of_two_returns_to_a_rolled_back_state_only_together(rules, requester):
+    team = Team(size=2, **rules)
+    good, suspect, user = ship(team), ship(team), getattr(team, requester)
+    team.ship(request_rollback(team))
+
+    request = request_rollback(team, to=suspect.release.version, by=user)
+
+    assert request.state == "awaiting_approval"
+    assert get_risks(request)["rolled_back_state"] == "serious"
+    with pytest.raises(SelfApproval):
+        team.approve(request, user)
+    assert team.ship(request).release == suspect.release
+    assert not team.refresh(good).has_been_rolled_back
+    assert team.ship(request_rollback(team)).release == good.release
+
+
+def test_copy_of_a_rolled_back_commit_needs_an_approver():
+    team = Team(rollback={"approvals": []})
+    good = ship(team)
+    settings = ship(team, digest=good.release.artifact_versions.get().digest)
+    assert team.ship(request_rollback(team)).release == good.release
+    assert team.refresh(settings).state == "rolled_back"
+    copy = team.request(*settings.release.artifact_versions.all(), kind="rollback")
+    assert copy.state == "awaiting_approval"
+
+
+def test_only_a_state_that_ran_and_is_not_quarantined_can_be_chosen():
+    team = Team()
+    old, _, failed = ship(team), ship(team), finish(team, start(team), "failed")
+    for name in (failed.label, failed.release.version, "CR-999999"):
+        with pytest.raises(InvalidInput, match=f"The latest are: .*{old.label}"):
+            request_rollback(team, to=name)
+    add_quarantine(old.release, reason="Leaks data.", by=team.admin)
+    with pytest.raises(Quarantined):
+        request_rollback(team, to=old.label)
+    assert f'rollback={old.label}"' not in team.browser(team.ben).get(PAGE).text
+
+
+def test_choosing_a_state_needs_permission():
+    team = Team()
+    old, _ = ship(team), ship(team)
+    body, url = {"reason": "Errors.", "to": old.label}, f"/api/v1{PAGE}rollback/"
+    viewer = factories.member("vic", team.project, "viewer")
+    assert create_api_client(viewer).post(url, body).status_code == 403
+    assert create_api_client(factories.person("olga")).post(url, body).status_code == 404
+    assert create_api_client(team.ben).post(url, body | {"release": "1"}).status_code == 400
+    assert create_api_client(team.ben).post(url, body).status_code == 201
+
+
+def test_dialog_submits_the_chosen_state():
+    team = Team()
+    old, _, _ = ship(team), ship(team), ship(team)
+    browser = team.browser(team.ben)
+    page = browser.get(PAGE, {"rollback": old.label}).text
+    fields = dict(re.findall(r'name="(shown|to)" value="([^"]+)"', page))
+    assert f"Roll back to {old.release}?" in browser.post(f"{PAGE}rollback/", fields).text
+    assert browser.post(f"{PAGE}rollback/", fields | {"reason": "Errors."}).status_code == 302
+    assert team.production.change_requests.get(kind="rollback").release == old.release
+
+
+@pytest.mark.parametrize("result", ["succeeded", "failed"])
+def test_fix_supersedes_the_rollback(result):
+    team = Team()
+    ship(team)
+    finish(team, start(team), result)
+    rollback = request_rollback(team)
+    ship(team)
+    assert team.refresh(rollback).state == "superseded"
+    assert f"{PAGE}?rollback=default" in team.read(rollback, team.ben)
+
+
+@pytest.mark.reasons("undoes_later_change")
+def test_rollback_that_would_undo_a_partial_fix_says_so():
+    team = Team()
+    ship(team, "api", "worker"), ship(team, "api", "worker")
+    rollback = request_rollback(team)
+    fix = ship(team, "worker")
+    assert get_risks(team.refresh(rollback))["undoes_later_change"] == "serious"
+    assert rollback.statement.document["overwritten"] == [fix.number]
+
+
+def test_history_of_an_earlier_release_gives_the_same_rollback():
+    team = Team()
+    oldest, _, _ = ship(team), ship(team), ship(team)
+    team.ship(request_rollback(team))
+    forget_history()
+    assert request_rollback(team).release == oldest.release
+
+
+def test_items_are_uncertain_until_every_source_reports_the_earlier_version():
+    team = SnapshotTeam()
+    [api] = team.deploy("api")
+    team.report(api), team.report(api, source="web-2")
+    attempt = start(team)
+    assert (team.get()["runs"], len(team.get()["doubts"])) == ([], 1)
+    finish(team, attempt, "failed")
+    team.report(api)
+    assert team.get()["uncertain"] == ["api"]
+
+    team.report(api, source="web-2")
+
+    assert (len(team.get()["runs"]), team.get()["doubts"]) == (1, [])
+    assert request_rollback(team).release == team.last_request.release
+
+
+def test_request_page_does_not_call_an_uncertain_or_retired_release_deployed():
+    team = SnapshotTeam()
+    good = ship(team)
+    assert "is deployed to production" in team.read(good, team.ann)
+    finish(team, start(team), "failed")
+    assert "may have replaced this deployment" in team.read(good, team.ann)
+    team.retire("api")
+    assert "have since been retired" in team.read(good, team.ann)
+
+
+def test_open_promotion_of_the_good_release_does_not_prevent_the_rollback():
+    team = Team()
+    good = ship(team)
+    finish(team, start(team), "failed")
+    assert submit(good.release, team.production, by=team.ci).state == "awaiting_approval"
+    rollback = team.ship(request_rollback(team))
+    assert rollback.release.content_digest == good.release.content_digest
