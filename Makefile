@@ -158,7 +158,7 @@ SOAK_RUNS ?= 60
 SOAK_SEED ?= $(shell date +%s)
 soak: dev  ## Test the guarantees with random sequences of actions: make soak SOAK_RUNS=500
 	@seed=$(SOAK_SEED); echo "gatehouse: seed $$seed"; SOAK_RUNS=$(SOAK_RUNS) SOAK_SEED=$$seed \
-	  $(PY) -m pytest tests/guarantees/test_state_machine.py
+	  $(PY) -m pytest tests/guarantees/test_state_machine.py tests/guarantees/environment_state/test_machine.py
 
 # How many times each drill kills the audit log's processes.
 GATEHOUSE_TORTURE ?= 100

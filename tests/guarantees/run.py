@@ -1,5 +1,6 @@
 """Run a state machine with a fixed seed, on its ledger's clock."""
 
+from contextlib import contextmanager
 from datetime import datetime, timedelta
 
 import hypothesis
@@ -11,16 +12,23 @@ from hypothesis.stateful import run_state_machine_as_test
 from tests.guarantees.rules.base import STEPS
 
 
-def run_machine(create_machine, *, runs, rounds=1, seed=1):
-    """Run ``runs`` new machines. Each takes every step ``rounds`` times."""
-    machines = []
-
+@contextmanager
+def use_ledger_clock(get_ledger):
     class Clock(datetime):
         @classmethod
         def now(cls, tz=None):
             """Return the ledger's time, advancing it on every call."""
-            machines[-1].ledger.now += timedelta(microseconds=1)
-            return machines[-1].ledger.now
+            get_ledger().now += timedelta(microseconds=1)
+            return get_ledger().now
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(timezone, "datetime", Clock)
+        yield
+
+
+def run_machine(create_machine, *, runs, rounds=1, seed=1):
+    """Run ``runs`` new machines. Each takes every step ``rounds`` times."""
+    machines = []
 
     def replace_machine():
         machines[:] = [create_machine()]
@@ -35,8 +43,7 @@ def run_machine(create_machine, *, runs, rounds=1, seed=1):
         report_multiple_bugs=False,
         suppress_health_check=list(hypothesis.HealthCheck),
     )
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(timezone, "datetime", Clock)
+    with use_ledger_clock(lambda: machines[-1].ledger), pytest.MonkeyPatch.context() as patch:
         # Hypothesis also draws literals from the imported modules, so the same seed would otherwise
         # give other steps depending on which tests ran before.
         patch.setattr(HypothesisProvider, "_maybe_draw_constant", lambda *args, **kwargs: None)

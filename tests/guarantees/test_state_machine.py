@@ -39,7 +39,7 @@ def test_no_action_sequence_violates_a_guarantee(db):
     assert FEATURES - set(clearances) == set(), f"Some features were never exercised: {clearances}"
 
 
-@pytest.mark.parametrize("name", ["oracle.py", "ledger.py"])
+@pytest.mark.parametrize("name", ["oracle.py", "ledger.py", "environment_state/oracle.py"])
 def test_the_oracle_imports_nothing_from_gatehouse(name):
     tree = ast.parse((Path(__file__).parent / name).read_text())
     modules = {node.module for node in ast.walk(tree) if isinstance(node, ast.ImportFrom)}
