@@ -1,0 +1,106 @@
+"""``gatehouse rollback`` on a pipeline target, whose script copies files to a directory."""
+
+import pytest
+
+from deployments.actions.set_target import TargetSpec, set_target
+from tests import factories
+from tests.integrations.cli.project import Project, get_state
+from tests.integrations.cli.test_client import checkout, git, run
+from tests.integrations.cli.test_deploy import approve_newest
+
+__all__ = ["checkout", "run"]
+
+pytestmark = pytest.mark.slow
+
+SCRIPT = """\
+set -e
+cp dist/orders.tar.gz ../server/
+grep -qv invalid settings.ini
+cp settings.ini ../server/
+"""
+
+
+class Pipeline:
+    """Builds and deploys commits. The package depends only on the application's source."""
+
+    def __init__(self, project, world):
+        self.project, self.world = project, world
+        self.server = project.checkout.parent / "server"
+        self.server.mkdir()
+
+    def ship(self, version, *, source, settings, status=0):
+        project = self.project
+        for path, text in {
+            "app.txt": source,
+            "settings.ini": settings,
+            "deploy.sh": SCRIPT,
+        }.items():
+            project.write(text, path)
+            git(project.checkout, "add", path)
+        project.commit(version)
+        project.write(source)
+        options = ("--artifact", "dist/orders.tar.gz", "--report", "report.xml")
+        project.cli(version, "ship", "production", *options)
+        return self.run_job(status)
+
+    def roll_back(self, *options):
+        result = self.project.run("rollback", "production", "--reason", "Errors.", *options)
+        assert result.returncode == 0, result.stdout + result.stderr
+        return self.run_job()
+
+    def run_job(self, status=0):
+        """Approve the newest request, and deploy it from the commit that Gatehouse names."""
+        project, request = self.project, approve_newest()
+        job = self.world.ci.get(f"/api/v1/change-requests/{request.number}/pipeline-run/").json()
+        project.write(git(project.checkout, "show", f"{job['commit']}:app.txt"))
+        options = ("--request", request.label, "--timeout", "0", "--verify", "dist/*")
+        project.cli(
+            job["commit"], "deploy", "production", *options, "--", "sh", "deploy.sh", status=status
+        )
+        return request
+
+    def read_server(self):
+        return [path.read_text().strip() for path in sorted(self.server.iterdir())]
+
+
+@pytest.fixture
+def pipeline(run, checkout, world):
+    production = world.project.environments.get(name="production")
+    set_target(production, TargetSpec(executor="pipeline"), by=factories.admin())
+    world.policy("production", environment="production")
+    pipeline = Pipeline(Project(run, checkout, production), world)
+    pipeline.ship("1.0", source="first", settings="workers=1")
+    return pipeline
+
+
+def test_rollback_after_a_script_stopped_halfway(pipeline):
+    good = pipeline.ship("1.1", source="second", settings="workers=2")
+    pipeline.ship("1.2", source="third", settings="invalid", status=1)
+    assert pipeline.read_server() == ["third", "workers=2"]
+
+    pipeline.roll_back()
+
+    assert pipeline.read_server() == ["second", "workers=2"]
+    assert get_state(good) == "deployed"
+
+
+def test_rollback_of_a_commit_that_changed_only_settings(pipeline):
+    good = pipeline.ship("1.1", source="second", settings="workers=2")
+    bad = pipeline.ship("1.1.1", source="second", settings="workers=0")
+    assert pipeline.read_server() == ["second", "workers=0"]
+
+    pipeline.roll_back()
+
+    assert pipeline.read_server() == ["second", "workers=2"]
+    assert (get_state(good), get_state(bad)) == ("deployed", "rolled_back")
+
+
+def test_rollback_to_a_chosen_version_and_back(pipeline):
+    pipeline.ship("1.1", source="second", settings="workers=2")
+    pipeline.ship("1.2", source="third", settings="workers=3")
+
+    pipeline.roll_back("--to", "1.0")
+    assert pipeline.read_server() == ["first", "workers=1"]
+
+    pipeline.roll_back("--to", "1.2")
+    assert pipeline.read_server() == ["third", "workers=3"]
