@@ -10,6 +10,7 @@ from assurance.rules.environment_filter import (
     build_tier_at_sql,
 )
 from deployments.actions.record_observation_gap import OBSERVATION_GAP_MESSAGE
+from deployments.findings.leftovers import LEFT_BY
 from deployments.findings.registry import get_finding_kinds
 from deployments.findings.sync import SUPERSEDED_MESSAGE
 from deployments.observation.polling import (
@@ -43,7 +44,7 @@ def build_outside_changes_sql(tier_until: str = "f.found_at") -> str:
     """Select the changes made outside Gatehouse that were detected in the period.
 
     A workload that crashes was not changed, unlike one that was deleted or scaled to zero. MLflow's
-    Production stage needs no environment.
+    Production stage needs no environment. A version that a deployment left belongs to that deployment.
 
     Args:
         tier_until: until when a later tier of the environment also matches.
@@ -59,7 +60,7 @@ FROM models_registry_finding f
     JOIN catalog_project p ON p.id = coalesce(en.project_id, f.project_id)
     LEFT JOIN catalog_artifact a ON a.id = coalesce(m.artifact_id,
         (SELECT id FROM catalog_artifact WHERE project_id = p.id AND name = f.facts ->> 'artifact'))
-WHERE (f.kind IN {_KINDS} AND f.environment_id IS NOT NULL
+WHERE (f.kind IN {_KINDS} AND f.environment_id IS NOT NULL AND NOT f.facts ? '{LEFT_BY}'
         OR f.kind = '{FindingKind.STAGE_CHANGED}'
             AND '{PRODUCTION_STAGE}' IN (f.facts ->> 'before', f.facts ->> 'after')
         OR f.kind = 'not_running' AND (f.facts @> '{{"is_there": false}}' OR f.facts @> '{{"value": ""}}'

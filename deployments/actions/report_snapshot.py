@@ -80,6 +80,7 @@ def report_snapshot(
         combine_reports(environment)  # records the gap, in case no worker has
     row = environment.snapshot_sources.active().filter(name=source).first()
     row = row or _build_source(environment, source, interval_seconds)
+    changed_after = row.reported_at if row.pk else target.unregistered_at or timezone.now()
     row.reported_at, row.reported_by = timezone.now(), by
     rollouts, allowed_before = find_rollout_digests(row), find_allowed_images(row)
     approved = get_deployed_state(environment.pk).by_artifact
@@ -87,7 +88,7 @@ def report_snapshot(
         row, items, approved, rollouts, get_allowed_sidecars(target)
     ).build_images()
     row.images = [image.as_json() for image in images]
-    detected, why_not = compare_report(row, approved, rollouts, allowed_before), ""
+    detected, why_not = compare_report(row, approved, rollouts, allowed_before, changed_after), ""
     if not dry_run:
         if not row.pk:
             seconds = row.interval_seconds

@@ -21,6 +21,7 @@ class DetectedProblem:
         artifact: the name of the affected bound artifact, if any.
         changes: the changed fields. Their values must stay out of ``message`` and ``facts``.
         grace_period: replaces the grace period of its kind.
+        unapproved: the digests observed in place of the approved one, or references without a digest.
     """
 
     location: str
@@ -29,6 +30,7 @@ class DetectedProblem:
     artifact: str = ""
     changes: Sequence[FieldChange] = field(default=(), repr=False)
     grace_period: timedelta | None = None
+    unapproved: frozenset[str] = frozenset()
 
 
 class FindingKind:

@@ -61,6 +61,12 @@ class BindingState:
         return self.workload is not None and self.workload.may_idle and not self.images
 
     @property
+    def unapproved_digests(self) -> frozenset[str]:
+        """The digests that its pods run, other than the approved one."""
+        approved = self.approved.digest if self.approved else ""
+        return frozenset(image.digest for image in self.images) - {"", approved}
+
+    @property
     def approved_label(self) -> str:
         """The approved version as display text."""
         if self.approved is None:

@@ -2,9 +2,13 @@
 
 from collections.abc import Iterator, Mapping
 
+from django.utils import timezone
+
+from catalog.models import Environment
 from deployments.executors.port import Pointer, PointerState
 from deployments.findings.base import DetectedProblem
 from deployments.findings.kinds import drift, not_running, unapproved_image
+from deployments.findings.leftovers import LeftoverAttribution
 from deployments.findings.pending import Detection
 from deployments.live_state.deployed_versions import DeployedArtifact
 
@@ -13,6 +17,17 @@ def detect_pointer_problems(
     states: Mapping[Pointer, PointerState], approved: Mapping[str, DeployedArtifact]
 ) -> Iterator[Detection]:
     """Yield at most one problem for each pointer, with the finding kinds that a cluster has."""
+    detected = list(_compare_pointers(states, approved))
+    if not approved or not any(problem.unapproved for _, problem in detected):
+        return iter(detected)
+    environment = Environment.objects.get(deployments=next(iter(approved.values())).deployment_id)
+    leftovers = LeftoverAttribution(environment, approved, timezone.now())
+    return ((kind, leftovers.attribute(problem)) for kind, problem in detected)
+
+
+def _compare_pointers(
+    states: Mapping[Pointer, PointerState], approved: Mapping[str, DeployedArtifact]
+) -> Iterator[Detection]:
     for pointer, state in states.items():
         version = approved.get(pointer.artifact)
         if version is None:
@@ -29,11 +44,15 @@ def detect_pointer_problems(
         expected = f"The approved version is {version.display_name} {version.version} (CR-{version.number})."
         if not state.value:
             yield not_running.KIND, _build_problem(pointer, state, version, expected)
-        elif state.digest != version.digest or state.version not in {"", version.version}:
+        elif not _points_to(state, version):
             detail = f"It was changed outside Gatehouse. {expected}"
             yield drift.KIND, _build_problem(pointer, state, version, detail)
         elif state.error:
             yield not_running.KIND, _build_problem(pointer, state, version, state.error)
+
+
+def _points_to(state: PointerState, version: DeployedArtifact) -> bool:
+    return state.digest == version.digest and state.version in {"", version.version}
 
 
 def _build_problem(
@@ -41,6 +60,7 @@ def _build_problem(
 ) -> DetectedProblem:
     name = approved.display_name if approved else pointer.artifact
     location = pointer.location.replace(f" {pointer.artifact}@", f" {name}@")
+    is_unapproved = state.value and not (approved and _points_to(state, approved))
     return DetectedProblem(
         pointer.location,
         f"{location} points to {state.label}. {detail}",
@@ -50,4 +70,5 @@ def _build_problem(
             "approved": approved.digest if approved else "",
         },
         artifact=pointer.artifact,
+        unapproved=frozenset([state.digest or state.value] if is_unapproved else []),
     )

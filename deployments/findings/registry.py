@@ -3,10 +3,13 @@
 from collections.abc import Iterator
 from functools import cache
 
+from django.utils import timezone
+
 from common.plugins import load_modules
 from deployments.findings import kinds
 from deployments.findings.base import DetectedProblem, FindingKind
 from deployments.findings.context import DetectionContext
+from deployments.findings.leftovers import LeftoverAttribution
 from models_registry.models import FindingKind as ModelFindingKind
 
 
@@ -27,9 +30,10 @@ def get_finding_titles() -> dict[str, str]:
 def detect_problems(context: DetectionContext) -> Iterator[tuple[FindingKind, DetectedProblem]]:
     """Yield the detected problems. Most kinds skip a location that an earlier kind has reported."""
     reported: set[str] = set()
+    leftovers = LeftoverAttribution(context.environment, context.approved, timezone.now())
     for kind in get_finding_kinds().values():
         for problem in list(kind.detect(context)):
             if kind.skips_reported_locations and problem.location in reported:
                 continue
             reported.add(problem.location)
-            yield kind, problem
+            yield kind, leftovers.attribute(problem)

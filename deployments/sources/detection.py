@@ -3,6 +3,7 @@
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from collections.abc import Set as AbstractSet
+from datetime import datetime
 from typing import Any, Final
 
 from django.db.models import Q, QuerySet
@@ -11,6 +12,7 @@ from catalog.models import ArtifactKind
 from common.text_lists import join_first
 from deployments.findings.base import DetectedProblem, FindingKind
 from deployments.findings.kinds import drift, not_running, unapproved_image, unbound_workload
+from deployments.findings.leftovers import LEFT_BY, LeftoverAttribution
 from deployments.findings.pending import Detection
 from deployments.findings.sync import sync_source_findings
 from deployments.live_state.deployed_versions import DeployedArtifact
@@ -36,14 +38,18 @@ def compare_report(
     approved: Mapping[str, DeployedArtifact],
     rollouts: Mapping[str, set[str]],
     allowed_before: AbstractSet[ObservedImage],
+    changed_after: datetime,
 ) -> list[Detection]:
     """Return the problems in the report that the source has just sent, the most important first.
 
     Args:
         allowed_before: from ``find_allowed_images``, before the report replaced the previous one.
+        changed_after: the time of the previous report.
     """
+    leftovers = LeftoverAttribution(source.environment, approved, changed_after)
+    unapproved = _detect_unapproved(source, approved, rollouts, allowed_before)
     detected = [
-        *_detect_unapproved(source, approved, rollouts, allowed_before),
+        *(_attribute(kind, problem, leftovers) for kind, problem in unapproved),
         *_detect_missing(source, approved, rollouts),
     ]
     return sorted(detected, key=lambda detection: detection[0].position)
@@ -54,6 +60,7 @@ def find_allowed_images(source: SnapshotSource) -> set[ObservedImage]:
     changed = set(
         get_source_findings(source)
         .exclude(kind=not_running.KIND.name)
+        .exclude(facts__has_key=LEFT_BY)
         .values_list("place", flat=True)
     )
     return {image for image in get_reported_images(source) if image.place not in changed}
@@ -67,6 +74,15 @@ def update_findings(
     if not source.images and source.artifacts.keys() & approved.keys():
         checked &= Q(kind=not_running.KIND.name)  # the command that lists the items may have failed
     sync_source_findings(source.environment, approved, detected, checked)
+
+
+def _attribute(
+    kind: FindingKind, problem: DetectedProblem, leftovers: LeftoverAttribution
+) -> Detection:
+    """A leftover has the same kind whether or not the previous report had it."""
+    was_allowed = kind is not_running.KIND
+    problem = leftovers.attribute(problem, is_new=not was_allowed)
+    return drift.KIND if was_allowed and LEFT_BY in problem.facts else kind, problem
 
 
 def _detect_unapproved(
@@ -117,7 +133,11 @@ def _classify(
         detail = "It is not an artifact of this project. Stop it, or allow it as a sidecar of the target."
     message = f"The source {source} reports {subject} ({join_first(digests)}). {detail}"
     return kind, DetectedProblem(
-        images[0].place, message, {"snapshot_source": source.name, **facts}, artifact
+        images[0].place,
+        message,
+        {"snapshot_source": source.name, **facts},
+        artifact,
+        unapproved=frozenset(digests),
     )
 
 

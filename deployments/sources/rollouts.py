@@ -1,17 +1,12 @@
 """The digests that a source may report while a deployment is being rolled out."""
 
-from datetime import timedelta
-from typing import Final
-
 from django.db.models import Exists, F, OuterRef, Q
 
+from deployments.findings.leftovers import ROLLOUT_PERIOD
 from deployments.live_state.deployed_versions import get_deployed_state
 from deployments.models import Deployment, DeploymentState
 from deployments.models.snapshot_source import SnapshotSource
 from releases.models.artifact_retirement import ArtifactRetirement
-
-ROLLOUT_PERIOD: Final = timedelta(minutes=15)
-"""A job can end before its platform has replaced every container."""
 
 
 def find_rollout_digests(source: SnapshotSource) -> dict[str, set[str]]:

@@ -41,7 +41,18 @@ class DriftFinding(FindingKind):
                 f"The approved version is {bound.approved_label}.",
                 {"by": specified.by, "image": specified.image, "approved": approved.digest},
                 artifact=approved.artifact,
+                unapproved=_find_unapproved(bound, specified),
             )
+
+
+def _find_unapproved(bound: BindingState, specified: WorkloadSpecImage) -> frozenset[str]:
+    """Identify a tag by the digests of its pods, and a model by its URI and not its annotation."""
+    digests = bound.unapproved_digests
+    if not specified.container:
+        return digests | {specified.image}
+    if any(image.image == specified.image and image.digest in digests for image in bound.images):
+        return digests
+    return digests | {specified.digest or specified.image}
 
 
 def _describe_model(model: ObservedModel) -> DetectedProblem:
@@ -64,6 +75,7 @@ def _describe_model(model: ObservedModel) -> DetectedProblem:
             "approved": "" if model.is_retired else approved.digest,
         },
         artifact=approved.artifact.name,
+        unapproved=frozenset(filter(None, [model.digest or model.text])),
     )
 
 

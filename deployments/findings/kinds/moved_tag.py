@@ -36,6 +36,7 @@ class MovedImageTagFinding(FindingKind):
                         f"{unapproved[0]}. The approved version is {bound.approved_label}, {approved}.",
                         {"image": reference, "digests": unapproved, "approved": approved},
                         artifact=bound.approved.artifact,
+                        unapproved=bound.unapproved_digests,
                     )
                     break
 

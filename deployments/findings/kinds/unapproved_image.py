@@ -40,6 +40,7 @@ class UnapprovedImageFinding(FindingKind):
                     f"not approved for this environment. {detail}",
                     {"digests": digests, "approved": approved},
                     artifact=bound.binding.artifact.name,
+                    unapproved=bound.unapproved_digests,
                 )
 
 

@@ -3,8 +3,14 @@
 from django.utils import timezone
 
 from catalog.actions.decide_config_change import approve_config_change
+from catalog.actions.update_environment import update_environment
 from catalog.models import ConfigChange
+from deployments.actions.set_target import TargetSpec, set_target
+from deployments.actions.start_report_only import start_report_only
+from deployments.actions.submit_manual_result import submit_manual_result
+from deployments.actions.time_out_deployment import time_out_deployment
 from deployments.live_state.deployed_versions import get_deployed_state
+from deployments.runner.deploy import run_deployment
 from deployments.status.health import assess_health
 from deployments.status.live_status import with_live_status
 from models_registry.models import Finding
@@ -29,6 +35,26 @@ class SnapshotTeam(Team):
         versions = [self.build("ben", artifact=name, **fields) for name in artifacts]
         self.last_request = self.ship(self.request(*versions))
         return versions
+
+    def fail(self, version, *, times_out=False):
+        """Return the version's request, after its deployment has failed or errored."""
+        request = self.request(version)
+        self.approve(request, self.cai)
+        run_deployment(request.number, worker="celery@one")
+        pk = request.deployments.get().pk
+        if times_out:
+            request.deployments.update(give_up_at=timezone.now())
+            time_out_deployment(pk)
+        else:
+            submit_manual_result(pk, result="failed", comment="Disk full.", by=self.ann)
+        return request
+
+    def use_report_only(self) -> None:
+        set_target(self.production, TargetSpec(executor="pipeline"), by=self.admin)
+        update_environment(self.production, report_only=True, by=self.admin)
+
+    def deploy_without_release(self) -> None:
+        start_report_only(self.production, release="9.9", token="t" * 32, by=self.ci)
 
     def report(self, *items, source="web-1", status=201, client=None, **fields) -> dict:
         """Each item is a version, or the fields of an item."""

@@ -1,5 +1,7 @@
 """What the SageMaker, Lambda and Seldon executors have in common."""
 
+from datetime import timedelta
+
 import pytest
 from django.db.models import Q
 from django.urls import reverse
@@ -16,6 +18,7 @@ from deployments.observation.polling import MAX_READING_AGE, STALE_READING_MESSA
 from tests import factories
 from tests.deployments.executors.gitops.scenario import drill, freeze, turn
 from tests.deployments.executors.platforms.scenario import EXECUTORS
+from tests.deployments.findings.test_leftovers import count_outside_changes
 
 pytestmark = pytest.mark.parametrize("team", EXECUTORS, indirect=True)
 
@@ -136,3 +139,20 @@ def test_target_is_validated(team):
         team.set_target(team.scenario.production)
     request = team.scenario.submit(team.scenario.version())
     assert "cannot deploy payments-api" in request.blocking[0]
+
+
+def test_leftover_of_errored_deployment_is_no_outside_change(team):
+    team.deploy("1")
+    request = team.scenario.request(team.version("2"))
+    team.move_and_die(request)
+    team.platform.settle()
+    team.platform.fail(503)
+    request.deployments.update(give_up_at=timezone.now() - timedelta(days=1))
+    assert team.finish(request).state == "errored"
+    del team.platform.server.rules[0]
+    [finding] = team.poll()
+    assert count_outside_changes() == 0
+    assert f"{request.label} did not complete" in finding.sentence
+    team.platform.switch(team.version("3").uri)
+    team.poll()
+    assert count_outside_changes() == 1
