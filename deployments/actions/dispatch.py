@@ -29,9 +29,9 @@ from deployments.lifecycle.dispatch_queue import (
     DISPATCH_TASK,
     find_due_dispatches,
     is_outdated,
-    may_follow_an_outage,
 )
 from deployments.lifecycle.manual_runs import find_assignees, find_manual_run_url
+from deployments.lifecycle.outage_holds import explain_hold
 from deployments.lifecycle.pipeline_runs import record_waiting_run
 from deployments.models import Dispatch
 from releases.changes.locking import lock_change_request
@@ -60,14 +60,8 @@ def claim_dispatch(number: int, *, worker: str) -> Dispatch | None:
         request
     ):
         return None
-    is_unstarted = dispatch is None or dispatch.state == DispatchState.STARTING
-    if trigger and is_unstarted and may_follow_an_outage(request):
-        dispatch = _reset(request)
-        dispatch.detail = (
-            "The start is overdue. If a newer build was deployed while Gatehouse was down, "
-            "withdraw this request."
-        )
-        _give_up(dispatch)
+    if trigger and (reason := explain_hold(request, dispatch)):
+        _hold(request, reason)
         return None
     if not trigger or not dispatch or dispatch.needs_person:
         dispatch = _reset(request)
@@ -167,6 +161,13 @@ def _is_cleared(request: ChangeRequest) -> bool:
     if is_obsolete or not (clearance.granted or clearance.blocked_by):
         enqueue_reevaluation(request.number)
     return clearance.granted and not is_obsolete
+
+
+def _hold(request: ChangeRequest, reason: str) -> None:
+    """Ask a person to retry. A run that has already started is rejected when it asks to deploy."""
+    dispatch = _reset(request)
+    dispatch.detail = reason
+    _give_up(dispatch)
 
 
 def _lease(dispatch: Dispatch) -> Lease[Dispatch]:

@@ -20,6 +20,7 @@ from deployments.errors import (
 from deployments.lifecycle import transitions
 from deployments.lifecycle.job_claims import store_claim
 from deployments.lifecycle.job_inputs import JobInputs
+from deployments.lifecycle.outage_holds import check_not_held
 from deployments.lifecycle.pipeline_runs import assign_to_pipeline_run
 from deployments.models import Deployment, Target
 from releases.actions.submit import open_change_request
@@ -85,6 +86,8 @@ def start_report_only(
         if change_request and (request is None or request.pk != change_request):
             raise RequestEnded(f"CR-{change_request} has ended, and cannot be deployed again.")
     request = request or open_change_request(deployed, environment, by=by)
+    if no_downgrade:
+        check_not_held(request)
     clearance = check_clearance(request)
     work = start_deployment_if_allowed(request, clearance) if request.is_report_only else None
     if work is None:

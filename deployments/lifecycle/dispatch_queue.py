@@ -4,17 +4,15 @@ from collections.abc import Iterator
 from datetime import timedelta
 from typing import Final
 
-from django.db.models import Exists, Max, OuterRef, Q
+from django.db.models import Exists, OuterRef
 from django.utils import timezone
 
 from deployments.executors.pipeline.trigger import get_trigger
 from deployments.models import Deployment, Dispatch
-from releases.clearance.pipeline_start import DispatchState
 from releases.clearance.queue_order import PIPELINE_EXECUTOR, RUN_WAITING_WINDOW
 from releases.models import Approval, ChangeKind, ChangeRequest
 
 DISPATCH_TASK: Final = "deployments.dispatch"
-MAX_DELAY: Final = timedelta(minutes=1)
 START_DELAY: Final = timedelta(seconds=5)
 """The time in which a run that waits for the verdict learns of it, and says that it will deploy."""
 
@@ -67,16 +65,3 @@ def _is_left_to_its_run(request: ChangeRequest) -> bool:
     if request.kind != ChangeKind.PROMOTION or request.requested_by.is_person:
         return False
     return request.report_only or request.requested_at + RUN_WAITING_WINDOW > timezone.now()
-
-
-def may_follow_an_outage(request: ChangeRequest) -> bool:
-    """Return whether a report-only promotion is overdue. Meanwhile, a newer build may have failed open."""
-    if not request.is_report_only or request.kind != ChangeKind.PROMOTION:
-        return False
-    had_its_turn = Q(dispatch__state=DispatchState.STARTING) | Q(dispatch__called_at__isnull=False)
-    times = request.environment.change_requests.aggregate(
-        finished=Max("deployments__finished_at"), tried=Max("dispatch__try_at", filter=had_its_turn)
-    )
-    return bool(
-        max(filter(None, [request.state_since, *times.values()])) + MAX_DELAY < timezone.now()
-    )
