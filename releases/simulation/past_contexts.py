@@ -1,13 +1,13 @@
 """Contexts of past change requests, with the facts as they were at each one's last evaluation."""
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from collections.abc import Set as AbstractSet
-from datetime import datetime
+from functools import cache, partial
 from itertools import chain, product
 from typing import Any, Final, NamedTuple, TypeVar
 
-from django.db.models import F, Q
+from django.db.models import F, Q, Value
 from django.db.models.functions import Coalesce
 
 from catalog.models import ArtifactVersion, Environment, UserKind
@@ -19,9 +19,14 @@ from releases.contents.version_changes import VersionChange
 from releases.context.change import ChangeContext
 from releases.context.dry_run import DryRun
 from releases.context.gate_inputs import GateInputs
-from releases.context.loaders.prior_runs import PriorRun
+from releases.context.loaders.prior_runs import (
+    PriorDeployment,
+    PriorRun,
+    select_complete_deployments,
+)
 from releases.evidence.current_reports import CurrentReports, group_by_version
 from releases.history.outcomes import VersionOutcomes
+from releases.hooks import TARGET_NOT_APPLIED
 from releases.models import ChangeRequest, Contributor, Evidence, GateResult, ReleaseItem
 from releases.models.evidence import is_about_content
 from releases.policy.baselines.effective import EffectivePolicy
@@ -76,7 +81,8 @@ def load_past_changes(
         {gate.evidence for gate in policy.gates if gate.evidence},
     )
     digests = {(row.release.base or row.release).content_digest for row in requests}
-    verified = _load_verification_times(environment, policy, digests)
+    deployments = _load_prior_deployments(environment, policy, digests)
+    forecast = cache(partial(_forecast_skipped, versions, environment))
     tiers = find_risk_tiers(versions) if policy.reads_model_tiers else {}  # today's
     has_standard = any(layer.standard for layer in effective.layers.values())
     outcomes = VersionOutcomes(EarlierRequests(environment.pk), versions if has_standard else ())
@@ -96,7 +102,7 @@ def load_past_changes(
         if policy.conditions:
             _set_differences(context, paths.get(request.pk, []))
         context.gates.inputs = _build_gate_inputs(context, reports)
-        context.gates.prior_runs = _build_prior_runs(context, policy, verified)
+        context.gates.prior_runs = _build_prior_runs(context, policy, deployments, forecast)
         yield PastChange(context, results[request.pk], frozenset(contributors[request.pk]))
 
 
@@ -156,7 +162,7 @@ def _load_requests(numbers: Sequence[int]) -> list[ChangeRequest]:
             "number", "kind", "state", "state_since", "requested_at", "policy_version_id", "rules",
             "running", "dry_run", "project_id", "environment_id", "deployed_at", "helm_values_id", "imported",
             "release__version", "release__content_digest", "release__restores", "delivery",
-            "release__base__version", "release__base__content_digest",
+            "release__base__version", "release__base__content_digest", "not_applied",
             "requested_by__username", "requested_by__full_name",
             "requested_by__first_name", "requested_by__last_name",
         )
@@ -181,9 +187,10 @@ def _load_reports(
     return by_subject
 
 
-def _load_verification_times(
+def _load_prior_deployments(
     environment: Environment, policy: Policy, digests: AbstractSet[str]
-) -> Mapping[tuple[str, str], datetime]:
+) -> Mapping[str, Sequence[PriorDeployment]]:
+    """Return them by content digest, oldest first. Each is assumed to have been verified."""
     environment_names = [
         name for requires in policy.promotion_requirements for name in requires.verified_in
     ]
@@ -196,12 +203,14 @@ def _load_verification_times(
         content__in=digests,
         deployed_at__isnull=False,
     )
-    rows = ended.order_by("-deployed_at").values_list(
-        "content", "environment__name", "environment__former_names", "deployed_at"
-    )
-    return {
-        (digest, name): at for digest, today, former, at in rows if at for name in (today, *former)
-    }
+    rows = ended.order_by("deployed_at").values_list(
+        "content", "release", "environment__name", "environment__former_names", "environment_id",
+        "deployed_at", Value(value=True), "report_only", "not_applied",
+    )  # fmt: skip
+    deployments = defaultdict(list)
+    for digest, *row in rows:
+        deployments[digest].append(PriorDeployment._make(row))
+    return deployments
 
 
 def _build_gate_inputs(
@@ -237,15 +246,45 @@ def _build_gate_inputs(
 
 
 def _build_prior_runs(
-    context: ChangeContext, policy: Policy, verified: Mapping[tuple[str, str], datetime]
+    context: ChangeContext,
+    policy: Policy,
+    deployments: Mapping[str, Sequence[PriorDeployment]],
+    forecast: Callable[[], set[int]],
 ) -> dict[int, list[dict[str, PriorRun]]]:
-    """Assume that a release kept running after its first deployment."""
+    """Assume that a release kept running after its first complete deployment."""
     release, at = context.release.base or context.release, context.at
+    earlier = [row for row in deployments.get(release.content_digest, ()) if row.at <= at]
+    complete = select_complete_deployments(
+        earlier, context.versions, partial(_find_skipped, context, forecast)
+    )
     runs: dict[str, PriorRun] = defaultdict(PriorRun)
     for name in context.gates.required_environments:
-        if (since := verified.get((release.content_digest, name))) and since <= at:
-            runs[name] = PriorRun(since, [(since, at)], is_verified=True)
+        since = next((row.at for row in complete.rows if name in row.names), None)
+        runs[name] = PriorRun(
+            since,
+            [(since, at)] if since else (),
+            is_verified=bool(since and complete.needed),
+            not_applied=complete.missing.get(name, ()),
+            excused=complete.excused,
+        )
     return {release.pk: [runs for _ in policy.promotion_requirements]}
+
+
+def _find_skipped(context: ChangeContext, forecast: Callable[[], set[int]]) -> set[int]:
+    """Return the artifacts that its deployment or dry run left out. Without either, use the forecast."""
+    request = context.change_request
+    if request.delivery is None and request.deployed_at is None:
+        return forecast()
+    planned = TARGET_NOT_APPLIED.load()(
+        context.versions, request.environment, request.delivery or {}
+    )
+    return {*planned, *request.not_applied}
+
+
+def _forecast_skipped(versions: Sequence[ArtifactVersion], environment: Environment) -> set[int]:
+    """Return the artifacts that today's target would leave out."""
+    by_artifact = {version.artifact_id: version for version in versions}
+    return set(TARGET_NOT_APPLIED.load()(list(by_artifact.values()), environment, None))
 
 
 def _rebuild_step(request: ChangeRequest, to: ArtifactVersion) -> VersionChange:

@@ -1,6 +1,6 @@
 """How a release ran in the environments that its policy names as prerequisites."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from datetime import datetime
 from functools import reduce
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
@@ -41,7 +41,9 @@ class PriorRun(NamedTuple):
     excused: Sequence[str] = ()
 
 
-class _Deployment(NamedTuple):
+class PriorDeployment(NamedTuple):
+    """A successful deployment of the same content."""
+
     release_id: int
     environment: str
     former_names: Sequence[str]
@@ -56,12 +58,52 @@ class _Deployment(NamedTuple):
         return (self.environment, *self.former_names)
 
 
+class CompleteDeployments(NamedTuple):
+    """The deployments that applied every needed version.
+
+    Attributes:
+        missing: the needed versions that the last deployment left out, by environment name.
+        excused: as in ``PriorRun``.
+    """
+
+    rows: list[PriorDeployment]
+    needed: list[ArtifactVersion]
+    missing: dict[str, list[str]]
+    excused: list[str]
+
+
+def select_complete_deployments(
+    rows: Sequence[PriorDeployment],
+    versions: Sequence[ArtifactVersion],
+    find_skipped: Callable[[], set[int]],
+) -> CompleteDeployments:
+    """Ignore the deployments that left out a version that the requested environment applies.
+
+    Args:
+        rows: oldest first.
+        find_skipped: returns the IDs of the artifacts that the requested environment leaves out.
+    """
+    if skipped := {pk for row in rows for pk in row.not_applied}:
+        skipped &= find_skipped()
+    needed = [version for version in versions if version.artifact_id not in skipped]
+    excused = [str(version) for version in versions if version not in needed]
+    missing = {
+        name: [str(version) for version in needed if version.artifact_id in row.not_applied]
+        for row in rows
+        for name in row.names
+    }
+    artifacts = {version.artifact_id for version in needed}
+    complete = [row for row in rows if artifacts.isdisjoint(row.not_applied)]
+    return CompleteDeployments(complete, needed, missing, excused)
+
+
 def load_prior_runs(
     context: "ChangeContext", release: Release, versions: Sequence[ArtifactVersion]
 ) -> list[dict[str, PriorRun]]:
     """Return, for each promotion requirement of the policy, the runs by environment name."""
     rows = [
-        _Deployment(*row) for row in _load_deployments(release.project_id, release.content_digest)
+        PriorDeployment(*row)
+        for row in _load_deployments(release.project_id, release.content_digest)
     ]
     rows = [row for row in rows if not context.gates.required_environments.isdisjoint(row.names)]
     relocated = find_relocated_releases(release.pk, versions, {row.release_id for row in rows})
@@ -73,24 +115,16 @@ def load_prior_runs(
 def _build_runs(
     context: "ChangeContext",
     requirement: PromotionRequirement,
-    deployments: Sequence[_Deployment],
+    deployments: Sequence[PriorDeployment],
     versions: Sequence[ArtifactVersion],
 ) -> dict[str, PriorRun]:
     request = context.change_request
     rows = [row for row in deployments if set(row.names) & set(requirement.verified_in)]
     ignored = [row for row in rows if row.report_only and not request.is_report_only]
     rows = [row for row in rows if row not in ignored]
-    if skipped := {pk for row in rows for pk in row.not_applied}:
-        skipped &= find_skipped_artifacts(request, versions)
-    needed = [version for version in versions if version.artifact_id not in skipped]
-    excused = [str(version) for version in versions if version not in needed]
-    missing = {
-        name: [str(version) for version in needed if version.artifact_id in row.not_applied]
-        for row in rows
-        for name in row.names
-    }
-    artifacts = {version.artifact_id for version in needed}
-    rows = [row for row in rows if artifacts.isdisjoint(row.not_applied)]
+    rows, needed, missing, excused = select_complete_deployments(
+        rows, versions, lambda: find_skipped_artifacts(request, versions)
+    )
     versions = needed or versions
     environments = list({row.environment_id for row in rows})
     spans = spans_in(environments, versions) if requirement.soak_hours else []
