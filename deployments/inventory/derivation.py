@@ -7,7 +7,7 @@ except those of the advisory feeds, which call ``deployments.advisories.stale_ma
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator
 from datetime import datetime
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from django.utils import timezone
 
@@ -27,6 +27,9 @@ from deployments.models.inventory import FeedCoverage
 from deployments.status.health import HealthStatus, assess_health
 from deployments.status.live_status import with_live_status
 from releases.models.inventory import INDEX_FORMAT
+
+SUMMARY_FORMAT: Final = INDEX_FORMAT + 1
+"""Increase it when the health rules change, so that the rows of earlier releases are derived again."""
 
 Fields = dict[str, Any]
 
@@ -70,7 +73,7 @@ def derive_environments(project_ids: Collection[int]) -> dict[int, dict[int, Env
             "has_problem": health.status == HealthStatus.PROBLEM,
             "valid_until": min((time for time in expiries if time and time > now), default=None),
             "has_outdated_findings": any(planner.plan(environment)),
-            "index_format": INDEX_FORMAT,
+            "index_format": SUMMARY_FORMAT,
         }
         tables = ([], []) if environment.retired_at else (entries, _merge_findings(listed))
         derived[environment.project_id][pk] = EnvironmentRows(

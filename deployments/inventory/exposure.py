@@ -43,8 +43,10 @@ def get_critical_vulnerabilities(environments: Collection[Environment]) -> Mappi
 def find_problems(project_ids: Collection[int]) -> Problems:
     """Assess the environments that the projects use. Runs two queries if no row is stale."""
     environments = Environment.objects.in_use().filter(is_in("project", project_ids)).order_by()
+    # The summary has an overdue source only after a worker has recorded the gap.
+    has_problem = Q(summary__has_problem=True) | Q(target__reported_until__lte=timezone.now())
     aggregates = {
-        "projects": ArrayAgg("project", filter=Q(summary__has_problem=True), default=[]),
+        "projects": ArrayAgg("project", filter=has_problem, default=[]),
         "unscanned": Count("pk", filter=Q(summary__has_gaps=True)),
     }
     totals = environments.aggregate(

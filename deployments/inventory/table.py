@@ -17,14 +17,18 @@ from catalog.derived.table import DerivedTable
 from catalog.models import Environment, Project
 from catalog.workers.enqueue import enqueue_task
 from common.db.compiled_query import compiled_values
-from deployments.inventory.derivation import EnvironmentRows, Fields, derive_environments
+from deployments.inventory.derivation import (
+    SUMMARY_FORMAT,
+    EnvironmentRows,
+    Fields,
+    derive_environments,
+)
 from deployments.models import (
     EnvironmentSummary,
     EnvironmentVulnerability,
     InventoryEntry,
     RunningReport,
 )
-from releases.models.inventory import INDEX_FORMAT
 
 SYNC_FINDINGS_TASK: Final = "deployments.sync_vulnerability_findings"
 
@@ -37,7 +41,7 @@ def is_outdated(now: datetime | Now) -> Q:
     return (
         Q(summary=None)
         | Q(summary__valid_until__lte=now)
-        | Q(summary__index_format__lt=INDEX_FORMAT)
+        | Q(summary__index_format__lt=SUMMARY_FORMAT)
     )
 
 

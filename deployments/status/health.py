@@ -1,11 +1,11 @@
 """The one definition of an environment's health, for its page, the project page and the dashboard.
 
-``EnvironmentSummary`` stores whether it is ``problem``, so a new kind of problem needs a trigger
-on its inputs. See ``deployments.inventory.derivation``.
+``EnvironmentSummary`` stores whether it is ``problem``, so a new kind of problem needs a new
+``SUMMARY_FORMAT``, and inputs that mark the summary as stale. See ``deployments.inventory.derivation``.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any, Final
 
@@ -112,6 +112,8 @@ def assess_health(
             *_find_unregistered(environment, state),
             *_find_issues(state, quarantines, live),
             *_describe_vulnerabilities(critical),
+            *_find_not_applied(state),
+            *_find_overdue_source(environment, live),
         ],
         key=lambda issue: _TONE_ORDER.index(issue.style.tone),
     )
@@ -197,6 +199,32 @@ def _find_issues(
         )
 
 
+def _find_not_applied(state: DeployedState) -> Iterator[Condition]:
+    if not state.not_applied:
+        return
+    number = state.not_applied[0].number
+    names = join_first([f"{run.display_name} {run.version}" for run in state.not_applied])
+    message = (
+        f"CR-{number} did not apply these items: {names}. Bind or list them in the target and "
+        "request them again, or deploy a release without them."
+    )
+    style = replace(get_status_style("items_not_applied"), tone="bad")
+    yield Condition(
+        "not_applied", style, message, get_change_request_url(number), "View deployment"
+    )
+
+
+def _find_overdue_source(environment: Environment, live: LiveStatus) -> Iterator[Condition]:
+    reported_until = environment.target.reported_until if live.is_watchable else None
+    if reported_until and reported_until <= timezone.now():
+        message = (
+            "A source missed its report. Check its job, or retire it under Snapshots in the "
+            "environment's settings."
+        )
+        style = replace(get_status_style("snapshot_overdue"), tone="bad")
+        yield Condition("snapshot_overdue", style, message)
+
+
 def _describe_vulnerabilities(names: Sequence[str]) -> Iterator[Condition]:
     if not names:
         return
@@ -247,11 +275,7 @@ def _assess_verification(
 def _find_missing_verification(
     environment: Environment, state: DeployedState, live: LiveStatus
 ) -> str:
-    if state.not_applied:
-        return "items_not_applied"
     reported_until = environment.target.reported_until if live.is_watchable else None
-    if reported_until and reported_until <= timezone.now():
-        return "snapshot_overdue"
     if reported_until and not live.why_not:
         return (
             "" if environment.target.reports_match and state.all_compared else "awaiting_snapshot"

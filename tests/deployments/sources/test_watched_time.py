@@ -49,7 +49,7 @@ def test_silent_source_leaves_gap(team, wait, has_workers):
         assert OVERDUE.is_still_relevant(context, team.ann.pk)
         assert "web-1 is overdue" in OVERDUE.compose(context, "1").text
     assert (team.health, is_watched(), team.get()["observed"]["is_known"]) == (
-        "unverified",
+        "problem",
         False,
         False,
     )
