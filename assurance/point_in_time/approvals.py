@@ -8,10 +8,11 @@ from assurance.log.streams import select_environment_streams
 from assurance.point_in_time.history import EventHistory, get_event_data, get_event_object_id
 from audit.models import Event
 from audit.parts import get_facts_section
-from catalog.models import Environment
+from catalog.models import Environment, User
 from releases.approvals.statement import compute_statement_digest, get_gate_report_digests
 from releases.audit_events import ReleaseEvent
 from releases.models import ChangeRequest, Statement
+from releases.records.writing import preview_records
 
 MAX_REPORTS: Final = 500
 MAX_LOOKBACK_EVENTS: Final = 20
@@ -36,11 +37,13 @@ class CountedApproval:
     Attributes:
         roles: The approver's roles at the time.
         event: The approval event, with the approver's name at the time.
+        principals: The users whose delegate the approver was.
     """
 
     rule: str
     roles: Sequence[str]
     event: Event
+    principals: Sequence[User] = ()
 
 
 @dataclass(frozen=True)
@@ -82,6 +85,7 @@ class ApprovalHistory:
         baselines: The baseline policies in the statement.
         signatures: The approvals that counted.
         endorsements: The endorsements that were valid when the rules were met.
+        principals: The users whose delegate each approver or endorser was, by pseudonym.
         more_reports: The number of other reports that existed for the release at the time.
         problems: Descriptions of inconsistencies.
     """
@@ -99,11 +103,17 @@ class ApprovalHistory:
     gates: list[RecordedGate] = field(default_factory=list)
     more_reports: int = 0
     problems: list[str] = field(default_factory=list)
+    principals: Mapping[str, Sequence[User]] = field(default_factory=dict)
+
+    @property
+    def endorsers(self) -> list[tuple[Event, Sequence[User]]]:
+        """Each endorsement, with the users whose delegate the endorser was."""
+        return [(event, self.principals.get(event.actor, ())) for event in self.endorsements]
 
 
 def get_approval_history(request: ChangeRequest, history: EventHistory) -> ApprovalHistory:
     """Reconstruct the approval history from audit events, in a constant number of queries."""
-    decision = ApprovalHistory(request)
+    decision = ApprovalHistory(request, principals=_load_principals(request))
     _read_stream(decision, history)
     statement = Statement.objects.filter(
         change_request=request, digest=decision.statement_digest
@@ -119,6 +129,14 @@ def get_approval_history(request: ChangeRequest, history: EventHistory) -> Appro
     decision.baselines = _get_statement_baselines(document, history)
     _add_gates(decision, document.get("gates", []), history)
     return decision
+
+
+def _load_principals(request: ChangeRequest) -> dict[str, list[User]]:
+    """Read them from the request's record, as the change report does."""
+    record = getattr(request, "record", None) or preview_records([request.pk])[0]
+    principals = {row["user"]: row["principals"] for row in record.authorship["decisions"]}
+    users = User.objects.in_bulk(set(principals).union(*principals.values()))
+    return {users[pk].pseudonym: [users[other] for other in ids] for pk, ids in principals.items()}
 
 
 def _get_statement_baselines(
@@ -162,9 +180,17 @@ def _read_stream(decision: ApprovalHistory, history: EventHistory) -> None:
         return
     history.cite_optional(decision.rules_met)
     _add_counted_approvals(decision, approvals, history)
+    _add_endorsements(decision, endorsements, history)
+
+
+def _add_endorsements(
+    decision: ApprovalHistory, endorsements: Mapping[int, Event], history: EventHistory
+) -> None:
     met = get_event_data(decision.rules_met) if decision.rules_met else {}
     valid = met.get("confirmations") or ()
     decision.endorsements = [history.cite(endorsements[pk]) for pk in valid if pk in endorsements]
+    if len(decision.endorsements) < len(valid):
+        decision.problems.append("A counted endorsement has no audit event.")
 
 
 def _add_counted_approvals(
@@ -185,7 +211,10 @@ def _add_counted_approvals(
         if get_event_data(event).get("statement_digest") != decision.statement_digest:
             decision.problems.append("A counted approval refers to a different approval statement.")
         roles = get_event_data(event).get("roles") or []
-        decision.signatures.append(CountedApproval(counted["rule"], roles, history.cite(event)))
+        principals = decision.principals.get(event.actor, ())
+        decision.signatures.append(
+            CountedApproval(counted["rule"], roles, history.cite(event), principals)
+        )
 
 
 def _get_verified_statement(

@@ -11,6 +11,7 @@ from typing import Any, Final
 from audit.models import Event
 from audit.parts import get_facts_section
 from catalog.audit_events import CatalogEvent
+from deployments.audit_events import DeploymentEvent
 from releases.audit_events import ReleaseEvent
 
 FieldValidator = Callable[[Any], bool]
@@ -66,6 +67,7 @@ _ACCOUNT_SCHEMA: Final = {
     "data.account_id": _optional(_is_str),
     "object.id": lambda value: value is not None,
 }
+_SOURCE_SCHEMA: Final = {"data.source": _is_str, "data.seconds": _is_int}
 _TEAM_SCHEMA: Final = {"object.label": _is_str, "data.account": _is_str}
 _MEMBERSHIP_END_SCHEMA: Final = {"data.membership": _is_int, "data.role": _is_str}
 
@@ -92,6 +94,16 @@ _SCHEMAS: Final[Mapping[str, Mapping[str, FieldValidator]]] = {
         "data.project_ids": _is_int_list,
     },
     ReleaseEvent.EVIDENCE_ADDED: {"object.digest": _optional(_is_str)},
+    DeploymentEvent.SOURCE_ADDED: _SOURCE_SCHEMA,
+    DeploymentEvent.SOURCE_CHANGED: _SOURCE_SCHEMA,
+    DeploymentEvent.SOURCE_RETIRED: {"data.source": _is_str},
+    DeploymentEvent.SOURCE_OVERDUE: {"data.due_at": _is_timestamp},
+    DeploymentEvent.FINDING_OPENED: {
+        "data.finding": _is_int,
+        "data.kind": _is_str,
+        "data.what": _is_str,
+    },
+    DeploymentEvent.REPORT_ONLY_UNREGISTERED: {"data.version": _is_str},
     CatalogEvent.PROJECT_CREATED: {"data.first_role": _optional(_is_str)},
     CatalogEvent.MEMBERSHIP_GRANTED: {
         "data.membership": _is_int,

@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any, Final
 
-from django.db.models import OuterRef, Subquery
+from django.db.models import OuterRef, Prefetch, Subquery
 
 from assurance.point_in_time.history import EventHistory, get_event_data, get_event_object_id
 from audit.models import Event
@@ -80,7 +80,10 @@ def get_past_deployment(environment: Environment, history: EventHistory) -> Past
     }
     later = history.later(ReleaseEvent.DEPLOYED).filter(**in_environment).order_by("pk").first()
     if not deploy_events:
-        return PastDeployment(until=history.cite_optional(later))
+        doubts = get_deployed_state(environment.pk, at=history.at).doubts
+        return PastDeployment(
+            until=history.cite_optional(later), state=DeployedState(doubts=doubts)
+        )
     number, since = max(deploy_events.items(), key=lambda entry: entry[1].pk)
     state = _get_state_after(environment, number, history.at)
     request_by_artifact = {entry.artifact: entry.number for entry in state.applied}
@@ -123,9 +126,10 @@ def _get_state_after(environment: Environment, number: int, at: datetime) -> Dep
 
 def _load_requests(deploy_events: Mapping[int, Event]) -> dict[int, ChangeRequest]:
     rows = ChangeRequest.objects.filter(pk__in=deploy_events).select_related(
-        "release", "requested_by"
+        "release", "requested_by", "record"
     )
-    return rows.prefetch_related("release__items__artifact_version__artifact").in_bulk()
+    items = ReleaseItem.objects.select_related("artifact_version__artifact")
+    return rows.prefetch_related(Prefetch("release__items", items)).in_bulk()
 
 
 def _find_latest_items(

@@ -1,14 +1,18 @@
 """API serializers for the point-in-time view."""
 
+from collections.abc import Sequence
 from typing import Any
 
 from rest_framework import serializers
 
 from assurance.point_in_time.approvals import ApprovalHistory
+from assurance.point_in_time.history import get_event_data
+from assurance.point_in_time.live_state import PastLiveState
 from assurance.point_in_time.past_deployments import PastArtifact
 from assurance.point_in_time.state import PointInTimeState
 from audit.entries.timestamps import format_utc
 from audit.models import Event
+from catalog.models import User
 
 
 class ProofSerializer(serializers.Serializer[Any]):
@@ -38,6 +42,58 @@ class RanSerializer(serializers.Serializer[Any]):
     )
 
 
+class UncertainAtSerializer(serializers.Serializer[Any]):
+    """An unsuccessful deployment, and the artifacts that it may have changed."""
+
+    change_request = serializers.IntegerField()
+    artifacts = serializers.ListField(child=serializers.CharField())
+
+
+class ObservationAtSerializer(serializers.Serializer[Any]):
+    """The last observed change of the live state, or why it was unknown."""
+
+    is_known = serializers.BooleanField()
+    proof = ProofSerializer(allow_null=True)
+
+
+class SourceAtSerializer(serializers.Serializer[Any]):
+    """An active snapshot source."""
+
+    name = serializers.CharField()
+    interval_seconds = serializers.IntegerField()
+    proof = ProofSerializer(allow_null=True)
+
+
+class DriftAtSerializer(serializers.Serializer[Any]):
+    """A drift finding that was open or accepted."""
+
+    finding = serializers.IntegerField()
+    kind = serializers.CharField()
+    message = serializers.CharField()
+    proof = ProofSerializer(allow_null=True)
+
+
+class UnregisteredAtSerializer(serializers.Serializer[Any]):
+    """A report-only deployment without a release that may have replaced a deployed artifact."""
+
+    version = serializers.CharField()
+    proof = ProofSerializer(allow_null=True)
+
+
+class PrincipalAtSerializer(serializers.Serializer[Any]):
+    """A user for whom a delegate acted."""
+
+    account = serializers.CharField()
+    name = serializers.CharField(help_text="The current name.")
+
+
+class EndorserAtSerializer(serializers.Serializer[Any]):
+    """The user behind an endorsement."""
+
+    account = serializers.CharField()
+    on_behalf_of = PrincipalAtSerializer(many=True)
+
+
 class SignatureAtSerializer(serializers.Serializer[Any]):
     """An approval that counted toward a rule."""
 
@@ -45,6 +101,7 @@ class SignatureAtSerializer(serializers.Serializer[Any]):
     roles = serializers.ListField(child=serializers.CharField())
     account = serializers.CharField()
     name = serializers.CharField(help_text="The name at the time, unless it was erased.")
+    on_behalf_of = PrincipalAtSerializer(many=True)
     proof = ProofSerializer(allow_null=True)
 
 
@@ -88,6 +145,7 @@ class DecisionSerializer(serializers.Serializer[Any]):
     endorsements = ProofSerializer(
         many=True, help_text="Reviews by a requester or registrar. They are not approvals."
     )
+    endorsers = EndorserAtSerializer(many=True, help_text="In the order of `endorsements`.")
     gates = GateAtSerializer(many=True)
 
 
@@ -121,6 +179,11 @@ class MomentSerializer(serializers.Serializer[Any]):
     since = ProofSerializer(allow_null=True)
     until = ProofSerializer(allow_null=True, help_text="The next deployment, if any.")
     runs = RanSerializer(many=True)
+    uncertain = UncertainAtSerializer(many=True)
+    observation = ObservationAtSerializer(allow_null=True)
+    sources = SourceAtSerializer(many=True)
+    drift = DriftAtSerializer(many=True)
+    unregistered = UnregisteredAtSerializer(many=True)
     decision = DecisionSerializer(allow_null=True)
     policy_in_force = PolicyAtSerializer(allow_null=True)
     baselines = PolicyAtSerializer(many=True)
@@ -144,6 +207,11 @@ def serialize_point_in_time(moment: PointInTimeState) -> dict[str, Any]:
         "since": _serialize_proof(running.since),
         "until": _serialize_proof(running.until),
         "runs": [_serialize_artifact(deployed) for deployed in running.runs],
+        "uncertain": [
+            {"change_request": doubt.number, "artifacts": list(doubt.artifacts)}
+            for doubt in running.state.doubts
+        ],
+        **_serialize_live_state(moment.live),
         "decision": _serialize_approvals(moment.decision) if moment.decision else None,
         "policy_in_force": _serialize_policy(
             moment.policy_label, moment.policy_digest, moment.policy
@@ -171,6 +239,32 @@ def serialize_point_in_time(moment: PointInTimeState) -> dict[str, Any]:
         ],
         "problems": moment.problems,
     }
+
+
+def _serialize_live_state(live: PastLiveState) -> dict[str, Any]:
+    observation = {"is_known": live.is_known, "proof": _serialize_proof(live.observation)}
+    return {
+        "observation": observation if live.observation else None,
+        "sources": [
+            _serialize_event(event, name="source", interval_seconds="seconds")
+            for event in live.sources.values()
+        ],
+        "drift": [
+            _serialize_event(event, finding="finding", kind="kind", message="what")
+            for event in live.drift
+        ],
+        "unregistered": [_serialize_event(event, version="version") for event in live.unregistered],
+    }
+
+
+def _serialize_event(event: Event, **keys: str) -> dict[str, Any]:
+    """Return the proof, and each named field with the value of that key in the event's data."""
+    data = get_event_data(event)
+    return {**{name: data[key] for name, key in keys.items()}, "proof": _serialize_proof(event)}
+
+
+def _serialize_principals(users: Sequence[User]) -> list[dict[str, str]]:
+    return [{"account": user.pseudonym, "name": user.display_name} for user in users]
 
 
 def _serialize_artifact(deployed: PastArtifact) -> dict[str, Any]:
@@ -208,11 +302,16 @@ def _serialize_approvals(decision: ApprovalHistory) -> dict[str, Any]:
                 "roles": signature.roles,
                 "account": signature.event.actor,
                 "name": signature.event.actor_name,  # type: ignore[attr-defined]  # by with_sentences
+                "on_behalf_of": _serialize_principals(signature.principals),
                 "proof": _serialize_proof(signature.event),
             }
             for signature in decision.signatures
         ],
         "endorsements": [_serialize_proof(event) for event in decision.endorsements],
+        "endorsers": [
+            {"account": event.actor, "on_behalf_of": _serialize_principals(principals)}
+            for event, principals in decision.endorsers
+        ],
         "gates": [
             {
                 "name": gate.name,

@@ -16,6 +16,7 @@ from assurance.point_in_time.approvals import (
 )
 from assurance.point_in_time.baselines import get_baselines_at
 from assurance.point_in_time.history import EventHistory, get_event_data
+from assurance.point_in_time.live_state import PastLiveState, get_past_live_state
 from assurance.point_in_time.past_deployments import PastDeployment, get_past_deployment
 from assurance.point_in_time.permissions import (
     PastPermission,
@@ -37,6 +38,7 @@ class PointInTimeState:
 
     Attributes:
         running: The deployed artifacts.
+        live: The drift, snapshot sources and deployments without a release.
         decision: The approval history of the latest deployment, if any.
         policy: The activation event of the active policy.
         baselines: The baseline policies that applied.
@@ -49,6 +51,7 @@ class PointInTimeState:
     environment: Environment
     at: datetime
     running: PastDeployment
+    live: PastLiveState
     decision: ApprovalHistory | None
     policy: Event | None
     baselines: Sequence[PolicyReference]
@@ -72,6 +75,14 @@ class PointInTimeState:
             return []
         number, since = self.under_way
         return [f"CR-{number}, since {_format_time(since.recorded_at)}."]
+
+    @property
+    def uncertain_messages(self) -> list[str]:
+        """A description of each unsuccessful deployment that had left artifacts uncertain."""
+        return [
+            f"CR-{doubt.number} did not complete, and may have changed {', '.join(doubt.display_names)}."
+            for doubt in self.running.state.doubts
+        ]
 
     @property
     def policy_label(self) -> str:
@@ -106,6 +117,7 @@ def get_point_in_time_state(
         environment,
         at,
         running,
+        get_past_live_state(environment, running, history),
         decision,
         find_active_policy_event(environment, history),
         get_baselines_at(environment, history),
