@@ -14,13 +14,14 @@ from deployments.live_state.deployed_versions import DeployedArtifact
 
 
 def detect_pointer_problems(
-    states: Mapping[Pointer, PointerState], approved: Mapping[str, DeployedArtifact]
+    environment: Environment,
+    states: Mapping[Pointer, PointerState],
+    approved: Mapping[str, DeployedArtifact],
 ) -> Iterator[Detection]:
     """Yield at most one problem for each pointer, with the finding kinds that a cluster has."""
     detected = list(_compare_pointers(states, approved))
-    if not approved or not any(problem.unapproved for _, problem in detected):
+    if not any(problem.unapproved for _, problem in detected):
         return iter(detected)
-    environment = Environment.objects.get(deployments=next(iter(approved.values())).deployment_id)
     leftovers = LeftoverAttribution(environment, approved, timezone.now())
     return ((kind, leftovers.attribute(problem)) for kind, problem in detected)
 

@@ -113,6 +113,8 @@ class Destination:
     def retire(self, artifact: str) -> None:
         del self.actual[artifact], self.certain[artifact]
         self.uncertain.discard(artifact)
+        for entry in self.history:  # its earlier versions stay retired, even if it returns
+            (entry.state or {}).pop(artifact, None)
         self.history.append(Entry(state=dict(self.certain)))
 
     def find_differences(self, contents: Contents) -> set[str]:
