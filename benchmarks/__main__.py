@@ -44,8 +44,8 @@ _PORTFOLIO_BENCHMARKS = (
     "change_report",
 )
 """Benchmarks of pages that span all projects. They work with any number of projects."""
-_CAPACITY_BENCHMARKS = ("company", "waiters", "advisories")
-"""Benchmarks that add data to every project and start their own servers. They run only by name."""
+_CAPACITY_BENCHMARKS = ("company", "waiters", "advisories", "backfill")
+"""Benchmarks that change every project's data and need no shared server. They run only by name."""
 BENCHMARKS = (
     "verdict", "reads", "writes", "permissions", "pages", "calendar", "carry_out", "worker", "models",
     "integrity", "server", "watching", "configuration_drift",

@@ -87,6 +87,7 @@ def load_cached_dataset(machine: Machine, size: int, projects: int | None, cache
 def fill_derived_tables(machine: Machine) -> None:
     """Do what the worker does in the background. The data is loaded without running triggers."""
     for database in (DATABASE, SMALL_DATABASE):
+        machine.manage("migrate", "--verbosity", "0", database=database)  # records the history
         machine.manage("rebuild_derived_tables", database=database)
         with machine.postgres.superuser(database) as superuser:
             superuser.execute("VACUUM ANALYZE")
