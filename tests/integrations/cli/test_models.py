@@ -173,7 +173,7 @@ def test_rollback_restores_the_model_and_the_image(run, environments):
     worker = environments.version("worker", "9")
     for versions in ([model], [image], [environments.model(), environments.version(), worker]):
         deploy_manually(environments.request(*versions))
-    assert "--change-kind" in run("rollback", "staging", "--reason", "Errors", "--version", "1")[1]
+    assert "use --to" in run("rollback", "staging", "--reason", "Errors", "--version", "1")[1]
     for _ in range(2):
         status, output = run("rollback", "staging", "--reason", "Errors")
         assert (status, f"Rollback to {model}, {image}." in output) == (0, True), output

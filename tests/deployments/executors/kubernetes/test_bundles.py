@@ -21,6 +21,7 @@ from tests.deployments.saved_scenarios import (
 )
 from tests.deployments.scenario import expire_lease, run
 from tests.support.cached_fixtures import cached_fixture
+from tests.support.state_history import forget_history
 
 
 @pytest.fixture
@@ -325,6 +326,7 @@ def test_unbound_model_stays_in_unknown_state(unknown, failed):
 def test_model_that_was_not_applied_is_not_in_unknown_state(unknown, failed):
     deployment = failed.deployments.get()
     assert deployment.steps.filter(workload="fraud", verb="verify").delete()[0] == 1  # not planned
+    forget_history()
     assert [doubt.artifacts for doubt in get_deployed_state(unknown.staging.pk).doubts] == [
         ("payments-api",)
     ]
@@ -351,6 +353,7 @@ def test_reported_success_resolves_unknown_state_for_whole_release(unknown, exec
 
 def test_skipped_rollback_leaves_unknown_state(unknown):
     DeploymentStep.objects.filter(verb="put_back").update(state=StepState.SKIPPED)
+    forget_history()
     assert get_deployed_state(unknown.staging.pk).doubts
 
 
