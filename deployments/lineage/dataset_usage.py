@@ -215,11 +215,6 @@ def _find_deployed(references: _References, reader: User) -> list[_DeployedVersi
         environment.pk: environment for environment in visible.select_related("project")
     }
     champions = load_champions(environments, artifacts)
-    serving = {
-        environment_id: champion
-        for (environment_id, _), champion in champions.items()
-        if champion.version.pk in references.all_ids
-    }
     included = ChangeRequest.objects.filter(
         number__in={champion.number for champion in champions.values()}
     )
@@ -233,7 +228,8 @@ def _find_deployed(references: _References, reader: User) -> list[_DeployedVersi
             number=champion.number,
             since=champion.since,
         )
-        for environment_id, champion in serving.items()
+        for (environment_id, _), champion in champions.items()
+        if champion.version.pk in references.all_ids
     ]
 
 

@@ -172,6 +172,13 @@ def test_limit_keeps_deployed_versions_and_reports_truncation(scene):
     ]
 
 
+def test_every_affected_model_of_an_environment_is_listed(scene):
+    versions = [train_model(scene), train_model(scene, artifact="fraud")]
+    for version in versions:
+        mark_deployed(scene, version)
+    assert sorted(deployed_to(get_usage(scene))) == [(str(row), "staging") for row in versions]
+
+
 def test_dataset_artifact_is_found_by_its_own_digest(scene):
     loans = scene.version("loans", kind="dataset")
     mark_deployed(scene, loans)
