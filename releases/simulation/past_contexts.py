@@ -7,7 +7,7 @@ from functools import cache, partial
 from itertools import chain, product
 from typing import Any, Final, NamedTuple, TypeVar
 
-from django.db.models import F, Q, Value
+from django.db.models import Case, F, Q, Value, When
 from django.db.models.functions import Coalesce
 
 from catalog.models import ArtifactVersion, Environment, UserKind
@@ -31,6 +31,7 @@ from releases.models import ChangeRequest, Contributor, Evidence, GateResult, Re
 from releases.models.evidence import is_about_content
 from releases.policy.baselines.effective import EffectivePolicy
 from releases.policy.document import Policy
+from releases.states import ChangeRequestState
 
 T = TypeVar("T")
 
@@ -162,7 +163,7 @@ def _load_requests(numbers: Sequence[int]) -> list[ChangeRequest]:
             "number", "kind", "state", "state_since", "requested_at", "policy_version_id", "rules",
             "running", "dry_run", "project_id", "environment_id", "deployed_at", "helm_values_id", "imported",
             "release__version", "release__content_digest", "release__restores", "delivery",
-            "release__base__version", "release__base__content_digest", "not_applied",
+            "release__base__version", "release__base__content_digest", "not_applied", "report_only",
             "requested_by__username", "requested_by__full_name",
             "requested_by__first_name", "requested_by__last_name",
         )
@@ -206,6 +207,7 @@ def _load_prior_deployments(
     rows = ended.order_by("deployed_at").values_list(
         "content", "release", "environment__name", "environment__former_names", "environment_id",
         "deployed_at", Value(value=True), "report_only", "not_applied",
+        Case(When(state=ChangeRequestState.ROLLED_BACK, then="state_since")),
     )  # fmt: skip
     deployments = defaultdict(list)
     for digest, *row in rows:
@@ -253,7 +255,11 @@ def _build_prior_runs(
 ) -> dict[int, list[dict[str, PriorRun]]]:
     """Assume that a release kept running after its first complete deployment."""
     release, at = context.release.base or context.release, context.at
-    earlier = [row for row in deployments.get(release.content_digest, ()) if row.at <= at]
+    earlier = [
+        row
+        for row in deployments.get(release.content_digest, ())
+        if row.was_good_at(at) and row.counts_for(context.change_request)
+    ]
     complete = select_complete_deployments(
         earlier, context.versions, partial(_find_skipped, context, forecast)
     )

@@ -52,10 +52,17 @@ class PriorDeployment(NamedTuple):
     was_verified: bool
     report_only: bool
     not_applied: Sequence[int]
+    rolled_back_at: datetime | None = None
 
     @property
     def names(self) -> tuple[str, ...]:
         return (self.environment, *self.former_names)
+
+    def counts_for(self, request: ChangeRequest) -> bool:
+        return request.is_report_only or not self.report_only
+
+    def was_good_at(self, at: datetime) -> bool:
+        return self.at <= at and (self.rolled_back_at is None or at < self.rolled_back_at)
 
 
 class CompleteDeployments(NamedTuple):
@@ -120,7 +127,7 @@ def _build_runs(
 ) -> dict[str, PriorRun]:
     request = context.change_request
     rows = [row for row in deployments if set(row.names) & set(requirement.verified_in)]
-    ignored = [row for row in rows if row.report_only and not request.is_report_only]
+    ignored = [row for row in rows if not row.counts_for(request)]
     rows = [row for row in rows if row not in ignored]
     rows, needed, missing, excused = select_complete_deployments(
         rows, versions, lambda: find_skipped_artifacts(request, versions)

@@ -10,6 +10,8 @@ from deployments.models import Deployment
 from releases.actions.activate_policy import activate_policy
 from releases.actions.reevaluate import reevaluate
 from releases.models import ChangeRequest
+from releases.policy.document import Policy
+from releases.simulation.policy_replay import replay_policy
 from tests import factories
 from tests.deployments.scenario import NO_APPROVALS_POLICY, run
 
@@ -91,3 +93,16 @@ def test_redeploying_same_digest_does_not_interrupt_soak(soaking):
     release = deploy_to_staging(soaking, 30, None, version)
     deploy_to_staging(soaking, 10, None, version, soaking.version("payments-web"))
     assert gate(soaking, release).outcome == "pass"
+
+
+@pytest.mark.parametrize("fault", [None, "report_only", "rolled_back"])
+def test_replay_counts_the_same_deployments_as_the_gate(scenario, fault):
+    factories.member("omar", scenario.project, "operator")
+    scenario.set_executor("manual")
+    first, release = deploy_to_staging(scenario, 3), deploy_to_staging(scenario, 2)
+    if fault == "rolled_back":
+        deploy_to_staging(scenario, 1, first, kind="rollback")
+    release.change_requests.update(report_only=fault == "report_only")
+    assert scenario.submit(release=release, environment=scenario.production).state == "queued"
+    draft = Policy.from_document({**NO_APPROVALS_POLICY, "requires": {"verified_in": ["staging"]}})
+    assert len(replay_policy(draft, scenario.production).blocked) == bool(fault)
