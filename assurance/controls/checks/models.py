@@ -15,6 +15,7 @@ from assurance.rules.environment_filter import (
 )
 from assurance.rules.model_findings import MODEL_FINDINGS_SQL
 from catalog.models import UserKind
+from deployments.findings.leftovers import LEFT_BY
 from models_registry.models.finding import PRODUCTION_STAGE, FindingKind
 from releases.models.evidence import build_labels_sql
 from releases.models.review_sql import (
@@ -138,6 +139,7 @@ WHERE CASE f.kind
         WHEN 'not_running' THEN f.facts ->> 'value' = ''
         ELSE f.model_id IS NULL OR starts_with(f.kind, 'alias_') AND en.id IS NOT NULL
     END
+    AND NOT f.facts ? '{LEFT_BY}'
     AND f.found_at < {PERIOD_END_SQL}
     AND (f.state <> 'settled' OR f.settled_at >= coalesce(%(since)s::timestamptz, '-infinity'))
     AND {IN_PROJECTS_SQL.format("p.slug")}

@@ -128,6 +128,15 @@ def test_alias_finding_is_shown_with_the_model(bank, case):
     assert find_exceptions("models-changed-by-request") == [finding.sentence]
 
 
+def test_leftover_of_a_failed_deployment_is_no_change_without_a_request(bank):
+    bank.deploy(1)
+    bank.move(2)
+    [finding] = bank.poll()
+    finding.facts["left_by"] = {"change_request": 1}
+    finding.save()
+    assert not find_exceptions("models-changed-by-request")
+
+
 def test_production_stage_is_critical_unless_the_version_is_in_production(bank):
     bank.deploy(1)
     register_trained_version(bank.anna, NAME)

@@ -1,4 +1,4 @@
-"""The point-in-time view shows what was observed or uncertain, and who stood behind each approval."""
+"""The point-in-time view shows the observed and uncertain state, and the principals of delegates."""
 
 import pytest
 from django.db import transaction
