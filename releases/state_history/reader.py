@@ -8,8 +8,10 @@ from collections import defaultdict
 from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime
+from itertools import zip_longest
 from typing import Any, Final
 
+from django.contrib.postgres.expressions import ArraySubquery
 from django.db.models import F, FilteredRelation, OuterRef, Q, QuerySet, Subquery
 
 from catalog.models import Artifact, ArtifactKind, ArtifactVersion, Environment
@@ -72,10 +74,8 @@ def present_in(
         items = _read_items(lambda: _load_current(list(environments), list(artifacts)))
     else:
         items = _find_items_before(environments, artifacts, before)
-    groups = defaultdict(list)
-    for item in items:
-        groups[item.environment_id, item.artifact_id].append(item)
-    return [_describe(item) for group in groups.values() for item in _select_present(group)]
+    groups = _group_by_artifact(items)
+    return [_describe(item) for group in groups for item in _select_present(group)]
 
 
 def find_deployed_models(environment_id: int) -> list[DeployedVersion]:
@@ -118,6 +118,17 @@ def find_artifact_history(
     return _find_items([environment_id], items.order_by("-state_id")[:limit])
 
 
+def find_deployed_version_ids(environment_id: int, artifacts: Collection[int]) -> list[int]:
+    """Return these artifacts' versions in every successful deployment, newest first."""
+    items = StateItem.objects.filter(
+        environment=environment_id, artifact__in=artifacts, state__outcome=AttemptOutcome.SUCCEEDED
+    )
+    ids = ArraySubquery(items.order_by("-state_id").values("version"))
+    rows = _select_environments().filter(pk=environment_id).annotate(version_ids=ids)
+    [row] = _read(lambda: list(rows.all()))
+    return list(vars(row)["version_ids"])
+
+
 def spans_in(
     environments: Collection[int], versions: Collection[ArtifactVersion]
 ) -> list[DeployedTimeSpan]:
@@ -129,22 +140,20 @@ def spans_in(
         environment__in=environments,
         artifact__in=[pk for pk, _ in digests],
     ).exclude(ended_by=F("state"))
-    items = _find_items(environments, candidates)
-    spans, following = [], dict[tuple[int, int], StateItem]()
-    for item in filter(_counts_as_deployed, items):
-        if item.state.finished_at is None:
-            continue
-        key = item.environment_id, item.artifact_id
-        if item.state.succeeded and (item.artifact_id, item.version.digest) in digests:
-            span = DeployedTimeSpan(
+    spans = []
+    for group in _group_by_artifact(_find_items(environments, candidates)):
+        finished = [item for item in group if item.state.finished_at and _counts_as_deployed(item)]
+        spans += [
+            DeployedTimeSpan(
                 environment_id=item.environment_id,
                 artifact_id=item.artifact_id,
-                began=item.state.finished_at,
-                ended=_get_span_end(item, following.get(key)),
+                began=began,
+                ended=_get_span_end(item, following),
             )
-            spans.append(span)
-        following[key] = item
-    return spans[::-1]
+            for item, began, following in _iter_span_starts(finished[::-1])
+            if began and (item.artifact_id, item.version.digest) in digests
+        ]
+    return sorted(spans, key=lambda span: span.began)
 
 
 def rollouts_in(environments: Collection[int], version: ArtifactVersion) -> dict[int, datetime]:
@@ -213,6 +222,33 @@ def _select_present(items: Sequence[StateItem]) -> Iterator[StateItem]:
         if not is_unknown or unknown_count <= MAX_UNKNOWN_OUTCOMES:
             attempts.append(item)
     yield from attempts
+
+
+def _group_by_artifact(items: Sequence[StateItem]) -> list[list[StateItem]]:
+    groups = defaultdict(list)
+    for item in items:
+        groups[item.environment_id, item.artifact_id].append(item)
+    return list(groups.values())
+
+
+def _iter_span_starts(
+    items: Sequence[StateItem],
+) -> Iterator[tuple[StateItem, datetime | None, StateItem | None]]:
+    """Yield a deployed item, when it was deployed or observed after a failure, and the next attempt.
+
+    Args:
+        items: of one artifact, oldest first.
+    """
+    deployed = None
+    for item, following in zip_longest(items, items[1:]):
+        end = item.ended_by
+        if item.state.succeeded:
+            deployed = item
+            yield item, item.state.finished_at, following
+        elif deployed and end and end.cause == StateCause.OBSERVATION:
+            is_still_deployed = deployed.ended_by_id is None or end.pk < deployed.ended_by_id
+            if is_still_deployed and (following is None or end.pk < following.state_id):
+                yield deployed, end.finished_at, following
 
 
 def _get_span_end(item: StateItem, following: StateItem | None) -> datetime | None:

@@ -9,6 +9,8 @@ from catalog.actions.update_environment import update_environment
 from common.db.raw_sql import fetch_rows
 from deployments.actions.report_job_status import report_job_status
 from deployments.actions.start_report_only import start_report_only
+from deployments.live_state.deployed_versions import get_deployed_state
+from releases.state_history.reader import spans_in
 from tests import factories
 from tests.deployments.findings.test_findings import OTHER, SimulatedWatcher, drifted_spec, image
 
@@ -58,3 +60,23 @@ def test_first_change_after_deployment_without_release_is_attributed(watched):
     assert count_outside_changes() == 0
     watched.see(image(OTHER), specified=drifted_spec())
     assert count_outside_changes() == 1
+
+
+def test_uncertainty_ends_once_only_the_earlier_version_runs(watched, before):
+    staging = watched.scenario.staging
+    request = watched.scenario.submit(new := watched.scenario.version())
+    report_job_status(
+        start(watched, request.release.version).pk, TOKEN, status="failed", comment="Timed out."
+    )
+    watched.see(image(before.digest), specified=drifted_spec(new.digest))
+    assert get_deployed_state(staging.pk).doubts
+
+    watched.see(image(before.digest), specified=drifted_spec(before.digest))
+
+    assert not get_deployed_state(staging.pk).doubts
+    first, resumed = spans_in([staging.pk], [before])
+    assert first.ended == request.deployments.get().started_at
+    assert (resumed.began, resumed.ended) == (
+        staging.states.get(cause="observation").started_at,
+        None,
+    )

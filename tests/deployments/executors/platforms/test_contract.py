@@ -8,10 +8,12 @@ from django.urls import reverse
 from django.utils import timezone
 
 from catalog.errors import InvalidInput
+from catalog.models import ArtifactVersion
 from deployments.errors import InvalidTarget
 from deployments.executors.registry import get_executor
 from deployments.findings.remediation import adopt_live_state, revert_drift
 from deployments.inventory.scope import open_inventory
+from deployments.live_state.deployed_versions import get_deployed_state
 from deployments.live_state.rollback import roll_back
 from deployments.models import Target
 from deployments.observation.polling import MAX_READING_AGE, STALE_READING_MESSAGE
@@ -143,6 +145,7 @@ def test_target_is_validated(team):
 
 def test_leftover_of_errored_deployment_is_no_outside_change(team):
     team.deploy("1")
+    [good] = get_deployed_state(team.scenario.staging.pk).runs
     request = team.scenario.request(team.version("2"))
     team.move_and_die(request)
     team.platform.settle()
@@ -156,3 +159,7 @@ def test_leftover_of_errored_deployment_is_no_outside_change(team):
     team.platform.switch(team.version("3").uri)
     team.poll()
     assert count_outside_changes() == 1
+    assert get_deployed_state(request.environment_id).doubts
+    team.platform.switch(ArtifactVersion.objects.get(digest=good.digest).uri)
+    team.poll()
+    assert not get_deployed_state(request.environment_id).doubts
