@@ -7,7 +7,8 @@ from django.db.models import Q
 from django.utils import timezone
 
 from deployments.executors.kubernetes.jobs import JOBS_KEY
-from deployments.models import Deployment, DeploymentState, DeploymentStep
+from deployments.models import Deployment, DeploymentStep
+from releases.state_history.reader import select_last_success
 
 RECENT_DEPLOYMENTS: Final = 50
 JOB_LIFETIME: Final = timedelta(days=1)
@@ -31,10 +32,7 @@ def get_deployment_jobs(environment_id: int) -> frozenset[tuple[str, str, str]]:
 
 def get_deployed_test_images(environment_id: int) -> frozenset[str]:
     """Return the references in the ``helm test`` hooks of the deployed chart. One query."""
-    deployed = Deployment.objects.filter(
-        environment=environment_id, state=DeploymentState.SUCCEEDED
-    )
-    lists = deployed.values_list(
+    lists = select_last_success(environment_id).values_list(
         "change_request__dry_run__diff__test_images",
         "change_request__imported__source__test_images",
     )

@@ -18,12 +18,16 @@ from deployments.delivery.references import (
 )
 from deployments.delivery.settings import Location
 from deployments.executors.live_models import find_foreign_workloads
-from deployments.models import Deployment, DeploymentState, DeploymentStep, ReferenceForm, Target
+from deployments.models import DeploymentStep, ReferenceForm, Target
 from deployments.observation.cache import NamespaceObservation
 from deployments.observation.objects import ObservedImage
 from deployments.target_errors import PermanentError
 from releases.contents.deployed_versions import DeployedVersion
-from releases.state_history.reader import find_deployed_models, find_retired_versions
+from releases.state_history.reader import (
+    find_deployed_models,
+    find_last_success,
+    find_retired_versions,
+)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -59,10 +63,8 @@ class ObservedModel:
 
 def load_watched_locations(target: Target) -> dict[str, list[Location]]:
     """Return the bound variables, and the settings in which the last deployment's manifests had a model."""
-    latest = Deployment.objects.filter(
-        environment=target.environment_id, state=DeploymentState.SUCCEEDED
-    )
-    steps = DeploymentStep.objects.filter(deployment__in=latest.values("pk")[:1])
+    state = find_last_success(target.environment_id)
+    steps = DeploymentStep.objects.filter(deployment=state.deployment_id) if state else ()
     return get_bound_locations(target, Delivery.from_steps(steps).locations)
 
 

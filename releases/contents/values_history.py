@@ -15,12 +15,13 @@ from catalog.artifacts.commits import MAX_COMMITS, validate_commits
 from catalog.artifacts.job_source import find_contradicting_commit, may_be_same_repository
 from catalog.artifacts.unmatched_authors import ProviderAuthors
 from catalog.db.validation import raise_if_errors
-from catalog.models import Project, User
+from catalog.models import ArtifactVersion, Project, User
 from catalog.models.artifact import REPORTED_BY_CI
 from releases.contents.change_history import AuthorCredit, group_commits_by_person
 from releases.contents.own_commits import find_own_commits
 from releases.models import ChangeRequest
 from releases.models.change_request import IS_FULLY_DEPLOYED
+from releases.state_history.reader import find_last_success, select_last_success
 
 VALUES_NAME: Final = "the values file"
 
@@ -60,20 +61,20 @@ def find_values_base(
     environment_id: int, repository: str, *, before: ChangeRequest | None = None
 ) -> str:
     """Return the commit of the deployed values or, failing that, of their release; or ""."""
-    deployed = ChangeRequest.objects.filter(
-        environment=environment_id, deployed_at__isnull=False, helm_values__isnull=False
-    ).order_by("-deployed_at")
-    if before and before.deployed_at:
-        deployed = deployed.filter(deployed_at__lt=before.deployed_at)
-    if (last := deployed.first()) is None:
+    number = before.pk if before and before.deployed_at else None
+    state = find_last_success(environment_id, before=number)
+    if state is None or state.helm_values_id is None:
         return ""
+    states = select_last_success(environment_id).filter(pk__lte=state.pk)
+    deployed = ChangeRequest.objects.filter(states__in=states, helm_values__isnull=False)
+    deployed = deployed.order_by("-states__pk")
     reported = deployed.filter(values_source__isnull=False, confirmation_ids=[])
-    for condition in (Q(helm_values=last.helm_values_id), IS_FULLY_DEPLOYED):
+    for condition in (Q(helm_values=state.helm_values_id), IS_FULLY_DEPLOYED):
         if source := reported.filter(condition).values_list("values_source", flat=True).first():
             return str(source["commit"])
-    builds = last.release.artifact_versions.filter(REPORTED_BY_CI, model_version=None).exclude(
-        commit=""
-    )
+    builds = ArtifactVersion.objects.filter(
+        REPORTED_BY_CI, releases__in=deployed.values("release")[:1], model_version=None
+    ).exclude(commit="")
     return next(
         (row.commit for row in builds if may_be_same_repository(row.repository, repository)), ""
     )

@@ -13,7 +13,7 @@ from django.utils.functional import cached_property
 from catalog.models import ArtifactVersion, CommitList
 from catalog.models.artifact import NULL_COMMIT, REPORTED_BY_CI
 from common.db.compiled_query import compiled_query, compiled_values
-from releases.models import ChangeRequest
+from releases.state_history.reader import find_deployed_version_ids
 
 
 @dataclass(eq=False, slots=True)
@@ -138,17 +138,10 @@ class VersionGraph:
     def get_deployed_ids(self, environment_id: int) -> list[int]:
         """Return the versions of each deployment to the environment, latest first; at most one query."""
         if environment_id not in self._deployed_ids:
-            requests = ChangeRequest.objects.filter(
-                environment=environment_id,
-                deployed_at__isnull=False,
-                release__artifact_versions__artifact__in={
-                    row.artifact_id for row, _ in self._pairs
-                },
+            artifacts = {row.artifact_id for row, _ in self._pairs}
+            self._deployed_ids[environment_id] = find_deployed_version_ids(
+                environment_id, artifacts
             )
-            ids = requests.order_by("-deployed_at").values_list(
-                "release__artifact_versions", flat=True
-            )
-            self._deployed_ids[environment_id] = list(ids)
         return self._deployed_ids[environment_id]
 
     def get_commits(self, node: VersionNode) -> Sequence[Mapping[str, Any]]:
