@@ -54,6 +54,7 @@ class DeployedChange:
     state_id: int
     number: int
     kind: str
+    """A ``StateCause``: the kind of its request, or ``import``."""
     outcome: str
     values: str | None
     """The digest of its Helm values, whether its own or carried over."""
@@ -178,7 +179,7 @@ def _load(environment_id: int) -> QuerySet[Environment, Any]:
     release = "change_request__release"
     changes = _select_json(
         states.exclude(change_request=None),
-        "pk", "change_request", "change_request__kind", "outcome", "helm_values__digest", "commit",
+        "pk", "change_request", "cause", "outcome", "helm_values__digest", "commit",
         "ran_scripts", "change_request__restores", "change_request__undoes", release,
         f"{release}__version", f"{release}__content_digest", f"{release}__composed_for",
         f"{release}__restores", f"{release}__base", f"{release}__base__version",

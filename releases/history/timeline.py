@@ -17,7 +17,7 @@ from releases.history.stored_changes import (
     StoredHistory,
     load_history,
 )
-from releases.models import AttemptOutcome, ChangeKind
+from releases.models import AttemptOutcome, ChangeKind, StateCause
 
 VALUES: Final = 0
 """Stands for the Helm values where an artifact ID is expected."""
@@ -40,7 +40,7 @@ class Revision:
 
 @dataclass(eq=False)
 class State:
-    """What ran after a successful deployment, without the artifacts that have been retired since."""
+    """The state after a successful deployment, without the artifacts that have been retired since."""
 
     after: DeployedChange
     sources: dict[int, DeployedChange]
@@ -191,6 +191,8 @@ class DeploymentHistory:
         return rolled_back
 
     def _add(self, change: DeployedChange) -> None:
+        if change.kind == StateCause.IMPORT and change.outcome == AttemptOutcome.RESTORED:
+            return  # it did not try to change anything
         self.has_values |= change.values is not None
         if not change.succeeded:
             self.attempts.append(change)

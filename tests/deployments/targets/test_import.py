@@ -22,6 +22,8 @@ from releases.actions.activate_baseline import activate_baseline
 from releases.actions.add_evidence import add_evidence
 from releases.actions.add_quarantine import add_quarantine
 from releases.actions.approve import approve
+from releases.history import DeploymentHistory
+from releases.history.rollback_planner import plan_rollback
 from releases.models import AutoPromotion
 from tests import factories
 from tests.deployments.scenario import NO_APPROVALS_POLICY, run
@@ -109,6 +111,15 @@ def test_changed_digest_fails_approved_import(scenario, api, target):
     assert not deployment.is_to_take_back
     assert not target.bindings.exists()
     assert not get_deployed_state(scenario.staging.pk).doubts
+
+
+def test_failed_import_is_nothing_to_roll_back(scenario, api, target):
+    require_gates(scenario)
+    approve_and_run(submit_import(scenario, target))
+    request = submit_import(scenario, target)
+    start(api, "web", f"{REGISTRY}/web:1.1")
+    assert approve_and_run(request).state == "failed"
+    assert plan_rollback(DeploymentHistory.load(scenario.staging.pk)) is None
 
 
 def test_second_import_exempts_only_unchanged_content(scenario, api, target):
