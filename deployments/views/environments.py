@@ -122,6 +122,7 @@ class EnvironmentPage(BaseTargetPage):
         dialog = build_rollback_dialog(
             history,
             parse_loaded_policies(policy, baselines),
+            executor=self.target.executor if self.target else "",
             to="" if to == DEFAULT_STATE else to,
             show_all="all" in query,
         )

@@ -46,7 +46,7 @@ class RollbackDialog:
 
 
 def build_rollback_dialog(
-    history: DeploymentHistory, policies: EffectivePolicy, *, to: str, show_all: bool
+    history: DeploymentHistory, policies: EffectivePolicy, *, executor: str, to: str, show_all: bool
 ) -> RollbackDialog:
     dialog = RollbackDialog(to)
     try:
@@ -54,6 +54,8 @@ def build_rollback_dialog(
     except DomainError as error:
         dialog.message = error.message
     if dialog.plan:
+        dialog.effects = sorted(_describe_items(dialog.plan))
+        dialog.effects += _describe_settings(dialog.plan, executor)
         _describe_plan(dialog, dialog.plan, policies)
     choices = _iter_choices(history, dialog.plan)
     dialog.choices = list(islice(choices, None if show_all else MAX_CHOICES))
@@ -77,7 +79,6 @@ def _iter_choices(history: DeploymentHistory, plan: RollbackPlan | None) -> Iter
 
 
 def _describe_plan(dialog: RollbackDialog, plan: RollbackPlan, policies: EffectivePolicy) -> None:
-    dialog.effects = [*sorted(_describe_items(plan)), *_describe_settings(plan)]
     if plan.skipped:
         cause = (
             "" if dialog.to else ", because of a quarantine, a deleted model or an earlier rollback"
@@ -129,10 +130,14 @@ def _describe_items(plan: RollbackPlan) -> Iterator[tuple[str, str]]:
         yield history.retired[pk].name, "stays retired"
 
 
-def _describe_settings(plan: RollbackPlan) -> Iterator[tuple[str, str]]:
+def _describe_settings(plan: RollbackPlan, executor: str) -> Iterator[tuple[str, str]]:
     attempts = [row for row in plan.history.open_attempts if row.outcome != AttemptOutcome.RESTORED]
     after = plan.state.after
     if VALUES in plan.changed or any(row.values != after.values for row in attempts):
         yield "Helm values", f"return to those of {after.label}"
+    items = plan.items.values()
+    is_built = any(item.commit == plan.commit for item in items)
+    if not (is_built or plan.must_name_commit(executor, items)):
+        return
     if plan.commit and (plan.changes_commit or any(row.commit != plan.commit for row in attempts)):
         yield "Deployed commit", f"returns to {plan.commit[:8]}"

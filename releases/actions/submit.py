@@ -5,12 +5,12 @@ from dataclasses import replace
 from typing import Any
 
 from django.db import transaction
-from django.db.models import Exists, Q, QuerySet
+from django.db.models import QuerySet
 from django.utils import timezone
 
 from audit.recording.record import record
 from catalog.db.validation import check_fields
-from catalog.errors import AlreadyExists, InvalidInput
+from catalog.errors import InvalidInput
 from catalog.models import ArtifactKind, Environment, User, UserKind
 from catalog.permissions import Permission, require_permission
 from common.db.compiled_query import compiled_query
@@ -21,19 +21,15 @@ from releases.actions.composed_releases import compose_model_release, get_or_com
 from releases.audit_events import ReleaseEvent
 from releases.calendar.start_times import get_request_expiry, resolve_start_time
 from releases.changes.lock_waiters import mark_as_urgent
-from releases.changes.locking import lock_change_request
 from releases.clearance.queue_order import PIPELINE_EXECUTOR
 from releases.contents.deploy_commit import choose_deploy_commit, get_deploy_commit
-from releases.contents.not_applied import may_apply_more
-from releases.contents.rebuilds import find_earlier_releases, get_release_origin
-from releases.contents.values import changes_values, store_values
+from releases.contents.values import store_values
 from releases.contents.values_history import clean_values_source
 from releases.contents.version_changes import VersionChange
 from releases.context.change import ChangeContext, load_release_items
 from releases.evaluation.evaluator import evaluate
 from releases.history import DeploymentHistory
 from releases.history.model_additions import find_additions
-from releases.history.promotions import load_version_changes
 from releases.history.rollback_planner import plan_rollback
 from releases.history.rollback_plans import RollbackPlan
 from releases.models import (
@@ -44,7 +40,6 @@ from releases.models import (
     Release,
     ReleaseItem,
 )
-from releases.models.environment_state import FAILED_OUTCOMES
 from releases.policy.document import Policy
 from releases.quarantine.lookup import (
     check_not_quarantined,
@@ -52,16 +47,22 @@ from releases.quarantine.lookup import (
     reject_quarantined,
 )
 from releases.rules.blockers.rollbacks import check_rollback
-from releases.state_history.reader import find_last_success
 from releases.states import (
-    ACTIVE_STATES,
-    REEVALUATED_STATES,
     ChangeRequestState,
-    ChangeRequestTransition,
 )
 from releases.workflow.apply_evaluation import apply_evaluation
 from releases.workflow.default_reason import build_default_reason
-from releases.workflow.transitions import apply_transition
+from releases.workflow.duplicate_requests import (
+    check_models_not_deployed,
+    check_no_duplicate,
+    check_values_not_deployed,
+    is_release_taken,
+)
+from releases.workflow.replaced_requests import (
+    supersede_blocked_promotion,
+    supersede_earlier_builds,
+    supersede_outdated_additions,
+)
 
 
 @governed(Safeguard.AUTHOR_RESPONSIBLE)
@@ -147,10 +148,10 @@ def open_change_request(  # noqa: PLR0913 -- the origins of a request
     policy = context.active_policies.policy
     _validate_request(context, policy)
     _set_deploy_commit(context, plan, by=by)
-    _supersede_blocked_promotion(change_request, by=by)
-    _check_no_duplicate(change_request, takes_back)
+    supersede_blocked_promotion(change_request, by=by)
+    check_no_duplicate(change_request, takes_back)
     if values is not None and imported is None and change_request.kind != ChangeKind.ROLLBACK:
-        _check_values_not_deployed(change_request)
+        check_values_not_deployed(change_request)
     if not change_request.is_report_only:
         reject_quarantined(context.quarantines)
     change_request.takes_back = takes_back
@@ -178,10 +179,10 @@ def open_change_request(  # noqa: PLR0913 -- the origins of a request
         content_digest=release.content_digest,
         environment=locked.name,
     )
-    _supersede_earlier_builds(change_request, by=by)
+    supersede_earlier_builds(change_request, by=by)
     context.at = timezone.now()
     apply_evaluation(change_request, by=by, why="it was submitted", evaluation=evaluate(context))
-    _supersede_outdated_additions(change_request, by=by)
+    supersede_outdated_additions(change_request, by=by)
     _refresh_model_metrics(context.steps)
     return change_request
 
@@ -189,21 +190,10 @@ def open_change_request(  # noqa: PLR0913 -- the origins of a request
 def _get_plan(content: Release | RollbackPlan, environment: Environment) -> RollbackPlan | None:
     """Return None for a release that never ran there. ``check_rollback`` explains that."""
     if isinstance(content, RollbackPlan):
-        return replace(content, release_id=None) if _is_release_taken(content) else content
+        return replace(content, release_id=None) if is_release_taken(content) else content
     if content.project_id != environment.project_id:
         return None
     return plan_rollback(DeploymentHistory.load(environment.pk), to=content)
-
-
-def _is_release_taken(plan: RollbackPlan) -> bool:
-    """A release has one active request, which may be the change of values that the rollback undoes."""
-    if plan.release_id is None or plan.undoes is None:
-        return False
-    others = _load_active_requests(plan.release_id, plan.history.environment_id)
-    return any(
-        row.kind != ChangeKind.ROLLBACK and row.state != ChangeRequestState.BLOCKED
-        for row in others
-    )
 
 
 def _resolve_release(
@@ -225,69 +215,9 @@ def _resolve_release(
     if not additions:
         return base, items
     if release == base and not has_values:
-        _check_models_not_deployed(base, environment)
+        check_models_not_deployed(base, environment)
     composed = compose_model_release(base, versions, additions, environment)
     return composed, load_release_items(composed)
-
-
-def _check_models_not_deployed(base: Release, environment: Environment) -> None:
-    """Point a pipeline's rerun to the deployed request. Clients do not know the composed release."""
-    deployed = ChangeRequest.objects.fully_deployed().filter(
-        environment=environment, release__base=base, not_applied=[]
-    )
-    last = deployed.order_by("deployed_at").last()
-    if last and not load_version_changes(base, environment):
-        raise AlreadyExists(
-            f"{last.label} already deployed release {base} to {environment.name}. To deploy it "
-            f"again, submit release {last.release}.",
-            extra={"change_request": last.number},
-        )
-
-
-def _supersede_outdated_additions(change_request: ChangeRequest, *, by: User) -> None:
-    """Close the blocked requests for the same models that have another chart or other images."""
-    base_id = change_request.release.base_id
-    if base_id is None or change_request.kind == ChangeKind.ROLLBACK:
-        return
-    outdated = ChangeRequest.objects.filter(
-        Q(release__base=base_id) | Q(release=base_id),
-        environment=change_request.environment_id,
-        state=ChangeRequestState.BLOCKED,
-        kind=change_request.kind,
-    ).exclude(pk=change_request.pk)
-    _supersede(outdated, change_request.label, by=by)
-
-
-def _supersede_earlier_builds(change_request: ChangeRequest, *, by: User) -> None:
-    """Close the requests that CI's rebuild replaces. Rollbacks, trains and other values stay."""
-    release = change_request.release.base or change_request.release
-    if change_request.kind == ChangeKind.ROLLBACK or change_request.imported is not None:
-        return
-    earlier = find_earlier_releases(release)
-    if not earlier or not get_release_origin(release).is_from_ci:
-        return
-    outdated = ChangeRequest.objects.filter(
-        Q(release__in=earlier) | Q(release__base__in=earlier),
-        Q(helm_values=None) | Q(helm_values=change_request.helm_values_id),
-        environment=change_request.environment_id,
-        state__in=REEVALUATED_STATES,
-        kind__in=[ChangeKind.PROMOTION, change_request.kind],
-        imported__isnull=True,
-        train_member=None,
-    )
-    _supersede(outdated, change_request.label, by=by)
-
-
-def _supersede(requests: QuerySet[ChangeRequest], by_request: str, *, by: User) -> None:
-    locked = requests.select_for_update(of=("self",), no_key=True).order_by("pk")
-    for number in locked.values_list("pk", flat=True):
-        apply_transition(
-            lock_change_request(number),
-            ChangeRequestTransition.SUPERSEDE,
-            ReleaseEvent.SUPERSEDED,
-            by=by,
-            by_request=by_request,
-        )
 
 
 def _refresh_model_metrics(steps: Sequence[VersionChange]) -> None:
@@ -305,13 +235,6 @@ def _refresh_model_metrics(steps: Sequence[VersionChange]) -> None:
 @compiled_query("project")
 def _lock_environment(pk: int) -> QuerySet[Environment]:
     return Environment.objects.select_for_update(of=("self",), no_key=True).filter(pk=pk)
-
-
-@compiled_query()
-def _load_active_requests(release_id: int, environment_id: int) -> QuerySet[ChangeRequest]:
-    return ChangeRequest.objects.filter(
-        release=release_id, environment=environment_id, state__in=ACTIVE_STATES
-    )
 
 
 def _build_change_request(
@@ -370,7 +293,7 @@ def _set_deploy_commit(context: ChangeContext, plan: RollbackPlan | None, *, by:
         raise InvalidInput.for_field(
             "commit", f"No pipeline job deploys to {request.environment.name}. Omit the commit."
         )
-    if plan and not request.commit and _runs_from_restored_commit(context, plan):
+    if plan and not request.commit and plan.must_name_commit(target["executor"], context.versions):
         request.commit = plan.commit
         return
     if request.imported or not (request.commit or "trigger" in target):
@@ -386,73 +309,4 @@ def _set_deploy_commit(context: ChangeContext, plan: RollbackPlan | None, *, by:
             "commit",
             "The release has no commit. Name the commit that the deployment job must check out "
             "(in the CLI, with --commit).",
-        )
-
-
-def _runs_from_restored_commit(context: ChangeContext, plan: RollbackPlan) -> bool:
-    """Return whether the request has to name the commit of its state.
-
-    The CI gate of a manual target cannot check out a commit, so its run stays on that of the release.
-    """
-    built = {version.commit for version in context.versions} - {""}
-    executor = context.target.description["executor"]
-    if not plan.commit or built == {plan.commit}:
-        return False
-    return bool(executor == PIPELINE_EXECUTOR or (executor == "manual" and not built))
-
-
-def _supersede_blocked_promotion(rollback: ChangeRequest, *, by: User) -> None:
-    """Rerunning an old pipeline opens a promotion, which must not stand in the way of a rollback."""
-    if rollback.kind != ChangeKind.ROLLBACK:
-        return
-    blocked = ChangeRequest.objects.filter(
-        release=rollback.release_id,
-        environment=rollback.environment_id,
-        kind=ChangeKind.PROMOTION,
-        state=ChangeRequestState.BLOCKED,
-    )
-    _supersede(blocked, "a rollback to its release", by=by)
-
-
-def _check_no_duplicate(change_request: ChangeRequest, takes_back: ChangeRequest | None) -> None:
-    release, environment = change_request.release, change_request.environment
-    other = next(iter(_load_active_requests(release.pk, environment.pk)), None) or (
-        getattr(takes_back, "taken_back_by", None) if takes_back else None
-    )
-    if other is not None and _has_other_settings(change_request, other):
-        # Without `change_request`, so that clients do not adopt the other request.
-        raise AlreadyExists(
-            f"{other.label} already requests release {release.version} for {environment.name} with "
-            "other values or another commit. Withdraw it first, or wait until it has ended."
-        )
-    if other is not None:
-        raise AlreadyExists(
-            f"{other.label} already requests release {release.version} for {environment.name}. "
-            "Use that request, or withdraw it first.",
-            extra={"change_request": other.number},
-        )
-
-
-def _has_other_settings(request: ChangeRequest, other: ChangeRequest) -> bool:
-    if request.kind != ChangeKind.ROLLBACK:
-        return bool(request.helm_values_id) and other.helm_values_id != request.helm_values_id
-    if not (request.undoes_id and other.restores_id):
-        return False
-    return (request.helm_values_id, request.commit) != (other.helm_values_id, other.commit)
-
-
-def _check_values_not_deployed(change_request: ChangeRequest) -> None:
-    """Point a pipeline's rerun to the deployed request. Clients cannot read values to compare them."""
-    release, environment = change_request.release, change_request.environment
-    state = find_last_success(environment.pk)
-    if state is None:
-        return
-    rerun = ChangeRequest.objects.filter(states=state, release=release)
-    failures = environment.states.filter(pk__gt=state.pk, outcome__in=FAILED_OUTCOMES)
-    last = rerun.filter(~Exists(failures)).first()
-    if last is not None and not changes_values(change_request) and not may_apply_more(last):
-        raise AlreadyExists(
-            f"{last.label} already deployed release {release.version} to {environment.name} with "
-            "these values. To deploy it again, submit the request without values.",
-            extra={"change_request": last.number},
         )

@@ -9,7 +9,7 @@ from catalog.artifacts.job_source import may_be_same_repository
 from catalog.models import ArtifactVersion, Environment
 from releases.contents.content_digest import digest_release_items
 from releases.history.restorations import Restoration
-from releases.history.stored_changes import DeployedChange
+from releases.history.stored_changes import DeployedChange, DeployedItem
 from releases.history.timeline import VALUES, DeploymentHistory, State
 from releases.hooks import TARGET_NOT_APPLIED
 from releases.quarantine.lookup import load_release_versions
@@ -62,6 +62,18 @@ class RollbackPlan(Restoration):
         if self.release_id is None:
             digests.update(item.source_digest for item in items)
         return not digests.isdisjoint(self.history.quarantined)
+
+    def must_name_commit(
+        self, executor: str, versions: Iterable[ArtifactVersion | DeployedItem]
+    ) -> bool:
+        """Return whether a request for these versions has to name the commit of the state.
+
+        The CI gate of a manual target cannot check out a commit, so its run stays on that of the release.
+        """
+        built = {version.commit for version in versions} - {""}
+        if not self.commit or built == {self.commit}:
+            return False
+        return executor == "pipeline" or (executor == "manual" and not built)
 
     def load_versions(self) -> list[ArtifactVersion]:
         """Return the versions that the request will have."""

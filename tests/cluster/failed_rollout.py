@@ -3,11 +3,13 @@
 import json
 
 import pytest
+from django.test import Client
 from django.utils import timezone
 
 from deployments.live_state.rollback import roll_back
 from deployments.runner.deploy import run_deployment
 from deployments.runner.dry_run import dry_run
+from releases.history.rollback_links import get_rollback_url
 from tests import factories
 from tests.deployments.scenario import run
 from tests.support.wait import wait_for
@@ -48,6 +50,10 @@ def fail_and_roll_back(request, kubectl, namespace, *, is_rolling_out: bool) -> 
     request.deployments.update(give_up_at=timezone.now(), try_again_at=None)
     failed = run(request)
     assert "The previous version was restored." in failed.reason, failed.reason
+    client = Client()
+    client.force_login(factories.admin())
+    page = client.get(get_rollback_url(request.environment)).text
+    assert "the target has already restored" in page
 
     rollback = rollback or request_rollback()
     # A diff that was rendered during the rollout is outdated, so the first start renders it again.

@@ -33,7 +33,7 @@ def _check_earlier_state(context: ChangeContext) -> Iterator[Reason]:
         )
     elif retired := _list_retired(context, restoration):
         reason = Blocker.INVALID_ROLLBACK(
-            "A rollback cannot bring back what was retired from {environment}: {artifacts}.",
+            "A rollback cannot restore artifacts that were retired from {environment}: {artifacts}.",
             artifacts=retired,
             **names,
         ).with_advice(f"Roll back again to leave it out. {_DEPLOY_AGAIN}")

@@ -96,7 +96,7 @@ def test_pending_rollback_does_not_bring_back_retired_artifact(db):
 
     team.retire("worker")
 
-    assert "cannot bring back what was retired" in team.refresh(request).blocking[0]
+    assert "cannot restore artifacts that were retired" in team.refresh(request).blocking[0]
     assert "stays retired" in team.get_page()
     team.ship(roll_back(team.production, reason="Errors.", by=team.ann))
     assert list_deployed(team) == ["api"]
@@ -108,7 +108,7 @@ def test_author_does_not_bring_artifact_back_alone(db):
     team = SnapshotTeam(size=2)
     team.deploy("api")
     team.retire("api")
-    with pytest.raises(InvalidInput, match="cannot bring back what was retired"):
+    with pytest.raises(InvalidInput, match="cannot restore artifacts that were retired"):
         team.roll_back(team.last_request, by=team.ci)
 
     request = submit(team.last_request.release, team.production, reason="Needed.", by=team.ci)

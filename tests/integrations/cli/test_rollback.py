@@ -104,3 +104,12 @@ def test_rollback_to_a_chosen_version_and_back(pipeline):
 
     pipeline.roll_back("--to", "1.2")
     assert pipeline.read_server() == ["third", "workers=3"]
+
+
+def test_redeploy_after_a_failure_is_a_rollback(pipeline):
+    pipeline.ship("1.1", source="second", settings="invalid", status=1)
+
+    pipeline.project.cli("1.0", "request", "production", "--redeploy")
+
+    assert pipeline.run_job().kind == "rollback"
+    assert pipeline.read_server() == ["first", "workers=1"]

@@ -167,7 +167,7 @@ def test_fix_supersedes_the_rollback(result):
 
 
 @pytest.mark.reasons("undoes_later_change")
-def test_rollback_that_would_undo_a_partial_fix_says_so():
+def test_rollback_that_would_undo_a_partial_fix_has_a_risk():
     team = Team()
     ship(team, "api", "worker"), ship(team, "api", "worker")
     rollback = request_rollback(team)
@@ -217,3 +217,11 @@ def test_open_promotion_of_the_good_release_does_not_prevent_the_rollback():
     assert submit(good.release, team.production, by=team.ci).state == "awaiting_approval"
     rollback = team.ship(request_rollback(team))
     assert rollback.release.content_digest == good.release.content_digest
+
+
+def test_dialog_names_only_a_commit_that_the_rollback_runs_from():
+    team = Team()
+    api, web, _ = ship(team, "api"), ship(team, "web"), ship(team, "api")
+    page = team.browser(team.ben).get(PAGE).text
+    assert f"returns to {web.states.get().commit[:8]}" not in page
+    assert team.ship(request_rollback(team)).states.get().commit == api.states.get().commit

@@ -1,0 +1,77 @@
+"""Supersede the open requests that a new submission replaces."""
+
+from django.db.models import Q, QuerySet
+
+from catalog.models import User
+from releases.audit_events import ReleaseEvent
+from releases.changes.locking import lock_change_request
+from releases.contents.rebuilds import find_earlier_releases, get_release_origin
+from releases.models import (
+    ChangeKind,
+    ChangeRequest,
+)
+from releases.states import (
+    REEVALUATED_STATES,
+    ChangeRequestState,
+    ChangeRequestTransition,
+)
+from releases.workflow.transitions import apply_transition
+
+
+def supersede_blocked_promotion(rollback: ChangeRequest, *, by: User) -> None:
+    """Rerunning an old pipeline opens a promotion, which must not stand in the way of a rollback."""
+    if rollback.kind != ChangeKind.ROLLBACK:
+        return
+    blocked = ChangeRequest.objects.filter(
+        release=rollback.release_id,
+        environment=rollback.environment_id,
+        kind=ChangeKind.PROMOTION,
+        state=ChangeRequestState.BLOCKED,
+    )
+    _supersede(blocked, "a rollback to its release", by=by)
+
+
+def supersede_earlier_builds(change_request: ChangeRequest, *, by: User) -> None:
+    """Close the requests that CI's rebuild replaces. Rollbacks, trains and other values stay."""
+    release = change_request.release.base or change_request.release
+    if change_request.kind == ChangeKind.ROLLBACK or change_request.imported is not None:
+        return
+    earlier = find_earlier_releases(release)
+    if not earlier or not get_release_origin(release).is_from_ci:
+        return
+    outdated = ChangeRequest.objects.filter(
+        Q(release__in=earlier) | Q(release__base__in=earlier),
+        Q(helm_values=None) | Q(helm_values=change_request.helm_values_id),
+        environment=change_request.environment_id,
+        state__in=REEVALUATED_STATES,
+        kind__in=[ChangeKind.PROMOTION, change_request.kind],
+        imported__isnull=True,
+        train_member=None,
+    )
+    _supersede(outdated, change_request.label, by=by)
+
+
+def supersede_outdated_additions(change_request: ChangeRequest, *, by: User) -> None:
+    """Close the blocked requests for the same models that have another chart or other images."""
+    base_id = change_request.release.base_id
+    if base_id is None or change_request.kind == ChangeKind.ROLLBACK:
+        return
+    outdated = ChangeRequest.objects.filter(
+        Q(release__base=base_id) | Q(release=base_id),
+        environment=change_request.environment_id,
+        state=ChangeRequestState.BLOCKED,
+        kind=change_request.kind,
+    ).exclude(pk=change_request.pk)
+    _supersede(outdated, change_request.label, by=by)
+
+
+def _supersede(requests: QuerySet[ChangeRequest], by_request: str, *, by: User) -> None:
+    locked = requests.select_for_update(of=("self",), no_key=True).order_by("pk")
+    for number in locked.values_list("pk", flat=True):
+        apply_transition(
+            lock_change_request(number),
+            ChangeRequestTransition.SUPERSEDE,
+            ReleaseEvent.SUPERSEDED,
+            by=by,
+            by_request=by_request,
+        )
