@@ -174,8 +174,6 @@ def _check_gates(ledger: Ledger, request: Request, policy: Policy) -> Iterator[s
         is_unknown = report is None or (is_expired and not is_rollback)
         if not is_unknown and not report.problems:
             continue
-        if gate == "scan" and report and is_rollback and request.build is ledger.running:
-            continue  # a rollback is not blocked by vulnerabilities that already run
         waivers = [
             waiver
             for waiver in request.waivers
