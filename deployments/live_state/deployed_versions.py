@@ -171,6 +171,8 @@ class UnknownDeploymentState:
     display_names: tuple[str, ...] = ()
     is_running: bool = False
     ended_at: datetime | None = None
+    can_roll_back: bool = True
+    """False if none of the artifacts has an earlier version."""
 
     @property
     def sentence(self) -> str:
@@ -178,9 +180,10 @@ class UnknownDeploymentState:
         names = ", ".join(self.display_names or self.artifacts)
         if self.is_running:
             return f"CR-{self.number} is deploying, so the state of these artifacts is uncertain: {names}."
+        actions = "Roll back, deploy or retire" if self.can_roll_back else "Deploy or retire"
         return (
             f"CR-{self.number} did not complete and may not have been fully rolled back, so the "
-            f"state of these artifacts is unknown: {names}. Roll back, deploy or retire them to resolve this."
+            f"state of these artifacts is unknown: {names}. {actions} them to resolve this."
         )
 
 
@@ -294,7 +297,9 @@ def _build_state(items: Sequence[_Item]) -> DeployedState:
     failed = [item for item in items if item.outcome in UNCERTAIN_OUTCOMES]
     running = [item for item in items if item.outcome == AttemptOutcome.RUNNING]
     incoming = [item for item in running if (item.artifact, item.digest) not in digests]
-    doubts, in_progress = _group_attempts(failed), next(iter(_group_attempts(incoming)), None)
+    deployed = {item.artifact for item in applied}
+    doubts = _group_attempts(failed, deployed)
+    in_progress = next(iter(_group_attempts(incoming, deployed)), None)
     if not succeeded:
         return DeployedState(doubts=doubts, in_progress=in_progress)
     newest = succeeded[0]
@@ -325,7 +330,9 @@ def _build_state(items: Sequence[_Item]) -> DeployedState:
     )
 
 
-def _group_attempts(items: Sequence[_Item]) -> tuple[UnknownDeploymentState, ...]:
+def _group_attempts(
+    items: Sequence[_Item], deployed: Collection[str]
+) -> tuple[UnknownDeploymentState, ...]:
     """Return the latest attempt of each artifact, newest first."""
     latest: dict[str, _Item] = {}
     for item in items:
@@ -340,6 +347,7 @@ def _group_attempts(items: Sequence[_Item]) -> tuple[UnknownDeploymentState, ...
             display_names=tuple(item.registry_name or item.artifact for item in own),
             is_running=own[0].outcome == AttemptOutcome.RUNNING,
             ended_at=own[0].finished_at,
+            can_roll_back=any(item.artifact in deployed for item in own),
         )
         for number, own in by_request.items()
     )

@@ -10,6 +10,7 @@ from releases.errors import Quarantined
 from releases.history import DeploymentHistory
 from releases.history.rollback_planner import find_next_to_undo, plan_rollback
 from releases.history.rollback_plans import RollbackPlan, is_state_quarantined
+from releases.history.timeline import State
 from releases.models import ChangeKind, ChangeRequest, Pin, Release
 
 
@@ -46,9 +47,7 @@ def plan_named_rollback(history: DeploymentHistory, name: str) -> RollbackPlan:
     """
     name, states = name.strip(), list(reversed(history.states.values()))
     named = [state for state in states if state.after.label == name.upper()]
-    named = named or [
-        state for state in states if name in {state.after.release_name, state.after.base_name}
-    ]
+    named = named or _find_states_with_release(history, name)
     if not named:
         recent = ", ".join(f"{row.after.label} ({row.after.release_name})" for row in states[:5])
         raise InvalidInput.for_field(
@@ -69,6 +68,33 @@ def plan_named_rollback(history: DeploymentHistory, name: str) -> RollbackPlan:
             "content. Choose another state."
         )
     return plan
+
+
+def _find_states_with_release(history: DeploymentHistory, name: str) -> list[State]:
+    """Return them newest first. Other artifacts keep the versions that last ran with the release.
+
+    If the release still runs, only the states that its own deployments left are a way back.
+    """
+    own, later = list[State](), list[State]()
+    for state in history.states.values():
+        if name in {state.after.release_name, state.after.base_name}:
+            own.append(state)
+        elif own and _still_runs(own[-1], state) and not is_state_quarantined(history, state):
+            later.append(state)
+    if (
+        own
+        and history.current
+        and _still_runs(own[-1], history.current)
+        and not history.open_attempts
+    ):
+        later = []
+    return sorted([*own, *later], key=lambda state: state.after.state_id, reverse=True)
+
+
+def _still_runs(origin: State, state: State) -> bool:
+    """Return whether the state has every version from the deployment that left ``origin``."""
+    artifact_ids = origin.sources.keys() & origin.after.items
+    return {state.sources.get(pk) for pk in artifact_ids} == {origin.after}
 
 
 def roll_back(

@@ -9,6 +9,7 @@ from catalog.errors import DomainError
 from common.text_lists import join_first
 from deployments.live_state.rollback import plan_named_rollback
 from releases.history import DeployedChange, DeploymentHistory
+from releases.history.restorations import Restoration
 from releases.history.rollback_planner import plan_rollback
 from releases.history.rollback_plans import RollbackPlan, is_state_quarantined
 from releases.history.timeline import VALUES, State
@@ -22,6 +23,8 @@ MAX_CHOICES: Final = 10
 class StateChoice(NamedTuple):
     after: DeployedChange
     is_good: bool
+    other_versions: str
+    """Those that it has from earlier releases."""
 
 
 @dataclass
@@ -75,7 +78,14 @@ def _iter_choices(history: DeploymentHistory, plan: RollbackPlan | None) -> Iter
     for state in reversed(history.states.values()):
         if state.identity not in listed and can_restore(history, state):
             listed.add(state.identity)
-            yield StateChoice(state.after, state.is_good())
+            yield _build_choice(history, state)
+
+
+def _build_choice(history: DeploymentHistory, state: State) -> StateChoice:
+    rolled_back_by = Restoration(history, state, frozenset(state.sources)).rolled_back_by
+    others = [item for pk, item in state.items.items() if pk not in state.after.items]
+    names = sorted(f"{item.name} {item.label}" for item in others)
+    return StateChoice(state.after, rolled_back_by is None, join_first(names))
 
 
 def _describe_plan(dialog: RollbackDialog, plan: RollbackPlan, policies: EffectivePolicy) -> None:
@@ -111,13 +121,16 @@ def _describe_items(plan: RollbackPlan) -> Iterator[tuple[str, str]]:
     history = plan.history
     current = history.current_items
     uncertain = {
-        pk: item for row in history.attempts for pk, item in row.items.items() if not item.ended_by
+        item.artifact_id: item
+        for _, item in history.uncertain_items
+        if item.artifact_id not in current or item.label != current[item.artifact_id].label
     }
     for pk, item in plan.items.items():
-        if pk in plan.changed:
+        if pk in uncertain and uncertain[pk].label != item.label:
+            known = f"{current[pk].label} or " if pk in plan.changed else ""
+            yield item.name, f"{known}possibly {uncertain[pk].label} → {item.label}"
+        elif pk in plan.changed:
             yield item.name, f"{current[pk].label} → {item.label}"
-        elif pk in uncertain and uncertain[pk].label != item.label:
-            yield item.name, f"possibly {uncertain[pk].label} → {item.label}"
         elif current[pk].label != item.label:
             yield item.name, f"{current[pk].label} → {item.label} (same digest)"
         else:

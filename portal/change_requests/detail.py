@@ -205,11 +205,11 @@ class ChangeRequestDetail:
         """The reasons why the live state is unknown, except this request's own deployment."""
         if self.change_request.deployed_at or self.next_deployment_id:
             return []
-        return [
-            unknown_state
-            for unknown_state in self.deployed_state.doubts
-            if unknown_state.number != self.change_request.number
-        ]
+        state, request = self.deployed_state, self.change_request
+        unknown = [row for row in state.doubts if row.number != request.number]
+        if state.in_progress and state.in_progress.number == request.undoes_id:
+            return [state.in_progress, *unknown]
+        return unknown
 
     @property
     def replaced_by(self) -> int | None:

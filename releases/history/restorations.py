@@ -3,8 +3,10 @@
 from collections.abc import Iterable
 from dataclasses import dataclass
 from functools import cached_property
+from itertools import product
 from typing import Self
 
+from catalog.artifacts.job_source import may_be_same_repository
 from catalog.models import ArtifactVersion
 from models_registry.models import Finding
 from models_registry.models.finding import VULNERABILITY_KIND
@@ -88,6 +90,8 @@ class Restoration:
                 return revision.undone_by
             if revision.reverted_by and not revision.reverted_by.undone_by:
                 reverts.append(revision.reverted_by)
+        if not reverts:
+            return None
         moved_forward = {row.change for row in self.undone if row not in reverts}
         return next((row.change for row in reverts if row.change not in moved_forward), None)
 
@@ -119,10 +123,16 @@ class Restoration:
         """Return the changes that it would undo, although they were deployed after it was requested."""
         changes = {row.change for row in self.undone}
         current = self.history.current
-        if current and self.changes_commit and rollback.restores_id:
+        if current and rollback.restores_id and self._replaces_scripts_of(current.after):
             changes.add(current.after)
         later = [change for change in changes if is_later(change, rollback)]
         return sorted(later, key=lambda change: change.state_id)
+
+    def _replaces_scripts_of(self, change: DeployedChange) -> bool:
+        pairs = product(change.items.values(), self.items.values())
+        return self.changes_commit and any(
+            may_be_same_repository(theirs.repository, own.repository) for theirs, own in pairs
+        )
 
 
 def load_restoration(rollback: ChangeRequest) -> Restoration | None:

@@ -77,7 +77,9 @@ def _iter_default_plans(history: DeploymentHistory) -> Iterator[RollbackPlan]:
         if not state.is_good() or is_state_quarantined(history, state):
             continue
         plan = _plan_state(history, state)
-        if plan and (history.open_attempts or not plan.is_redeployment):
+        if plan is None or plan.rolled_back_by not in {None, change}:
+            continue
+        if history.open_attempts or not plan.is_redeployment:
             yield plan
 
 

@@ -128,6 +128,13 @@ class DeploymentHistory:
             return self.attempts[-1]
         return None
 
+    @property
+    def uncertain_items(self) -> list[tuple[DeployedChange, DeployedItem]]:
+        """The versions that an attempt may have left, oldest first."""
+        return [
+            (row, item) for row in self.attempts for item in row.items.values() if not item.ended_by
+        ]
+
     def get_uncertain(self, attempt: DeployedChange) -> set[int]:
         """Return the deployed artifacts that the attempt may have replaced, and that nothing restored."""
         return {pk for pk, item in attempt.items.items() if not item.ended_by and self.stacks[pk]}

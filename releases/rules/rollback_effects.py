@@ -4,6 +4,7 @@ from collections.abc import Iterator
 
 from releases.changes.list_rows import get_change_request_url
 from releases.context.change import ChangeContext
+from releases.history.timeline import COMMIT
 from releases.reasons import Reason, Risk
 
 
@@ -21,13 +22,25 @@ def find_rolled_back_state(context: ChangeContext) -> Iterator[Reason]:
 
 
 def find_overwritten_changes(context: ChangeContext) -> Iterator[Reason]:
+    restoration = context.past.restoration
+    if restoration is None:
+        return
+    replaced = {row.change for row in restoration.undone if row.part != COMMIT}
     for change in context.past.overwritten:
-        risk = Risk.UNDOES_LATER_CHANGE(
-            "It also undoes CR-{change_request} ({release}), which was deployed after this rollback was "
-            "requested.",
-            change_request=change.number,
-            release=change.release_name,
-        )
+        if change in replaced:
+            risk = Risk.UNDOES_LATER_CHANGE(
+                "It also undoes CR-{change_request} ({release}), which was deployed after this rollback "
+                "was requested.",
+                change_request=change.number,
+                release=change.release_name,
+            )
+        else:
+            risk = Risk.UNDOES_LATER_CHANGE(
+                "CR-{change_request} ({release}) was deployed after this rollback was requested. The "
+                "rollback runs from an earlier commit, so it may undo its scripts and settings.",
+                change_request=change.number,
+                release=change.release_name,
+            )
         yield risk.with_link(
             get_change_request_url(change.number), f"View {change.label}"
         ).serious()

@@ -61,8 +61,8 @@ class RequestRejectedNotification(ChangeRequestNotification):
             return message
         url = build_absolute_url(get_rollback_url(rollback.environment))
         text = (
-            f"{context.data['by_request']} has superseded this rollback, so it will not be deployed. If "
-            f"the problem remains, roll back again: {url}"
+            f"{context.data['by_request']} has superseded this rollback, so it will not be deployed. Check "
+            f"what {rollback.environment.name} runs now. If the problem remains, roll back again: {url}"
         )
         return replace(message, text=text)
 

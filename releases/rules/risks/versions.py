@@ -1,5 +1,6 @@
 """The risks in which versions replace which."""
 
+from collections import defaultdict
 from collections.abc import Iterator
 
 from django.urls import reverse
@@ -53,20 +54,22 @@ def find_retired_artifacts(context: ChangeContext) -> Iterator[Reason]:
 
 def find_uncertain_state(context: ChangeContext) -> Iterator[Reason]:
     """Name the latest attempt at other versions. Only a rollback is about one that is still running."""
-    undoes = context.change_request.undoes_id
-    attempts = [
-        row
-        for row in context.possible_versions
-        if row.outcome in UNCERTAIN_OUTCOMES or (row.number == undoes and not row.is_certain)
-    ]
-    attempts = [row for row in attempts if row.version not in context.versions]
+    attempts = defaultdict(set)
+    for row in context.possible_versions:
+        if row.outcome in UNCERTAIN_OUTCOMES and row.version not in context.versions:
+            attempts[row.number].add(str(row.version))
+    if undoes := context.change_request.undoes_id:
+        requested = {version.pk for version in context.versions}
+        for attempt, item in context.past.deployments.uncertain_items:
+            if attempt.number == undoes and item.version_id not in requested:
+                attempts[undoes].add(f"{item.name} {item.label}")
     if not attempts:
         return
-    number = max(row.number for row in attempts)
+    number = max(attempts)
     yield Risk.UNCERTAIN_STATE(
         "CR-{change_request} has not succeeded, and may have deployed {versions}.",
         change_request=number,
-        versions=sorted(str(row.version) for row in attempts if row.number == number),
+        versions=sorted(attempts[number]),
     ).with_link(get_change_request_url(number), f"View CR-{number}")
 
 

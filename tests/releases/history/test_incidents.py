@@ -22,6 +22,7 @@ from tests.support.api_clients import create_api_client
 from tests.support.state_history import forget_history
 
 pytestmark = pytest.mark.django_db
+ONE_REPOSITORY = {"repository": "https://git.example.com/orders/all"}
 PAGE = "/projects/orders/environments/production/"
 
 
@@ -221,7 +222,64 @@ def test_open_promotion_of_the_good_release_does_not_prevent_the_rollback():
 
 def test_dialog_names_only_a_commit_that_the_rollback_runs_from():
     team = Team()
-    api, web, _ = ship(team, "api"), ship(team, "web"), ship(team, "api")
+    api, web, _ = (ship(team, name, **ONE_REPOSITORY) for name in ("api", "web", "api"))
     page = team.browser(team.ben).get(PAGE).text
     assert f"returns to {web.states.get().commit[:8]}" not in page
     assert team.ship(request_rollback(team)).states.get().commit == api.states.get().commit
+
+
+def test_release_name_means_the_state_that_the_dialog_calls_so():
+    team = Team()
+    _, web, api, _ = (ship(team, name) for name in ("api", "web", "api", "web"))
+    assert f"Roll back to {web.release.version}?" in team.browser(team.ben).get(PAGE).text
+    rollback = request_rollback(team, to=web.release.version)
+    assert (rollback.release, rollback.restores) == (web.release, api.states.get())
+
+
+@pytest.mark.parametrize("source", [ONE_REPOSITORY, {}])
+def test_later_release_of_another_artifact_can_lose_only_shared_scripts(source):
+    team = Team()
+    for name in ("web", "api", "api"):
+        ship(team, name, **source)
+    rollback = request_rollback(team)
+    ship(team, "web", **source)
+    page = team.read(team.refresh(rollback), team.ann)
+    assert ("may undo its scripts and settings" in page) == bool(source)
+    assert "It also undoes" not in page
+
+
+def test_project_list_shows_a_failed_first_deployment():
+    team = Team()
+    finish(team, start(team), "failed")
+    assert "(uncertain)" in team.browser(team.ben).get("/projects/").text
+
+
+def test_rollback_names_the_new_artifact_that_it_cannot_remove():
+    team = Team()
+    ship(team, "web")
+    finish(team, start(team), "failed")
+    page = team.read(request_rollback(team), team.ann)
+    assert "may have deployed api" in page
+    assert "Deploy or retire them" in page
+
+
+def test_pages_stay_uncertain_until_a_rollback_succeeds():
+    team = Team()
+    good, attempt, browser = ship(team), start(team), team.browser(team.ben)
+    assert f"{good.release.version} (uncertain)" in browser.get("/projects/").text
+    rollback = request_rollback(team)
+    assert f"{attempt.label} is deploying, so the state" in team.read(rollback, team.ann)
+    finish(team, attempt, "failed")
+    team.approve(rollback, team.ann)
+    run_deployment(rollback.number, worker="celery@one")
+    finish(team, rollback, "failed")
+    assert f"possibly {attempt.release.artifact_versions.get().version} →" in browser.get(PAGE).text
+
+
+def test_default_skips_a_state_that_an_earlier_promotion_reverted():
+    team = Team()
+    good, bad, _ = ship(team), ship(team), ship(team)
+    team.ship(team.request(*bad.release.artifact_versions.all()))
+    ship(team)
+    add_quarantine(bad.release, reason="Leaks data.", by=team.admin)
+    assert request_rollback(team).release == good.release
