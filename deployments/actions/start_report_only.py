@@ -22,6 +22,7 @@ from deployments.lifecycle.job_claims import store_claim
 from deployments.lifecycle.job_inputs import JobInputs
 from deployments.lifecycle.outage_holds import check_not_held
 from deployments.lifecycle.pipeline_runs import assign_to_pipeline_run
+from deployments.lifecycle.state_history import record_history
 from deployments.models import Deployment, Target
 from releases.actions.submit import open_change_request
 from releases.calendar.advisory_lock import lock_calendar_shared
@@ -29,6 +30,7 @@ from releases.changes.locking import lock_change_request
 from releases.clearance import check_clearance
 from releases.history.outdated_builds import check_not_outdated
 from releases.models import ChangeRequest, Release
+from releases.state_history.writer import HistoryWriter
 
 
 @governed(Exemption.RESULTS)
@@ -45,7 +47,7 @@ def start_report_only(
 ) -> Deployment | None:
     """Start and claim a deployment without waiting. A rerun gets a new change request.
 
-    Returns None if there is no such release, for example after an outage. Only an event is recorded then.
+    Returns None if there is no such release, for example after an outage. The state is unknown then.
 
     Args:
         release: the version that the job deploys.
@@ -71,13 +73,7 @@ def start_report_only(
     if no_downgrade:
         _check_none_in_progress(environment)
     if deployed is None:
-        Target.objects.filter(environment=environment).update(unregistered_at=timezone.now())
-        record(
-            DeploymentEvent.REPORT_ONLY_UNREGISTERED,
-            subject=environment,
-            by=by,
-            version=release or "unknown",
-        )
+        _record_unregistered(environment, release or "unknown", by=by)
         return None
     _end_unfinished(environment)
     request = _lock_open_request(environment, deployed)
@@ -95,6 +91,16 @@ def start_report_only(
     assign_to_pipeline_run(request, by)
     store_claim(work.deployment, token, inputs, by=by)
     return work.deployment
+
+
+def _record_unregistered(environment: Environment, version: str, *, by: User) -> None:
+    now = timezone.now()
+    Target.objects.filter(environment=environment).update(unregistered_at=now)
+    record_history(environment.pk)
+    writer = HistoryWriter(environment.pk)
+    writer.add_unregistered(now)
+    writer.save()
+    record(DeploymentEvent.REPORT_ONLY_UNREGISTERED, subject=environment, by=by, version=version)
 
 
 def _find_release(environment: Environment, version: str, number: int | None) -> Release | None:

@@ -49,7 +49,10 @@ LEFT JOIN LATERAL (
         a.name, a.kind, v.version, v.id, v.digest, s.outcome,
         ARRAY({build_quarantines_sql(_CONTENT_DIGESTS_SQL, "r.project_id")}), steps.was_uncompared IS TRUE,
         {MODEL_VERIFICATION_SQL}, v.uri, ARRAY(SELECT jsonb_object_keys(v.platform_digests)), a.registry_name,
-        cr.report_only, steps.by_job IS TRUE
+        cr.report_only, steps.by_job IS TRUE AND NOT EXISTS (
+            SELECT FROM releases_environmentstate WHERE environment_id = env.id AND outcome = ''
+                AND cause = 'unregistered' AND id > s.id AND id < bound.id
+        )
     FROM (
         SELECT * FROM releases_stateitem WHERE environment_id = env.id AND ended_by_id IS NULL
         UNION ALL

@@ -9,6 +9,7 @@ from django.db.models import (
     Func,
     IntegerField,
     OuterRef,
+    Q,
     QuerySet,
     Subquery,
     Value,
@@ -44,6 +45,7 @@ def _load(environments: list[int]) -> QuerySet[Environment, Any]:
         When(change_request__not_applied__len__gt=0, then=Value("(items not applied)")),
     )
     last = select_last_success(OuterRef("pk"))
+    has_unregistered = Q(target__unregistered_at__gt=Subquery(last.values("finished_at")[:1]))
     findings = Finding.objects.filter(
         environment=OuterRef("pk"), state=FindingState.OPEN
     ).order_by()
@@ -53,6 +55,6 @@ def _load(environments: list[int]) -> QuerySet[Environment, Any]:
         "pk",
         Subquery(last.values("change_request__release__version")[:1]),
         Subquery(last.values(note=note)[:1]),
-        Exists(attempts),
+        Exists(attempts) | has_unregistered,
         Subquery(count),
     )

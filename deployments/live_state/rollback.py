@@ -1,13 +1,14 @@
 """Roll an environment back to a state that ran there. The current policy applies."""
 
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 
-from catalog.errors import InvalidInput, InvalidState
+from catalog.errors import AlreadyExists, InvalidInput, InvalidState
 from catalog.models import Artifact, Environment, User
 from catalog.permissions import Permission, require_permission
 from releases.actions.submit import submit
 from releases.errors import Quarantined
 from releases.history import DeploymentHistory
+from releases.history.restorations import has_drift
 from releases.history.rollback_planner import find_next_to_undo, plan_rollback
 from releases.history.rollback_plans import RollbackPlan, is_state_quarantined
 from releases.history.timeline import State
@@ -55,7 +56,7 @@ def plan_named_rollback(history: DeploymentHistory, name: str) -> RollbackPlan:
             f"{name!r:.80} is not a release or change request that was deployed here successfully. "
             f"The latest are: {recent or 'none'}.",
         )
-    state = next((state for state in named if state.is_good()), named[0])
+    state = _choose_state(history, named)
     plan = plan_rollback(history, to=state)
     if plan is None:
         raise InvalidState(
@@ -68,6 +69,14 @@ def plan_named_rollback(history: DeploymentHistory, name: str) -> RollbackPlan:
             "content. Choose another state."
         )
     return plan
+
+
+def _choose_state(history: DeploymentHistory, named: Sequence[State]) -> State:
+    """Prefer a good state. After a change of only the values, the release's name means the one before."""
+    good, current = [state for state in named if state.is_good()], history.current
+    if current and current.after.kind != ChangeKind.ROLLBACK and not history.has_open_attempts:
+        good.sort(key=lambda state: state.identity == current.identity)
+    return (good or named)[0]
 
 
 def _find_states_with_release(history: DeploymentHistory, name: str) -> list[State]:
@@ -85,7 +94,7 @@ def _find_states_with_release(history: DeploymentHistory, name: str) -> list[Sta
         own
         and history.current
         and _still_runs(own[-1], history.current)
-        and not history.open_attempts
+        and not history.has_open_attempts
     ):
         later = []
     return sorted([*own, *later], key=lambda state: state.after.state_id, reverse=True)
@@ -118,6 +127,7 @@ def roll_back(
     Raises:
         NotPermitted: without ``submit_change``.
         InvalidState: the environment has no earlier good state, or the plan has changed.
+        AlreadyExists: the last deployment was a rollback to ``to``.
         DomainError: that state cannot be restored, or ``submit`` rejects the request.
     """
     require_permission(Permission.SUBMIT_CHANGE, by, environment)
@@ -136,7 +146,20 @@ def roll_back(
         )
     if shown and shown != plan.key:
         raise InvalidState("The versions to restore have changed. Select Roll back to review them.")
+    if to:
+        _check_not_restored(plan)
     return submit(plan, environment, kind=ChangeKind.ROLLBACK, reason=reason, by=by)
+
+
+def _check_not_restored(plan: RollbackPlan) -> None:
+    """Point a pipeline's rerun to the rollback that has restored the named state."""
+    history, last = plan.history, plan.state.after
+    if plan.state is not history.current or last.kind != ChangeKind.ROLLBACK:
+        return
+    if not (history.has_open_attempts or has_drift(history.environment_id)):
+        raise AlreadyExists(
+            f"{last.label} already restored this state.", extra={"change_request": last.number}
+        )
 
 
 def _plan_for_artifact(

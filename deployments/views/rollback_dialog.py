@@ -12,6 +12,7 @@ from releases.history import DeployedChange, DeploymentHistory
 from releases.history.restorations import Restoration
 from releases.history.rollback_planner import plan_rollback
 from releases.history.rollback_plans import RollbackPlan, is_state_quarantined
+from releases.history.stored_changes import DeployedItem
 from releases.history.timeline import VALUES, State
 from releases.models import AttemptOutcome
 from releases.policy.baselines.effective import EffectivePolicy
@@ -70,7 +71,7 @@ def can_restore(history: DeploymentHistory, state: State) -> bool:
     """The current state can be restored only after an attempt to change it."""
     if not state.sources or is_state_quarantined(history, state):
         return False
-    return bool(history.open_attempts) or state.identity != (history.current or state).identity
+    return history.has_open_attempts or state.identity != (history.current or state).identity
 
 
 def _iter_choices(history: DeploymentHistory, plan: RollbackPlan | None) -> Iterator[StateChoice]:
@@ -90,9 +91,8 @@ def _build_choice(history: DeploymentHistory, state: State) -> StateChoice:
 
 def _describe_plan(dialog: RollbackDialog, plan: RollbackPlan, policies: EffectivePolicy) -> None:
     if plan.skipped:
-        cause = (
-            "" if dialog.to else ", because of a quarantine, a deleted model or an earlier rollback"
-        )
+        cause = ", because of a quarantine, a deleted model or an earlier rollback request"
+        cause = "" if dialog.to else cause
         dialog.effects.append(("Skipped", f"{join_first(plan.skipped)}{cause}"))
     dialog.warnings = find_rollback_warnings(policies, plan)
     if plan.rolled_back_by:
@@ -100,9 +100,14 @@ def _describe_plan(dialog: RollbackDialog, plan: RollbackPlan, policies: Effecti
             f"{plan.rolled_back_by.label} rolled this state back. Returning to it is a serious risk, "
             "and needs an approver if the policy has any."
         )
-    attempts = plan.history.open_attempts
-    if not attempts:
-        return
+    if plan.history.has_unregistered:
+        dialog.message = "A version without a release was deployed last."
+    elif plan.history.open_attempts:
+        _describe_attempts(dialog, plan)
+
+
+def _describe_attempts(dialog: RollbackDialog, plan: RollbackPlan) -> None:
+    attempts, latest = plan.history.open_attempts, (plan.history.current or plan.state).after
     is_unchanged = all(row.outcome == AttemptOutcome.RESTORED for row in attempts)
     dialog.is_restored = is_unchanged and plan.state is plan.history.current
     last = f"{attempts[-1].label} ({attempts[-1].release_name})"
@@ -113,6 +118,11 @@ def _describe_plan(dialog: RollbackDialog, plan: RollbackPlan, policies: Effecti
         )
     elif plan.history.running:
         dialog.message = f"{last} is still deploying. The rollback starts after it has ended."
+    elif plan.undone and latest.state_id > attempts[-1].state_id:
+        dialog.warnings.append(
+            f"This also undoes changes that succeeded. To undo only {last}, which did not, choose the "
+            f"state {latest.release_name} ({latest.label})."
+        )
     else:
         dialog.message = f"{last} did not succeed."
 
@@ -126,21 +136,27 @@ def _describe_items(plan: RollbackPlan) -> Iterator[tuple[str, str]]:
         if item.artifact_id not in current or item.label != current[item.artifact_id].label
     }
     for pk, item in plan.items.items():
-        if pk in uncertain and uncertain[pk].label != item.label:
-            known = f"{current[pk].label} or " if pk in plan.changed else ""
-            yield item.name, f"{known}possibly {uncertain[pk].label} → {item.label}"
-        elif pk in plan.changed:
-            yield item.name, f"{current[pk].label} → {item.label}"
-        elif current[pk].label != item.label:
-            yield item.name, f"{current[pk].label} → {item.label} (same digest)"
-        else:
-            yield item.name, f"stays at {item.label}"
+        yield item.name, _describe_item(plan, current[pk], uncertain.get(pk))
     for pk, item in {**uncertain, **current}.items():
         if pk not in plan.state.sources:
             label = item.label if pk in current else f"possibly {item.label}"
             yield item.name, f"stays at {label} (no earlier version to restore)"
     for pk in plan.state.after.items.keys() & history.retired:
         yield history.retired[pk].name, "stays retired"
+
+
+def _describe_item(plan: RollbackPlan, current: DeployedItem, possible: DeployedItem | None) -> str:
+    label, is_changed = plan.items[current.artifact_id].label, current.artifact_id in plan.changed
+    if plan.history.has_unregistered:
+        return f"unknown → {label}"
+    if possible and possible.label != label:
+        known = f"{current.label} or " if is_changed else ""
+        return f"{known}possibly {possible.label} → {label}"
+    if is_changed:
+        return f"{current.label} → {label}"
+    if current.label != label:
+        return f"{current.label} → {label} (same digest)"
+    return f"stays at {label}"
 
 
 def _describe_settings(plan: RollbackPlan, executor: str) -> Iterator[tuple[str, str]]:

@@ -237,7 +237,8 @@ class OverviewPage(ProjectPage):
                 card.action_url += "&kind=rollback"
                 card.action_label = f"Redeploy {state.release}"
             elif state.doubts:
-                card.action_url, card.action_label = get_rollback_url(environment), "Roll back"
+                card.action_url = get_rollback_url(environment, f"CR-{state.number}")
+                card.action_label = "Roll back"
 
 
 def _build_emergency_notices(requests: Sequence[ChangeRequest]) -> list[dict[str, str]]:

@@ -136,13 +136,14 @@ def open_change_request(  # noqa: PLR0913 -- the origins of a request
     change_request.imported = imported
     context = ChangeContext(change_request)
     context.items = items
-    if "reason" not in fields:
-        change_request.reason = build_default_reason(context)
+    change_request.requested_by, change_request.caused_by = by, sorted(caused_by)
     change_request.values_source = clean_values_source(
         values_source if values is not None else None, by=by
     )
     if change_request.kind == ChangeKind.ROLLBACK:
         values = _apply_plan(change_request, plan, values)
+    if "reason" not in fields:
+        change_request.reason = build_default_reason(context)
     if values is not None:
         change_request.helm_values = store_values(locked.pk, values)
     policy = context.active_policies.policy
@@ -155,7 +156,6 @@ def open_change_request(  # noqa: PLR0913 -- the origins of a request
     if not change_request.is_report_only:
         reject_quarantined(context.quarantines)
     change_request.takes_back = takes_back
-    change_request.requested_by, change_request.caused_by = by, sorted(caused_by)
     change_request.confirmation_ids = sorted(set(by.confirmation_ids))
     change_request.state_since = timezone.now()
     change_request.expires_at = get_request_expiry(change_request.not_before, policy)

@@ -72,11 +72,18 @@ class ChangeHistory:
 
 
 def find_change_history(
-    environment_id: int, steps: Sequence[VersionChange], requests: EarlierRequests | None = None
+    environment_id: int,
+    steps: Sequence[VersionChange],
+    requests: EarlierRequests | None = None,
+    *,
+    is_disputed: bool = False,
 ) -> ChangeHistory:
     """Return the versions, commits and authors that the release adds to the environment.
 
     The number of queries does not depend on the number of items, versions or commits.
+
+    Args:
+        is_disputed: count the authors even if the content was approved there before.
     """
     # Repeating a report-only deployment is its first approval, so its authors count.
     repeated = list(dict.fromkeys(row.version for row in find_repeated_report_only(steps)))
@@ -116,6 +123,8 @@ def find_change_history(
         environment_id,
         {step.to.artifact_id for step in changed if step.deployed_id is None} & approved,
     )
+    if is_disputed:
+        disputed |= returning
     approved -= disputed
     # An ancestor adds no commit, but can bring back one that approvers saw only together with its revert.
     if (

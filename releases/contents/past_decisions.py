@@ -12,6 +12,7 @@ from releases.contents.earlier_requests import EarlierRequest, EarlierRequests
 from releases.contents.version_changes import VersionChange
 from releases.models import ReleaseItem
 from releases.models.artifact_retirement import ArtifactRetirement
+from releases.states import ChangeRequestState
 
 
 def find_approved_artifacts(requests: EarlierRequests, steps: Sequence[VersionChange]) -> set[int]:
@@ -26,6 +27,21 @@ def find_approved_artifacts(requests: EarlierRequests, steps: Sequence[VersionCh
         and (version.artifact_id, version.digest, version.uri, version.commit) in requested
         and row.was_approved(as_change=True)
     }
+
+
+def has_rolled_back_content(requests: EarlierRequests, steps: Sequence[VersionChange]) -> bool:
+    """Return whether the last deployment there of a changed version's content and commit was rolled back."""
+    versions = [step.to for step in steps if step.changes_content_or_commit]
+    if not versions:
+        return False
+    states = {
+        (row.version.digest, row.version.commit): row.state
+        for row in sorted(_get_with_content(requests, versions), key=lambda row: row.at)
+        if row.version and row.deployed_at
+    }
+    return any(
+        states.get((row.digest, row.commit)) == ChangeRequestState.ROLLED_BACK for row in versions
+    )
 
 
 def find_disputed_artifacts(requests: EarlierRequests, steps: Sequence[VersionChange]) -> set[int]:

@@ -96,6 +96,19 @@ def find_values_history(request: ChangeRequest) -> ValuesHistory:
     return ValuesHistory(source["repository"], commits, list(_credit_authors(commits)), gap, paths)
 
 
+def find_original_values_history(rollback: ChangeRequest) -> ValuesHistory:
+    """Return the authors of the values that a rollback restores: their committers, or their requester."""
+    deployed = rollback.environment.change_requests.exclude(deployed_at=None)
+    first = deployed.filter(helm_values=rollback.helm_values_id).order_by("deployed_at").first()
+    if first is None:
+        return ValuesHistory()
+    if source := first.values_source:
+        return ValuesHistory(credits=list(_credit_authors(source["commits"])))
+    user = first.requested_by
+    author = {"name": user.display_name, "email": user.email}
+    return ValuesHistory(credits=[AuthorCredit(author, VALUES_NAME)] if user.is_person else [])
+
+
 def _credit_authors(commits: Sequence[Mapping[str, Any]]) -> Iterator[AuthorCredit]:
     earlier = {row["id"] for row in commits if BEFORE_STARTING_COMMIT_KEY in row}
     for person, ids in group_commits_by_person(commits, find_own_commits(commits)).items():

@@ -28,7 +28,11 @@ from releases.contents.deployed_versions import (
 from releases.contents.included_versions import NON_CUMULATIVE_KINDS
 from releases.contents.same_releases import OverlappingRelease, find_overlapping_releases
 from releases.contents.values import changes_values
-from releases.contents.values_history import ValuesHistory, find_values_history
+from releases.contents.values_history import (
+    ValuesHistory,
+    find_original_values_history,
+    find_values_history,
+)
 from releases.contents.version_changes import VersionChange, build_version_changes
 from releases.contents.version_graph import VersionGraph
 from releases.context.differences import DifferenceFacts
@@ -243,6 +247,8 @@ class ChangeContext:
     def values_history(self) -> ValuesHistory:
         """Empty unless CI sent changed values. A person who sends them is involved as the requester."""
         request = self.change_request
+        if self.past.restoration and self.past.is_return_by_ci and self.changes_values:
+            return find_original_values_history(request)
         is_sent = (
             self.changes_values and request.kind != ChangeKind.ROLLBACK and not request.imported
         )
@@ -251,7 +257,12 @@ class ChangeContext:
 
     @fact
     def release_history(self) -> ChangeHistory:
-        return find_change_history(self.environment.pk, self.steps, self.past.requests)
+        return find_change_history(
+            self.environment.pk,
+            self.steps,
+            self.past.requests,
+            is_disputed=self.past.is_return_by_ci,
+        )
 
     @fact
     def version_graph(self) -> VersionGraph | None:

@@ -9,6 +9,7 @@ from catalog.models import ArtifactVersion
 from common.db.compiled_query import compiled_query
 from releases.contents.earlier_requests import EarlierRequest, EarlierRequests
 from releases.contents.included_versions import NON_CUMULATIVE_KINDS, IncludedVersion
+from releases.contents.past_decisions import has_rolled_back_content
 from releases.context.fact import FactGroup, fact
 from releases.context.loaders.held_back_versions import HeldBackVersion, load_held_back_versions
 from releases.context.loaders.lifted_blocks import (
@@ -125,6 +126,18 @@ class PastFacts(FactGroup):
         return Restoration.of_request(self.deployments, request, self._change.versions)
 
     @fact
+    def is_return_by_ci(self) -> bool:
+        """Whether rolled-back content returns without a person's request, so that its authors count."""
+        change, request = self._change, self._change.change_request
+        if self.restoration:
+            is_return = self.restoration.rolled_back_by is not None
+        else:
+            is_return = has_rolled_back_content(self.requests, change.steps)
+        if not (is_return and request.requested_by_id):
+            return False
+        return not (request.requested_by.is_person or request.caused_by)
+
+    @fact
     def overwritten(self) -> list[DeployedChange]:
         """The changes that a rollback would undo, although they were deployed after it was requested."""
         if self.restoration is None:
@@ -134,7 +147,7 @@ class PastFacts(FactGroup):
     @fact
     def may_have_diverged(self) -> bool:
         """Whether something other than the last deployed state may be running."""
-        return bool(self.deployments.open_attempts) or has_drift(self._change.environment.pk)
+        return self.deployments.has_open_attempts or has_drift(self._change.environment.pk)
 
     @fact
     def source_requests(self) -> dict[int, ChangeRequest]:

@@ -119,7 +119,12 @@ class PeopleFacts(FactGroup):
     def get_authors_of(self, steps: Sequence[VersionChange]) -> ReleaseAuthors:
         """Return the authors of some artifacts and of the Helm values."""
         change = self._change
-        history = find_change_history(change.environment.pk, steps, change.past.requests)
+        history = find_change_history(
+            change.environment.pk,
+            steps,
+            change.past.requests,
+            is_disputed=change.past.is_return_by_ci,
+        )
         return match_authors([*history.credits, *change.values_history.credits])
 
     @fact

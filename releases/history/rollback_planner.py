@@ -71,15 +71,15 @@ def _iter_default_plans(history: DeploymentHistory) -> Iterator[RollbackPlan]:
         if is_latest and attempt.kind == ChangeKind.ROLLBACK:
             change = attempt
             yield from _repeat_rollback(history, attempt)
-    if change is None:
+    if change is None and not history.has_unregistered:
         return
-    for state in _iter_states_before(history, change):
+    for state in _iter_states_before(history, None if history.has_unregistered else change):
         if not state.is_good() or is_state_quarantined(history, state):
             continue
         plan = _plan_state(history, state)
         if plan is None or plan.rolled_back_by not in {None, change}:
             continue
-        if history.open_attempts or not plan.is_redeployment:
+        if history.has_open_attempts or not plan.is_redeployment:
             yield plan
 
 
@@ -105,9 +105,15 @@ def _iter_isolated_plans(
             yield replace(plan, undoes=change.number)
 
 
-def _iter_states_before(history: DeploymentHistory, change: DeployedChange) -> Iterator[State]:
-    """Yield them newest first. An attempt left no state, so the current one is before it."""
-    if not change.succeeded:
+def _iter_states_before(
+    history: DeploymentHistory, change: DeployedChange | None
+) -> Iterator[State]:
+    """Yield them newest first. An attempt left no state, so the current one is before it.
+
+    Args:
+        change: None for a deployment without a release.
+    """
+    if change is None or not change.succeeded:
         yield from reversed(history.states.values())
         return
     ids = [history.stacks[part][-1].change.state_id for part in _get_replaced(history, change)]
@@ -134,7 +140,8 @@ def _get_attempted(history: DeploymentHistory, attempt: DeployedChange) -> set[i
 
 
 def _get_all_attempted(history: DeploymentHistory) -> set[int]:
-    return {part for row in history.open_attempts for part in _get_attempted(history, row)}
+    parts = {part for row in history.open_attempts for part in _get_attempted(history, row)}
+    return parts.union(history.current_items) if history.has_unregistered else parts
 
 
 def _plan_state(history: DeploymentHistory, state: State) -> RollbackPlan | None:
@@ -215,7 +222,7 @@ def _plan_release(
 def _choose_option(options: list[Restoration], current: State) -> Restoration:
     """After a failure, the deployed release means the current state. Otherwise, prefer an earlier one."""
     newest = options[0]
-    if newest.history.open_attempts and _is_deployed(newest, current):
+    if newest.history.has_open_attempts and _is_deployed(newest, current):
         return newest
     good = [option for option in options if not option.rolled_back_by]
     earlier = [option for option in good if not option.is_redeployment]
@@ -231,4 +238,4 @@ def _is_repair(option: Restoration, current: State) -> bool:
     history = option.history
     if not _is_deployed(option, current):
         return False
-    return bool(history.open_attempts) or has_drift(history.environment_id)
+    return history.has_open_attempts or has_drift(history.environment_id)

@@ -9,14 +9,14 @@ from typing import Any, NamedTuple
 
 import orjson
 from django.contrib.postgres.expressions import ArraySubquery
-from django.db.models import OuterRef, QuerySet, TextField
-from django.db.models.functions import Cast, JSONArray
+from django.db.models import OuterRef, QuerySet, Subquery, TextField
+from django.db.models.functions import Cast, Greatest, JSONArray
 
 from catalog.models import ArtifactVersion, Bar, Environment
 from common.db.compiled_query import compiled_values
 from models_registry.models import AliasOrder
 from releases.hooks import TARGET_NOT_APPLIED
-from releases.models import AttemptOutcome, EnvironmentState, StateItem
+from releases.models import AttemptOutcome, EnvironmentState, StateCause, StateItem
 from releases.state_history.catch_up import IS_BEHIND, read_current
 
 
@@ -107,12 +107,14 @@ class StoredHistory(NamedTuple):
     """Oldest first."""
     quarantined: frozenset[str]
     """The digests that are quarantined in the project."""
+    unregistered_at: datetime | None = None
+    """When the last deployment without a release started."""
 
 
 def load_history(environment_id: int) -> StoredHistory:
     """Run one query, or more if a model's alias moved although it was not applied."""
     [row] = read_current(lambda: _load(environment_id), itemgetter(0, 1))
-    states, items, retirements, quarantined = row[2:]
+    states, items, retirements, quarantined, unregistered_at = row[2:]
     changes = {change.state_id: change for change in map(_parse_change, states)}
     for text in items:
         item = DeployedItem._make(orjson.loads(text))
@@ -122,7 +124,9 @@ def load_history(environment_id: int) -> StoredHistory:
     events: list[DeployedChange | Removal] = [*changes.values(), *_find_dropped(changes)]
     events += [Removal._make(orjson.loads(text)) for text in retirements]
     _count_moved_aliases(environment_id, [row for row in changes.values() if row.succeeded])
-    return StoredHistory(sorted(events, key=lambda event: event.state_id), frozenset(quarantined))
+    return StoredHistory(
+        sorted(events, key=lambda event: event.state_id), frozenset(quarantined), unregistered_at
+    )
 
 
 def _parse_change(text: str) -> DeployedChange:
@@ -194,9 +198,12 @@ def _load(environment_id: int) -> QuerySet[Environment, Any]:
     )  # fmt: skip
     retirements = _select_json(states.exclude(retirement=None), "pk", "retirement__artifact")
     quarantines = Bar.objects.active().applying_to(OuterRef("project")).values("digest")
+    unregistered = states.filter(cause=StateCause.UNREGISTERED).order_by("-pk").values("started_at")
+    # A 0.6.0 process records it only on the target.
+    unregistered_at = Greatest(Subquery(unregistered[:1]), "target__unregistered_at")
     environment = Environment.objects.filter(pk=environment_id).order_by()
     return environment.values_list(
-        "pk", IS_BEHIND, changes, items, retirements, ArraySubquery(quarantines)
+        "pk", IS_BEHIND, changes, items, retirements, ArraySubquery(quarantines), unregistered_at
     )
 
 

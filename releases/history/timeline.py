@@ -81,6 +81,7 @@ class DeploymentHistory:
         self.retired: dict[int, DeployedItem] = {}
         self.stacks: dict[int, list[Revision]] = defaultdict(list)
         self.has_values = False
+        self._unregistered_at = stored.unregistered_at
         self._last_change: dict[int, DeployedChange] = {}
         self._deployed_contents: set[tuple[int, str]] = set()
         for event in stored.events:
@@ -120,6 +121,17 @@ class DeploymentHistory:
             for row in self.attempts
             if row.items and (row.state_id > last_id or self.get_uncertain(row))
         ]
+
+    @property
+    def has_unregistered(self) -> bool:
+        """Whether a deployment without a release followed the last successful one."""
+        current, at = self.current, self._unregistered_at
+        return bool(current and at and at > current.after.deployed_at)
+
+    @property
+    def has_open_attempts(self) -> bool:
+        """Whether there is any, with or without a release. The current state can be restored then."""
+        return self.has_unregistered or bool(self.open_attempts)
 
     @property
     def running(self) -> DeployedChange | None:

@@ -21,7 +21,7 @@ class Migration(migrations.Migration):
             name='EnvironmentState',
             fields=[
                 ('id', models.BigAutoField(auto_created=True, primary_key=True, serialize=False, verbose_name='ID')),
-                ('cause', models.CharField(choices=[('promotion', 'Promotion'), ('rollback', 'Rollback'), ('emergency', 'Emergency'), ('import', 'Import'), ('retirement', 'Retirement'), ('observation', 'Observation')], max_length=12)),
+                ('cause', models.CharField(choices=[('promotion', 'Promotion'), ('rollback', 'Rollback'), ('emergency', 'Emergency'), ('import', 'Import'), ('retirement', 'Retirement'), ('observation', 'Observation'), ('unregistered', 'Unregistered')], max_length=12)),
                 ('deployment_id', models.BigIntegerField(blank=True, null=True)),
                 ('outcome', models.CharField(blank=True, choices=[('running', 'Running'), ('succeeded', 'Succeeded'), ('restored', 'Restored'), ('failed', 'Failed'), ('unknown', 'Unknown')], max_length=10)),
                 ('started_at', models.DateTimeField()),

@@ -19,6 +19,8 @@ class StateCause(models.TextChoices):
     RETIREMENT = "retirement"
     OBSERVATION = "observation"
     """The deployed versions were observed after an unsuccessful attempt."""
+    UNREGISTERED = "unregistered"
+    """A report-only deployment had no release, so it may have replaced anything."""
 
 
 class AttemptOutcome(models.TextChoices):

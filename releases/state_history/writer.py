@@ -99,6 +99,10 @@ class HistoryWriter:
         state = self._append(StateCause.OBSERVATION, at)
         self._end([item for item in uncertain if item.artifact_id in artifact_ids], state)
 
+    def add_unregistered(self, at: datetime) -> None:
+        """Record a deployment without a release."""
+        self._append(StateCause.UNREGISTERED, at)
+
     def save(self) -> None:
         """Insert the new rows, and update the changed ones."""
         EnvironmentState.objects.bulk_create(

@@ -13,6 +13,7 @@ from django.utils.text import Truncator
 from releases.changes.list_rows import get_change_request_url
 from releases.contents.earlier_requests import ADVERSE_OUTCOME_STATES, EarlierRequest
 from releases.context.change import ChangeContext
+from releases.models import ChangeKind
 from releases.reasons import Reason, Risk
 from releases.states import FINAL_STATES, ChangeRequestState
 
@@ -72,6 +73,8 @@ def _find_requests(context: ChangeContext) -> Iterator[tuple[EarlierRequest, str
         yield from ((row, "these Helm values") for row in unsettled(past.requests_with_values))
     elif not context.changed:  # it deploys the running release again
         same = [row for row in requests if row.content_digest == context.release.content_digest]
+        if context.restored:  # a change of only its settings or values is what failed
+            same = [row for row in same if not _is_unsuccessful_change(row)]
         yield from ((row, "this release") for row in unsettled(same))
     for version in context.changed:
         # Deploying another build ends nothing that was held against this one.
@@ -84,6 +87,11 @@ def _find_requests(context: ChangeContext) -> Iterator[tuple[EarlierRequest, str
                     row,
                     str(version) if is_same else f"another build of commit {version.commit[:8]}",
                 )
+
+
+def _is_unsuccessful_change(request: EarlierRequest) -> bool:
+    is_rejected = request.state == ChangeRequestState.REJECTED
+    return request.is_adverse and not is_rejected and request.kind != ChangeKind.ROLLBACK
 
 
 def _since_last_success(

@@ -158,4 +158,4 @@ def test_job_that_ends_before_a_worker_runs_is_not_skipped(world, gate, claim, s
     report_job_status(deployment.pk, TOKEN, status=status, comment="Exit status 255.")
     assert deployment.steps.get().state == "failed"
     [(_, state)] = get_deployed_states([world.staging])
-    assert bool(state.doubts) == (status == "interrupted")
+    assert [doubt.number for doubt in state.doubts] == [request.number]

@@ -4,6 +4,7 @@ import pytest
 
 from catalog.artifacts.unmatched_authors import find_unmatched_authors
 from catalog.models import Environment
+from deployments.live_state.rollback import roll_back
 from releases.actions.withdraw import withdraw
 from releases.context.change import ChangeContext
 from releases.models import ChangeRequest
@@ -45,6 +46,26 @@ def test_two_people_ship_and_roll_back_values_but_one_does_not(shop, policy):
 
     shop.deploy(kind="rollback", by=ci)
     assert shop.replicas == 2
+
+    back = roll_back(change.environment, reason="They were fine.", to=change.label, by=ci)
+    assert shop.scenario.complete_dry_run(back.number).waiting_for == [tom.pk]
+
+
+def test_person_who_sent_values_does_not_return_to_them_alone(shop):
+    ci, priya = protect(shop, "blocking"), factories.person("priya")
+    change = shop.submit(values={"replicas": 2}, by=priya)
+    shop.finish(change)
+    shop.deploy(kind="rollback", by=ci)
+    back = roll_back(change.environment, reason="They were fine.", to=change.label, by=ci)
+    assert shop.scenario.complete_dry_run(back.number).waiting_for == [factories.person("tom").pk]
+
+
+def test_release_name_means_its_earlier_values(shop):
+    shop.deploy(values={"replicas": 1})
+    shop.deploy(values={"replicas": 2})
+    name, priya = shop.release.version, factories.person("priya")
+    rollback = roll_back(shop.scenario.staging, reason="Too many.", to=name, by=priya)
+    assert rollback.helm_values.content == {"replicas": 1}
 
 
 @pytest.mark.parametrize(

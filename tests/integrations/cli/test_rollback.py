@@ -99,8 +99,12 @@ def test_rollback_to_a_chosen_version_and_back(pipeline):
     pipeline.ship("1.1", source="second", settings="workers=2")
     pipeline.ship("1.2", source="third", settings="workers=3")
 
-    pipeline.roll_back("--to", "1.0")
+    request = pipeline.roll_back("--to", "1.0")
     assert pipeline.read_server() == ["first", "workers=1"]
+    rerun = pipeline.project.cli(
+        "1.2", "rollback", "production", "--reason", "Errors.", "--to", "1.0"
+    )
+    assert request.label in rerun
 
     pipeline.roll_back("--to", "1.2")
     assert pipeline.read_server() == ["third", "workers=3"]

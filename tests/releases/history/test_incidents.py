@@ -1,15 +1,19 @@
 """Rollbacks of a team with approval rules, while deployments fail, hang and overtake them."""
 
 import re
+from contextlib import suppress
 
 import pytest
 from django.utils import timezone
 
 from catalog.errors import InvalidInput
+from catalog.models import Environment
+from deployments.actions.start_report_only import start_report_only
 from deployments.actions.submit_manual_result import submit_manual_result
 from deployments.actions.time_out_deployment import time_out_deployment
 from deployments.live_state.deployed_versions import get_deployed_state
 from deployments.live_state.rollback import get_active_pin, roll_back
+from deployments.models import Target
 from deployments.runner.deploy import run_deployment
 from releases.actions.add_quarantine import add_quarantine
 from releases.actions.submit import submit
@@ -31,8 +35,8 @@ def ship(team, *artifacts, **fields):
     return team.ship(team.request(*versions))
 
 
-def start(team):
-    request = team.request(team.build("ben"))
+def start(team, **fields):
+    request = team.request(team.build("ben", **fields))
     team.approve(request, team.ann)
     run_deployment(request.number, worker="celery@one")
     return request
@@ -283,3 +287,58 @@ def test_default_skips_a_state_that_an_earlier_promotion_reverted():
     ship(team)
     add_quarantine(bad.release, reason="Leaks data.", by=team.admin)
     assert request_rollback(team).release == good.release
+
+
+@pytest.mark.parametrize("kind", ["rollback", "promotion", "emergency"])
+@pytest.mark.parametrize("change", ["own commit", "a commit each", "only settings"])
+def test_author_cannot_return_to_their_rolled_back_release_through_ci(change, kind):
+    team = Team(size=2)
+    digest = ship(team).release.artifact_versions.get().digest
+    commits = ["ben", "ann"] if change == "a commit each" else ["ben"]
+    fields = {"digest": digest} if change == "only settings" else {}
+    suspect = team.ship(team.request(team.build(*commits, **fields)))
+    team.ship(request_rollback(team))
+
+    request = submit(suspect.release, team.production, kind=kind, incident="INC-1", by=team.ci)
+
+    with suppress(SelfApproval):
+        team.approve(request, team.ben)
+    assert team.refresh(request).state == "awaiting_approval"
+    # A promotion then waits for the pin.
+    assert team.approve(request, team.ann) == ("scheduled" if kind == "promotion" else "queued")
+
+
+@pytest.mark.parametrize("is_stored", [True, False])
+def test_rollback_after_a_deployment_without_a_release(is_stored):
+    team = Team()
+    _, good = ship(team), ship(team)
+    Environment.objects.filter(pk=team.production.pk).update(report_only=True, protected=False)
+    start_report_only(team.production, release="9.9", token="t" * 32, by=team.ci)
+    assert "(uncertain)" in team.browser(team.ben).get("/projects/").text
+    if is_stored:
+        Target.objects.update(unregistered_at=None)  # as the next snapshot does
+    else:
+        forget_history()
+
+    page = team.browser(team.ben).get(PAGE).text
+    assert "was deployed last" in page
+    assert "needs no approval" in page
+    assert team.ship(request_rollback(team)).release == good.release
+    assert not team.refresh(good).has_been_rolled_back
+
+
+def test_good_release_is_not_blamed_for_a_failed_change_of_settings():
+    team = Team()
+    digest = ship(team).release.artifact_versions.get().digest
+    finish(team, start(team, digest=digest), "failed")
+    assert "failed_attempt" not in get_risks(request_rollback(team))
+
+
+def test_failure_is_undone_without_a_later_release_of_another_artifact():
+    team = Team()
+    api, _, _ = ship(team), ship(team, "web"), finish(team, start(team), "failed")
+    web, browser = ship(team, "web"), team.browser(team.ben)
+    assert "This also undoes changes that succeeded" in browser.get(PAGE).text
+    assert f"?rollback={web.label}" in browser.get("/projects/orders/").text
+    assert team.ship(request_rollback(team, to=web.label)).release == api.release
+    assert not team.refresh(web).has_been_rolled_back
