@@ -127,10 +127,16 @@ def _find_earlier_rollback(
     last = timeline.last_change([subject.pk] if subject else None)
     if last and last.kind == ChangeKind.ROLLBACK:
         return last
-    pin, current = get_active_pin(environment), timeline.current
-    if pin and current and current.after.number == pin.change_request_id:
-        return current.after
-    return None
+    current = timeline.current
+    if current is None:
+        return None
+    # The rollback of an unsuccessful attempt changes no digest.
+    latest = current.sources[subject.pk] if subject else current.after
+    for attempt in timeline.attempts:
+        if attempt.number == latest.undoes and (subject is None or subject.pk in attempt.items):
+            return latest
+    pin = get_active_pin(environment)
+    return current.after if pin and pin.change_request_id == current.after.number else None
 
 
 def _is_safe_without_person(

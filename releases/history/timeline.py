@@ -84,6 +84,11 @@ class DeploymentHistory:
         self._unregistered_at = stored.unregistered_at
         self._last_change: dict[int, DeployedChange] = {}
         self._deployed_contents: set[tuple[int, str]] = set()
+        self._removed_in = {
+            event.artifact_id: event.state_id
+            for event in stored.events
+            if isinstance(event, Removal)
+        }
         for event in stored.events:
             if isinstance(event, Removal):
                 self._remove(event.artifact_id)
@@ -232,7 +237,9 @@ class DeploymentHistory:
     def _promote(self, change: DeployedChange, previous: State | None) -> None:
         digests = get_digests(change)
         changed = self.changes(digests)
-        replaces_content = any(self.stacks[part] for part in changed)
+        # The commit of a change stays in effect after its artifacts are retired.
+        lasting = [part for part in changed if self._removed_in.get(part, 0) < change.state_id]
+        replaces_content = any(self.stacks[part] for part in lasting)
         if previous is None or (_runs_other_commit(change, previous) and not replaces_content):
             digests[COMMIT] = change.commit
             changed.add(COMMIT)

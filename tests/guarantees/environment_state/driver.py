@@ -178,13 +178,23 @@ class Driver:
             assert ("rolled_back_state" in codes) == target.is_undone, codes
 
     def deploy_rollback(
-        self, request: ChangeRequest, target: Entry, outcome: str = SUCCEEDED
+        self,
+        request: ChangeRequest,
+        target: Entry,
+        outcome: str = SUCCEEDED,
+        *,
+        only: Entry | None = None,
     ) -> None:
+        """With ``only``, the items that other attempts left uncertain may stay so."""
         destination = self.destination
         expected = destination.predict_contents(target)
         sent = self._start(request, target)
         assert destination.certain | sent == expected, "The rollback restores another state"
-        assert destination.uncertain <= sent.keys(), "The rollback leaves items uncertain"
+        left = destination.uncertain - sent.keys()
+        assert not (left & only.sent.keys() if only else left), (
+            "The rollback leaves items uncertain"
+        )
+        expected |= {item: destination.actual[item] for item in left}
         self.finish(request, outcome)
         assert outcome != SUCCEEDED or destination.actual == expected
         self.counts["rollback" if outcome == SUCCEEDED else "failed rollback"] += 1

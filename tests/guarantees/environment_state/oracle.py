@@ -141,6 +141,17 @@ class Destination:
         last = self.attempts[-1]
         if last.restores and not last.state:
             return self._find_target_after_failed_rollback(last)
+        return self.find_state_before_change()
+
+    def find_good_equivalent(self, entry: Entry) -> Entry:
+        """A rolled-back state may equal one that is still good."""
+        same = (
+            row for row in self.attempts[::-1] if row.state == entry.state and not row.is_undone
+        )
+        return next(same, entry) if entry.is_undone else entry
+
+    def find_state_before_change(self) -> Entry | None:
+        last = self.attempts[-1]
         position = self.history.index(self.find_change_to_undo())
         target = next(filter(self.is_good, self.history[:position][::-1]), None)
         later = self.history[self.history.index(target) + 1 if target else 0 :]
@@ -166,7 +177,7 @@ class Destination:
             if entry.is_undone:
                 continue
             has_changed |= entry.is_change and bool(entry.state)
-            entry.is_undone = not rollback.is_change and (has_changed or not entry.state)
+            entry.is_undone = has_changed or not entry.state
             if entry.state and (has_changed or rollback.is_change):
                 entry.request_states.add("rolled_back")
                 is_replaced = entry.changed and all(

@@ -67,6 +67,7 @@ def roll_back_to_chosen_state(driver: Driver, random: Random):
     if destination.find_differences(destination.predict_contents(target)):
         expected = None if destination.is_quarantined(target) else target
         if request := driver.request_rollback(expected, to=f"CR-{target.number}"):
+            target = destination.find_good_equivalent(target)
             driver.deploy_rollback(request, target, _choose_outcome(driver, random))
 
 
@@ -87,9 +88,9 @@ def overtake_rollback(driver: Driver, random: Random):
 
 
 def fire_alert(driver: Driver, random: Random):
-    """An alert must undo a plain release. After anything else, it may leave that to a user."""
+    """An alert must undo a plain release, and never more. It may leave anything else to a user."""
     destination = driver.destination
-    last, target = destination.attempts[-1], destination.find_rollback_target()
+    last, target = destination.attempts[-1], destination.find_state_before_change()
     if not last.state and not destination.uncertain:
         return  # the target restored itself, so the alert is not about the last attempt
     is_plain = last.state and last.is_change and not (last.restores or last.is_revert)
@@ -97,7 +98,7 @@ def fire_alert(driver: Driver, random: Random):
         if request:
             assert target, "The alert opened a rollback without a good state"
             assert not (last.restores and last.state), "The alert went back a second time"
-            driver.deploy_rollback(request, target)
+            driver.deploy_rollback(request, target, only=destination.find_change_to_undo())
             driver.counts["automatic rollback"] += 1
         else:
             assert not (is_plain and destination.history[-2:] == [target, last]), "No rollback"

@@ -77,6 +77,19 @@ def roll_back_after_retirement(driver):
     driver.roll_back()
 
 
+def roll_back_commit_of_retired_artifact(driver):
+    driver.deploy(driver.build(["api"]))
+    driver.retire("api")
+    driver.roll_back()
+
+
+def fire_alert_after_rollback_of_failed_release(driver):
+    driver.deploy(driver.build(["api"]), HALF_APPLIED)
+    driver.roll_back()
+    with driver.fire_alert() as automatic:
+        assert automatic is None
+
+
 def release_model_after_retirement(driver):
     driver.retire("worker")
     driver.deploy(driver.build([MODEL]), has_values=True)
@@ -103,6 +116,8 @@ def retire_model_everywhere(driver):
         (CLUSTER, return_to_rolled_back_state),
         (PIPELINE, roll_back_promotion_of_older_content),
         (CLUSTER, roll_back_after_retirement),
+        (PIPELINE, roll_back_commit_of_retired_artifact),
+        (PIPELINE, fire_alert_after_rollback_of_failed_release),
         (CLUSTER, release_model_after_retirement),
         (CLUSTER, retire_model_everywhere),
     ],
