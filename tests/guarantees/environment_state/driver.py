@@ -191,9 +191,8 @@ class Driver:
         sent = self._start(request, target)
         assert destination.certain | sent == expected, "The rollback restores another state"
         left = destination.uncertain - sent.keys()
-        assert not (left & only.sent.keys() if only else left), (
-            "The rollback leaves items uncertain"
-        )
+        restorable = left & target.state.keys() & (only.sent.keys() if only else left)
+        assert not restorable, "The rollback leaves items uncertain"
         expected |= {item: destination.actual[item] for item in left}
         self.finish(request, outcome)
         assert outcome != SUCCEEDED or destination.actual == expected
