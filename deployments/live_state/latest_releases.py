@@ -4,8 +4,10 @@ from collections.abc import Iterable
 from typing import Any
 
 from django.db.models import (
+    BooleanField,
     Case,
     Exists,
+    ExpressionWrapper,
     Func,
     IntegerField,
     OuterRef,
@@ -55,6 +57,6 @@ def _load(environments: list[int]) -> QuerySet[Environment, Any]:
         "pk",
         Subquery(last.values("change_request__release__version")[:1]),
         Subquery(last.values(note=note)[:1]),
-        Exists(attempts) | has_unregistered,
+        ExpressionWrapper(Exists(attempts) | has_unregistered, BooleanField()),
         Subquery(count),
     )
