@@ -82,7 +82,7 @@ def _choose_state(history: DeploymentHistory, named: Sequence[State]) -> State:
 def _find_states_with_release(history: DeploymentHistory, name: str) -> list[State]:
     """Return them newest first. Other artifacts keep the versions that last ran with the release.
 
-    If the release still runs, only the states that its own deployments left are a way back.
+    If the release still runs, return only the states after its own deployments.
     """
     own, later = list[State](), list[State]()
     for state in history.states.values():

@@ -6,7 +6,7 @@ from datetime import timedelta
 import pytest
 from django.utils import timezone
 
-from catalog.errors import InvalidInput, InvalidState
+from catalog.errors import AlreadyExists, InvalidInput, InvalidState
 from catalog.models import get_system_user
 from deployments.actions.submit_manual_result import submit_manual_result
 from deployments.live_state.rollback import roll_back
@@ -46,8 +46,10 @@ def test_rolled_back_release_is_never_the_default(scenario, deploy):
     deploy(request=rollback(scenario))
     with pytest.raises(InvalidState):
         rollback(scenario)
-    with pytest.raises(InvalidInput, match="already deployed"):
+    with pytest.raises(AlreadyExists, match="already restored"):
         rollback(scenario, to=good.label)
+    with pytest.raises(InvalidInput, match="already deployed"):
+        rollback(scenario, release=good.release)
 
 
 def test_new_label_and_release_do_not_hide_rolled_back_content(scenario, deploy):
