@@ -1,4 +1,4 @@
-"""Reconstruct what was observed in an environment at a point in time."""
+"""Reconstruct an environment's observed state at a point in time."""
 
 from dataclasses import dataclass, field
 from datetime import datetime

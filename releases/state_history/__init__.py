@@ -1,1 +1,1 @@
-"""The stored history of each environment's states: what runs now, and what ran then (ADR 0051)."""
+"""The stored history of each environment's states (ADR 0051)."""

@@ -1,4 +1,4 @@
-"""What runs in an environment now, and what ran then. Each function runs one query.
+"""Read an environment's current and past states. Each function runs one query.
 
 Some return a subquery instead, for lists and reports. They leave it to the periodic sweep to catch up
 with a 0.6.0 process, so no decision may use them.

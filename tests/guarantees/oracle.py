@@ -225,7 +225,7 @@ def _check_approvals(ledger: Ledger, request: Request, policy: Policy) -> Iterat
     }
     is_return = request.kind == "rollback" and request.build in ledger.rolled_back
     if is_return and not request.approvals and (policy.rules or any(special.values())):
-        yield "G4: nobody approved the return to a state that was rolled back"
+        yield "G4: the return to a rolled-back state has no approval"
     if not _is_met(ledger, rules, list(valid.values())):
         yield f"G2: {policy.name} requires {rules}; valid approvals: {sorted(valid)}"
 
