@@ -7,7 +7,7 @@ from functools import cache, partial
 from itertools import chain, product
 from typing import Any, Final, NamedTuple, TypeVar
 
-from django.db.models import Case, F, Q, Value, When
+from django.db.models import Case, F, OuterRef, Q, Subquery, Value, When
 from django.db.models.functions import Coalesce
 
 from catalog.models import ArtifactVersion, Environment, UserKind
@@ -27,7 +27,15 @@ from releases.context.loaders.prior_runs import (
 from releases.evidence.current_reports import CurrentReports, group_by_version
 from releases.history.outcomes import VersionOutcomes
 from releases.hooks import TARGET_NOT_APPLIED
-from releases.models import ChangeRequest, Contributor, Evidence, GateResult, ReleaseItem
+from releases.models import (
+    ChangeKind,
+    ChangeRequest,
+    Contributor,
+    Evidence,
+    GateResult,
+    ReleaseItem,
+)
+from releases.models.change_request import IS_FULLY_DEPLOYED
 from releases.models.evidence import is_about_content
 from releases.policy.baselines.effective import EffectivePolicy
 from releases.policy.document import Policy
@@ -207,12 +215,27 @@ def _load_prior_deployments(
     rows = ended.order_by("deployed_at").values_list(
         "content", "release", "environment__name", "environment__former_names", "environment_id",
         "deployed_at", Value(value=True), "report_only", "not_applied",
-        Case(When(state=ChangeRequestState.ROLLED_BACK, then="state_since")),
+        _build_rollback_time(),
     )  # fmt: skip
     deployments = defaultdict(list)
     for digest, *row in rows:
         deployments[digest].append(PriorDeployment._make(row))
     return deployments
+
+
+def _build_rollback_time() -> Case:
+    """A partial rollback leaves no time in the request, so take the next rollback that may have been it."""
+    rollbacks = ChangeRequest.objects.filter(
+        Q(restores=None) | Q(restores__change_request__deployed_at__lt=OuterRef("deployed_at")),
+        kind=ChangeKind.ROLLBACK,
+        environment=OuterRef("environment"),
+        deployed_at__gt=OuterRef("deployed_at"),
+    )
+    first = Subquery(rollbacks.order_by("deployed_at").values("deployed_at")[:1])
+    return Case(
+        When(state=ChangeRequestState.ROLLED_BACK, then="state_since"),
+        When(~IS_FULLY_DEPLOYED, then=first),
+    )
 
 
 def _build_gate_inputs(

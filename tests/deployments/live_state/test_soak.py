@@ -106,3 +106,21 @@ def test_replay_counts_the_same_deployments_as_the_gate(scenario, fault):
     assert scenario.submit(release=release, environment=scenario.production).state == "queued"
     draft = Policy.from_document({**NO_APPROVALS_POLICY, "requires": {"verified_in": ["staging"]}})
     assert len(replay_policy(draft, scenario.production).blocked) == bool(fault)
+
+
+def test_replay_counts_a_deployment_until_it_is_partly_rolled_back(scenario):
+    factories.member("omar", scenario.project, "operator")
+    scenario.set_executor("manual")
+    first = deploy_to_staging(scenario, 3)
+    release = deploy_to_staging(scenario, 2, None, scenario.version(), scenario.version("worker"))
+    deploy_to_staging(scenario, 1, first, kind="rollback")
+    assert release.change_requests.get().partly_rolled_back
+    request = scenario.submit(release=release, environment=scenario.production)
+    draft = Policy.from_document({**NO_APPROVALS_POLICY, "requires": {"verified_in": ["staging"]}})
+    assert len(replay_policy(draft, scenario.production).blocked) == 1
+
+    before_rollback = timezone.now() - timedelta(minutes=90)
+    ChangeRequest.objects.filter(pk=request.pk).update(
+        state="withdrawn", state_since=before_rollback
+    )
+    assert not replay_policy(draft, scenario.production).blocked
