@@ -8,7 +8,7 @@ from catalog.permissions import Permission, require_permission
 from releases.actions.submit import submit
 from releases.errors import Quarantined
 from releases.history import DeploymentHistory
-from releases.history.restorations import has_drift
+from releases.history.restorations import may_have_diverged
 from releases.history.rollback_planner import find_next_to_undo, plan_rollback
 from releases.history.rollback_plans import RollbackPlan, is_state_quarantined
 from releases.history.timeline import State
@@ -156,7 +156,7 @@ def _check_not_restored(plan: RollbackPlan) -> None:
     history, last = plan.history, plan.state.after
     if plan.state is not history.current or last.kind != ChangeKind.ROLLBACK:
         return
-    if not (history.has_open_attempts or has_drift(history.environment_id)):
+    if not may_have_diverged(history):
         raise AlreadyExists(
             f"{last.label} already restored this state.", extra={"change_request": last.number}
         )

@@ -21,7 +21,7 @@ from releases.context.loaders.refusals import Refusal, find_builds, load_refusal
 from releases.context.loaders.regrouped_releases import RegroupedReleases, load_regrouped_releases
 from releases.history.earlier_clearance import find_source_requests
 from releases.history.outcomes import VersionOutcomes
-from releases.history.restorations import Restoration, has_drift
+from releases.history.restorations import Restoration, may_have_diverged
 from releases.history.stored_changes import DeployedChange
 from releases.history.timeline import DeploymentHistory
 from releases.models import (
@@ -135,7 +135,8 @@ class PastFacts(FactGroup):
             is_return = has_rolled_back_content(self.requests, change.steps)
         if not (is_return and request.requested_by_id):
             return False
-        return not (request.requested_by.is_person or request.caused_by)
+        requesters = [request.requested_by, *change.people.get_accounts(request.caused_by).values()]
+        return not any(user.is_person for user in requesters)
 
     @fact
     def overwritten(self) -> list[DeployedChange]:
@@ -146,8 +147,7 @@ class PastFacts(FactGroup):
 
     @fact
     def may_have_diverged(self) -> bool:
-        """Whether something other than the last deployed state may be running."""
-        return self.deployments.has_open_attempts or has_drift(self._change.environment.pk)
+        return may_have_diverged(self.deployments)
 
     @fact
     def source_requests(self) -> dict[int, ChangeRequest]:

@@ -156,6 +156,11 @@ def is_later(change: DeployedChange, rollback: ChangeRequest) -> bool:
     return change.deployed_at > rollback.requested_at and change.number != rollback.undoes_id
 
 
+def may_have_diverged(history: DeploymentHistory) -> bool:
+    """Return whether something other than the last deployed state may be running."""
+    return history.has_open_attempts or has_drift(history.environment_id)
+
+
 def has_drift(environment_id: int) -> bool:
     """Return whether an open finding suggests that something else is running."""
     findings = Finding.objects.unsettled().filter(environment=environment_id)

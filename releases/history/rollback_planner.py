@@ -4,7 +4,8 @@ from collections.abc import Collection, Iterator
 from collections.abc import Set as AbstractSet
 from dataclasses import replace
 
-from releases.history.restorations import Restoration, has_drift
+from catalog.errors import InvalidState
+from releases.history.restorations import Restoration, may_have_diverged
 from releases.history.rollback_plans import RollbackPlan, build_plan, is_state_quarantined
 from releases.history.stored_changes import DeployedChange
 from releases.history.timeline import COMMIT, SETTINGS, DeploymentHistory, State, get_digests
@@ -27,6 +28,9 @@ def plan_rollback(
         to: restore this state, or only this release, even if it was rolled back.
         only: undo this change or attempt, and leave everything else as it is.
         redeploy: apply the deployed versions of these artifacts again.
+
+    Raises:
+        InvalidState: a deployment without a release may have replaced ``only``.
     """
     current = history.current
     if current is None:
@@ -94,6 +98,11 @@ def _repeat_rollback(history: DeploymentHistory, failed: DeployedChange) -> Iter
 def _iter_isolated_plans(
     history: DeploymentHistory, change: DeployedChange
 ) -> Iterator[RollbackPlan]:
+    if change.succeeded and history.has_unregistered:
+        raise InvalidState(
+            f"Cannot roll back only {change.label}, because a version without a release was "
+            "deployed after it. Roll back the whole environment first."
+        )
     parts = _get_replaced(history, change) if change.succeeded else _get_attempted(history, change)
     for state in _iter_states_before(history, change):
         if not state.is_good(parts) or parts.isdisjoint(state.revisions):
@@ -235,7 +244,4 @@ def _is_deployed(option: Restoration, current: State) -> bool:
 
 def _is_repair(option: Restoration, current: State) -> bool:
     """Return whether it deploys the current versions again because something else may be running."""
-    history = option.history
-    if not _is_deployed(option, current):
-        return False
-    return history.has_open_attempts or has_drift(history.environment_id)
+    return _is_deployed(option, current) and may_have_diverged(option.history)

@@ -3,7 +3,8 @@
 import pytest
 from django.utils import timezone
 
-from catalog.models import get_system_user
+from catalog.models import Environment, get_system_user
+from deployments.actions.start_report_only import start_report_only
 from integrations.alerts.auto_response import react_to_alert
 from integrations.alerts.models import Signal
 from integrations.alerts.tasks import sweep
@@ -68,6 +69,16 @@ def test_alert_during_a_deployment_is_not_blamed_on_the_previous_release(
     signal.refresh_from_db()
     assert (signal.is_due, rollbacks()) == (False, [])
     assert signal.consequence.startswith("No automatic reaction")
+
+
+def test_alert_after_a_deployment_without_a_release_rolls_nothing_back(scenario, deploy, monitor):
+    deploy()
+    environment = deploy().environment
+    Environment.objects.filter(pk=environment.pk).update(report_only=True)
+    ci = factories.service_account(scenario.project).user
+    start_report_only(environment, release="9.9", token="t" * 32, by=ci)
+    assert "a version without a release was deployed after it" in fire(monitor).consequence
+    assert rollbacks() == []
 
 
 def test_rollback_applies_to_the_named_artifact_only(scenario, deploy, monitor):

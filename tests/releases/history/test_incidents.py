@@ -6,7 +6,7 @@ from contextlib import suppress
 import pytest
 from django.utils import timezone
 
-from catalog.errors import InvalidInput
+from catalog.errors import InvalidInput, InvalidState
 from catalog.models import Environment
 from deployments.actions.start_report_only import start_report_only
 from deployments.actions.submit_manual_result import submit_manual_result
@@ -16,8 +16,11 @@ from deployments.live_state.rollback import get_active_pin, roll_back
 from deployments.models import Target
 from deployments.runner.deploy import run_deployment
 from releases.actions.add_quarantine import add_quarantine
+from releases.actions.create_release import create_release
 from releases.actions.submit import submit
+from releases.actions.submit_automatically import RequestCause, open_automatic_request
 from releases.errors import Quarantined, SelfApproval
+from releases.models import Pin
 from tests import factories
 from tests.deployments.sources.team import SnapshotTeam
 from tests.releases.history.test_rollbacks import get_risks
@@ -308,6 +311,22 @@ def test_author_cannot_return_to_their_rolled_back_release_through_ci(change, ki
     assert team.approve(request, team.ann) == ("scheduled" if kind == "promotion" else "queued")
 
 
+def test_author_counts_when_rolled_back_settings_return_automatically():
+    team = Team(size=2)
+    digest = ship(team).release.artifact_versions.get().digest
+    settings = team.build("ben", digest=digest)
+    team.ship(team.request(settings))
+    team.ship(request_rollback(team))
+    ids = [settings.pk, team.build("ann", artifact="web").pk]
+    release = create_release(team.project, version="2027.1", artifact_versions=ids, by=team.ci)
+    Pin.objects.all().delete()
+
+    request = open_automatic_request(release, team.production, RequestCause([team.ci.pk]))
+
+    assert team.approve(request, team.ben) == "awaiting_approval"
+    assert team.approve(request, team.ann) == "queued"
+
+
 @pytest.mark.parametrize("is_stored", [True, False])
 def test_rollback_after_a_deployment_without_a_release(is_stored):
     team = Team()
@@ -323,8 +342,11 @@ def test_rollback_after_a_deployment_without_a_release(is_stored):
     page = team.browser(team.ben).get(PAGE).text
     assert "was deployed last" in page
     assert "needs no approval" in page
+    with pytest.raises(InvalidState, match="Roll back the whole environment"):
+        request_rollback(team, artifact="api")
     assert team.ship(request_rollback(team)).release == good.release
     assert not team.refresh(good).has_been_rolled_back
+    assert request_rollback(team, artifact="api").undoes == good
 
 
 def test_good_release_is_not_blamed_for_a_failed_change_of_settings():
