@@ -27,7 +27,7 @@ from deployments.executors.watching import WATCH_FIELDS
 from deployments.findings.registry import get_finding_titles
 from deployments.lifecycle.results import MAX_COMMENT_LENGTH
 from deployments.lineage.dataset_versions import MAX_QUERY_LENGTH
-from deployments.live_state.deployed_versions import DeployedState
+from deployments.live_state.deployed_state import DeployedState
 from deployments.models import ReferenceForm
 from deployments.states import ReportedDeploymentResult
 from deployments.targets.model_bindings import MAX_VARIABLE_LENGTH

@@ -12,7 +12,8 @@ from audit.models import Event
 from catalog.audit_events import CatalogEvent
 from catalog.models import Environment
 from deployments.audit_events import DeploymentEvent
-from deployments.live_state.deployed_versions import DeployedState, get_deployed_state
+from deployments.live_state.deployed_state import DeployedState
+from deployments.live_state.deployed_versions import get_deployed_state
 from deployments.live_state.verification import DigestVerificationStatus
 from releases.audit_events import ReleaseEvent
 from releases.models import ChangeRequest, ReleaseItem

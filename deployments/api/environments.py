@@ -18,11 +18,8 @@ from catalog.models import Environment, Tier
 from catalog.models import TokenScope as Scope
 from deployments.api.findings import FoundSerializer
 from deployments.findings.display import get_unresolved_findings
-from deployments.live_state.deployed_versions import (
-    DeployedArtifact,
-    DeployedState,
-    get_deployed_state,
-)
+from deployments.live_state.deployed_state import DeployedArtifact, DeployedState
+from deployments.live_state.deployed_versions import get_deployed_state
 from deployments.live_state.quarantined_environments import get_quarantines_by_environment
 from deployments.live_state.rollback import get_active_pin
 from deployments.live_state.verification import DigestVerificationStatus

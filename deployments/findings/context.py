@@ -8,7 +8,7 @@ from typing import TypeVar
 from catalog.models import Environment, Tier
 from deployments.findings.configuration.changes import ConfigurationComparison
 from deployments.findings.sidecars import is_in_repositories, is_known_sidecar
-from deployments.live_state.deployed_versions import (
+from deployments.live_state.deployed_state import (
     EMPTY_DEPLOYED_STATE,
     DeployedArtifact,
     DeployedState,

@@ -15,7 +15,7 @@ from catalog.models import ArtifactVersion, Environment
 from common.text_lists import join_first
 from deployments.audit_events import DeploymentEvent
 from deployments.findings.base import DetectedProblem
-from deployments.live_state.deployed_versions import DeployedArtifact
+from deployments.live_state.deployed_state import DeployedArtifact
 from models_registry.models import Finding
 from releases.models import StateItem
 from releases.models.environment_state import UNCERTAIN_OUTCOMES

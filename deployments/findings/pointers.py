@@ -10,7 +10,7 @@ from deployments.findings.base import DetectedProblem
 from deployments.findings.kinds import drift, not_running, unapproved_image
 from deployments.findings.leftovers import LeftoverAttribution
 from deployments.findings.pending import Detection
-from deployments.live_state.deployed_versions import DeployedArtifact
+from deployments.live_state.deployed_state import DeployedArtifact
 
 
 def detect_pointer_problems(

@@ -23,7 +23,8 @@ from deployments.findings.pointers import detect_pointer_problems
 from deployments.findings.registry import detect_problems, get_finding_kinds
 from deployments.findings.transitions import close_finding, open_finding, reopen_finding
 from deployments.findings.uncertain_items import confirm_observed_versions
-from deployments.live_state.deployed_versions import DeployedArtifact, get_deployed_state
+from deployments.live_state.deployed_state import DeployedArtifact
+from deployments.live_state.deployed_versions import get_deployed_state
 from deployments.models import Deployment, DeploymentState, Target
 from deployments.observation.cache import NamespaceObservation
 from deployments.observation.model_references import ObservedModel

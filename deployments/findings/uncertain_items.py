@@ -10,7 +10,7 @@ from catalog.models import Environment, get_system_user
 from common.text_lists import join_first
 from deployments.advisories.stale_marks import mark_projects_stale
 from deployments.audit_events import DeploymentEvent
-from deployments.live_state.deployed_versions import DeployedState
+from deployments.live_state.deployed_state import DeployedState
 from releases.changes.queue import enqueue_reevaluation
 from releases.state_history.writer import HistoryWriter
 

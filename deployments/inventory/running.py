@@ -14,9 +14,7 @@ import orjson
 from catalog.models import Environment
 from common.db.arrays import format_ids
 from common.db.raw_sql import fetch_rows
-from deployments.live_state.deployed_versions import (
-    UnknownDeploymentState,
-)
+from deployments.live_state.deployed_state import UnknownDeploymentState
 from deployments.models import UNFINISHED, DeploymentState
 from deployments.models.inventory import Observation
 from deployments.observation.display import NOT_OBSERVED_YET_MESSAGE

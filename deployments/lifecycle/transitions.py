@@ -26,9 +26,7 @@ from deployments.lifecycle.observed_bindings import store_observed_bindings
 from deployments.lifecycle.queue import enqueue_auto_rollback, enqueue_next_deployment
 from deployments.lifecycle.setup_protection import protect_after_setup
 from deployments.lifecycle.state_history import get_outcome, record_history
-from deployments.live_state.deployed_versions import (
-    get_deployed_state,
-)
+from deployments.live_state.deployed_versions import get_deployed_state
 from deployments.models import (
     OPEN_STEPS,
     Deployment,

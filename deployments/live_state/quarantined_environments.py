@@ -8,7 +8,8 @@ from django.db.models import Exists, OuterRef, Q, QuerySet
 
 from catalog.models import Bar, Environment, Project
 from common.db.compiled_query import compiled_values
-from deployments.live_state.deployed_versions import DeployedState, get_deployed_states
+from deployments.live_state.deployed_state import DeployedState
+from deployments.live_state.deployed_versions import get_deployed_states
 from deployments.models import Deployment
 from releases.models import Release
 from releases.quarantine.lookup import QuarantineMatch

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 from catalog.models import ArtifactKind
 from deployments.delivery.references import SCHEMES
-from deployments.live_state.deployed_versions import DeployedArtifact, DeployedState
+from deployments.live_state.deployed_state import DeployedArtifact, DeployedState
 from deployments.observation.display import ImageComparison, LiveState, compare_with_approved
 from deployments.observation.objects import ObservedImage, ReportedKind
 

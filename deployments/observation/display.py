@@ -12,7 +12,7 @@ from catalog.models import ArtifactKind, Environment
 from deployments.clients.autoscaling import AUTOSCALER_KIND
 from deployments.clients.cluster import WorkloadKind
 from deployments.clients.watching import CONFIG_MAP_KIND
-from deployments.live_state.deployed_versions import DeployedArtifact, DeployedState
+from deployments.live_state.deployed_state import DeployedArtifact, DeployedState
 from deployments.models import Snapshot, Target, Watcher
 from deployments.observation.location import NOT_WATCHED_MESSAGE, is_observed
 from deployments.observation.objects import ObservedImage, ReportedKind

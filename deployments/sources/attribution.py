@@ -9,7 +9,7 @@ from urllib.parse import unquote
 from catalog.artifacts.identity import has_any_digest
 from catalog.models import Artifact, ArtifactVersion
 from deployments.findings.sidecars import KNOWN_SIDECARS, is_in_repositories
-from deployments.live_state.deployed_versions import DeployedArtifact
+from deployments.live_state.deployed_state import DeployedArtifact
 from deployments.models.snapshot_source import SnapshotSource
 from deployments.observation.objects import ObservedImage, ReportedKind
 

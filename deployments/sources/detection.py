@@ -15,7 +15,7 @@ from deployments.findings.kinds import drift, not_running, unapproved_image, unb
 from deployments.findings.leftovers import LEFT_BY, LeftoverAttribution
 from deployments.findings.pending import Detection
 from deployments.findings.sync import sync_source_findings
-from deployments.live_state.deployed_versions import DeployedArtifact
+from deployments.live_state.deployed_state import DeployedArtifact
 from deployments.models.snapshot_source import SnapshotSource
 from deployments.observation.objects import ObservedImage, ReportedKind, format_location
 from deployments.sources.attribution import get_reported_images, group_digests

@@ -11,7 +11,8 @@ from catalog.models import Environment, get_system_user
 from common.text_lists import join_first
 from deployments.audit_events import DeploymentEvent
 from deployments.findings.uncertain_items import confirm_observed_versions
-from deployments.live_state.deployed_versions import DeployedArtifact, get_deployed_state
+from deployments.live_state.deployed_state import DeployedArtifact
+from deployments.live_state.deployed_versions import get_deployed_state
 from deployments.models import Deployment, Target
 from deployments.models.snapshot_source import SnapshotSource
 from deployments.observation.snapshots import take_snapshot

@@ -8,7 +8,7 @@ from audit.recording.record import record
 from catalog.models import get_system_user
 from common.text_lists import join_first
 from deployments.audit_events import DeploymentEvent
-from deployments.live_state.deployed_versions import DeployedArtifact
+from deployments.live_state.deployed_state import DeployedArtifact
 from deployments.live_state.verification import SOURCES_KEY
 from deployments.models import Deployment, DeploymentStep, StepState, StepType
 from deployments.models.deployment import load_steps

@@ -20,7 +20,7 @@ from catalog.templatetags.status_styles import StatusStyle, get_status_style
 from common.text_lists import join_first
 from deployments.executors.registry import get_executor
 from deployments.findings.registry import get_finding_kinds
-from deployments.live_state.deployed_versions import DeployedState
+from deployments.live_state.deployed_state import DeployedState
 from deployments.models import DeploymentState
 from deployments.status.live_status import LiveStatus, get_live_status
 from deployments.status.unregistered import UNREGISTERED_MESSAGE, may_run_unregistered

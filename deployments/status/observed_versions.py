@@ -5,7 +5,7 @@ from dataclasses import replace
 
 from catalog.models import Environment
 from deployments.findings.registry import get_finding_kinds
-from deployments.live_state.deployed_versions import DeployedArtifact
+from deployments.live_state.deployed_state import DeployedArtifact
 from deployments.live_state.verification import DigestVerificationStatus
 from deployments.observation.display import LiveState
 from deployments.status.unregistered import may_run_unregistered

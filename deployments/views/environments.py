@@ -18,7 +18,8 @@ from deployments.executors.registry import get_executor
 from deployments.executors.watching import is_watched
 from deployments.forms import ReasonForm
 from deployments.inventory.exposure import get_critical_vulnerabilities, with_exposure
-from deployments.live_state.deployed_versions import DeployedState, get_deployed_state
+from deployments.live_state.deployed_state import DeployedState
+from deployments.live_state.deployed_versions import get_deployed_state
 from deployments.live_state.quarantined_environments import get_quarantines_by_environment
 from deployments.live_state.rollback import roll_back
 from deployments.models import Deployment, DeploymentState

@@ -9,11 +9,8 @@ from catalog.access.project_permissions import ProjectPermissions
 from catalog.display.timeline import get_recent_events
 from catalog.models import Environment, User
 from deployments.checks.registry import awaits_manual_verification
-from deployments.live_state.deployed_versions import (
-    DeployedState,
-    UnknownDeploymentState,
-    get_deployed_state,
-)
+from deployments.live_state.deployed_state import DeployedState, UnknownDeploymentState
+from deployments.live_state.deployed_versions import get_deployed_state
 from deployments.models import Deployment, DeploymentState, DeploymentStep, StepState
 from integrations.git_providers.details import add_provider_details
 from models_registry.models.alias import UNFINISHED_STATES, AliasOrder

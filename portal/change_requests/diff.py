@@ -9,7 +9,7 @@ from django.urls import reverse
 
 from catalog.models import ArtifactVersion
 from deployments.delivery.plan import Delivery
-from deployments.live_state.deployed_versions import DeployedArtifact
+from deployments.live_state.deployed_state import DeployedArtifact
 from portal.change_requests.detail import ChangeRequestDetail
 from portal.change_requests.drift import Drift
 from releases.evidence.display import format_facts

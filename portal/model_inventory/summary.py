@@ -13,7 +13,8 @@ from django.db.models.functions import JSONArray
 from django.utils import timezone
 
 from catalog.models import ArtifactVersion, Environment, RiskTier, Tier
-from deployments.live_state.deployed_versions import DeployedArtifact, get_deployed_states
+from deployments.live_state.deployed_state import DeployedArtifact
+from deployments.live_state.deployed_versions import get_deployed_states
 from deployments.live_state.verification import DigestVerificationStatus
 from models_registry.inventory.models import InventoryModel
 from models_registry.models import Finding

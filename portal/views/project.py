@@ -17,7 +17,8 @@ from catalog.templatetags.status_styles import StatusStyle
 from catalog.views.projects import ProjectPage
 from common.db.compiled_query import compiled_query
 from deployments.inventory.exposure import get_critical_vulnerabilities, with_exposure
-from deployments.live_state.deployed_versions import DeployedState, get_deployed_states
+from deployments.live_state.deployed_state import DeployedState
+from deployments.live_state.deployed_versions import get_deployed_states
 from deployments.live_state.quarantined_environments import get_quarantines_by_environment
 from deployments.status.health import Condition, Health, assess_health, find_restrictions
 from deployments.status.live_status import with_live_status

@@ -6,7 +6,7 @@ from typing import Final
 
 from deployments.findings.base import DetectedProblem, FindingKind
 from deployments.findings.context import BindingState, DetectionContext
-from deployments.live_state.deployed_versions import DeployedArtifact
+from deployments.live_state.deployed_state import DeployedArtifact
 from deployments.observation.model_references import ObservedModel
 from deployments.observation.objects import WorkloadSpecImage
 
