@@ -5,8 +5,10 @@ The journeys share one installation, which starts empty, and each creates its ow
 
 import json
 import os
+import re
 
 import pytest
+from playwright.sync_api import expect
 
 from tests.argocd.server import ARGOCD, NAMESPACE, run_argocd
 from tests.cluster.conftest import KUBECONFIG
@@ -92,6 +94,10 @@ def release_and_roll_back(service):
     service.check_deployed(4, "1.2.0")
 
     service.reader.follow("Sign in as `dana`, and select **Roll back**.")
+    dialog = service.reader.page.get_by_role("dialog")
+    expect(dialog).to_contain_text("the target has already restored")
+    dialog.get_by_role("link", name=re.compile(r"^1\.1\.0\b")).click()
+    expect(dialog).to_contain_text(f"{service.name} 4 → 3")
     service.reader.follow("Enter `Too many errors.` in **Reason**, and select **Roll back**.")
     service.approve()
     service.check_deployed(3, "1.1.0")
