@@ -103,6 +103,7 @@ class Kind:
         reads_statements: whether `parse` receives the whole in-toto statement instead of its
             predicate.
         compares_files: whether `compare_files` ties a report to a model version, instead of a digest.
+        describes_one_build: whether a failure says nothing about other builds of the commit.
         added_later: default values for facts that older stored reports lack.
         problem_nouns: the singular and plural noun for each fact that counts problems.
         listed_problem: the one of those facts that counts the first entries of `rows`.
@@ -131,6 +132,7 @@ class Kind:
     predicate_types: ClassVar[Sequence[str]] = ()
     reads_statements: ClassVar[bool] = False
     compares_files: ClassVar[bool] = False
+    describes_one_build: ClassVar[bool] = False
     added_later: ClassVar[Mapping[str, Json]] = {}
     problem_nouns: ClassVar[Mapping[str, tuple[str, str]]] = {}
     listed_problem: ClassVar[str] = ""

@@ -1,5 +1,7 @@
 """The releases that are builds of one label (docs/integrations/ci-pipelines.md)."""
 
+from collections.abc import Iterable, Sequence
+
 from django.db.models import Prefetch
 
 from catalog.artifacts.claims import has_claimed_source
@@ -41,6 +43,18 @@ def find_earlier_releases(release: Release) -> list[Release]:
     """Return the earlier builds of its label that it replaces entirely. Queries only for a rebuild."""
     if not parse_build_label(release.version).number:
         return []
+    return _select_replaced(load_release_builds(release.project_id, release.version), release)
+
+
+def find_releases_of_builds(release: Release, builds: Sequence[ArtifactVersion]) -> list[Release]:
+    """Return the releases with one of the builds, under any label, that it replaces entirely."""
+    if not builds:
+        return []
+    others = Release.objects.filter(artifact_versions__in=builds).distinct()
+    return _select_replaced(others.prefetch_related("artifact_versions"), release)
+
+
+def _select_replaced(others: Iterable[Release], release: Release) -> list[Release]:
     versions = {row.artifact_id: row for row in release.artifact_versions.all()}
 
     def is_replaced(old: ArtifactVersion) -> bool:
@@ -49,6 +63,6 @@ def find_earlier_releases(release: Release) -> list[Release]:
 
     return [
         row
-        for row in load_release_builds(release.project_id, release.version)
+        for row in others
         if row.pk < release.pk and all(map(is_replaced, row.artifact_versions.all()))
     ]

@@ -5,7 +5,7 @@ from datetime import datetime
 from typing import Self
 
 from django.db import connection
-from django.db.models import F, QuerySet
+from django.db.models import Exists, F, OuterRef, Q, QuerySet
 from django.utils import timezone
 
 from catalog.artifacts.identity import SameContent, find_same_content, prefetch_same_content
@@ -334,7 +334,14 @@ def load_release_items(release: Release) -> list[ReleaseItem]:
 
 @compiled_query("artifact_version", "artifact_version__artifact")
 def _load_items(release_id: int) -> QuerySet[ReleaseItem]:
-    return ReleaseItem.objects.filter(release=release_id).order_by("id")
+    others = ArtifactVersion.objects.filter(
+        ~Q(commit=""),
+        ~Q(pk=OuterRef("artifact_version")),
+        artifact=OuterRef("artifact_version__artifact"),
+        commit=OuterRef("artifact_version__commit"),
+    )
+    items = ReleaseItem.objects.filter(release=release_id)
+    return items.annotate(is_only_build=~Exists(others)).order_by("id")
 
 
 @compiled_query()

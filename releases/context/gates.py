@@ -97,7 +97,7 @@ class GateFacts(FactGroup):
                 change.items,
                 kinds,
                 reports,
-                change.reports.earlier_tests,
+                change.reports.of_earlier_builds,
             )
             if kinds
             else {}

@@ -72,8 +72,10 @@ class PastFacts(FactGroup):
 
     @fact
     def other_builds(self) -> dict[ArtifactVersion, list[ArtifactVersion]]:
-        """The builds of each changed version's commit. A model depends on more than its commit."""
-        changed = self._change.changed
+        """The builds of each changed commit that has several. A model depends on more than its commit."""
+        items = self._change.items
+        only = {item.artifact_version for item in items if vars(item).get("is_only_build")}
+        changed = [row for row in self._change.changed if row not in only]
         return find_builds(
             [row for row in changed if row.artifact.kind not in NON_CUMULATIVE_KINDS]
         )

@@ -13,7 +13,12 @@ from catalog.models import ArtifactVersion
 from common.db.compiled_query import compiled_query, compiled_values
 from releases.context.fact import FactGroup, fact
 from releases.evidence.current_reports import get_merged_reports
-from releases.evidence.related_reports import EarlierTests, load_earlier_tests
+from releases.evidence.earlier_builds import (
+    EarlierReports,
+    is_adverse,
+    load_release_reports,
+    load_version_reports,
+)
 from releases.models import ChangeRequest, Evidence
 from releases.models.evidence import is_about_content
 from releases.models.inventory import INDEXED_KINDS, ReportFinding
@@ -52,16 +57,16 @@ class ReportFacts(FactGroup):
 
     @fact
     def adverse(self) -> list[SubjectReports]:
-        """The reports of each kind with a failure or an adverse fact, under any label or name."""
+        """The reports of each kind with a failure or an adverse fact, of any label, name or earlier build."""
         kinds = {
             kind
             for kind, outcome, facts in self._summaries
             if outcome in FAILED_OUTCOMES
             or (facts and _has_adverse_fact(kind, orjson.loads(facts)))
         }
-        earlier = self.earlier_tests
-        tests = chain(earlier.of_release, *earlier.by_version.values())
-        kinds |= {row.kind for row in tests if row.outcome in FAILED_OUTCOMES}
+        earlier = self.of_earlier_builds
+        inherited = chain(earlier.of_release, *earlier.by_version.values())
+        kinds |= {row.kind for row in inherited if is_adverse(row)}
         if not kinds:
             return []
         change, rows = self._change, _load_reports(*self._subjects, sorted(kinds))
@@ -90,10 +95,13 @@ class ReportFacts(FactGroup):
         ]
 
     @fact
-    def earlier_tests(self) -> EarlierTests:
-        change = self._change
-        by_version = {row.pk: load_earlier_tests(row) for row in change.versions}
-        return EarlierTests(by_version, load_earlier_tests(change.release))
+    def of_earlier_builds(self) -> EarlierReports:
+        change, builds = self._change, self._change.past.other_builds
+        earlier = [row for version, rows in builds.items() for row in rows if row.pk < version.pk]
+        return EarlierReports(
+            {row.pk: load_version_reports(row, builds.get(row, ())) for row in change.versions},
+            load_release_reports(change.release, earlier),
+        )
 
     @fact
     def merged(self) -> Mapping[tuple[int, str], Parsed]:

@@ -13,7 +13,7 @@ from django.utils.dateparse import parse_datetime
 
 from catalog.models import ArtifactVersion
 from releases.evidence.current_reports import get_effective_results, get_report_label
-from releases.evidence.related_reports import load_earlier_tests
+from releases.evidence.earlier_builds import is_adverse, load_release_reports, load_version_reports
 from releases.models import Evidence, Release
 from report_formats.discovery import get_evidence_kind
 from report_formats.kind import Row
@@ -125,8 +125,13 @@ def build_evidence_context(rows: QuerySet[Evidence]) -> dict[str, Any]:
 
 
 def list_earlier_failures(subject: ArtifactVersion | Release) -> list[ReportDisplay]:
-    """Return the failed test reports of a rebuild's earlier builds, newest first."""
-    failed = [row for row in load_earlier_tests(subject) if row.outcome != EvidenceOutcome.PASS]
+    """Return the adverse reports of the earlier builds of a label, newest first."""
+    reports = (
+        load_release_reports(subject)
+        if isinstance(subject, Release)
+        else load_version_reports(subject)
+    )
+    failed = [row for row in reports if row.outcome != EvidenceOutcome.PASS or is_adverse(row)]
     return [
         replace(build_report_display(row), job=f"{row.about}: {row.name or row.file_name}")
         for row in reversed(failed[-MAX_REPLACED:])

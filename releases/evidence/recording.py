@@ -3,7 +3,7 @@
 from collections.abc import Collection
 from typing import Any
 
-from django.db.models import Min, Q, QuerySet, Subquery
+from django.db.models import F, Min, Q, QuerySet, Subquery
 from django.utils import timezone
 
 from audit.recording.record import record
@@ -62,7 +62,11 @@ def record_evidence(
     )
     subject = evidence.about
     if isinstance(subject, Release):
-        mark_for_evaluation(find_requests_affected_by_evidence(subject))
+        rebuilds = _get_later_builds(subject.artifact_versions.all())
+        items = ReleaseItem.objects.filter(artifact_version__in=rebuilds)
+        mark_for_evaluation(
+            find_requests_affected_by_evidence(subject) | Q(release__in=items.values("release"))
+        )
     elif released := _load_released(list(subject.digests), subject.artifact.project_id):
         mark_for_evaluation(Q(release__in={release for release, _ in released}))
         for version in {version for _, version in released}:
@@ -72,8 +76,18 @@ def record_evidence(
 
 @compiled_values
 def _load_released(digests: list[str], project_id: int) -> QuerySet[ReleaseItem, Any]:
-    items = ReleaseItem.objects.filter(artifact_version__in=_get_aliases(digests, project_id))
+    aliases = _get_aliases(digests, project_id)
+    versions = aliases.order_by().values("pk").union(_get_later_builds(aliases))
+    items = ReleaseItem.objects.filter(artifact_version__in=versions)
     return items.values_list("release", "artifact_version").order_by()
+
+
+def _get_later_builds(versions: QuerySet[ArtifactVersion]) -> QuerySet[ArtifactVersion, Any]:
+    """Select the IDs of the rebuilds, which inherit the versions' failures."""
+    pairs = versions.exclude(commit="").filter(
+        artifact__versions__commit=F("commit"), artifact__versions__pk__gt=F("pk")
+    )
+    return pairs.order_by().values("artifact__versions")
 
 
 def lock_first_label(version: ArtifactVersion) -> None:

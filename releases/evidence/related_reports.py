@@ -1,57 +1,28 @@
 """Reports about an item's content that were uploaded to another artifact or release.
 
-The test reports of a rebuild's earlier builds are related too. They can fail a gate, but never pass one.
+The reports of a rebuild's earlier builds are related too; see ``earlier_builds``.
 """
 
+import math
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from collections.abc import Set as AbstractSet
-from typing import NamedTuple
 
-from django.db.models import Exists, OuterRef, Q, Value, prefetch_related_objects
+from django.db.models import Q, prefetch_related_objects
 
 from catalog.artifacts.identity import find_same_content, shares_digest
-from catalog.artifacts.rebuilds import find_earlier_builds
-from catalog.models import ArtifactVersion
-from releases.contents.rebuilds import find_earlier_releases
 from releases.contents.same_releases import find_same_releases
 from releases.evidence.current_reports import CurrentReports, build_current_reports
+from releases.evidence.earlier_builds import EarlierReports, carries_over, is_about_earlier_build
 from releases.evidence.replacement import is_rerun_by
-from releases.models import Evidence, Release, ReleaseItem
-from releases.models.evidence import EvidenceQuerySet, is_about_content
+from releases.models import Evidence, ReleaseItem
 from releases.quarantine.lookup import load_release_versions
-from report_formats.kinds.junit import JUnitParser
+from report_formats.discovery import get_evidence_kind
 
 ReportsByItem = Mapping[tuple[int, str], CurrentReports]
 """By artifact version ID and kind."""
 RelatedReports = Mapping[tuple[int, str], Sequence[CurrentReports]]
 """By artifact version ID and kind, one entry for each other version or release."""
-
-
-class EarlierTests(NamedTuple):
-    """The current and replaced test reports of earlier builds, which tested the same commit."""
-
-    by_version: Mapping[int, Sequence[Evidence]]
-    of_release: Sequence[Evidence]
-
-
-def load_earlier_tests(subject: ArtifactVersion | Release) -> list[Evidence]:
-    """Return the test reports of earlier builds with other content. Queries only for a rebuild."""
-    if isinstance(subject, Release):
-        releases = find_earlier_releases(subject)
-        ids = [row.pk for row in releases if row.content_digest != subject.content_digest]
-    else:
-        ids = [row.pk for row in find_earlier_builds(subject) if not shares_digest(row, subject)]
-    if not ids:
-        return []
-    about = Q(release__in=ids) if isinstance(subject, Release) else Q(is_about_content(ids))
-    reports = _select_reports(about & Q(kind=JUnitParser.kind)).order_by("pk")
-    return list(reports.annotate(is_earlier_build=Value(value=True)))
-
-
-def is_about_earlier_build(report: Evidence) -> bool:
-    """Return whether the report came from ``load_earlier_tests``."""
-    return "is_earlier_build" in vars(report)
 
 
 def load_related_reports(
@@ -60,7 +31,7 @@ def load_related_reports(
     items: Sequence[ReleaseItem],
     kinds: Collection[str],
     own: ReportsByItem,
-    earlier: EarlierTests,
+    earlier: EarlierReports,
 ) -> RelatedReports:
     """Return the related reports that have not been rerun. Runs no query if there are none.
 
@@ -93,56 +64,75 @@ def load_related_reports(
     for item in items:
         version = item.artifact_version
         others = (copies | source_copies[item.source_id]) - {release_id, item.source_id}
-        tests = [
+        inherited = [
             row
             for row in (*earlier.by_version[version.pk], *earlier.of_release)
             if row.kind in kinds and not row.replaced_by_id
         ]
-        for kind in {row.kind for row in (*rows, *tests)}:
+        for kind in {row.kind for row in (*rows, *inherited)}:
             of_item = [
                 row
                 for row in rows
                 if row.kind == kind
                 and (row.release_id in others or row.artifact_version_id in aliases[version.pk])
             ]
-            of_item += [row for row in tests if row.kind == kind]
+            of_item += [row for row in inherited if row.kind == kind]
             by_subject = defaultdict(list)
             for row in exclude_rerun_reports(of_item, own[version.pk, kind].rows):
-                by_subject[row.release_id, row.artifact_version_id].append(row)
+                if _is_read_by_gates(row):
+                    by_subject[row.release_id, row.artifact_version_id].append(row)
             related[version.pk, kind] = list(by_subject.values())
     return build_current_reports(related)
 
 
+def _is_read_by_gates(report: Evidence) -> bool:
+    is_manual_replacement = report.is_manual and vars(report)["has_replaced"]
+    return not is_about_earlier_build(report) or carries_over(report) or is_manual_replacement
+
+
 def load_reports(condition: Q) -> list[Evidence]:
     """Return the current reports for ``exclude_rerun_reports``; one query."""
-    return list(_select_reports(condition).current())
-
-
-def _select_reports(condition: Q) -> EvidenceQuerySet:
-    replaced = Evidence.objects.filter(replaced_by=OuterRef("pk"))
-    rows = Evidence.objects.without_monitoring().with_path().filter(condition)
-    rows = rows.select_related("run", "added_by", "release__project", "artifact_version__artifact")
-    return rows.annotate(has_replaced=Exists(replaced))
+    return list(Evidence.objects.for_rerun_check().filter(condition).current())
 
 
 def exclude_rerun_reports(rows: Sequence[Evidence], own: Sequence[Evidence]) -> Iterator[Evidence]:
     """Yield the reports whose check was not repeated later, by CI or by the same uploader."""
     if rows:
         prefetch_related_objects(own, "run", "added_by")
+    candidates = sorted([*own, *rows], key=lambda other: other.pk)
     for row in rows:
-        later = [
+        later = (
             other
-            for other in sorted([*own, *rows], key=lambda other: other.pk)
-            if other.pk > row.pk
+            for other in candidates
+            if is_later_report(other, row)
             and (not other.is_manual or (row.is_manual and other.added_by_id == row.added_by_id))
-            and other.kind == row.kind
-            and bool(other.release_id) == bool(row.release_id)
             # Reports of one subject have replaced each other when they were uploaded.
-            and (other.release_id, other.artifact_version_id)
-            != (row.release_id, row.artifact_version_id)
-        ]
+            and _get_subject_id(other) != _get_subject_id(row)
+        )
         if not is_rerun_by(row, later):
             yield row
+
+
+def is_later_report(other: Evidence, report: Evidence) -> bool:
+    """Return whether ``other`` has the report's kind and comes after it, so that it may be a rerun.
+
+    The order of the builds comes first: a rescan of the running image says nothing about its patched
+    rebuild. Tests check the commit, so they must also have run later.
+    """
+    if other.kind != report.kind or bool(other.release_id) != bool(report.release_id):
+        return False
+    build, other_build = _get_build_order(report), _get_build_order(other)
+    if other_build == build or get_evidence_kind(report.kind).tracks_cases:
+        return other_build >= build and other.pk > report.pk
+    return other_build > build
+
+
+def _get_build_order(report: Evidence) -> float:
+    return _get_subject_id(report) if is_about_earlier_build(report) else math.inf
+
+
+def _get_subject_id(report: Evidence) -> int:
+    return report.release_id or report.artifact_version_id or 0
 
 
 def find_overriding_reports(reports: CurrentReports) -> Sequence[Evidence]:

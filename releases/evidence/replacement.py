@@ -14,6 +14,7 @@ from typing import Final
 from django.db.models import Q, Value
 from django.db.models.functions import Coalesce
 
+from catalog.artifacts.rebuild_labels import parse_build_label
 from common.db.compiled_query import compiled_query
 from releases.errors import EvidenceLost
 from releases.evidence.current_reports import get_effective_results, get_report_label
@@ -21,7 +22,7 @@ from releases.evidence.platforms import get_platform
 from releases.evidence.report_names import is_rerun_name, parse_shard_name
 from releases.evidence.report_paths import get_path_key, get_path_keys, get_retry_words
 from releases.evidence.stored_reports import parse_stored_report
-from releases.models import Evidence, ReportNameSource, ReportRun
+from releases.models import Evidence, Release, ReportNameSource, ReportRun
 from releases.models.evidence import MAX_REPORT_NAME_LENGTH, EvidenceQuerySet, is_about_content
 from report_formats.discovery import get_evidence_kind
 from report_formats.errors import EvidenceRefused, EvidenceRejected
@@ -118,6 +119,23 @@ def is_rerun_by(report: Evidence, later_reports: Iterable[Evidence]) -> bool:
                 return True
             remainder = left
     return False
+
+
+def adapt_to_rebuild(report: Evidence, label: str) -> None:
+    """Remove the build's own digests and label from a loaded report, so that a rebuild can rerun it.
+
+    Do not save the report afterwards.
+    """
+    run, subject = _stored_run(report), report.about
+    versions = subject.artifact_versions.all() if isinstance(subject, Release) else [subject]
+    markers = {marker for marker in run.platform or () if ":sha256:" in marker}
+    digests = {marker.partition(":")[2] for marker in markers}
+    digests.update(*(version.digests for version in versions))
+    run.platform = sorted(set(run.platform or ()) - markers)
+    run.subjects = sorted(set(run.subjects) - set(_hashes(digests)))
+    old, new = (parse_build_label(row).base.removeprefix("v") for row in (subject.version, label))
+    if old.count(".") > 1:  # a shorter label could also be a version in a build matrix
+        run.path = vars(report)["path"] = run.path.replace(old, new)
 
 
 def _get_results_with_run(report: Evidence) -> Parsed:

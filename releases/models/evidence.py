@@ -76,6 +76,14 @@ class EvidenceQuerySet(models.QuerySet["Evidence"]):
         labels = models.Func(models.F("artifact_version"), template=template, output_field=_IDS)
         return self.annotate(labels=labels)
 
+    def for_rerun_check(self) -> "EvidenceQuerySet":
+        """Load what is needed to compare the reports of different subjects."""
+        replaced = Evidence.objects.filter(replaced_by=models.OuterRef("pk"))
+        rows = self.without_monitoring().with_path().annotate(has_replaced=models.Exists(replaced))
+        return rows.select_related(
+            "run", "added_by", "release__project", "artifact_version__artifact"
+        )
+
     def with_path(self) -> "EvidenceQuerySet":
         """Load ``path`` without the rest of the run."""
         return self.annotate(path=Coalesce("run__path", models.Value("")))  # type: ignore[no-redef]  # fills the cached property

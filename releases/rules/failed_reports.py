@@ -8,8 +8,9 @@ from catalog.models import ArtifactVersion
 from releases.context.change import ChangeContext
 from releases.context.reports import FAILED_OUTCOMES
 from releases.evidence.current_reports import get_effective_results
-from releases.evidence.related_reports import exclude_rerun_reports, is_about_earlier_build
-from releases.evidence.replacement import may_come_from_different_jobs
+from releases.evidence.earlier_builds import is_about_earlier_build
+from releases.evidence.related_reports import exclude_rerun_reports, is_later_report
+from releases.evidence.replacement import is_rerun_by, may_come_from_different_jobs
 from releases.gates.explanations import describe_by_kind
 from releases.models import Evidence
 from releases.rules.gates.gate_finding import GateFinding
@@ -97,13 +98,13 @@ def _find_failures(reports: Sequence[Evidence]) -> Iterator[tuple[Evidence, Repl
     remaining = list(exclude_rerun_reports(current, []))
     for row in filter(is_about_earlier_build, current):
         if row not in remaining and get_effective_results(row).outcome in FAILED_OUTCOMES:
-            later = [other for other in current if other.pk > row.pk and other.kind == row.kind]
+            later = [other for other in current if is_later_report(other, row)]
             yield from _check_replacement(row, later)
     for row in remaining:
         if get_effective_results(row).outcome in FAILED_OUTCOMES:
             yield row, None
         elif row.outcome in FAILED_OUTCOMES:  # the tests that failed ran again
-            later = [other for other in current if other.pk > row.pk and other.kind == row.kind]
+            later = [other for other in current if is_later_report(other, row)]
             manual = [other for other in later if _overrides(other, row)]
             yield from _check_replacement(row, manual or later)
     for row in reports:
@@ -118,7 +119,17 @@ def check_successors(
     chain = [report]
     while successor := by_id.get(chain[-1].replaced_by_id or 0):
         chain.append(successor)
-    yield from _check_replacement(report, chain[1:])
+    if not (chain[-1].is_manual and _is_rerun_by_rebuild(chain[-1], by_id.values())):
+        yield from _check_replacement(report, chain[1:])
+
+
+def _is_rerun_by_rebuild(report: Evidence, others: Collection[Evidence]) -> bool:
+    reruns = (
+        row
+        for row in others
+        if is_later_report(row, report) and row.about != report.about and not row.is_manual
+    )
+    return is_about_earlier_build(report) and is_rerun_by(report, reruns)
 
 
 def _check_replacement(

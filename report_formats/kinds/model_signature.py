@@ -53,6 +53,7 @@ class ModelSignature(Kind):
     first_facts = ("verified", "files", "files_match")
     predicate_types = ("https://model_signing/",)
     reads_statements = True
+    describes_one_build = True
     compares_files = True
 
     def parse(self, stream: BinaryIO, *, limit: int) -> Parsed:

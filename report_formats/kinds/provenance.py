@@ -68,6 +68,7 @@ class Provenance(Kind):
         "https://in-toto.io/attestation/release/",
     )
     reads_statements = True
+    describes_one_build = True
 
     def looks_like(self, look: ReportPreview) -> bool:
         """Match an in-toto statement. Signed envelopes are unwrapped before this is called."""

@@ -26,6 +26,7 @@ class SkippedReports(Kind):
     report = "report upload"
     hint = "Skipped reports: written by the CLI with --fail-open"
     facts = {"skipped": "number of reports that were missing or unreadable"}
+    describes_one_build = True
 
     def parse(self, stream: BinaryIO, *, limit: int) -> Parsed:
         content = b"".join(iter_blocks(stream, limit=min(limit, MAX_BYTES)))

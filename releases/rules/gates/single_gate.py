@@ -20,7 +20,8 @@ from releases.context.gate_inputs import (
     reads_validation,
 )
 from releases.evidence.current_reports import NO_REPORTS, CurrentReports
-from releases.evidence.related_reports import find_overriding_reports, is_about_earlier_build
+from releases.evidence.earlier_builds import is_about_earlier_build
+from releases.evidence.related_reports import find_overriding_reports
 from releases.gates import Gate as PolicyGate
 from releases.gates import GateItem, GateOutcome, GateReport, evaluate_on_reports
 from releases.gates.evaluate import combine_outcomes

@@ -156,7 +156,7 @@ def test_earlier_failure_counts_until_ci_reruns_it(world, client, is_about_relea
     assert "Failed" not in str(request.risks)
     client.force_login(world.tom)
     page = client.get("/projects/payments/releases/1.0.0+rebuild.1/").text
-    assert ("Failed tests of earlier builds" in page) == is_about_release
+    assert ("Problems in earlier builds" in page) == is_about_release
 
 
 def test_earlier_failure_is_a_risk_without_a_gate(world):
