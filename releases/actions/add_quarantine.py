@@ -15,6 +15,7 @@ from catalog.permissions import (
 from common.governance import Safeguard, governed
 from releases.audit_events import ReleaseEvent
 from releases.changes.reevaluation import mark_for_evaluation
+from releases.contents.request_commits import find_requests_with_commits_of
 from releases.errors import AlreadyQuarantined
 from releases.models import Release
 from releases.quarantine.lookup import find_requests_containing_digest
@@ -72,7 +73,10 @@ def add_quarantine(
         everywhere=everywhere,
         where=" in every project" if everywhere else "",
     )
-    mark_for_evaluation(find_requests_containing_digest(quarantine.digest))
+    mark_for_evaluation(
+        find_requests_containing_digest(quarantine.digest)
+        | find_requests_with_commits_of(quarantine.digest)
+    )
     return quarantine
 
 

@@ -17,6 +17,7 @@ from releases.context.loaders.lifted_blocks import (
     load_lifted_blocks,
     load_settlement_times,
 )
+from releases.context.loaders.objections import Objection, load_objections
 from releases.context.loaders.refusals import Refusal, find_builds, load_refusals
 from releases.context.loaders.regrouped_releases import RegroupedReleases, load_regrouped_releases
 from releases.history.earlier_clearance import find_source_requests
@@ -85,6 +86,11 @@ class PastFacts(FactGroup):
         if not numbers:
             return [], []
         return _load_rejections(list(numbers)), _load_objections(list(numbers))
+
+    @fact
+    def commit_objections(self) -> list[Objection]:
+        """The unresolved requests for changes to one of the change's commits, on other requests."""
+        return load_objections(self._change)
 
     @fact
     def refusals(self) -> list[Refusal]:

@@ -5,6 +5,7 @@ from collections.abc import Iterable
 from django.db.models import Q
 
 from releases.changes.queue import enqueue_reevaluation
+from releases.contents.request_commits import find_requests_that_may_include, get_added_commits
 from releases.context.change import ChangeContext
 from releases.models import ChangeRequest, ReleaseItem
 from releases.reasons import Effect, Reason, Risk
@@ -37,8 +38,12 @@ def refresh_comment_risks(change_request: ChangeRequest) -> None:
 def refresh_related_risks(change_request: ChangeRequest) -> None:
     """Enqueue the evaluation of the open requests to which a rejection, failure or objection applies."""
     items = ReleaseItem.objects.filter(release=change_request.release_id)
+    built = items.exclude(artifact_version__commit="").values("artifact_version__commit")
+    added = change_request.rejected_commits or get_added_commits(change_request)
     related = ChangeRequest.objects.filter(
         Q(release__artifact_versions__digest__in=items.values("artifact_version__digest"))
+        | Q(release__artifact_versions__commit__in=built)
+        | find_requests_that_may_include(added)
         | Q(helm_values__in=[change_request.helm_values_id]),
         environment=change_request.environment_id,
         state__in=OPEN_STATES,

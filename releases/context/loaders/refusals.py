@@ -6,13 +6,13 @@ from datetime import datetime
 from itertools import chain
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from django.contrib.postgres.fields import ArrayField
-from django.db.models import F, Func, Q, QuerySet, TextField
+from django.db.models import F, Q, QuerySet
 
 from catalog.models import ArtifactVersion, Bar
 from common.db.compiled_query import compiled_query, compiled_values
 from releases.contents.earlier_requests import EarlierRequest
 from releases.contents.included_versions import NON_CUMULATIVE_KINDS
+from releases.contents.request_commits import AddedCommits
 from releases.models import ChangeKind, ChangeRequest, ReleaseItem
 from releases.models.change_request import IS_FULLY_DEPLOYED
 from releases.states import ChangeRequestState
@@ -34,13 +34,19 @@ class Refusal(NamedTuple):
     is_rolled_back: bool = False
 
 
-def load_refusals(context: "ChangeContext") -> list[Refusal]:
-    """Leave out the requested digests, which have their own rules, and a rollback's approved versions."""
+def find_incoming_commits(context: "ChangeContext") -> set[str]:
+    """Return the commits that the release adds or rebuilds, without a rollback's approved versions."""
     changed = [step.to for step in context.steps if step.changes_content_or_commit]
     approved = context.past.get_accepted(changed if context.restored else ())
     built = {version.commit for version in changed if version not in approved}
-    commits = {*context.release_history.commits, *built} - {"", *_find_accepted_training(context)}
-    if not built or not commits:
+    if not built:
+        return set()
+    return {*context.release_history.commits, *built} - {"", *_find_accepted_training(context)}
+
+
+def load_refusals(context: "ChangeContext") -> list[Refusal]:
+    """Leave out the requested digests, which have their own rules."""
+    if not (commits := find_incoming_commits(context)):
         return []
     digests = {version.digest for version in context.changed}
     refusals = [
@@ -151,12 +157,7 @@ def _load_builds(artifacts: list[int], commits: list[str]) -> QuerySet[ArtifactV
 @compiled_values
 def _load_refused_requests(environment_id: int, commits: list[str]) -> QuerySet[Any, Any]:
     """Select the number and the added commits of rejected and rolled back requests."""
-    added = Func(
-        "summary",
-        template="ARRAY(SELECT jsonb_array_elements_text(%(expressions)s -> 'commits'))",
-        output_field=ArrayField(TextField()),
-    )
-    requests = ChangeRequest.objects.annotate(added=added).filter(
+    requests = ChangeRequest.objects.annotate(added=AddedCommits()).filter(
         Q(state=ChangeRequestState.REJECTED)
         | Q(deployed_at__isnull=False)
         | Q(taken_back_by__deployed_at__isnull=False),

@@ -1,6 +1,7 @@
 """Rejections, objections and failed attempts of a request's content or Helm values in its environment.
 
 They follow the content through other labels, builds, releases and kinds of change, until it is deployed.
+Objections also follow their commit into later commits.
 """
 
 from collections.abc import Iterable, Iterator
@@ -13,7 +14,7 @@ from django.utils.text import Truncator
 from releases.changes.list_rows import get_change_request_url
 from releases.contents.earlier_requests import ADVERSE_OUTCOME_STATES, EarlierRequest
 from releases.context.change import ChangeContext
-from releases.models import ChangeKind
+from releases.models import Approval, ChangeKind, Comment
 from releases.reasons import Reason, Risk
 from releases.states import FINAL_STATES, ChangeRequestState
 
@@ -28,21 +29,13 @@ def find_in_earlier_requests(context: ChangeContext) -> Iterator[Reason]:
         subjects[row.number] = name if subjects.get(row.number, name) == name else "this change"
         states[row.number] = row.state
     rejections, comments = context.past.get_objections(subjects)
-    quotes = [(row.change_request_id, row.person, row.comment, True) for row in rejections]
-    latest = {(row.change_request_id, row.written_by): row.text for row in comments}
-    quotes += [(number, user, text, False) for (number, user), text in latest.items()]
-    for number, user, text, is_rejection in sorted(quotes, key=lambda row: -row[0]):
-        quote = Truncator(" ".join(text.split())).chars(MAX_QUOTE_LENGTH)
-        params = {"subject": subjects[number], "change_request": number, "quote": quote}
-        if is_rejection:
-            risk = Risk.EARLIER_REJECTION(
-                "{users} rejected {subject} in CR-{change_request}: “{quote}”", **params
-            )
-        else:
-            risk = Risk.OPEN_OBJECTION(
-                "{users} requested changes to {subject} in CR-{change_request}: “{quote}”", **params
-            )
-        yield _link(risk.with_users({user.pk: user.display_name}))
+    objections = {row.comment: f"commit {row.commit[:8]}" for row in context.past.commit_objections}
+    objections |= {row: subjects[row.change_request_id] for row in comments}
+    risks = [
+        *(_quote_rejection(row, subjects[row.change_request_id]) for row in rejections),
+        *(_quote_objection(row, subject) for row, subject in objections.items()),
+    ]
+    yield from sorted(map(_link, risks), key=lambda risk: -risk.params["change_request"])
     unsuccessful = set(ADVERSE_OUTCOME_STATES) - {ChangeRequestState.REJECTED}
     if failed := sorted(
         (pk for pk, state in states.items() if state in unsuccessful), reverse=True
@@ -54,6 +47,29 @@ def find_in_earlier_requests(context: ChangeContext) -> Iterator[Reason]:
             change_request=failed[0],
         )
         yield _link(risk)
+
+
+def _quote_rejection(rejection: Approval, subject: str) -> Reason:
+    return Risk.EARLIER_REJECTION(
+        "{users} rejected {subject} in CR-{change_request}: “{quote}”",
+        subject=subject,
+        change_request=rejection.change_request_id,
+        quote=_shorten(rejection.comment),
+    ).with_users({rejection.person.pk: rejection.person.display_name})
+
+
+def _quote_objection(comment: Comment, subject: str) -> Reason:
+    return Risk.OPEN_OBJECTION(
+        "{users} requested changes to {subject} in CR-{change_request}: “{quote}”",
+        subject=subject,
+        change_request=comment.change_request_id,
+        comment=comment.pk,
+        quote=_shorten(comment.text),
+    ).with_users({comment.written_by_id: comment.written_by.display_name})
+
+
+def _shorten(text: str) -> str:
+    return Truncator(" ".join(text.split())).chars(MAX_QUOTE_LENGTH)
 
 
 def _link(risk: Reason) -> Reason:

@@ -58,7 +58,7 @@ def find_evaluated_risks(
 ) -> list[Reason]:
     """Return the risks that only an evaluation finds."""
     earlier = list(find_in_earlier_requests(context))
-    quoted = {risk.params["change_request"] for risk in earlier}
+    quoted = {risk.params["change_request"] for risk in earlier if risk.code != Risk.OPEN_OBJECTION}
     return [
         *find_not_applied(context),
         *find_rolled_back_state(context),
