@@ -12,6 +12,7 @@ from models_registry.sync.hooks import VERSION_ENVIRONMENTS, EnvironmentFinder
 from releases.contents.own_commits import RECORDED_COMMITS, RecordedCommitFinder
 from releases.hooks import (
     RECORD_HISTORY,
+    RELEASE_VULNERABILITIES,
     STATEMENT_TARGET,
     TARGET_NOT_APPLIED,
     TARGET_OBSTACLES,
@@ -21,6 +22,7 @@ from releases.hooks import (
     NotAppliedFinder,
     ObstacleFinder,
     TargetDescriber,
+    VulnerabilityFinder,
 )
 
 DERIVED_TABLES.append("deployments.inventory.table:INVENTORY")
@@ -45,6 +47,13 @@ def _load_not_applied() -> NotAppliedFinder:
     from deployments.targets.obstacles import forecast_not_applied
 
     return forecast_not_applied
+
+
+@RELEASE_VULNERABILITIES.register
+def _load_release_vulnerabilities() -> VulnerabilityFinder:
+    from deployments.inventory import release_vulnerabilities
+
+    return release_vulnerabilities
 
 
 @TARGET_PINS_IMAGES.register

@@ -94,6 +94,11 @@ class ReleaseEvent(EventName):
         "voided",
     )
     APPROVED = "releases.approved", "{actor} approved {object}{as_roles}. {comment}", "approved"
+    RISKS_ACCEPTED = (
+        "releases.risks_accepted",
+        "{actor} accepted new serious risks of {object}. {comment}",
+        "approved",
+    )
     ENDORSED = (
         "releases.confirmed",
         "{actor} endorsed the work of others in {object}{as_roles}. {comment}",

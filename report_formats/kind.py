@@ -55,6 +55,7 @@ class AdverseFact(NamedTuple):
         label: a plural noun phrase for a count or list, or a statement for a flag.
         listed_in: the fact that names what is counted.
         above: another count that it must exceed.
+        parts: the facts whose sum it is.
     """
 
     name: str
@@ -62,19 +63,27 @@ class AdverseFact(NamedTuple):
     listed_in: str = ""
     above: str = ""
     is_serious: bool = False
+    parts: tuple[str, ...] = ()
 
-    def describe(self, facts: Facts) -> str:
-        """Return the label with the value; empty if the report has no such problem."""
+    def read(self, facts: Facts) -> tuple[list[str], int]:
+        """Return the listed names and the count, which is 0 if the report has no such problem."""
         value: Json = facts
         for key in self.name.split("."):
             value = as_mapping(value).get(key)
         names = as_list(value) or as_list(facts.get(self.listed_in))
         count, limit = len(value) if isinstance(value, list) else value, facts.get(self.above, 0)
         if not (isinstance(count, int) and isinstance(limit, int) and count > limit):
+            return [], 0
+        return [str(name) for name in names], count
+
+    def describe(self, facts: Facts) -> str:
+        """Return the label with the value; empty if the report has no such problem."""
+        names, count = self.read(facts)
+        if not count:
             return ""
-        if value is True:
+        if count is True:
             return self.label
-        return self.label + (list_names([str(name) for name in names], count) or f": {count}")
+        return self.label + (list_names(names, count) or f": {count}")
 
 
 class Kind:

@@ -70,6 +70,7 @@ SELECT to_json(row)::text FROM (
                 (SELECT name FROM catalog_environment WHERE id = cr.environment_id) AS environment,
                 r.version, r.notes, cr.reason, cr.ticket, cr.incident, cr.imported IS NOT NULL AS is_import,
                 rec.is_reconstructed, rec.commits, rec.result, rec.code_review, rec.tests,
+                jsonb_path_query_array(rec.risks, '$[*] ? (exists(@.findings))') AS risks,
                 rec.authorship -> 'decisions' AS decisions, {MAY_BE_OUTDATED_SQL} AS may_be_outdated,
                 ARRAY(SELECT json_build_array(recorded_at, cause, result) FROM releases_recordcorrection
                     WHERE record_id = cr.number ORDER BY position) AS corrections,

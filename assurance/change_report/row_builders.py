@@ -19,14 +19,17 @@ from common.ticket_keys import find_ticket_keys
 from deployments.findings.sync import SUPERSEDED_MESSAGE
 from models_registry.models import FindingState
 from releases.models import ChangeKind
+from releases.reasons.stored import parse_reason
 from releases.records.independence import Doubt, IndependenceResult
 from releases.records.notes import (
     DOUBTS,
     RECONSTRUCTED,
     SELF_APPROVED,
     describe_corrections,
+    describe_reviewers,
     explain_independence,
 )
+from releases.rules.risks.classification import EXPECTED_IN_ROLLBACK
 from releases.states import Independence, TestingStatus
 
 Record: TypeAlias = Mapping[str, Any]
@@ -79,6 +82,7 @@ def _build_deployment(key: int, at: datetime, record: Record, people: People) ->
         (datetime.fromisoformat(time), cause, after) for time, cause, after in record["corrections"]
     ]
     notes = {
+        **dict.fromkeys(_describe_risks(record, people), True),
         **dict.fromkeys(record["file_warnings"], True),
         f"Not applied: {record['not_applied']}.": record["not_applied"],
         **dict.fromkeys(explain_independence(result), True),
@@ -121,6 +125,15 @@ def _build_deployment(key: int, at: datetime, record: Record, people: People) ->
         needs_repository=result["independent"] == Independence.UNKNOWN
         and Doubt.BOT in result["doubts"],
     )
+
+
+def _describe_risks(record: Record, people: People) -> Iterator[str]:
+    """Accepting a risk follows the policy, so it is a note and not an exception."""
+    expected = EXPECTED_IN_ROLLBACK if record["kind"] == ChangeKind.ROLLBACK else ()
+    for risk in map(parse_reason, record["risks"] or ()):
+        if risk.findings and risk.code not in expected:
+            names = {pk: people[pk].name for pk, _ in risk.reviewers if pk in people}
+            yield f"Serious risk: {risk.message} {describe_reviewers(risk, names)}".rstrip()
 
 
 def _get_kind(record: Record) -> str:

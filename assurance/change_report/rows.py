@@ -96,7 +96,7 @@ def _add_missing_records(rows: Sequence[dict[str, Any]]) -> None:
     for record in preview_records(list(missing)) if missing else ():
         missing[record.pk] |= {
             name: getattr(record, name)
-            for name in ("is_reconstructed", "commits", "result", "code_review", "tests")
+            for name in ("is_reconstructed", "commits", "result", "code_review", "tests", "risks")
         } | {"decisions": record.authorship["decisions"]}
 
 

@@ -129,3 +129,12 @@ class StrictDateField(serializers.DateField):
             return parse_day(value)
         except InvalidDate as error:
             raise serializers.ValidationError(str(error)) from None
+
+
+class BoundedListField(serializers.ListField):
+    """A list that is rejected for its length before its items are validated."""
+
+    def to_internal_value(self, data: Any) -> list[Any]:
+        if isinstance(data, list) and self.max_length is not None and len(data) > self.max_length:
+            self.fail("max_length", max_length=self.max_length)
+        return super().to_internal_value(data)

@@ -26,7 +26,7 @@ from deployments.advisories.models import (
     TrackedVersion,
 )
 from deployments.advisories.records import CVE
-from deployments.advisories.stale_marks import mark_reports_stale
+from deployments.advisories.stale_marks import mark_reports_stale, mark_requests_stale
 from deployments.advisories.states import MatchReason, MatchStatus
 from releases.evidence.package_identity import PackageVersion
 from report_formats.facts.severity import SEVERITIES
@@ -78,7 +78,7 @@ def match_pending(lease: FeedLease) -> None:
         )
     )
     while rows := list(pending[:_VERSIONS_PER_BATCH]):
-        groups, done = _load_groups({row[1] for row in rows}), []
+        groups, done = load_groups({row[1] for row in rows}), []
         matches: list[_Fields] = []
         for pk, key, package_id, distribution, ecosystem, name, version in rows:
             own = {
@@ -93,15 +93,16 @@ def match_pending(lease: FeedLease) -> None:
             lease.keep_alive()
             if len(matches) >= _MATCHES_PER_BATCH:
                 break
-        _add_shared_facts(matches)
+        add_shared_facts(matches)
         with lease.transaction():
             if changed := _save(done, matches):
                 reports = fetch_with_custom_plan(_REPORTS_SQL, [format_ids(changed)])
                 mark_reports_stale({pk for (pk,) in reports})
+                mark_requests_stale({pk for (pk,) in reports})
             TrackedVersion.objects.filter(is_in("id", done)).update(is_pending=False)
 
 
-def _load_groups(keys: Collection[int]) -> Mapping[int, list[Group]]:
+def load_groups(keys: Collection[int]) -> Mapping[int, list[Group]]:
     candidates = defaultdict(list)
     for row in AffectedPackage.objects.filter(is_in("key", keys)).values_list(
         "key", "advisory__name", "advisory__identifiers", "advisory__summary", "entries"
@@ -110,7 +111,7 @@ def _load_groups(keys: Collection[int]) -> Mapping[int, list[Group]]:
     return {key: group_candidates(rows) for key, rows in candidates.items()}
 
 
-def _add_shared_facts(matches: Collection[_Fields]) -> None:
+def add_shared_facts(matches: Collection[_Fields]) -> None:
     """Add what KEV says, and take a missing severity from an advisory about another package."""
     names = {match["name"] for match in matches}
     exploited = set(

@@ -1,10 +1,13 @@
-"""Mark the stored inventory as stale, in the transaction that changes matches or coverage."""
+"""Mark the inventory and open requests as stale, in the transaction that changes matches or coverage."""
 
 from collections.abc import Collection, Iterable
 
+from django.db.models import Q
+
 from catalog.models import Project, StaleMark
 from common.db.arrays import is_in
-from releases.models import Evidence
+from releases.changes.reevaluation import mark_for_evaluation
+from releases.models import Evidence, ReleaseItem
 
 
 def mark_projects_stale(project_ids: Iterable[int]) -> None:
@@ -16,6 +19,16 @@ def mark_reports_stale(report_ids: Collection[int]) -> None:
     """Mark the projects of reports that were just matched, or whose matches changed."""
     reports = Evidence.objects.filter(is_in("pk", report_ids)).order_by()
     mark_projects_stale(reports.values_list("project", flat=True).distinct())
+
+
+def mark_requests_stale(report_ids: Collection[int]) -> None:
+    """Have the open requests for the content of these reports evaluated again."""
+    reports = Evidence.objects.filter(is_in("pk", report_ids)).order_by()
+    digests = reports.values("artifact_version__digest")
+    items = ReleaseItem.objects.filter(artifact_version__digest__in=digests)
+    mark_for_evaluation(
+        Q(release__in=items.values("release")) | Q(release__in=reports.values("release"))
+    )
 
 
 def mark_all_stale() -> None:

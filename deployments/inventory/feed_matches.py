@@ -2,6 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
+from datetime import datetime
 from typing import Final, NamedTuple
 
 from common.db.arrays import format_ids
@@ -19,7 +20,7 @@ INSTALLED_VERSION_SQL: Final = (
 _MATCHES_SQL: Final = f"""
 SELECT c.evidence_id, installed.id, installed.name, {INSTALLED_VERSION_SQL}, source.ecosystem,
     source.name, m.name, m.identifiers, m.status, m.reason, m.severity, m.fixed_in,
-    m.needs_subscription, m.advisory, m.is_exploited, m.is_malware, m.may_alert
+    m.needs_subscription, m.advisory, m.is_exploited, m.is_malware, m.may_alert, m.matched_at
 FROM releases_reportcomponent c JOIN advisories_match m ON {MATCHES_COMPONENT_SQL}
 JOIN releases_package source ON source.id = m.package_id
 JOIN releases_package installed ON installed.id = {INSTALLED_PACKAGE_SQL}
@@ -48,6 +49,7 @@ class FeedMatch(NamedTuple):
     is_exploited: bool
     is_malware: bool
     may_alert: bool
+    matched_at: datetime
 
     @property
     def is_affected(self) -> bool:

@@ -215,13 +215,6 @@ def get_artifacts_in(environments: Sequence[Environment]) -> list[RunningArtifac
     return running
 
 
-def build_reports_sql(release: str) -> str:
-    """Return a query for the current reports of the version ``wanted.id`` and of a release."""
-    return f"""({_VERSION_REPORTS_SQL}) UNION ALL
-    SELECT {_REPORT_COLUMNS} FROM releases_evidence e
-    WHERE e.release_id = {release} AND e.replaced_by_id IS NULL AND e.kind IN ({_KINDS})"""  # noqa: S608 -- callers pass a column
-
-
 def _load_items(environments: Sequence[Environment]) -> list[tuple[Any, ...]]:
     """Return the environment's ID and the first fields of ``RunningArtifact``, by name and newest first."""
     rows = []

@@ -13,6 +13,8 @@ from releases.history.rollback_planner import find_next_to_undo, plan_rollback
 from releases.history.rollback_plans import RollbackPlan, is_state_quarantined
 from releases.history.timeline import State
 from releases.models import ChangeKind, ChangeRequest, Pin, Release
+from releases.reasons.reason import list_finding_ids
+from releases.simulation.dry_run import find_rollback_risks
 
 
 def get_active_pin(environment: Environment) -> Pin | None:
@@ -114,6 +116,7 @@ def roll_back(
     release: Release | None = None,
     artifact: str = "",
     shown: str = "",
+    risks: Collection[str] | None = None,
     by: User,
 ) -> ChangeRequest:
     """Submit a rollback request, by default for the last good state.
@@ -123,6 +126,7 @@ def roll_back(
         release: restore only this release.
         artifact: undo only the latest change of the artifact with this name.
         shown: the key of the plan that the user confirmed, if any.
+        risks: the IDs of the serious findings that the user was shown, if any.
 
     Raises:
         NotPermitted: without ``submit_change``.
@@ -148,7 +152,20 @@ def roll_back(
         raise InvalidState("The versions to restore have changed. Select Roll back to review them.")
     if to:
         _check_not_restored(plan)
-    return submit(plan, environment, kind=ChangeKind.ROLLBACK, reason=reason, by=by)
+    findings = None if risks is None else _check_risks_were_shown(plan, environment, risks, by=by)
+    return submit(
+        plan, environment, kind=ChangeKind.ROLLBACK, reason=reason, shown_findings=findings, by=by
+    )
+
+
+def _check_risks_were_shown(
+    plan: RollbackPlan, environment: Environment, shown: Collection[str], *, by: User
+) -> list[str]:
+    """Return the IDs of the plan's findings."""
+    ids = list_finding_ids(find_rollback_risks(plan, environment, by=by))
+    if not set(ids).issubset(shown):
+        raise InvalidState("The rollback has a new serious risk. Select Roll back to review it.")
+    return ids
 
 
 def _check_not_restored(plan: RollbackPlan) -> None:

@@ -31,7 +31,7 @@ from deployments.rendering.masking import Masker
 from deployments.rendering.unstable_fields import Field, fill_fields, read_unstable_fields
 from deployments.runner.rendered_images import check_images, list_some, list_third_party_images
 from deployments.runner.rendered_values import ValueChanges, format_keys
-from deployments.runner.side_effects import find_side_effects
+from deployments.runner.side_effects import SideEffects, find_side_effects
 from releases.contents.diffs import DIFF_FORMAT, is_outdated
 from releases.contents.values import (
     effective_values,
@@ -98,15 +98,14 @@ def render_changes(change_request: ChangeRequest, target: Target) -> RenderedCha
     if change_request.kind == ChangeKind.ROLLBACK:  # this content was deployed here before
         problems, warnings = [], [*problems, *warnings]
     tests = describe_test_images(change_request, rendering.new_test_images)
+    effects = _find_side_effects(change_request, rendering, comparison, models)
+    effects["side_effects"] += tests
     summary = changes.summary | {
         "image_warnings": [*warnings, *tests],
         "third_party_images": third_party,
         # The diff does not cover them, so a later render must not replace those that were approved.
         "test_images": changes.summary.get("test_images", list(rendering.test_images)),
-        "side_effects": [
-            *_find_side_effects(change_request, rendering, comparison, models),
-            *tests,
-        ],
+        **effects,
     }
     return replace(changes, summary=summary, problems=problems, delivery=models.delivery)
 
@@ -119,7 +118,7 @@ def describe_changes(
     changes = _describe(change_request, target, rendering, comparison, rendering.after)
     models = _check_models(change_request, target, rendering)
     side_effects = _find_side_effects(change_request, rendering, comparison, models)
-    return replace(changes, summary=changes.summary | {"side_effects": side_effects})
+    return replace(changes, summary=changes.summary | dict(side_effects))
 
 
 def _check_models(
@@ -134,7 +133,7 @@ def _find_side_effects(
     rendering: Rendering,
     comparison: _Comparison,
     models: RenderedModels,
-) -> list[str]:
+) -> SideEffects:
     before, after, digest = comparison.before, comparison.after, comparison.digests["after"]
     return find_side_effects(change_request, rendering, before, after, digest, models)
 

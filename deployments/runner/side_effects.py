@@ -6,7 +6,7 @@ The messages name objects and fields, never their values.
 
 import re
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Any, Final
+from typing import Any, Final, TypedDict
 
 from catalog.models import ArtifactKind, ArtifactVersion
 from deployments.delivery.rendered_models import RenderedModels
@@ -30,6 +30,15 @@ _ABSENT: Final = object()
 _HEX: Final = re.compile(r"(?<![0-9a-f])[0-9a-f]{7,64}(?![0-9a-f])")
 _CHECKSUM_KEY: Final = re.compile(r"checksum|hash", re.IGNORECASE)
 _PLACEHOLDER: Final = "\0"
+_VERSION_LABELS: Final = ("helm.sh/chart", "app.kubernetes.io/version", "chart")
+"""See https://helm.sh/docs/chart_best_practices/labels/. Helm 2 charts have ``chart``."""
+
+
+class SideEffects(TypedDict):
+    """Part of a stored diff; see ``releases.context.dry_run``."""
+
+    side_effects: list[str]
+    chart_effects: list[str]
 
 
 def find_side_effects(
@@ -39,7 +48,7 @@ def find_side_effects(
     after: Objects,
     digest: str,
     models: RenderedModels,
-) -> list[str]:
+) -> SideEffects:
     """Return a message for each kind of side effect.
 
     Args:
@@ -51,14 +60,17 @@ def find_side_effects(
     present = present_in([environment], [version.artifact_id for version in versions])
     steps = build_version_changes(versions, present)
     changed = [step for step in steps if step.changes_content]
-    restored = find_cleared_request(change_request, versions, find_source_requests(change_request))
+    items = change_request.release.items.select_related("artifact_version")
+    restored = find_cleared_request(
+        change_request, versions, find_source_requests(change_request, items)
+    )
     restored = restored and (find_restored_request(change_request) or restored)
     approved = (
         restored.statement.document.get("diff", {}) if restored and restored.statement else {}
     )
     is_as_approved = approved.get("after") == digest
     if is_as_approved and not changed and not changes_values(change_request):
-        return []  # it repairs drift
+        return {"side_effects": [], "chart_effects": []}  # it repairs drift
     messages = []
     if keys := rendering.overwritten_values:
         messages.append(f"It overwrites values that were set in Git: {list_some(keys)}.")
@@ -66,23 +78,30 @@ def find_side_effects(
     old, new = images.mask(before, "before"), images.mask(after, "after")
     if misplaced := images.find_misplaced(old, new):
         messages.append(f"It replaces the image of another artifact in {list_some(misplaced)}.")
-    # A chart may change any field. So may the values that a rollback restores.
-    if not (
-        is_as_approved
-        or any(step.to.artifact.kind == ArtifactKind.CHART for step in changed)
-        or changes_values(change_request)
-    ):
-        names = [step.to.artifact.name for step in (steps if restored else changed)]
-        replacements = models.list_replacements(names)
-        fields = [
-            _describe(field)
-            for field in sorted(old.keys() | new.keys())
-            if not images.explains(field, old.get(field, _ABSENT), new.get(field, _ABSENT))
-            and not _replaces_reference(old.get(field), new.get(field), replacements)
-        ]
-        if fields:
-            messages.append(f"It changes more than its images: {list_some(fields)}.")
-    return messages
+    effects: SideEffects = {"side_effects": messages, "chart_effects": []}
+    if is_as_approved or changes_values(change_request):  # values may change any field
+        return effects
+    names = [step.to.artifact.name for step in (steps if restored else changed)]
+    replacements = models.list_replacements(names)
+    fields = [
+        field
+        for field in sorted(old.keys() | new.keys())
+        if not images.explains(field, old.get(field, _ABSENT), new.get(field, _ABSENT))
+        and not _replaces_reference(old.get(field), new.get(field), replacements)
+    ]
+    charts = [step for step in changed if step.to.artifact.kind == ArtifactKind.CHART]
+    others = [_describe(field) for field in fields if not (charts and _is_version_label(field))]
+    if others and not charts:
+        messages.append(f"It changes more than its images: {list_some(others)}.")
+    elif others and any(step.present for step in charts):  # a first deployment is never standard
+        effects["chart_effects"].append(
+            f"Its chart changes more than versions: {list_some(others)}."
+        )
+    return effects
+
+
+def _is_version_label(field: _Field) -> bool:
+    return field[-3:-1] == ("metadata", "labels") and field[-1] in _VERSION_LABELS
 
 
 def _replaces_reference(old: Any, new: Any, replacements: Sequence[tuple[str, str]]) -> bool:

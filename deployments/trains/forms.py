@@ -21,6 +21,7 @@ from deployments.trains.models import (
 )
 from deployments.trains.readiness import describe_release, load_restrictions
 from deployments.trains.suggestions import ReleaseChoices
+from releases.forms.shown_risks import ShownRisksField
 from releases.forms.warnings import SHOWN_WARNINGS_FIELD, WarningForm
 from releases.models import Release
 from releases.workflow.decisions import MAX_COMMENT_LENGTH
@@ -226,3 +227,11 @@ class ApproveMembersForm(forms.Form):
         error_messages={"required": "Select at least one change request."}
     )
     comment = _build_textarea(MAX_COMMENT_LENGTH, help_text="Added to each approval.")
+
+    def clean(self) -> dict[str, Any]:
+        """Each member's card has a hidden field with the risks that it showed."""
+        risks = {
+            number: ShownRisksField().clean(self.data.get(f"risks_{number}"))
+            for number in self.cleaned_data.get("statement_digests", ())
+        }
+        return {**self.cleaned_data, "risks": risks}

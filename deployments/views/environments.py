@@ -29,7 +29,7 @@ from deployments.observation.location import accepts_snapshots, is_observed
 from deployments.status.health import assess_health, find_restrictions
 from deployments.status.live_status import with_live_status
 from deployments.targets.unbound_containers import get_unbound_containers
-from deployments.views.rollback_dialog import build_rollback_dialog, can_restore
+from deployments.views.rollback_dialog import build_dialog_risks, build_rollback_dialog, can_restore
 from deployments.views.target_settings import BaseTargetPage, get_target_settings_url
 from releases.actions.lock_environment import lock_environment
 from releases.actions.unlock_environment import unlock_environment
@@ -127,8 +127,12 @@ class EnvironmentPage(BaseTargetPage):
             to="" if to == DEFAULT_STATE else to,
             show_all="all" in query,
         )
+        is_open = "rollback" in query or "shown" in self.request.POST
         return {
             "rollback": dialog,
+            "rollback_risks": build_dialog_risks(dialog.plan, self.environment, self.caller)
+            if dialog.plan and is_open
+            else None,
             "rollback_approvers": describe_required_approvals(
                 policy, baselines, ChangeKind.ROLLBACK
             ),
@@ -270,7 +274,10 @@ class RollBackEnvironment(PageAction, EnvironmentPage):
     def perform_action(self, fields: dict[str, Any]) -> HttpResponse:
         """Submit the change request and redirect to it."""
         shown, to = self.request.POST.get("shown", ""), self.request.POST.get("to", "")
-        change_request = roll_back(self.environment, **fields, to=to, shown=shown, by=self.caller)
+        risks = self.request.POST["risks"].split(",") if "risks" in self.request.POST else None
+        change_request = roll_back(
+            self.environment, **fields, to=to, shown=shown, risks=risks, by=self.caller
+        )
         return redirect("portal:change-request", change_request.number)
 
     def get_success_url(self) -> str:

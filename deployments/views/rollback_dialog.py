@@ -6,19 +6,26 @@ from itertools import islice
 from typing import Final, NamedTuple
 
 from catalog.errors import DomainError
+from catalog.models import Environment, User
 from common.text_lists import join_first
 from deployments.live_state.rollback import plan_named_rollback
+from releases.forms.shown_risks import format_shown_findings
 from releases.history import DeployedChange, DeploymentHistory
 from releases.history.restorations import Restoration
 from releases.history.rollback_planner import plan_rollback
 from releases.history.rollback_plans import RollbackPlan, is_state_quarantined
 from releases.history.stored_changes import DeployedItem
 from releases.history.timeline import VALUES, State
-from releases.models import AttemptOutcome
+from releases.models import AttemptOutcome, ChangeKind
 from releases.policy.baselines.effective import EffectivePolicy
 from releases.policy.guarded_paths import find_rollback_warnings
+from releases.reasons import Reason, Risk
+from releases.reasons.reason import list_finding_ids
+from releases.rules.risks.classification import EXPECTED_IN_ROLLBACK, needs_approver
+from releases.simulation.dry_run import find_rollback_risks
 
 MAX_CHOICES: Final = 10
+_SHOWN_WITH_PLAN: Final = (*EXPECTED_IN_ROLLBACK, Risk.GUARDED_PATHS, Risk.ROLLED_BACK_STATE)
 
 
 class StateChoice(NamedTuple):
@@ -26,6 +33,12 @@ class StateChoice(NamedTuple):
     is_good: bool
     other_versions: str
     """Those that it has from earlier releases."""
+
+
+class DialogRisks(NamedTuple):
+    rows: list[tuple[Reason, bool]]
+    """Each risk, and whether only an approver can accept it."""
+    shown_findings: str
 
 
 @dataclass
@@ -65,6 +78,17 @@ def build_rollback_dialog(
     dialog.choices = list(islice(choices, None if show_all else MAX_CHOICES))
     dialog.has_more = any(choices)
     return dialog
+
+
+def build_dialog_risks(plan: RollbackPlan, environment: Environment, user: User) -> DialogRisks:
+    """This evaluates the rollback, so the page does it only when the dialog is open."""
+    risks = find_rollback_risks(plan, environment, by=user)
+    rows = [
+        (risk, needs_approver(risk, ChangeKind.ROLLBACK))
+        for risk in risks
+        if risk.code not in _SHOWN_WITH_PLAN
+    ]
+    return DialogRisks(rows, format_shown_findings(list_finding_ids(risks)))
 
 
 def can_restore(history: DeploymentHistory, state: State) -> bool:

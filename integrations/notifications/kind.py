@@ -13,9 +13,10 @@ from models_registry.models.finding import VULNERABILITY_KIND
 from releases.changes.list_rows import get_change_request_url
 from releases.evaluation.gate_summary import summarize_gates
 from releases.models import ChangeKind, ChangeRequest
-from releases.reasons import Effect, Reason, Risk
+from releases.reasons import Effect, Reason
 from releases.reasons.explanation import describe_reasons, get_reason_urls
 from releases.reasons.stored import get_reasons
+from releases.rules.risks.classification import EXPECTED_IN_ROLLBACK
 from releases.states import OPEN_STATES
 
 MAX_RISKS: Final = 4
@@ -216,9 +217,8 @@ def explain_reasons(reasons: Sequence[Reason]) -> str:
 
 
 def _list_unexpected_risks(request: ChangeRequest) -> list[Reason]:
-    """Returning to an older version is the purpose of a rollback."""
     is_rollback = request.kind == ChangeKind.ROLLBACK
-    expected = (Risk.DOWNGRADE, Risk.BUILT_LATER) if is_rollback else ()
+    expected = EXPECTED_IN_ROLLBACK if is_rollback else ()
     return [risk for risk in get_reasons(request, Effect.RISK) if risk.code not in expected]
 
 

@@ -1,7 +1,6 @@
 """Build the template context of the change request page and of its polling responses."""
 
 from collections.abc import Callable
-from dataclasses import replace
 from typing import Any, Final
 from zlib import crc32
 
@@ -14,7 +13,6 @@ from catalog.permissions import Permission
 from deployments.forms import ReportResultForm
 from deployments.lifecycle.dispatch_queue import has_waiting_run
 from deployments.lifecycle.job_inputs import get_file_warnings
-from portal.change_requests.advisories import list_urgent_advisories
 from portal.change_requests.contents import build_contents, get_ticket_url
 from portal.change_requests.decision import build_decision_panel
 from portal.change_requests.detail import ChangeRequestDetail
@@ -37,6 +35,7 @@ from portal.change_requests.progress import (
 )
 from portal.change_requests.prompts import build_prompt_changes
 from portal.change_requests.request_fields import format_request_fields
+from portal.change_requests.risks import build_risk_rows
 from portal.change_requests.statement import format_statement_fields, format_statement_json
 from portal.change_requests.tabs import OVERVIEW, PageTabs
 from releases.actions.override import get_self_override_error
@@ -88,8 +87,8 @@ def build_page_context(detail: ChangeRequestDetail, tabs: PageTabs) -> dict[str,
 def build_live_context(detail: ChangeRequestDetail, tabs: PageTabs) -> dict[str, Any]:
     """Return the context of the sections that polling updates."""
     request, step = detail.change_request, get_next_step(detail)
-    risks = detail.risks
-    decision = build_decision_panel(detail, has_risks=bool(risks))
+    decision = build_decision_panel(detail)
+    decision.lists_risks = tabs.current != OVERVIEW
     decision.risks_url = tabs.resolve(decision.risks_url)
     return {
         **(_build_status_context(detail) if tabs.current == OVERVIEW else {}),
@@ -100,7 +99,7 @@ def build_live_context(detail: ChangeRequestDetail, tabs: PageTabs) -> dict[str,
         "tabs": tabs,
         "requested_by_kind": get_avatar_kind(request.requested_by),
         "next": step,
-        "risks": [replace(risk, url=tabs.resolve(risk.url)) for risk in risks],
+        "risks": build_risk_rows(detail, tabs),
         "comparisons": lambda: detail.context.models.comparison_panels,
         "decision": decision,
         "next_request": SimpleLazyObject(
@@ -128,7 +127,6 @@ def _build_status_context(detail: ChangeRequestDetail) -> dict[str, Any]:
     }
     return {
         "notices": render_notices([row for row in notices if row.code not in shown_elsewhere]),
-        "advisories": list_urgent_advisories(detail),
         "steps": build_step_rows(detail),
         "deployment": detail.deployment,
         "open_conditions": [row for row in detail.conditions if row.is_open],
@@ -238,7 +236,12 @@ def compute_page_version(detail: ChangeRequestDetail) -> str:
     statement = request.statement_id or 0
     external = f"{len(detail.data.quarantine_messages)}-{detail.data.overtaken_by or 0}"
     external += f"-{has_waiting_run(request):d}"
-    shown = request.risks, request.code_review, detail.data.reports, detail.data.plot_imports
+    shown = (
+        get_reasons(request, Effect.RISK),
+        request.code_review,
+        detail.data.reports,
+        detail.data.plot_imports,
+    )
     contents = crc32(repr(shown).encode())
     return f"{request.state}-{detail.last_event}-{statement}-{steps}-{external}-{contents}"
 

@@ -21,10 +21,12 @@ from portal.change_requests.options import get_waiver_request_rows
 from releases.changes.list_rows import get_approvable_rules, is_listed
 from releases.clearance.queue_order import PIPELINE_EXECUTOR
 from releases.forms.changes import DecisionForm, RejectForm
+from releases.forms.shown_risks import format_shown_findings
 from releases.forms.validations import ApprovalForm
 from releases.models import ApprovalDecision, ChangeRequest, Statement
-from releases.reasons import Effect, Ineligibility
-from releases.reasons.stored import get_reasons
+from releases.reasons import Effect, Ineligibility, Reason
+from releases.reasons.reason import list_finding_ids
+from releases.reasons.stored import get_reasons, get_unaccepted_risk
 from releases.states import (
     APPROVED_STATES,
     FINAL_STATES,
@@ -67,6 +69,11 @@ class DecisionPanel:
     approver_groups: list[str] = field(default_factory=list)
     has_risks: bool = False
     risks_url: str = "#cr-risks"
+    serious_risks: list[Reason] = field(default_factory=list)
+    """Those that the viewer's decision accepts."""
+    lists_risks: bool = False
+    """Whether the panel shows them, because the current tab does not."""
+    unaccepted_risk: Reason | None = None
     approval_effect: str = ""
     """The effect of approving. Polling updates it while the user types a comment."""
     reauthentication: str = ""
@@ -78,10 +85,17 @@ class DecisionPanel:
     reject_form: RejectForm | None = None
 
     @property
+    def reviewed(self) -> dict[str, str]:
+        """The hidden fields that say what the page shows."""
+        risks = format_shown_findings(list_finding_ids(self.serious_risks))
+        return {"statement_digest": self.statement_digest, "risks": risks}
+
+    @property
     def key(self) -> str:
         """A fingerprint of the panel. Polling renders the panel again when it changes."""
         flags = f"{self.may_decide:d}{self.may_reject:d}{self.may_report_result:d}{bool(self.own_approval):d}"
-        text = f"{self.unavailable_reason}{self.has_risks}{self.confirm_url}"
+        text = f"{self.unavailable_reason}{self.has_risks}{self.confirm_url}{self.reviewed}"
+        text += self.unaccepted_risk.message if self.unaccepted_risk else ""
         return f"{flags}-{self.statement_digest[-12:]}-{compute_checksum(text)}"
 
 
@@ -89,7 +103,7 @@ def compute_checksum(text: str) -> str:
     return f"{crc32(text.encode()):08x}"
 
 
-def build_decision_panel(detail: ChangeRequestDetail, *, has_risks: bool = False) -> DecisionPanel:
+def build_decision_panel(detail: ChangeRequestDetail) -> DecisionPanel:
     """Return the review panel for the viewer."""
     request = detail.change_request
     digest = request.statement.digest if request.statement else ""
@@ -101,12 +115,14 @@ def build_decision_panel(detail: ChangeRequestDetail, *, has_risks: bool = False
         approve_url=reverse("portal:approve", args=[request.number]),
         reject_url=reverse("portal:reject", args=[request.number]),
         approver_groups=get_approvable_rules(detail.rules, detail.viewer),
-        has_risks=has_risks,
+        has_risks=bool(detail.risks),
+        serious_risks=[risk for risk in detail.risks if risk.findings],
+        unaccepted_risk=get_unaccepted_risk(request),
         own_approval=build_approval_row(detail.own_approval, detail)
         if detail.own_approval
         else None,
     )
-    initial = {"statement_digest": digest}
+    initial = decision.reviewed
     if decision.may_decide:
         decision.approval_effect = _describe_approval_effect(detail)
         decision.form = ApprovalForm(initial=initial)
@@ -178,6 +194,10 @@ def _is_manual(statement: Statement) -> bool:
 
 def _describe_approval_effect(detail: ChangeRequestDetail) -> str:
     """Describe the effect of the viewer's approval. The last approval starts the deployment."""
+    if reason := get_unaccepted_risk(detail.change_request):
+        if detail.viewer.pk not in reason.params["can_complete"]:
+            return "Someone else must also accept the risks."
+        return f"If you accept the risks, {describe_deployment_start(detail.change_request)}."
     if any("can_complete" in rule for rule in detail.rules):
         if not is_listed(detail.rules, "can_complete", detail.viewer):
             return "Someone else must also review this change."
@@ -266,6 +286,8 @@ def _explain_state(state: ChangeRequestState, detail: ChangeRequestDetail) -> tu
         return "Not ready for approval", "The gates are being evaluated."
     if state in APPROVED_STATES:
         return "Fully approved", "All approval rules are met. Your approval is not required."
+    if get_unaccepted_risk(detail.change_request):
+        return "Another approver is required", "Someone else must accept the new risks."
     if is_listed(detail.rules, "unreviewed_authors", detail.viewer):
         return "Another approver is required", "Your commits need approval from someone else."
     return "Your approval is not required", "All approval rules that include you are already met."

@@ -4,6 +4,8 @@ from dataclasses import dataclass
 from functools import cached_property, partial
 from typing import Any
 
+from django.utils import timezone
+
 from audit.models import Event
 from catalog.access.project_permissions import ProjectPermissions
 from catalog.display.timeline import get_recent_events
@@ -17,6 +19,7 @@ from models_registry.models.alias import UNFINISHED_STATES, AliasOrder
 from portal.change_requests.query import ChangeRequestData, load_change_request_data
 from releases.contents.commits import ReleaseCommits
 from releases.context.change import ChangeContext
+from releases.evaluation.evaluator import evaluate
 from releases.models import (
     Approval,
     ChangeRecord,
@@ -30,10 +33,10 @@ from releases.policy.document import Policy
 from releases.reasons import Effect, Reason
 from releases.reasons.stored import get_reasons, parse_reason
 from releases.records.commit_details import load_commits
-from releases.rules.risks.stage import add_live_risks
 from releases.rules.vulnerabilities import VulnerabilitySummary, summarize_vulnerabilities
 from releases.states import ACTIVE_STATES, OPEN_STATES
 from releases.validation.conditions import find_open_conditions
+from releases.workflow.risks import is_evaluation_due, with_overtaking
 
 
 @dataclass
@@ -76,18 +79,11 @@ class ChangeRequestDetail:
 
     @cached_property
     def context(self) -> ChangeContext:
-        """The context of the rules, with the facts that the page has loaded already."""
+        """The context for comparisons, with the rows that the page has loaded already."""
         context, data = ChangeContext(self.change_request), self.data
-        running = self.deployed_state.by_artifact
-        artifacts = [item.artifact_version.artifact for item in data.items]
-        context.items, context.policy, context.comments = data.items, self.policy, data.comments
-        context.applied_ids = {
-            row.pk: running[row.name].version_id for row in artifacts if row.name in running
-        }
+        context.items, context.policy = data.items, self.policy
         context.deployment_id, context.version_graph = self.next_deployment_id, None
         context.commit_provider = partial(add_provider_details, repositories=data.repositories)
-        context.past.overtaken_by = data.overtaken_by
-        context.reports.severe_findings = data.severe_findings
         return context
 
     @cached_property
@@ -95,11 +91,18 @@ class ChangeRequestDetail:
         """The risks, worst first. Once the request starts, they no longer change."""
         if self.change_request.is_final and self.record:
             return [parse_reason(row) for row in self.record.risks]
-        stored = get_reasons(self.change_request, Effect.RISK)
-        if self.change_request.state not in OPEN_STATES:
-            return stored
-        self.context.open_conditions = [row for row in self.conditions if row.is_open]
-        return add_live_risks(self.context, stored, self.gates)
+        request = self.change_request
+        if request.state in OPEN_STATES and is_evaluation_due(request, timezone.now()):
+            risks = evaluate(
+                ChangeContext(request)
+            ).find_risks()  # a worker is about to store these
+        else:
+            risks = get_reasons(request, Effect.RISK)
+        return (
+            with_overtaking(risks, self.data.overtaken_by)
+            if request.state in OPEN_STATES
+            else risks
+        )
 
     @property
     def vulnerabilities(self) -> VulnerabilitySummary:

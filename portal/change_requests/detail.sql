@@ -203,18 +203,6 @@ SELECT json_build_object(
               WHERE d.change_request_id = cr.number AND d.started_at <= cr.deployed_at
           ) BETWEEN f.found_at AND coalesce(f.settled_at, 'infinity') END
     ),
-    'severe', (
-        SELECT json_agg(json_build_array(
-            wanted.id, (SELECT reported_id FROM releases_vulnerability WHERE id = f.vulnerability_id),
-            f.severity, f.reported_name, f.version
-        ) ORDER BY f.id)
-        FROM (SELECT artifact_version_id AS id FROM releases_releaseitem WHERE release_id = cr.release_id) wanted,
-        LATERAL ({reports}) report,
-        LATERAL (
-            SELECT * FROM releases_reportfinding
-            WHERE evidence_id = report.id AND severity IN ('critical', 'high') AND NOT is_ignored OFFSET 0
-        ) f
-    ),
     'overrides', (
         SELECT json_agg(json_build_object('override', to_json(o), 'person', {account}) ORDER BY o.id)
         FROM releases_override o JOIN catalog_user u ON u.id = o.given_by_id
@@ -264,7 +252,6 @@ SELECT json_build_object(
         WHERE o.change_request = cr.number AND o.state NOT IN ('set', 'overtaken')
     ),
     'has_conditions', EXISTS (SELECT FROM releases_condition c WHERE c.project_id = cr.project_id),
-    'uses_feeds', EXISTS (SELECT FROM advisories_feedsettings WHERE enabled),
     'permissions', {permissions},
     'last_event', (
         SELECT ae.id FROM audit_event ae WHERE ae.stream = 'change-request/' || cr.number

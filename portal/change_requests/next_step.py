@@ -25,7 +25,7 @@ from releases.history.rollback_links import get_rollback_url
 from releases.history.superseding import get_superseded_by
 from releases.models import ChangeKind
 from releases.reasons import Effect
-from releases.reasons.stored import get_reasons
+from releases.reasons.stored import get_reasons, get_unaccepted_risk
 from releases.states import RETRY_HINT, ChangeRequestState
 
 _State = ChangeRequestState
@@ -82,6 +82,11 @@ def _describe_blocked(detail: ChangeRequestDetail) -> NextStep:
 
 
 def _describe_awaiting_approval(detail: ChangeRequestDetail) -> NextStep:
+    if reason := get_unaccepted_risk(detail.change_request):
+        title = "A serious risk needs acceptance"
+        if detail.viewer.pk in detail.change_request.waiting_for:
+            return NextStep(tone="warn", title=title, action_url="#decision", action_label="Review")
+        return NextStep(tone="warn", title=title, reasons=[reason])
     if detail.viewer.pk in detail.change_request.waiting_for:
         if is_listed(detail.rules, "can_confirm", detail.viewer):
             return NextStep(

@@ -15,7 +15,6 @@ from catalog.models import Artifact, ArtifactVersion, Environment, Project, Role
 from catalog.models.visibility import build_project_is_visible_sql, get_visibility_parameters
 from common.db.from_json import build_instance
 from common.db.raw_sql import fetch_rows
-from deployments.inventory.running import build_reports_sql
 from deployments.models import Deployment, DeploymentStep
 from integrations.git_providers.models import Repository
 from portal.change_requests.drift import Drift, build_drift
@@ -39,7 +38,6 @@ from releases.models import (
 )
 from releases.models.evidence import build_labels_sql
 from releases.states import ACTIVE_STATES
-from report_formats.kind import ScanFinding
 
 _ACCOUNT_SQL: Final = """json_build_object(
     'id', u.id, 'username', u.username, 'first_name', u.first_name, 'last_name', u.last_name,
@@ -55,7 +53,6 @@ _DETAIL_SQL: Final = (
         ),
         overtaken_by=OVERTAKEN_BY_SQL,
         permissions=PROJECT_PERMISSIONS_SQL,
-        reports=build_reports_sql("cr.release_id"),
         visible=build_project_is_visible_sql("cr.project_id"),
     )
 )
@@ -86,7 +83,6 @@ class ChangeRequestData:
         principals: The names of the users for whom a delegate approved, by approval ID.
         waiver_requests: All waiver requests, oldest first.
         drift: The drift in the environment, by artifact name.
-        severe_findings: The inventory's critical and high findings, each with its version's ID.
         comments: The discussion, oldest first.
         review: The post-incident review of an emergency change.
         quarantine_messages: Content quarantined since the deployment started, with the reasons.
@@ -98,7 +94,6 @@ class ChangeRequestData:
         overrides: The request's overrides of calendar restrictions.
         has_pending_aliases: Whether the deployment has aliases left to move.
         has_conditions: Whether the project has any conditions, which need another query.
-        uses_feeds: Whether the advisory feeds are on.
         permissions: The viewer's permissions in the project.
         train: The ``id``, ``name`` and ``stage`` of the release train that the request is in.
         last_event: The ID of the latest audit event, or 0.
@@ -126,7 +121,6 @@ class ChangeRequestData:
     waiver_requests: list[WaiverRequest]
     quarantine_messages: list[str]
     drift: dict[str, Drift]
-    severe_findings: list[tuple[int, ScanFinding]]
     comments: list[Comment]
     review: Review | None
     repositories: list[Repository]
@@ -137,7 +131,6 @@ class ChangeRequestData:
     overrides: list[Override]
     has_pending_aliases: bool
     has_conditions: bool
-    uses_feeds: bool
     permissions: ProjectPermissions
     train: dict[str, Any] | None
     last_event: int
@@ -196,7 +189,6 @@ def _build_data(data: dict[str, Any], user: User) -> ChangeRequestData:
         waiver_requests=[_build_waiver_request(row) for row in data["waiver_requests"] or ()],
         quarantine_messages=data["barred"] or [],
         drift=build_drift(data["astray"] or [], is_deployed=request.deployed_at is not None),
-        severe_findings=[(version, ScanFinding(*row)) for version, *row in data["severe"] or ()],
         comments=[_build_comment(row, request) for row in data["comments"] or ()],
         review=_build_review(data["review"]) if data["review"] else None,
         repositories=[build_instance(Repository, row) for row in data["repositories"] or ()],
@@ -210,7 +202,6 @@ def _build_data(data: dict[str, Any], user: User) -> ChangeRequestData:
         ],
         has_pending_aliases=data["has_pending_aliases"],
         has_conditions=data["has_conditions"],
-        uses_feeds=data["uses_feeds"],
         permissions=parse_permissions(data["permissions"], user),
         train=data["train"],
         last_event=data["last_event"] or 0,

@@ -43,6 +43,7 @@ from releases.forms.calendar import OverrideForm
 from releases.forms.changes import DecisionForm, RejectForm, ReviewForm, WithdrawForm
 from releases.forms.validations import ApprovalForm
 from releases.models import Approval, ApprovalDecision, ChangeRequest
+from releases.reasons.stored import get_unaccepted_risk
 from releases.states import STARTED_STATES, ChangeRequestState
 from releases.workflow.decisions import describe_decision_error
 
@@ -159,7 +160,7 @@ class DecisionView(PageAction, ChangeRequestPage):
         """Render the page with the user's input and the current statement digest."""
         context = self.get_context()
         decision: DecisionPanel = context["decision"]
-        form.data = {**self.request.POST.dict(), "statement_digest": decision.statement_digest}
+        form.data = {**self.request.POST.dict(), **decision.reviewed}
         if isinstance(form, RejectForm):
             form.auto_id = "id_reject_%s"
             decision.reject_form = form
@@ -204,6 +205,8 @@ class ApproveChangeRequest(DecisionView):
 
     def get_success_message(self, change_request: ChangeRequest) -> str:
         """Report whether more approvals are required."""
+        if reason := get_unaccepted_risk(change_request):
+            return f"Your review of {change_request.label} is recorded. {reason.message}"
         if change_request.state == ChangeRequestState.AWAITING_APPROVAL:
             return f"You {self.decision.label.lower()} {change_request.label}. More approvals are required."
         return (

@@ -1,7 +1,7 @@
 """Approve or endorse a change request: one user's decision on one approval statement."""
 
-from collections.abc import Sequence
-from typing import Any
+from collections.abc import Collection, Sequence
+from typing import Any, NamedTuple
 
 from django.conf import settings
 from django.db import transaction
@@ -12,6 +12,7 @@ from catalog.errors import DomainError
 from catalog.models import User
 from catalog.permissions import Permission, require_permission
 from common.governance import Safeguard, governed
+from releases.approvals.accepted_risks import RiskAcceptance, build_acceptance, get_acceptances
 from releases.approvals.duties.token_issuers import has_issued_build_token
 from releases.audit_events import ReleaseEvent
 from releases.changes.locking import lock_change_request
@@ -26,8 +27,9 @@ from releases.errors import (
 from releases.evaluation.evaluator import evaluate
 from releases.evaluation.result import ChangeRequestEvaluation
 from releases.models import Approval, ApprovalDecision, ChangeRequest, Statement
+from releases.reasons.findings import get_ids
 from releases.rules.approvals.explanations import COUNTED_ONCE
-from releases.states import ChangeRequestState
+from releases.states import APPROVED_STATES, ChangeRequestState
 from releases.validation.conditions import NewCondition, add_conditions
 from releases.workflow.apply_evaluation import apply_evaluation
 from releases.workflow.decisions import (
@@ -35,6 +37,17 @@ from releases.workflow.decisions import (
     clean_comment,
     record_denied_decision,
 )
+
+
+class _Review(NamedTuple):
+    """What a user has sent."""
+
+    decision: ApprovalDecision
+    statement_digest: str
+    comment: str
+    conditions: Sequence[NewCondition]
+    reauthentication: str
+    risks: Collection[str] | None
 
 
 @governed(Safeguard.SECOND_PERSON)
@@ -45,9 +58,10 @@ def approve(
     comment: str = "",
     conditions: Sequence[NewCondition] = (),
     reauthentication: str = "",
+    risks: Collection[str] | None = None,
     by: User,
 ) -> ChangeRequest:
-    """Record the user's approval.
+    """Record the user's approval or, if they have approved, their acceptance of later risks.
 
     A denied attempt is recorded too, in a separate transaction.
 
@@ -55,6 +69,8 @@ def approve(
         statement_digest: the approval statement that the user reviewed.
         conditions: follow-up work that the user requires. It does not delay the deployment.
         reauthentication: the method with which the user just re-authenticated, if any.
+        risks: the IDs of the serious findings that the user was shown. Without them, the approval covers
+            those known now, and is not recorded as having seen them.
 
     Raises:
         NotPermitted: the user has no role that may approve here.
@@ -67,16 +83,11 @@ def approve(
         InvalidInput: the comment or a condition is invalid.
         ReauthenticationRequired: the policy requires a method that the user has not just used.
     """
+    review = _Review(
+        ApprovalDecision.APPROVED, statement_digest, comment, conditions, reauthentication, risks
+    )
     try:
-        return _decide(
-            number,
-            ApprovalDecision.APPROVED,
-            statement_digest=statement_digest,
-            comment=comment,
-            conditions=conditions,
-            reauthentication=reauthentication,
-            by=by,
-        )
+        return _decide(number, review, by=by)
     except DomainError as error:
         record_denied_decision(number, error, by=by)
         raise
@@ -84,47 +95,79 @@ def approve(
 
 @governed(Safeguard.SECOND_PERSON)
 def endorse_change(
-    number: int, *, statement_digest: str, comment: str = "", reauthentication: str = "", by: User
+    number: int,
+    *,
+    statement_digest: str,
+    comment: str = "",
+    reauthentication: str = "",
+    risks: Collection[str] | None = None,
+    by: User,
 ) -> ChangeRequest:
     """Record that a requester or registrar has reviewed the work of others. Someone else must approve.
 
     Raises:
         NotAnApprover: the user's endorsement cannot count. Otherwise as ``approve``.
     """
-    return _decide(
-        number,
-        ApprovalDecision.ENDORSED,
-        statement_digest=statement_digest,
-        comment=comment,
-        conditions=(),
-        reauthentication=reauthentication,
-        by=by,
+    review = _Review(
+        ApprovalDecision.ENDORSED, statement_digest, comment, (), reauthentication, risks
     )
+    return _decide(number, review, by=by)
 
 
 @transaction.atomic(durable=True)
-def _decide(
-    number: int,
-    decision: ApprovalDecision,
-    *,
-    statement_digest: str,
-    comment: str,
-    conditions: Sequence[NewCondition],
-    reauthentication: str,
-    by: User,
-) -> ChangeRequest:
+def _decide(number: int, review: _Review, *, by: User) -> ChangeRequest:
     change_request = lock_change_request(number)
     require_permission(Permission.APPROVE_CHANGE, by, change_request.environment)
-    comment = clean_comment(comment)
+    review = review._replace(comment=clean_comment(review.comment))
     evaluation = evaluate(ChangeContext(change_request))
-    is_approval = decision == ApprovalDecision.APPROVED
+    if evaluation.unaccepted.risks and change_request.state in APPROVED_STATES:
+        # No worker has handled the new risk yet.
+        apply_evaluation(change_request, by=by, why="a risk was found", evaluation=evaluation)
+        evaluation = evaluate(ChangeContext(change_request))
+    is_approval = review.decision == ApprovalDecision.APPROVED
     (check_can_approve if is_approval else _check_can_endorse)(change_request, evaluation, by=by)
-    _check_not_already_decided(evaluation.context, by=by)
-    if by.pk in evaluation.review.get_counted_once():
+    acceptance = build_acceptance(evaluation.findings, review.risks, evaluation.at)
+    approval = next((row for row in evaluation.approvals if row.person_id == by.pk), None)
+    if not (approval and _accepts_more(evaluation, approval, acceptance)):
+        _check_not_already_decided(evaluation.context, by=by)
+    if by.pk in evaluation.review.get_counted_once() - evaluation.unaccepted.needed_people:
         raise AlreadyDecided(f"You {COUNTED_ONCE}. {change_request.label} needs another approver.")
-    check_statement_is_current(change_request, statement_digest, evaluation)
+    check_statement_is_current(change_request, review.statement_digest, evaluation)
     statement = _get_pending_statement(change_request)
-    _check_reauthentication(change_request, evaluation, reauthentication)
+    _check_reauthentication(change_request, evaluation, review.reauthentication)
+    if approval:
+        _accept_risks(evaluation, approval, review, acceptance, by=by)
+    else:
+        approval = _create_approval(evaluation, statement, review, acceptance, by=by)
+    add_conditions(change_request, review.conditions, by=by)
+    # If the request still shows an earlier statement, or has new conditions, it must be evaluated again.
+    is_current = statement.digest == evaluation.digest and not review.conditions
+    updated = evaluation.with_approval(approval) if is_current else None
+    apply_evaluation(change_request, by=by, why="an approval was added", evaluation=updated)
+    return change_request
+
+
+def _accepts_more(
+    evaluation: ChangeRequestEvaluation, approval: Approval, acceptance: RiskAcceptance
+) -> bool:
+    """Return whether the request waits for this person, and they are not repeating an earlier form."""
+    earlier = (row["findings"] for row in get_acceptances(approval, evaluation.findings))
+    is_needed = approval.person_id in evaluation.unaccepted.needed_people
+    return is_needed and bool(set(acceptance["findings"]).difference(*earlier))
+
+
+def _create_approval(
+    evaluation: ChangeRequestEvaluation,
+    statement: Statement,
+    review: _Review,
+    acceptance: RiskAcceptance,
+    *,
+    by: User,
+) -> Approval:
+    change_request, is_approval = (
+        evaluation.context.change_request,
+        review.decision == ApprovalDecision.APPROVED,
+    )
     roles = list(evaluation.approvers.roles.get(by.pk, ())) if evaluation.approvers else []
     approval = Approval.objects.create(
         change_request=change_request,
@@ -132,32 +175,61 @@ def _decide(
         person=by,
         person_name=by.display_name,
         roles=roles,
-        decision=decision,
-        comment=comment,
-        reauthentication=reauthentication,
+        decision=review.decision,
+        comment=review.comment,
+        reauthentication=review.reauthentication,
+        accepted_risks=[acceptance] if evaluation.findings else [],
     )
     has_issued = has_issued_build_token(by, evaluation.context.history.versions)
-    # Omit these fields when they are empty, so that other entries keep their format.
-    optional: dict[str, Any] = {"reauthentication": reauthentication, "issued_ci_token": has_issued}
     record(
         ReleaseEvent.APPROVED if is_approval else ReleaseEvent.ENDORSED,
         subject=change_request,
         by=by,
-        private={"comment": comment},
+        private={"comment": review.comment},
         approval=approval.pk,
-        statement_digest=statement_digest,
+        statement_digest=review.statement_digest,
         roles=roles,
-        as_roles=_describe_approver(roles, reauthentication)
+        as_roles=_describe_approver(roles, review.reauthentication)
         + (", and had issued the CI token that built it" if has_issued else ""),
         meaning="approval" if is_approval else "confirmation",
-        **{name: value for name, value in optional.items() if value},
+        **_get_optional_fields(evaluation, review, acceptance, issued_ci_token=has_issued),
     )
-    add_conditions(change_request, conditions, by=by)
-    # If the request still shows an earlier statement, it must be evaluated again.
-    is_current = statement.digest == evaluation.digest
-    updated = evaluation.with_approval(approval) if is_current else None
-    apply_evaluation(change_request, by=by, why="an approval was added", evaluation=updated)
-    return change_request
+    return approval
+
+
+def _accept_risks(
+    evaluation: ChangeRequestEvaluation,
+    approval: Approval,
+    review: _Review,
+    acceptance: RiskAcceptance,
+    *,
+    by: User,
+) -> None:
+    approval.accepted_risks = [*get_acceptances(approval, evaluation.findings), acceptance]
+    approval.save(update_fields=["accepted_risks"])
+    record(
+        ReleaseEvent.RISKS_ACCEPTED,
+        subject=evaluation.context.change_request,
+        by=by,
+        private={"comment": review.comment},
+        approval=approval.pk,
+        statement_digest=review.statement_digest,
+        **_get_optional_fields(evaluation, review, acceptance),
+    )
+
+
+def _get_optional_fields(
+    evaluation: ChangeRequestEvaluation, review: _Review, acceptance: RiskAcceptance, **others: Any
+) -> dict[str, Any]:
+    """Omit these fields of the event when they are empty, so that other entries keep their format."""
+    accepted, risks = set(acceptance["findings"]), evaluation.requirement.risks.introduced
+    codes = sorted({risk.code for risk in risks if get_ids(risk.findings) & accepted})
+    fields = {
+        "reauthentication": review.reauthentication,
+        "risks_seen" if acceptance["was_shown"] else "risks_covered": codes,
+        **others,
+    }
+    return {name: value for name, value in fields.items() if value}
 
 
 def check_can_approve(

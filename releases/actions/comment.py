@@ -13,7 +13,9 @@ from common.governance import Safeguard, governed
 from releases.audit_events import ReleaseEvent
 from releases.changes.locking import lock_change_request
 from releases.models import ChangeRequest, Comment, CommentKind
-from releases.workflow.risks import refresh_comment_risks, refresh_related_risks
+from releases.states import REEVALUATED_STATES
+from releases.workflow.apply_evaluation import apply_evaluation
+from releases.workflow.risks import refresh_related_risks
 
 _EVENTS = {
     CommentKind.COMMENT: ReleaseEvent.COMMENTED,
@@ -34,7 +36,7 @@ def add_comment(
     answers: int | None = None,
     by: User,
 ) -> Comment:
-    """Add a comment to the timeline and the audit log. Comments never block a request.
+    """Add a comment to the timeline and the audit log. A request for changes is a serious risk.
 
     Args:
         person, role: the recipient of a question.
@@ -83,7 +85,8 @@ def add_comment(
     if parent is not None and parent.is_unresolved and _is_resolved_by(parent, by):
         Comment.objects.filter(pk=parent.pk).update(settled_at=timezone.now())
     if new_comment.is_unresolved or parent is not None:
-        refresh_comment_risks(change_request)
+        if change_request.state in REEVALUATED_STATES:
+            apply_evaluation(change_request, by=by, why="its discussion changed")
         refresh_related_risks(change_request)
     return new_comment
 

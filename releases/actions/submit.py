@@ -109,6 +109,7 @@ def open_change_request(  # noqa: PLR0913 -- the origins of a request
     values: str | Mapping[str, Any] | None = None,
     values_source: Mapping[str, Any] | None = None,
     imported: dict[str, Any] | None = None,
+    shown_findings: list[str] | None = None,
     by: User,
     **fields: Any,
 ) -> ChangeRequest:
@@ -120,6 +121,7 @@ def open_change_request(  # noqa: PLR0913 -- the origins of a request
         values: the complete Helm values, as a mapping or YAML. If omitted, the deployed ones carry over.
         values_source: their commits; see ``releases.contents.values_history``.
         imported: the live state, for a request that approves it without deploying anything.
+        shown_findings: the serious findings that a rollback's dialog showed.
     """
     if fields.get("kind") in (ChangeKind.ROLLBACK, ChangeKind.EMERGENCY):
         mark_as_urgent()
@@ -133,7 +135,7 @@ def open_change_request(  # noqa: PLR0913 -- the origins of a request
         plan or release, locked, is_exact=is_exact, has_values=values is not None
     )
     change_request = _build_change_request(release, locked, fields)
-    change_request.imported = imported
+    change_request.imported, change_request.shown_findings = imported, shown_findings
     context = ChangeContext(change_request)
     context.items = items
     change_request.requested_by, change_request.caused_by = by, sorted(caused_by)

@@ -121,10 +121,21 @@ SELECT json_build_object(
     'notices', cr.notices,
     'risks', ARRAY(
         SELECT json_build_object(
-            'code', risk -> 'code', 'severity', risk -> 'severity', 'message', risk -> 'message'
-        ) FROM jsonb_array_elements(coalesce(
-            (SELECT risks FROM releases_changerecord WHERE change_request_id = cr.number), cr.risks
-        )) risk
+            'code', risk -> 'code', 'severity', risk -> 'severity', 'message', risk -> 'message',
+            'findings', coalesce(reason -> 'findings', '[]'),
+            'reviewers', ARRAY(
+                SELECT json_build_object(
+                    'username', (SELECT username FROM catalog_user WHERE id = (reviewer ->> 0)::bigint),
+                    'coverage', reviewer -> 1
+                ) FROM jsonb_array_elements(reason -> 'reviewers') reviewer
+            )
+        )
+        -- An open request has each risk twice, in the same order: as released text, and as a reason.
+        FROM ROWS FROM (
+            jsonb_array_elements(coalesce(rec.risks, cr.risks)),
+            jsonb_path_query(coalesce(rec.risks, cr.reasons), '$[*] ? (@.effect == "risk")')
+        ) AS listed (risk, reason)
+        WHERE risk IS NOT NULL
     ),
     'running', coalesce(cr.running, '[]'),
     'goes_back', coalesce(cr.running, '[]') @> '[{{"is_newer": true}}]',
@@ -175,6 +186,7 @@ JOIN catalog_project p ON p.id = cr.project_id
 JOIN catalog_environment e ON e.id = cr.environment_id
 JOIN releases_release r ON r.id = cr.release_id
 CROSS JOIN LATERAL (SELECT * FROM catalog_user WHERE id = cr.requested_by_id OFFSET 0) u
+LEFT JOIN releases_changerecord rec ON rec.change_request_id = cr.number
 LEFT JOIN releases_statement s ON s.id = cr.statement_id
 LEFT JOIN releases_policyversion pv ON pv.id = cr.policy_version_id
 LEFT JOIN releases_policy po ON po.id = pv.policy_id

@@ -9,6 +9,7 @@ from catalog.api.model_fields import build_request_fields, build_response_fields
 from catalog.api.strict import MAX_ID, StrictCharField, StrictChoiceField, StrictSerializer
 from releases.api.condition_serializers import build_conditions_field
 from releases.api.reasons import ReasonSerializer
+from releases.api.risks import RiskSerializer, build_shown_risks_field
 from releases.api.values_source import ValuesSourceSerializer
 from releases.calendar.start_times import NEXT_CHANGE_WINDOW
 from releases.context.dry_run import DryRunResult
@@ -87,6 +88,7 @@ class DecisionSerializer(StrictSerializer):
 
     statement_digest = StrictCharField(max_length=71)
     comment = StrictCharField(max_length=4000, required=False, allow_blank=True)
+    risks = build_shown_risks_field()
     conditions = build_conditions_field(
         "Follow-up work that you require. It does not delay the deployment."
     )
@@ -96,6 +98,7 @@ class ConfirmationSerializer(StrictSerializer):
     """A confirmation of the statement identified by the change request's ``statement_digest``."""
 
     statement_digest = StrictCharField(max_length=71)
+    risks = build_shown_risks_field()
     comment = StrictCharField(max_length=4000, required=False, allow_blank=True)
 
 
@@ -401,14 +404,6 @@ class ReviewReadSerializer(serializers.Serializer[Any]):
     notes = serializers.CharField()
     reviewed_by = serializers.CharField(allow_null=True)
     reviewed_at = serializers.DateTimeField(allow_null=True)
-
-
-class RiskSerializer(serializers.Serializer[Any]):
-    """An adverse fact that approvers should weigh. It does not block the change."""
-
-    code = serializers.CharField(help_text="The type of risk. Later versions may add types.")
-    severity = serializers.CharField(help_text="`serious` or `warning`.")
-    message = serializers.CharField()
 
 
 class WouldBlockSerializer(serializers.Serializer[Any]):

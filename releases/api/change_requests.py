@@ -189,6 +189,7 @@ class ApproveView(ChangeRequestEndpoint):
     def post(self, request: Request, number: int) -> HttpResponse:
         """Requires a role named in an approval rule. You cannot approve your own change.
 
+        Call it again to accept a serious risk that arrived after your approval.
         If the statement digest is outdated, returns 409 with a description of what changed.
         If the policy requires re-authentication, a token gets 403 `reauthentication_required`.
         """

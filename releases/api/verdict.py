@@ -17,7 +17,7 @@ from common.long_polls.hold import Hold
 from releases.api.change_request_queries import RequestStatusRow, fetch_request_status
 from releases.api.reasons import decode_json, explain_status, serialize_reasons
 from releases.changes.list_rows import describe_second_person
-from releases.reasons import Reason
+from releases.reasons import ApprovalNeed, Reason
 from releases.reasons.codes.blockers import RETRIED_BLOCKERS
 from releases.reasons.explanation import count_reviews, get_reason_urls, select_causes
 from releases.states import FINAL_STATES, ChangeRequestState
@@ -203,6 +203,7 @@ def _render_released_reasons(status: RequestStatusRow, primary: Sequence[Reason]
         yield from (reason.text for reason in primary)
         return
     yield from _describe_missing_approvals(decode_json(status.rules))
+    yield from (row.explanation for row in primary if row.code == ApprovalNeed.UNACCEPTED_RISK)
     for reason in select_causes(status.state, primary):
         yield " ".join([reason.text, *get_reason_urls(reason)])
 

@@ -58,6 +58,11 @@ class EligibleApprovers:
         """Return the users who may approve for the rule."""
         return frozenset(self.holders[rule] - self.excluded.keys())
 
+    def get_names(self, ids: Iterable[int]) -> dict[int, str]:
+        """Return the users' names, in alphabetical order."""
+        names = sorted((self.people[pk].display_name, pk) for pk in ids)
+        return {pk: name for name, pk in names}
+
     def away_until(self, person: int, at: datetime) -> datetime | None:
         """Return the end of the user's absence at that time, or None."""
         spans = self.away.get(person, ())

@@ -55,15 +55,17 @@ def load_members(
     reviewers: Iterable[int] = (),
 ) -> EnvironmentMembers:
     """Run at most four queries. The ``reviewers`` have approved, perhaps with a role that has ended."""
+    users = _load_permitted_users(environment.pk, timezone.now())
     permitted = {
         pk: Approver(username, get_display_name(username, *names))
-        for pk, username, *names in _load_permitted_users(environment.pk, timezone.now())
+        for pk, _, username, *names in users
     }
+    present = {pk for pk, has_absence, *_ in users if not has_absence}
     return EnvironmentMembers(
         permitted,
         _get_own_memberships(environment, delegations),
         _get_team_members({slug for rule in rules for slug in rule.teams}),
-        _get_absences({*permitted, *reviewers}),
+        _get_absences({*permitted, *reviewers} - present),
     )
 
 
@@ -72,8 +74,14 @@ def _load_permitted_users(environment_id: int, now: datetime) -> QuerySet[Any, A
     grants: QuerySet[Any] = EnvironmentUserObjectPermission.objects.filter(
         content_object_id=environment_id, user__kind=UserKind.PERSON
     ).with_permission("approve_change", now)
+    absences = Absence.objects.current_or_upcoming(now).filter(person=OuterRef("user"))
     return grants.values_list(
-        "user", "user__username", "user__full_name", "user__first_name", "user__last_name"
+        "user",
+        Exists(absences),
+        "user__username",
+        "user__full_name",
+        "user__first_name",
+        "user__last_name",
     )
 
 
@@ -114,10 +122,10 @@ def _get_own_memberships(
     }
 
 
-def _get_absences(people: Iterable[int]) -> dict[int, list[AbsenceSpan]]:
-    """Return the users' current and future absences; one query."""
+def _get_absences(people: set[int]) -> dict[int, list[AbsenceSpan]]:
+    """Return the users' current and future absences; at most one query."""
     away: dict[int, list[AbsenceSpan]] = defaultdict(list)
-    for row in _load_absences(list(people), timezone.now()):
+    for row in _load_absences(list(people), timezone.now()) if people else ():
         away[row.person_id].append((row.starts_at, row.ends_at))
     return away
 

@@ -181,8 +181,15 @@ def _to_avatar_kind(kind: str) -> str:
     return "person" if kind == UserKind.PERSON else "service"
 
 
+def awaits_risk_acceptance(rules: list[dict[str, Any]]) -> bool:
+    """For a request that awaits approval, return whether it does so although its rules are met."""
+    return bool(rules) and not any(rule["missing"] for rule in rules)
+
+
 def describe_needed_approval(change_request: ChangeRequest | RequestSummary, user: User) -> str:
     """Return a message that names the rules waiting for this user's approval."""
+    if awaits_risk_acceptance(change_request.rules):
+        return "Needs your decision on a new serious risk."
     if is_listed(change_request.rules, "can_confirm", user):
         return "Needs your endorsement."
     titles = get_approvable_rules(change_request.rules, user)
@@ -227,6 +234,8 @@ def summarize_blockers(change_request: ChangeRequest | RequestSummary) -> str:
         more = f" And {len(others)} more." if others else ""
         return f"{first}{more}"
     if change_request.state == ChangeRequestState.AWAITING_APPROVAL:
+        if awaits_risk_acceptance(change_request.rules):
+            return "Awaiting acceptance of a serious risk."
         missing = [rule["title"] for rule in change_request.rules if rule["missing"]]
         return f"Awaiting approval from {join_with_and(missing)}." if missing else ""
     if change_request.state == ChangeRequestState.SCHEDULED and change_request.held_until:

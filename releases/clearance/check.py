@@ -17,6 +17,7 @@ from releases.evaluation.result import ChangeRequestEvaluation
 from releases.history.superseding import find_superseding_request, get_superseded_by
 from releases.models import ChangeRequest, StateCause
 from releases.reasons import ApprovalNeed, Reason, Wait
+from releases.rules.approvals.risk_acceptance import explain_unaccepted_risks
 from releases.state_history.reader import find_last_success
 from releases.states import FINAL_STATES, OPEN_STATES, STARTED_STATES, ChangeRequestState
 
@@ -92,6 +93,7 @@ def _check_enforced(change_request: ChangeRequest, now: datetime) -> Clearance:
         return Clearance((*reasons, lost), is_final=True, evaluation=evaluation)
     if state in OPEN_STATES:
         reasons += _describe_missing_approvals(evaluation)
+        reasons += explain_unaccepted_risks(evaluation.unaccepted, evaluation.count)
         if not reasons and state != ChangeRequestState.QUEUED:
             reasons.append(Wait.EVALUATING("{request} is being evaluated.", request=label))
     blocker = find_request_ahead_in_queue(change_request, at=now)

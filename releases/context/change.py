@@ -36,6 +36,7 @@ from releases.contents.values_history import (
 from releases.contents.version_changes import VersionChange, build_version_changes
 from releases.contents.version_graph import VersionGraph
 from releases.context.differences import DifferenceFacts
+from releases.context.exposure import ExposureFacts
 from releases.context.fact import ExpiredContextError, fact
 from releases.context.gates import GateFacts
 from releases.context.models import ModelFacts
@@ -79,9 +80,10 @@ class ChangeContext:
         self.is_new = change_request.state == ChangeRequestState.SUBMITTED
         """Whether it has never been evaluated, and so has no results, approvals or comments."""
         self.deployment_id: int | None = None
-        """For a deployed request, set this to compare its models with those that it replaced."""
+        """For a closed request, set this to compare it with the state before that deployment."""
         self.people = PeopleFacts(self)
         self.reports = ReportFacts(self)
+        self.exposure = ExposureFacts(self)
         self.gates = GateFacts(self)
         self.past = PastFacts(self)
         self.models = ModelFacts(self)
@@ -148,6 +150,8 @@ class ChangeContext:
     @fact
     def quarantines(self) -> list[QuarantineMatch]:
         """The quarantines on the release's content, including removed ones."""
+        if not self.past.quarantine_times:
+            return []
         return find_release_quarantines(self.release, self._identified_versions)
 
     @property
@@ -193,7 +197,7 @@ class ChangeContext:
     def possible_versions(self) -> list[DeployedVersion]:
         """The deployed versions of its artifacts, and the attempts that may have replaced them."""
         artifacts = [row.artifact_id for row in self.versions]
-        return find_possible_versions([self.environment.pk], artifacts)
+        return find_possible_versions([self.environment.pk], artifacts, before=self.deployment_id)
 
     @fact
     def deployed(self) -> list[DeployedVersion]:
@@ -306,7 +310,9 @@ class ChangeContext:
 
     @fact
     def comments(self) -> list[Comment]:
-        return [] if self.is_new else _load_comments(self.change_request.pk)
+        if self.is_new or not self.past.disputes.has_comments:
+            return []
+        return _load_comments(self.change_request.pk)
 
     @fact
     def open_conditions(self) -> list[Condition]:

@@ -67,6 +67,11 @@ class DryRun:
         unchecked = ["Its manifest diff has not been checked yet."]  # stored by an earlier release
         return list(self.diff.get("side_effects", unchecked)) if self.diff else []
 
+    @property
+    def chart_effects(self) -> list[str]:
+        """What a new chart changes besides versions and images."""
+        return list(self.diff.get("chart_effects", ()))
+
 
 def needs_diff(change_request: ChangeRequest, target: Mapping[str, Any]) -> bool:
     """Return whether the request can be approved only with a rendered diff."""

@@ -1,6 +1,7 @@
 """What happened to a change request's content before, mostly in its environment."""
 
 from collections.abc import Collection, Iterable, Sequence
+from datetime import datetime
 
 from django.db.models import QuerySet, prefetch_related_objects
 
@@ -11,6 +12,7 @@ from releases.contents.earlier_requests import EarlierRequest, EarlierRequests
 from releases.contents.included_versions import NON_CUMULATIVE_KINDS, IncludedVersion
 from releases.contents.past_decisions import has_rolled_back_content
 from releases.context.fact import FactGroup, fact
+from releases.context.loaders.disputes import Disputes, load_disputes
 from releases.context.loaders.held_back_versions import HeldBackVersion, load_held_back_versions
 from releases.context.loaders.lifted_blocks import (
     SettlementTimes,
@@ -18,7 +20,12 @@ from releases.context.loaders.lifted_blocks import (
     load_settlement_times,
 )
 from releases.context.loaders.objections import Objection, load_objections
-from releases.context.loaders.refusals import Refusal, find_builds, load_refusals
+from releases.context.loaders.refusals import (
+    Refusal,
+    find_builds,
+    load_quarantine_times,
+    load_refusals,
+)
 from releases.context.loaders.regrouped_releases import RegroupedReleases, load_regrouped_releases
 from releases.history.earlier_clearance import find_source_requests
 from releases.history.outcomes import VersionOutcomes
@@ -38,9 +45,6 @@ from releases.models import (
 
 class PastFacts(FactGroup):
     """``ChangeContext.past``."""
-
-    overtaken_by: int | None = None
-    """The newer request that is ahead. It depends on this one's saved state, so the caller supplies it."""
 
     @fact
     def requests(self) -> EarlierRequests:
@@ -86,6 +90,15 @@ class PastFacts(FactGroup):
         if not numbers:
             return [], []
         return _load_rejections(list(numbers)), _load_objections(list(numbers))
+
+    @fact
+    def disputes(self) -> Disputes:
+        return load_disputes(self._change)
+
+    @fact
+    def quarantine_times(self) -> dict[str, datetime]:
+        """When each digest was last quarantined in the project."""
+        return dict(load_quarantine_times(self._change.project.pk))
 
     @fact
     def commit_objections(self) -> list[Objection]:
@@ -160,7 +173,7 @@ class PastFacts(FactGroup):
     @fact
     def source_requests(self) -> dict[int, ChangeRequest]:
         """For a composed rollback, the request that deployed each source release, by the release's ID."""
-        return find_source_requests(self._change.change_request)
+        return find_source_requests(self._change.change_request, self._change.items)
 
     @fact
     def imported_digests(self) -> set[str]:

@@ -116,8 +116,6 @@ class ReportFacts(FactGroup):
     @fact
     def severe_findings(self) -> list[tuple[int, ScanFinding]]:
         """The inventory's critical and high findings, each with its version's ID."""
-        if not any(kind in INDEXED_KINDS for kind, *_ in self._summaries):
-            return []
         versions = self._change.versions
         rows = _load_severe_findings([row.pk for row in versions], self._change.release.pk)
         return [
@@ -126,6 +124,15 @@ class ReportFacts(FactGroup):
             for version in versions
             if artifact_id in {None, version.artifact_id}
         ]
+
+    @property
+    def has_inventory(self) -> bool:
+        """Whether there is any scan or SBOM."""
+        return any(map(self.count, INDEXED_KINDS))
+
+    def count(self, kind: str) -> int:
+        """Return the number of current and replaced reports of a kind."""
+        return sum(row[0] == kind for row in self._summaries)
 
     def get_upload_circumstances(self, report_ids: Collection[int]) -> list[UploadCircumstances]:
         digests = [version.digest for version in self._change.versions]

@@ -5,7 +5,6 @@ from typing import Any
 
 from releases.approvals.members import Approver
 from releases.evaluation.result import ChangeRequestEvaluation
-from releases.policy.review import ReviewProgress
 from releases.rules.approvals.explanations import get_exclusions
 
 
@@ -51,7 +50,7 @@ def serialize_rule_progress(evaluation: ChangeRequestEvaluation) -> list[dict[st
                     if pk in excluded
                 ],
                 **_serialize_second_person(
-                    evaluation.review,
+                    evaluation,
                     progress.name,
                     people,
                     holders,
@@ -63,20 +62,22 @@ def serialize_rule_progress(evaluation: ChangeRequestEvaluation) -> list[dict[st
 
 
 def _serialize_second_person(
-    review: ReviewProgress,
+    evaluation: ChangeRequestEvaluation,
     rule: str,
     people: Mapping[int, Approver],
     holders: Sequence[int],
     unreviewed: Sequence[int],
 ) -> dict[str, Any]:
+    review = evaluation.review
     if not review.may_need_extra_reviewers:
         return {}
     waiting = [] if review.quorum.met else [pk for pk in holders if pk not in review.reviewers]
-    endorsers = review.get_useful_endorsers()
+    endorsers = review.get_useful_endorsers().intersection(waiting)
+    endorsers |= review.endorsers & evaluation.unaccepted.needed_people
     groups = {
         "unreviewed_authors": [pk for pk in unreviewed if pk in people],
         "sole_author": [pk for pk in holders if pk in review.get_sole_author()],
-        "can_confirm": [pk for pk in waiting if pk in endorsers],
+        "can_confirm": [pk for pk in holders if pk in endorsers],
         "confirmed_by": [pk for pk in holders if pk in review.endorsers & review.reviewers],
         "can_complete": [pk for pk in waiting if review.with_reviewers({pk}).quorum.met],
     }

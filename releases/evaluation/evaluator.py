@@ -11,6 +11,7 @@ from releases.context.change import ChangeContext
 from releases.evaluation.result import ChangeRequestEvaluation
 from releases.rules.approvals.counting import count_approvals
 from releases.rules.approvals.requirement import ApprovalRequirement, determine_requirement
+from releases.rules.approvals.risk_acceptance import find_unaccepted_risks
 from releases.rules.blockers.stage import find_blockers
 from releases.rules.gates.stage import GateCheck, check_gates
 
@@ -22,9 +23,10 @@ def evaluate(context: ChangeContext) -> ChangeRequestEvaluation:
     document = _build_statement(context, gates, requirement)
     digest = compute_statement_digest(document)
     count = count_approvals(context, gates, requirement, digest)
+    unaccepted = find_unaccepted_risks(context, requirement.risks, count)
     blockers = find_blockers(context, gates.findings, count.review)
     return ChangeRequestEvaluation(
-        context, gates, requirement, document, digest, count, blockers, context.start
+        context, gates, requirement, document, digest, count, unaccepted, blockers, context.start
     )
 
 

@@ -16,13 +16,20 @@ from releases.policy.document import Policy
 from releases.policy.quorum import Quorum
 from releases.policy.review import ReviewProgress
 from releases.reasons import Blocker, Reason
+from releases.reasons.findings import RiskFinding
+from releases.reasons.reason import list_findings
 from releases.rules.approvals.counting import ApprovalCount
 from releases.rules.approvals.explanations import find_ineligible_users, find_missing_approvals
 from releases.rules.approvals.requirement import ApprovalRequirement
-from releases.rules.gates.gate_finding import GateFinding
+from releases.rules.approvals.risk_acceptance import (
+    UnacceptedRisks,
+    add_reviewers,
+    explain_unaccepted_risks,
+    find_unaccepted_risks,
+)
+from releases.rules.gates.gate_finding import GateFinding, build_gate_results
 from releases.rules.gates.stage import GateCheck
 from releases.rules.notices import find_notices
-from releases.rules.risks.stage import add_live_risks, find_evaluated_risks
 
 MAX_EVALUATION_INTERVAL = timedelta(minutes=5)
 """An open request is evaluated at least this often, even if nothing marks it for evaluation."""
@@ -39,6 +46,7 @@ class ChangeRequestEvaluation:
     """The approval statement."""
     digest: str
     count: ApprovalCount
+    unaccepted: UnacceptedRisks
     blockers: tuple[Reason, ...]
     start: DeploymentStartCheck
 
@@ -98,8 +106,13 @@ class ChangeRequestEvaluation:
 
     @property
     def is_approved(self) -> bool:
-        """Whether nothing blocks the request and every approval rule is met."""
-        return not self.blockers and self.quorum.met
+        """Whether nothing blocks the request, every rule is met and every serious risk is accepted."""
+        return not self.blockers and self.quorum.met and not self.unaccepted.risks
+
+    @property
+    def findings(self) -> list[RiskFinding]:
+        """The findings of the serious risks that the change introduces."""
+        return list_findings(self.requirement.risks.introduced)
 
     @property
     def next_check_at(self) -> datetime:
@@ -110,14 +123,18 @@ class ChangeRequestEvaluation:
         )
 
     def with_approval(self, approval: Approval) -> Self:
-        """Return a copy with one more approval or endorsement from an eligible user."""
+        """Return a copy with an eligible user's new or extended approval or endorsement."""
         review = self.review.with_reviewers({approval.person_id})
-        count = self.count._replace(valid=(*self.approvals, approval), review=review)
-        return replace(self, count=count)
+        valid = tuple(dict.fromkeys([*self.approvals, approval]))
+        count = self.count._replace(valid=valid, review=review)
+        unaccepted = find_unaccepted_risks(self.context, self.requirement.risks, count)
+        return replace(self, count=count, unaccepted=unaccepted)
 
     def get_needed_approvers(self) -> list[int]:
         """Return the IDs of the users to ask for an approval or a confirmation."""
-        return [] if self.blockers else sorted(self.review.get_needed_people())
+        if self.blockers:
+            return []
+        return sorted(self.review.get_needed_people() | self.unaccepted.needed_people)
 
     def get_reasons(self) -> list[Reason]:
         """Return all reasons but the risks, which need more facts."""
@@ -125,6 +142,7 @@ class ChangeRequestEvaluation:
         return [
             *self.blockers,
             *(find_missing_approvals(approvers, self.review) if approvers else ()),
+            *explain_unaccepted_risks(self.unaccepted, self.count),
             *self.requirement.reasons,
             *(find_ineligible_users(approvers, self.review) if approvers else ()),
             *self.start.waits,
@@ -132,29 +150,9 @@ class ChangeRequestEvaluation:
         ]
 
     def find_risks(self) -> list[Reason]:
-        """Return the risks, worst first. They change no decision."""
-        risks = find_evaluated_risks(self.context, self.gates, self.requirement.self_service)
-        return add_live_risks(self.context, risks, self.gate_results)
+        """Return the risks, worst first."""
+        return add_reviewers(self.context, self.requirement.risks.all, self.count)
 
     @cached_property
     def gate_results(self) -> list[GateResult]:
-        """The findings as unsaved rows."""
-        return [
-            GateResult(
-                change_request=self.context.change_request,
-                position=position,
-                name=finding.gate,
-                item=finding.item,
-                outcome=finding.outcome.outcome,
-                applicable=finding.outcome.applicable,
-                detail=finding.outcome.description,
-                satisfied_by=finding.outcome.satisfied_by,
-                evidence=finding.evidence,
-                reports=[*finding.reports.summarize(), *finding.vex_reports.summarize_vex()],
-                waiver=finding.waiver,
-                manual_uploaders=sorted(finding.uploaders),
-                params=dict(finding.params),
-                evaluated_at=self.at,
-            )
-            for position, finding in enumerate(self.gates)
-        ]
+        return build_gate_results(self.context, self.gates)

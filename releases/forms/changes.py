@@ -11,6 +11,7 @@ from catalog.forms.model_fields import build_form_fields
 from catalog.forms.moments import MomentField
 from catalog.models import ArtifactVersion, Environment
 from releases.evidence.custom_kinds import get_all_kinds
+from releases.forms.shown_risks import ShownRisksField
 from releases.forms.warnings import WarningForm
 from releases.models import ChangeKind, ChangeRequest, CommentKind, Release, ReviewOutcome
 from releases.models.evidence import MAX_REPORT_NAME_LENGTH
@@ -229,6 +230,7 @@ class DecisionForm(forms.Form):
     """Approve or reject the approval statement that the page showed."""
 
     statement_digest = forms.CharField(max_length=71, widget=forms.HiddenInput)
+    risks = ShownRisksField()
     comment = forms.CharField(
         required=False,
         max_length=MAX_TEXT_LENGTH,

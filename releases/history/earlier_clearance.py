@@ -3,7 +3,7 @@
 The planner decides what a rollback restores. This decides whether exactly that content was cleared before.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 
 from django.db.models import Q
 from django.db.models.functions import Coalesce
@@ -85,12 +85,14 @@ def _applies_skipped_item(
     return bool(never_ran - find_skipped_artifacts(change_request, versions))
 
 
-def find_source_requests(change_request: ChangeRequest) -> dict[int, ChangeRequest]:
+def find_source_requests(
+    change_request: ChangeRequest, items: Iterable[ReleaseItem]
+) -> dict[int, ChangeRequest]:
     """Return the request that deployed each source of a composed rollback, by the source's ID."""
     release = change_request.release
     if release.restores is None or release.composed_for_id != change_request.environment_id:
         return {}
-    items = release.items.select_related("artifact_version")
+    items = list(items)
     deployed = (
         change_request.environment.change_requests.annotate(
             source_id=Coalesce("release__base", "release")

@@ -187,6 +187,8 @@ class ChangeRequest(Confirmable):
     """0.5.0 and earlier record this only as a notice, so read ``has_been_rolled_back``."""
     risks = models.JSONField(default=list, db_default=models.Value([], models.JSONField()))
     """The risks at the last evaluation, worst first; see ``releases.rules.risks``."""
+    shown_findings = ArrayField(models.TextField(), null=True, blank=True, editable=False)
+    """For a rollback, the IDs of the serious findings that its dialog showed to the requester."""
     rejected_commits = ArrayField(
         models.CharField(max_length=64), null=True, blank=True, editable=False
     )
@@ -503,6 +505,8 @@ class Approval(models.Model):
     comment = models.TextField(blank=True, max_length=4000)
     reauthentication = models.CharField(max_length=20, blank=True, default="", db_default="")
     """The ``AuthenticationMethod`` with which the user re-authenticated just before; empty if none."""
+    accepted_risks = models.JSONField(null=True, blank=True, editable=False)
+    """See ``releases.approvals.accepted_risks``. Null for a rejection, and before 0.7.0."""
     given_at = models.DateTimeField(auto_now_add=True)
     voided_at = models.DateTimeField(null=True, blank=True)
     void_reason = models.CharField(max_length=500, blank=True)

@@ -80,6 +80,11 @@ class ReviewProgress:
     def with_reviewers(self, people: AbstractSet[int]) -> "ReviewProgress":
         return replace(self, reviewers=self.reviewers | people)
 
+    def for_one_approval(self, reviewers: frozenset[int]) -> "ReviewProgress":
+        """Return the progress of a decision that one approver of any rule can make."""
+        rules = [replace(rule, required=1, eligible=self._everyone) for rule in self.rules[:1]]
+        return replace(self, rules=rules, reviewers=reviewers)
+
     def get_unreviewed_authors(self) -> dict[str, list[int]]:
         """Return rule name → the authors whose commits still need someone else."""
         found: dict[str, list[int]] = {}

@@ -3,7 +3,8 @@
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
-from releases.reasons import ApprovalNeed, Effect, Notice, Reason, Risk
+from releases.reasons import Effect, Notice, Reason, Risk
+from releases.reasons.codes.approval_needs import AWAITED_DECISIONS
 from releases.states import APPROVED_STATES, FINAL_STATES, STARTED_STATES, ChangeRequestState
 
 _State = ChangeRequestState
@@ -15,7 +16,7 @@ def select_stops(state: str, reasons: Iterable[Reason]) -> list[Reason]:
         case _State.BLOCKED:
             return [row for row in reasons if row.effect == Effect.BLOCK]
         case _State.AWAITING_APPROVAL:
-            return [row for row in reasons if row.code == ApprovalNeed.MISSING_APPROVALS]
+            return [row for row in reasons if row.code in AWAITED_DECISIONS]
         case _State.SCHEDULED | _State.DEPLOYING:
             return [row for row in reasons if row.effect == Effect.WAIT]
     return []
@@ -26,7 +27,7 @@ def select_causes(state: str, reasons: Iterable[Reason]) -> list[Reason]:
     return [
         row
         for row in (reasons if state == _State.AWAITING_APPROVAL else ())
-        if row.code != ApprovalNeed.MISSING_APPROVALS
+        if row.code not in AWAITED_DECISIONS
         and (
             row.effect == Effect.APPROVAL
             or row.code in {Risk.GATE_WARNING, Notice.ABSENT_APPROVERS}
@@ -41,7 +42,7 @@ def select_current(state: str, reasons: Iterable[Reason]) -> list[Reason]:
     if state in APPROVED_STATES or state in STARTED_STATES:
         return [row for row in reasons if row.effect not in {Effect.APPROVAL, Effect.INELIGIBLE}]
     is_asking = state == _State.AWAITING_APPROVAL
-    return [row for row in reasons if is_asking or row.code != ApprovalNeed.MISSING_APPROVALS]
+    return [row for row in reasons if is_asking or row.code not in AWAITED_DECISIONS]
 
 
 def describe_reasons(reasons: Sequence[Reason], limit: int = 3) -> str:

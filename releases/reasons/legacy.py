@@ -1,13 +1,10 @@
 """Read the text that version 0.5.0 and earlier stored instead of reasons."""
 
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Any, Final
+from typing import Any
 
-from releases.reasons import Blocker, Effect, Notice, Reason, Risk, Wait
+from releases.reasons import Blocker, Effect, Notice, Reason, Wait
 from releases.states import RETRY_HINT
-
-_GATE_RISKS: Final = (Risk.GATE_WARNING, Risk.MANUAL_EVIDENCE, Risk.UNCONFIRMED_CREDENTIAL)
-"""The page used to look for these on each load."""
 
 
 def read_legacy_reasons(
@@ -39,5 +36,4 @@ def read_legacy_risk(row: Mapping[str, Any]) -> Reason:
         severity=row["severity"],
         url=row.get("url", ""),
         label=row.get("label", ""),
-        is_live=not row.get("is_evaluated") and row["code"] not in _GATE_RISKS,
     )

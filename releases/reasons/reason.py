@@ -1,7 +1,8 @@
 """One reason, and the base class of reason codes."""
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
+from datetime import datetime
 from enum import StrEnum
 from string import Formatter
 from typing import Any, Final, Self
@@ -9,6 +10,7 @@ from typing import Any, Final, Self
 from django.template.defaultfilters import pluralize
 
 from common.text_lists import join_first
+from releases.reasons.findings import RiskFinding, RiskReviewer
 
 
 class Effect(StrEnum):
@@ -23,7 +25,7 @@ class Effect(StrEnum):
 
 
 class Severity(StrEnum):
-    """Train review does not preselect a request with a serious risk."""
+    """A person must accept a serious risk that the change introduces."""
 
     SERIOUS = "serious"
     WARNING = "warning"
@@ -46,6 +48,7 @@ class Actor(StrEnum):
 
 
 CODES: Final[dict[str, "ReasonCode"]] = {}
+_ERASABLE: Final = ("users", "quote")
 
 
 class ReasonCode(StrEnum):
@@ -89,7 +92,8 @@ class Reason:
             and ``quote``, which erasure replaces, or in the ``detail`` of a gate.
         user_ids: the people whom it names or quotes, in the order of ``params["users"]``.
         advice, actor: a next step for this case and who can take it, instead of the code's.
-        is_live: whether it is a risk that the request's page looks for on each load.
+        findings: what the change introduces of a serious risk. A person must accept each.
+        reviewers: the people whose decisions cover those findings.
         audit_text: the wording for the audit log, if ``text`` is not that. It is not stored.
     """
 
@@ -103,7 +107,8 @@ class Reason:
     severity: str = Severity.WARNING
     url: str = ""
     label: str = ""
-    is_live: bool = False
+    findings: tuple[RiskFinding, ...] = ()
+    reviewers: tuple[RiskReviewer, ...] = ()
     audit_text: str = field(default="", compare=False)
 
     @property
@@ -164,10 +169,37 @@ class Reason:
         return replace(self, params=params, user_ids=tuple(names))
 
     def with_effect(self, effect: Effect) -> Self:
-        return replace(self, effect=effect)
+        """Only a risk has findings."""
+        return replace(self, effect=effect, findings=self.findings if effect == Effect.RISK else ())
 
-    def serious(self, *, when: bool = True) -> Self:
-        return replace(self, severity=Severity.SERIOUS) if when else self
+    def serious(
+        self,
+        findings: Iterable[RiskFinding] | None = None,
+        *,
+        when: bool = True,
+        since: datetime | None = None,
+    ) -> Self:
+        """Make it a serious risk.
+
+        Args:
+            findings: those that the change introduces, and that nothing has decided yet. By default,
+                the risk is one finding, which its parameters identify.
+            since: when that one finding arose.
+        """
+        if not when:
+            return self
+        if findings is None:
+            identity = {key: value for key, value in self.params.items() if key not in _ERASABLE}
+            findings = [RiskFinding.of(self.code, identity, self.user_ids, since=since)]
+        return replace(self, severity=Severity.SERIOUS, findings=tuple(dict.fromkeys(findings)))
+
+
+def list_findings(risks: Iterable[Reason]) -> list[RiskFinding]:
+    return list(dict.fromkeys(finding for risk in risks for finding in risk.findings))
+
+
+def list_finding_ids(risks: Iterable[Reason]) -> list[str]:
+    return [finding.id for finding in list_findings(risks)]
 
 
 class _MessageFormatter(Formatter):

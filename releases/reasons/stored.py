@@ -6,10 +6,15 @@ from typing import Any, Final
 
 from releases.models import ChangeRequest
 from releases.reasons import ApprovalNeed, Effect, Reason, Risk
+from releases.reasons.codes.approval_needs import AWAITED_DECISIONS
+from releases.reasons.findings import RiskFinding, RiskReviewer
 from releases.reasons.legacy import read_legacy_reasons
+from releases.states import ChangeRequestState
 
 REASON_FIELDS: Final = ("reasons", "blocking", "held_by", "risks", "notices")
 
+WORDING_VERSION: Final = 8
+"""Increase it when stored reasons change their wording or form. An upgrade then reports none as new."""
 FIRST_WORDING_WITH_REASONS: Final = 6
 """A row with a lower ``blocking_wording`` was last evaluated by 0.5.0 or earlier, and has only text."""
 
@@ -41,6 +46,13 @@ def get_reasons(request: ChangeRequest, *effects: Effect) -> list[Reason]:
     return [parse_reason(row) for row in rows]
 
 
+def get_unaccepted_risk(request: ChangeRequest) -> Reason | None:
+    """Return the reason of a request whose rules are met, but that waits for a risk's acceptance."""
+    is_waiting = request.state == ChangeRequestState.AWAITING_APPROVAL
+    reasons = get_reasons(request, Effect.APPROVAL) if is_waiting else ()
+    return next((row for row in reasons if row.code == ApprovalNeed.UNACCEPTED_RISK), None)
+
+
 def set_reasons(request: ChangeRequest, reasons: Sequence[Reason]) -> None:
     """Set the ``REASON_FIELDS``, without saving."""
     request.reasons = [_serialize(reason) for reason in reasons]
@@ -66,7 +78,7 @@ def render_notices(reasons: Sequence[Reason]) -> list[str]:
     needs = " ".join(
         reason.text
         for reason in reasons
-        if reason.effect == Effect.APPROVAL and reason.code != ApprovalNeed.MISSING_APPROVALS
+        if reason.effect == Effect.APPROVAL and reason.code not in AWAITED_DECISIONS
     )
     notices = [reason.text for reason in reasons if reason.effect == Effect.NOTICE]
     return [f"This change needs approval. {needs}", *notices] if needs else notices
@@ -75,7 +87,10 @@ def render_notices(reasons: Sequence[Reason]) -> list[str]:
 def parse_reason(row: Mapping[str, Any]) -> Reason:
     """Return the reason of a stored entry. Keys from later versions are ignored."""
     known = {name: value for name, value in row.items() if name in _DEFAULTS}
-    return Reason(**known | {"user_ids": tuple(row.get("user_ids", ()))})
+    known["user_ids"] = tuple(row.get("user_ids", ()))
+    known["findings"] = tuple(map(RiskFinding, row.get("findings", ())))
+    known["reviewers"] = tuple(map(RiskReviewer._make, row.get("reviewers", ())))
+    return Reason(**known)
 
 
 def serialize_recorded_risk(risk: Reason) -> dict[str, Any]:
@@ -84,9 +99,13 @@ def serialize_recorded_risk(risk: Reason) -> dict[str, Any]:
 
 
 def _serialize(reason: Reason) -> dict[str, Any]:
-    values = vars(reason)
+    values = vars(reason) | {
+        "user_ids": list(reason.user_ids),
+        "findings": [finding.id for finding in reason.findings],
+        "reviewers": list(map(list, reason.reviewers)),
+    }
     return {
-        name: list(values[name]) if name == "user_ids" else values[name]
+        name: values[name]
         for name, default in _DEFAULTS.items()
         if values[name] and values[name] != default
     }
@@ -100,5 +119,5 @@ def _serialize_risk(risk: Reason) -> dict[str, Any]:
         "url": risk.url,
         "label": risk.label,
         "severity": risk.severity,
-        "is_evaluated": not risk.is_live,
+        "is_evaluated": True,
     }

@@ -1,10 +1,13 @@
 """The sentences in which pages, reports and controls explain a change record."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from datetime import UTC, datetime
 from typing import Final
 
+from common.text_lists import join_with_and
 from releases.models import CorrectionCause
+from releases.reasons import Reason
+from releases.reasons.findings import Coverage
 from releases.records.independence import Doubt, IndependenceResult
 from releases.states import Independence
 
@@ -36,6 +39,20 @@ _COVERED_DOUBTS: Final[dict[str, str]] = {
 _CROSS_REVIEW: Final = (
     "Cross review: an approver is an author, whose commits another person reviewed."
 )
+_COVERAGE: Final = {
+    Coverage.SEEN: "Seen and accepted by {names}.",
+    Coverage.PARTLY_SEEN: "{names} saw only some of its findings.",
+    Coverage.COVERED: "Covered by the approval of {names}, with no record that it was shown.",
+}
+
+
+def describe_reviewers(risk: Reason, names: Mapping[int, str]) -> str:
+    sentences = []
+    for coverage, template in _COVERAGE.items():
+        ids = dict.fromkeys(row.user_id for row in risk.reviewers if row.coverage == coverage)
+        if people := [names[pk] for pk in ids if pk in names]:
+            sentences.append(template.format(names=join_with_and(people)))
+    return " ".join(sentences)
 
 
 def explain_independence(result: IndependenceResult) -> Iterator[str]:

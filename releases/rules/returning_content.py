@@ -1,9 +1,6 @@
-"""Content that was refused, and returns as another build, release, digest or label.
+"""Content that was refused, and returns as another build, release, digest or label."""
 
-Each reason is a risk, and also ends approval-free paths.
-"""
-
-from collections.abc import Collection, Iterator
+from collections.abc import Iterator
 
 from releases.context.change import ChangeContext
 from releases.context.loaders.regrouped_releases import is_held_against_release
@@ -38,27 +35,22 @@ def find_refused_commits(context: ChangeContext) -> list[Reason]:
                 commit=commit,
                 version=version,
             )
-        reasons.append(reason.serious())
+        reasons.append(reason.serious(since=at))
     return list(dict.fromkeys(reasons))
 
 
-def find_regrouped_releases(
-    context: ChangeContext, kinds: Collection[str] | None = None
-) -> Iterator[Reason]:
+def find_regrouped_releases(context: ChangeContext) -> Iterator[Reason]:
     """Yield the quarantined or failed releases that the change would put together.
 
     Adding an artifact, leaving out one that is deployed already, or deploying the rest later changes the
     release's digest, but not the deployed content.
-
-    Args:
-        kinds: the kinds of reports that count; by default, all.
     """
     if (found := context.past.regrouped_releases) is None:
         return
     restored_at = context.restored.deployed_at if context.restored else None
     # A removed quarantine counts too, because this release's self-service check does not see it.
     quarantined = {row.digest for row in found.quarantines if not (restored_at and row.lifted_at)}
-    reports = [row for row in found.reports if kinds is None or row.kind in kinds]
+    reports = found.reports
     own = [row for row in reports if row.release_id == context.release.pk]
     failures = [
         row
@@ -66,7 +58,11 @@ def find_regrouped_releases(
         if row.release_id != context.release.pk and is_held_against_release(row)
         if not (restored_at and row.added_at < restored_at)
     ]
-    failed = {row.release_id for row in exclude_rerun_reports(failures, own)}
+    failures = list(exclude_rerun_reports(failures, own))
+    failed = {row.release_id for row in failures}
+    # Without protection, a report that no gate reads does not delay a rollback.
+    is_lenient = context.restored and not context.environment.protected
+    gated = {row.release_id for row in failures if row.kind in context.gates.evidence_kinds}
     for release, _, others in found.releases:
         if (
             release.pk in failed or release.content_digest in quarantined
@@ -75,7 +71,9 @@ def find_regrouped_releases(
                 "It would run all of release {release}, which {problem}.",
                 release=release,
                 problem="had a failed report" if release.pk in failed else "was quarantined",
-            ).serious()
+            ).serious(
+                when=not is_lenient or release.pk in gated or release.content_digest in quarantined
+            )
 
 
 def find_location_problems(context: ChangeContext) -> Iterator[Reason]:

@@ -119,7 +119,7 @@ class VulnerabilitySummary:
 
 
 def summarize_vulnerabilities(
-    context: ChangeContext, gates: Sequence[GateResult]
+    context: ChangeContext, gates: Sequence[GateResult], *, has_inventory: bool = True
 ) -> VulnerabilitySummary:
     """Compare the scans of all artifacts in the release."""
     summary = VulnerabilitySummary()
@@ -148,7 +148,8 @@ def summarize_vulnerabilities(
                 _compare_reports(summary, kind, rows, release_report, deployed_report)
         if covers_packages and not any(covers_packages):
             summary.without_package_scan.append(name)
-        summary.others += _build_unlisted_rows(context, results, item, listed)
+        if has_inventory:
+            summary.others += _build_unlisted_rows(context, results, item, listed)
     for rows in (summary.new, summary.others):
         rows.sort(key=lambda row: (bool(row.suppression), _get_severity_rank(row.flaw)))
     return summary
@@ -280,12 +281,12 @@ def _compare_reports(
         _get_truncation_rank(deployed_report, previous),
     )
     unmatched = Counter(
-        _get_match_key(vulnerability)
+        get_match_key(vulnerability)
         for vulnerability in previous
         if _get_severity_rank(vulnerability) < floor
     )
     for row in rows:
-        key, is_compared = _get_match_key(row.flaw), _get_severity_rank(row.flaw) < floor
+        key, is_compared = get_match_key(row.flaw), _get_severity_rank(row.flaw) < floor
         if is_compared and not unmatched[key]:
             summary.new.append(row)
             continue
@@ -321,7 +322,7 @@ def _get_severity_rank(vulnerability: ScanFinding) -> int:
     return _SEVERITY_RANKS.get(vulnerability.severity, _UNRATED_RANK)
 
 
-def _get_match_key(vulnerability: ScanFinding) -> tuple[str, str]:
+def get_match_key(vulnerability: ScanFinding) -> tuple[str, str]:
     """Return the ID and location, without the line number, which shifts between versions."""
     file, _, line = vulnerability.where.rpartition(":")
     return vulnerability.id, file if line.isdecimal() else vulnerability.where

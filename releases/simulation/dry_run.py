@@ -14,7 +14,9 @@ from releases.evaluation.evaluator import evaluate
 from releases.evaluation.result import ChangeRequestEvaluation
 from releases.history.model_additions import find_additions
 from releases.history.rollback_planner import plan_rollback
+from releases.history.rollback_plans import RollbackPlan
 from releases.models import ChangeKind, ChangeRequest, HelmValues, Release, ReleaseItem
+from releases.reasons import Reason
 from releases.states import ChangeRequestState
 
 _UNSAVED_PK = 0
@@ -42,7 +44,6 @@ def simulate_change_request(
         InvalidState: the environment is retired.
     """
     check_not_archived_or_retired(environment)
-    now = timezone.now()
     if isinstance(content, Release):
         release = content if kind == ChangeKind.ROLLBACK else content.base or content
         items = load_release_items(release)
@@ -58,14 +59,57 @@ def simulate_change_request(
         items = [ReleaseItem(release=release, artifact_version=version) for version in versions]
     if kind != ChangeKind.ROLLBACK:
         release, items = _complete_release(release, items, environment, has_values=has_values)
+    context = _build_context(release, items, environment, kind=kind, by=by)
+    context.change_request.not_before = not_before
+    if has_values:
+        context.change_request.helm_values = HelmValues(pk=_UNSAVED_PK, digest="unsaved")
+    if kind == ChangeKind.ROLLBACK and isinstance(content, Release):
+        _apply_plan(context, plan_rollback(context.past.deployments, to=release))
+    return evaluate(context)
+
+
+def find_rollback_risks(plan: RollbackPlan, environment: Environment, *, by: User) -> list[Reason]:
+    """Return the serious risks that a request for the plan would introduce, before its dry run."""
+    release, items = _build_rollback_release(plan, environment, by=by)
+    context = _build_context(release, items, environment, kind=ChangeKind.ROLLBACK, by=by)
+    _apply_plan(context, plan)
+    return [risk for risk in evaluate(context).find_risks() if risk.findings]
+
+
+def _build_rollback_release(
+    plan: RollbackPlan, environment: Environment, *, by: User
+) -> tuple[Release, list[ReleaseItem]]:
+    if plan.release_id:
+        release = Release.objects.get(pk=plan.release_id)
+        return release, load_release_items(release)
+    versions = plan.load_versions()
+    release = Release(
+        pk=_UNSAVED_PK,
+        project=environment.project,
+        version=plan.name,
+        content_digest=compute_content_digest(versions),
+        sealed_by=by,
+        composed_for=environment,
+        restores_id=plan.state.after.number,
+    )
+    sources = {item.version_id: item.source_id for item in plan.items.values()}
+    release.sources = list(Release.objects.filter(pk__in=sources.values()).order_by("pk"))
+    return release, [
+        ReleaseItem(release=release, artifact_version=row, source_id=sources[row.pk])
+        for row in versions
+    ]
+
+
+def _build_context(
+    release: Release, items: list[ReleaseItem], environment: Environment, *, kind: str, by: User
+) -> ChangeContext:
+    now = timezone.now()
     request = ChangeRequest(
         number=_UNSAVED_PK,
         project=environment.project,
         environment=environment,
         release=release,
         kind=kind,
-        not_before=not_before,
-        helm_values=HelmValues(pk=_UNSAVED_PK, digest="unsaved") if has_values else None,
         requested_by=by,
         confirmation_ids=list(by.confirmation_ids),
         requested_at=now,
@@ -75,15 +119,12 @@ def simulate_change_request(
     context = ChangeContext(request, at=now)
     context.items = items
     context.values_history = ValuesHistory()  # only a submission has their commits
-    if kind == ChangeKind.ROLLBACK and isinstance(content, Release):
-        _plan_rollback(context)
-    return evaluate(context)
+    return context
 
 
-def _plan_rollback(context: ChangeContext) -> None:
+def _apply_plan(context: ChangeContext, plan: RollbackPlan | None) -> None:
     """Choose the state, the items and the values as a submission would."""
     request = context.change_request
-    plan = plan_rollback(context.past.deployments, to=context.release)
     if plan is None:
         return
     request.restores_id, request.undoes_id = plan.state.after.state_id, plan.undoes

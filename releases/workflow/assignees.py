@@ -18,7 +18,8 @@ from models_registry.inventory.models import InventoryModel
 from releases.approvals.duties.involvement import get_model_involvement
 from releases.evaluation.result import ChangeRequestEvaluation
 from releases.models import ChangeKind, ModelCard
-from releases.reasons import Actor, ApprovalNeed, Blocker, Effect, Notice, Reason, Risk, Wait
+from releases.reasons import Actor, Blocker, Effect, Notice, Reason, Risk, Wait
+from releases.reasons.codes.approval_needs import AWAITED_DECISIONS
 from releases.reasons.explanation import select_causes, select_stops
 from releases.reasons.stored import get_reasons
 from releases.validation.card_reviews import get_card_involvement
@@ -40,7 +41,7 @@ PERMISSIONS: Final[Mapping[str, Permission]] = {
 WAITS_FOR_TIME: Final = frozenset({Wait.SCHEDULED_TIME, Wait.FREEZE, Wait.CLOSED_WINDOW})
 HAS_OWN_SECTION: Final = frozenset(
     {
-        ApprovalNeed.MISSING_APPROVALS,
+        *AWAITED_DECISIONS,
         Wait.PINNED,
         Wait.OVERDUE_REVIEW,
         Wait.RELEASE_TRAIN,

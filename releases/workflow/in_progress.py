@@ -52,7 +52,7 @@ def find_token_approvals(cause: WorkInitiator) -> list[UnfinishedWorkItem]:
         return []
     approval_ids = [
         pk
-        for event in (ReleaseEvent.APPROVED, ReleaseEvent.ENDORSED)
+        for event in (ReleaseEvent.APPROVED, ReleaseEvent.ENDORSED, ReleaseEvent.RISKS_ACCEPTED)
         for pk in get_ids_from_token_events(cause.token, event, "data__approval")
     ]
     rows = (

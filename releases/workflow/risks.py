@@ -1,38 +1,47 @@
 """Store a request's risks, so that the inbox, trains, messages and the API need no further queries."""
 
-from collections.abc import Iterable
+from collections.abc import Sequence
+from datetime import datetime
 
 from django.db.models import Q
 
+from releases.changes.overtaking import find_overtaking_request
 from releases.changes.queue import enqueue_reevaluation
 from releases.contents.request_commits import find_requests_that_may_include, get_added_commits
-from releases.context.change import ChangeContext
+from releases.evaluation.result import ChangeRequestEvaluation
 from releases.models import ChangeRequest, ReleaseItem
 from releases.reasons import Effect, Reason, Risk
-from releases.reasons.stored import get_reasons, replace_reasons
-from releases.rules.risks.discussion import find_open_comments
-from releases.rules.risks.stage import merge_risks
+from releases.reasons.reason import list_findings
+from releases.reasons.stored import WORDING_VERSION, get_reasons, replace_reasons
+from releases.rules.risks.versions import explain_overtaking
 from releases.states import OPEN_STATES
 
 
-def store_risks(change_request: ChangeRequest, risks: Iterable[Reason]) -> None:
-    """Replace the risks of a locked and saved request."""
-    before = change_request.reasons, change_request.risks
-    replace_reasons(change_request, Effect.RISK, risks)
-    if before != (change_request.reasons, change_request.risks):
-        change_request.save(update_fields=["reasons", "risks", "notices"])
+def is_evaluation_due(change_request: ChangeRequest, at: datetime) -> bool:
+    """Return whether an input has changed, or an earlier version stored the reasons."""
+    is_legacy = change_request.blocking_wording != WORDING_VERSION
+    return is_legacy or (change_request.check_again_at or at) <= at
 
 
-def refresh_comment_risks(change_request: ChangeRequest) -> None:
-    """Update the risks from a locked request's own discussion, unless it has started."""
-    if change_request.state in OPEN_STATES:
-        kept = [
-            risk
-            for risk in get_reasons(change_request, Effect.RISK)
-            if not (risk.is_live and risk.code in {Risk.OPEN_QUESTION, Risk.OPEN_OBJECTION})
-        ]
-        comments = find_open_comments(ChangeContext(change_request))
-        store_risks(change_request, merge_risks(kept, comments))
+def has_outdated_risks(evaluation: ChangeRequestEvaluation) -> bool:
+    request = evaluation.context.change_request
+    if is_evaluation_due(request, evaluation.at):
+        return True
+    stored = list_findings(get_reasons(request, Effect.RISK))
+    return bool(evaluation.review.rules) and set(stored) != set(evaluation.findings)
+
+
+def store_overtaking(change_request: ChangeRequest) -> None:
+    """Add the one risk that depends on the request's saved state."""
+    if number := find_overtaking_request(change_request.pk):
+        risks = with_overtaking(get_reasons(change_request, Effect.RISK), number)
+        replace_reasons(change_request, Effect.RISK, risks)
+        change_request.save(update_fields=["reasons", "risks"])
+
+
+def with_overtaking(risks: Sequence[Reason], number: int | None) -> list[Reason]:
+    others = [risk for risk in risks if risk.code != Risk.OVERTAKEN]
+    return [*others, explain_overtaking(number)] if number else others
 
 
 def refresh_related_risks(change_request: ChangeRequest) -> None:

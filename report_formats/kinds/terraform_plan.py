@@ -93,7 +93,11 @@ class InfrastructurePlan(Kind):
     columns = ("Resource", "Change")
     adverse_facts = (
         AdverseFact(
-            "destroys", "Resources to delete or replace", listed_in="destroyed", is_serious=True
+            "destroys",
+            "Resources to delete or replace",
+            listed_in="destroyed",
+            is_serious=True,
+            parts=("delete", "replace"),
         ),
         AdverseFact("forget", "Resources to remove from the state"),
         AdverseFact("drift", "Resources changed outside Terraform"),

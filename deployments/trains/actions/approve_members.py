@@ -1,6 +1,6 @@
 """Approve several members of a train. Each approval is an ordinary one, in its own transaction."""
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 
 from catalog.errors import DomainError, NotFound, NotPermitted
@@ -32,6 +32,7 @@ def approve_members(
     train: ReleaseTrain,
     *,
     statement_digests: Mapping[int, str],
+    risks: Mapping[int, Collection[str] | None] | None = None,
     comment: str = "",
     reauthentication: str = "",
     by: User,
@@ -40,6 +41,7 @@ def approve_members(
 
     Args:
         statement_digests: by change request number, the approval statement that the user reviewed.
+        risks: by change request number, the serious findings that the user was shown.
         reauthentication: the method with which the user just re-authenticated, if any.
 
     Raises:
@@ -55,17 +57,24 @@ def approve_members(
     comment = clean_comment(comment)
     visible = set(train.members.visible_to(by).values_list("change_request", flat=True))
     return [
-        _approve(number, digest, comment, reauthentication, by)
+        _approve(number, digest, (risks or {}).get(number), comment, reauthentication, by)
         if number in visible
         else _not_found(train, number)
         for number, digest in statement_digests.items()
     ]
 
 
-def _approve(number: int, digest: str, comment: str, method: str, user: User) -> ApprovalResult:
+def _approve(
+    number: int, digest: str, risks: Collection[str] | None, comment: str, method: str, user: User
+) -> ApprovalResult:
     try:
         request = approve(
-            number, statement_digest=digest, comment=comment, reauthentication=method, by=user
+            number,
+            statement_digest=digest,
+            risks=risks,
+            comment=comment,
+            reauthentication=method,
+            by=user,
         )
     except DomainError as error:
         if isinstance(error, StaleStatement):  # so that the next review shows the new statement

@@ -5,6 +5,7 @@ from typing import Any
 from rest_framework import serializers
 
 from catalog.api.strict import (
+    BoundedListField,
     StrictCharField,
     StrictDateTimeField,
     StrictIntegerField,
@@ -19,16 +20,8 @@ from deployments.trains.models import (
 )
 from deployments.trains.overview import STAGE_STYLES
 from deployments.trains.states import TrainState
+from releases.api.risks import build_shown_risks_field
 from releases.states import ChangeRequestState
-
-
-class BoundedListField(serializers.ListField):
-    """A list that is rejected for its length before its items are validated."""
-
-    def to_internal_value(self, data: Any) -> list[Any]:
-        if isinstance(data, list) and self.max_length is not None and len(data) > self.max_length:
-            self.fail("max_length", max_length=self.max_length)
-        return super().to_internal_value(data)
 
 
 class TrainReleaseSerializer(StrictSerializer):
@@ -132,6 +125,7 @@ class TrainApprovalSerializer(TrainMemberNumberSerializer):
     """A member and the approval statement that you reviewed."""
 
     statement_digest = StrictCharField(max_length=71)
+    risks = build_shown_risks_field()
 
 
 class TrainApprovalsSerializer(StrictSerializer):

@@ -157,7 +157,10 @@ class ApproveTrainView(TrainEndpoint):
         if len(digests) < len(approvals):
             raise InvalidInput.for_field("approvals", "List each change request only once.")
         fields["reauthentication"] = get_reauthentication_method(request)
-        results = approve_members(train, statement_digests=digests, **fields, by=self.caller)
+        risks = {entry["change_request"]: entry.get("risks") for entry in approvals}
+        results = approve_members(
+            train, statement_digests=digests, risks=risks, **fields, by=self.caller
+        )
         return Response(serializers.TrainApprovalResultsSerializer({"results": results}).data)
 
 

@@ -23,9 +23,11 @@ from deployments.trains.views.trains import BaseTrainPage
 from releases.changes.list_rows import get_approvable_rules, is_listed, summarize_blockers
 from releases.errors import ReauthenticationRequired
 from releases.evaluation.gate_summary import summarize_gates
+from releases.forms.shown_risks import format_shown_findings
 from releases.models import ChangeRequest, GateResult, ReleaseItem
 from releases.reasons import Effect, Reason
-from releases.reasons.stored import get_reasons, render_notices
+from releases.reasons.reason import list_finding_ids
+from releases.reasons.stored import get_reasons, get_unaccepted_risk, render_notices
 from releases.states import ChangeRequestState, GateVerdict
 from releases.workflow.decisions import describe_decision_error
 
@@ -55,6 +57,10 @@ class MemberReview(NamedTuple):
     @property
     def risks(self) -> list[Reason]:
         return get_reasons(self.member.change_request, Effect.RISK)
+
+    @property
+    def shown_findings(self) -> str:
+        return format_shown_findings(list_finding_ids(self.risks))
 
     @property
     def has_serious_risk(self) -> bool:
@@ -124,13 +130,14 @@ class ReviewTrainPage(FormPage, BaseTrainPage):
         required = {e.requirement for e in errors if isinstance(e, ReauthenticationRequired)}
         failed = [result.change_request for result in results if not result.approved]
         digests = [("statement_digests", f"{n} {fields['statement_digests'][n]}") for n in failed]
+        risks = [(f"risks_{n}", self.request.POST.get(f"risks_{n}", "")) for n in failed]
         for requirement in (ReauthenticationRequirement.PASSKEY, ReauthenticationRequirement.ANY):
             if requirement in required and (
                 response := suspend_form(
                     self.request,
                     requirement,
                     purpose=f"approve {join_with_and([f'CR-{number}' for number in failed])}",
-                    fields=[*digests, ("comment", fields["comment"])],
+                    fields=[*digests, *risks, ("comment", fields["comment"])],
                 )
             ):
                 return response
@@ -157,6 +164,8 @@ def _build_review(member: TrainMember, user: User, shared_notices: list[str]) ->
     can_approve = is_awaiting and user.pk in request.waiting_for and not can_confirm
     if can_confirm:
         note = f"You cannot approve {request.label}. Open it to endorse the work of the others."
+    elif can_approve and (reason := get_unaccepted_risk(request)):
+        note = reason.message
     elif can_approve:
         rules = " or ".join(get_approvable_rules(request.rules, user))
         note = f"Your approval counts toward {rules}." if rules else ""

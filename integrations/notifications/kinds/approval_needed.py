@@ -3,6 +3,7 @@
 from collections.abc import Collection
 from datetime import timedelta
 from typing import Final
+from zlib import crc32
 
 from integrations.notifications.kind import ChangeRequestNotification, explain_reasons
 from integrations.notifications.message import EventContext
@@ -11,7 +12,7 @@ from releases.changes.list_rows import summarize_blockers
 from releases.models import ChangeKind, ChangeRequest
 from releases.reasons import Effect
 from releases.reasons.explanation import select_stops
-from releases.reasons.stored import get_reasons, render_notices
+from releases.reasons.stored import get_reasons, get_unaccepted_risk, render_notices
 from releases.states import ChangeRequestState
 
 
@@ -32,8 +33,11 @@ class ApprovalNeededNotification(ChangeRequestNotification):
         return set(context.request.waiting_for) if context.request else set()
 
     def get_dedup_key(self, context: EventContext) -> str:
-        """Deduplicate per change request, so that new evidence does not notify approvers again."""
-        return context.subject
+        """New evidence does not notify approvers again, unless the request waits for its risks."""
+        reason = get_unaccepted_risk(context.request) if context.request else None
+        if reason is None:
+            return context.subject
+        return f"{context.subject}/{crc32(''.join(reason.params['finding_ids']).encode()):08x}"
 
     def get_reminder_delay(self) -> timedelta:
         return timedelta(days=1)
@@ -46,6 +50,8 @@ class ApprovalNeededNotification(ChangeRequestNotification):
         return user_id is None or user_id in request.waiting_for
 
     def get_headline(self, request: ChangeRequest) -> str:
+        if get_unaccepted_risk(request):
+            return f"has a new serious risk for {request.environment.name}"
         return f"needs approval for {request.environment.name}"
 
     def get_body(self, context: EventContext, request: ChangeRequest) -> str:

@@ -22,10 +22,14 @@ class Objection(NamedTuple):
     commit: str
 
 
+def find_disputable_commits(context: "ChangeContext") -> set[str]:
+    return find_incoming_commits(context) | {row["id"] for row in context.values_history.commits}
+
+
 def load_objections(context: "ChangeContext") -> list[Objection]:
-    """Return those whose commit was not deployed with approval since. One query if there are none."""
-    commits = find_incoming_commits(context) | {row["id"] for row in context.values_history.commits}
-    if not commits:
+    """Return those whose commit was not deployed with approval since."""
+    commits = find_disputable_commits(context)
+    if not (commits and context.past.disputes.has_objections):
         return []
     number = context.change_request.pk
     comments = _load_comments(context.environment.pk, sorted(commits))
@@ -76,6 +80,10 @@ def _load_built_commits(
 
 @compiled_query("written_by", "change_request")
 def _load_comments(environment_id: int, commits: list[str]) -> QuerySet[Comment]:
+    return select_objections(environment_id, commits)
+
+
+def select_objections(environment_id: int, commits: list[str]) -> QuerySet[Comment]:
     requests = ChangeRequest.objects.filter(
         find_requests_with_commits(commits), environment=environment_id
     )

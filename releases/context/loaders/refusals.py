@@ -96,9 +96,9 @@ def find_builds(
 
 
 def _find_in_requests(context: "ChangeContext", commits: Collection[str]) -> Iterator[Refusal]:
-    added = dict(_load_refused_requests(context.environment.pk, sorted(commits)))
-    if not added:
+    if not context.past.disputes.has_refused_requests:
         return
+    added = dict(_load_refused_requests(context.environment.pk, sorted(commits)))
     versions = ArtifactVersion.objects.filter(releases__change_requests__in=added)
     rows = context.past.requests.of(versions.select_related("artifact"))
     with_content = {row.number for row in rows if row.was_rejected()}
@@ -132,7 +132,7 @@ def _get_added_commits(context: "ChangeContext", version: ArtifactVersion) -> se
 
 def _find_quarantines(context: "ChangeContext", commits: Collection[str]) -> Iterator[Refusal]:
     """Removed ones count too: only the removal's effect on that digest is reviewed."""
-    times: dict[str, datetime] = dict(_load_quarantine_times(context.project.pk))
+    times = dict(context.past.quarantine_times)
     if not times:
         return
     items = ReleaseItem.objects.filter(release__content_digest__in=times)
@@ -156,6 +156,10 @@ def _load_builds(artifacts: list[int], commits: list[str]) -> QuerySet[ArtifactV
 
 @compiled_values
 def _load_refused_requests(environment_id: int, commits: list[str]) -> QuerySet[Any, Any]:
+    return select_refused_requests(environment_id, commits)
+
+
+def select_refused_requests(environment_id: int, commits: list[str]) -> QuerySet[Any, Any]:
     """Select the number and the added commits of rejected and rolled back requests."""
     requests = ChangeRequest.objects.annotate(added=AddedCommits()).filter(
         Q(state=ChangeRequestState.REJECTED)
@@ -171,6 +175,6 @@ def _load_refused_requests(environment_id: int, commits: list[str]) -> QuerySet[
 
 
 @compiled_values
-def _load_quarantine_times(project_id: int) -> QuerySet[Bar, Any]:
+def load_quarantine_times(project_id: int) -> QuerySet[Bar, Any]:
     quarantines = Bar.objects.applying_to(project_id).order_by("barred_at")
     return quarantines.values_list("digest", "barred_at")

@@ -11,6 +11,13 @@ class ApprovalNeed(ReasonCode):
     """The request needs an approver. A standard change or a rollback loses its exemption."""
 
     MISSING_APPROVALS = "missing_approvals", "An approval rule is not met yet.", *_REVIEW
+    UNACCEPTED_RISK = (
+        "unaccepted_risk",
+        "No approval covers a serious risk.",
+        Actor.APPROVER,
+        "Review the risks, then accept them or reject the request.",
+    )
+    SERIOUS_RISK = "serious_risk", "It introduces a serious risk.", *_REVIEW
     ALWAYS_REVIEWED = (
         "always_reviewed",
         "A policy or baseline requires approval for every change.",
@@ -80,3 +87,7 @@ class ApprovalNeed(ReasonCode):
     @property
     def effect(self) -> Effect:
         return Effect.APPROVAL
+
+
+AWAITED_DECISIONS: Final = (ApprovalNeed.MISSING_APPROVALS, ApprovalNeed.UNACCEPTED_RISK)
+"""What a request that awaits approval waits for. The other codes say why it must."""

@@ -15,7 +15,7 @@ _COMPARE: Final = (Actor.APPROVER, "Read the model comparison before you approve
 
 
 class Risk(ReasonCode):
-    """Approvers should weigh it, whatever the policy requires. It does not block the request."""
+    """Approvers see it under every policy. A person must accept a serious one that the change introduces."""
 
     FAILED_REPORT = (
         "failed_report",
@@ -57,6 +57,22 @@ class Risk(ReasonCode):
         *_READ_REPORT,
     )
     VULNERABILITY = "vulnerability", "A scan found vulnerabilities.", *_READ_SCANS
+    MALWARE = (
+        "malware",
+        "An advisory feed lists a package as malware.",
+        Actor.REQUESTER,
+        "Remove the package, and build again.",
+    )
+    KNOWN_EXPLOITED = (
+        "known_exploited",
+        "An advisory feed lists a vulnerability in a package as known exploited.",
+        *_READ_SCANS,
+    )
+    REPLACED_SBOM = (
+        "replaced_sbom",
+        "A person replaced an SBOM from CI, so the advisory feeds may miss packages.",
+        *_READ_REPORT,
+    )
     SUPPRESSED_VULNERABILITY = (
         "suppressed_vulnerability",
         "A VEX statement or waiver covers a critical or high vulnerability.",

@@ -15,33 +15,21 @@ from releases.policy.baselines.effective import EffectivePolicy
 from releases.reasons import ApprovalNeed, Reason
 from releases.rules.failed_reports import find_failed_reports
 from releases.rules.gates.gate_finding import GateFinding
-from releases.rules.returning_content import find_refused_commits, find_regrouped_releases
-from releases.rules.risks.target import find_side_effects
-from releases.rules.rollback_effects import find_overwritten_changes
 from releases.states import ChangeRequestState, GateVerdict
 
 
 def find_content_reasons(context: ChangeContext, gates: Sequence[GateFinding]) -> Iterator[Reason]:
-    """Yield what the content's history, its reports and its effect hold against approval-free paths."""
+    """Yield why the content does not qualify for an approval-free path, even without a new risk."""
     request, is_protected = context.change_request, context.environment.protected
-    if not has_approval_free_path(context.effective, request.kind):
-        return
     if is_protected:
         yield from _find_unread_failures(context, gates)
         yield from _find_unseen_claims(context, () if context.restored else gates)
     if context.restored is None and not request.is_report_only:
         numbers = {row.number for row in find_repeated_report_only(context.steps)}
         yield from map(explain_never_approved, sorted(numbers, reverse=True))
-    yield from find_regrouped_releases(
-        context, None if is_protected else context.gates.evidence_kinds
-    )
     if request.kind != ChangeKind.PROMOTION:  # standard changes have stricter rules
         yield from _find_standing_rejections(context)
         yield from _find_rejected_values(context)
-    yield from find_overwritten_changes(context)
-    yield from find_refused_commits(context)
-    if request.kind != ChangeKind.EMERGENCY:
-        yield from find_side_effects(context)
 
 
 def explain_never_approved(number: int) -> Reason:

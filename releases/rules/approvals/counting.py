@@ -22,6 +22,8 @@ class ApprovalCount(NamedTuple):
     """The approvals and confirmations of this exact statement by users who are still eligible."""
     contributors: Mapping[int, bool]
     """The involved accounts, without their delegates → whether they may approve under cross review."""
+    former_approvers: frozenset[int] = frozenset()
+    """The users whose approval stays valid, but who could not give it now, because of a delegation."""
 
 
 def count_approvals(
@@ -41,7 +43,8 @@ def count_approvals(
         return ApprovalCount(None, ReviewProgress(), (), contributors)
     current = _get_current_decisions(context.decisions, digest, policy, context.at)
     rules = policy.approvals or context.policy.approvals  # they may still reject an exempt change
-    approvers = find_approvers(people.get_members(rules), rules, excluded, current, context.at)
+    members = people.get_members(rules)
+    approvers = find_approvers(members, rules, excluded, current, context.at)
     review = approvers.start_review(policy, needs_two_people=gates.needs_two_people)
     valid = [
         row
@@ -50,7 +53,17 @@ def count_approvals(
         and (row.person_id in review.endorsers) == (row.decision == ApprovalDecision.ENDORSED)
     ]
     review = review.with_reviewers({row.person_id for row in valid})
-    return ApprovalCount(approvers, review, tuple(valid), contributors)
+    today = find_approvers(members, rules, excluded, (), context.at) if valid else approvers
+    former = frozenset(pk for pk in review.reviewers if _has_lost_eligibility(pk, approvers, today))
+    return ApprovalCount(approvers, review, tuple(valid), contributors, former)
+
+
+def _has_lost_eligibility(person: int, then: EligibleApprovers, now: EligibleApprovers) -> bool:
+    if not any(person in holders for holders in now.holders.values()):
+        return True
+    if person in now.excluded and person not in then.excluded:
+        return True
+    return any(person in group - then.authors[author] for author, group in now.authors.items())
 
 
 def _get_current_decisions(

@@ -1,6 +1,6 @@
 """The approvals that a change request still lacks, and who cannot give them."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from typing import Final
 
 from catalog.access.involvement import InvolvementDetail
@@ -40,7 +40,7 @@ def find_missing_approvals(
                 title=rule.title or rule.name,
                 given=given,
                 required=required,
-            ).with_users(_get_names(approvers, needed & rule.eligible))
+            ).with_users(approvers.get_names(needed & rule.eligible))
 
 
 def find_ineligible_users(approvers: EligibleApprovers, review: ReviewProgress) -> Iterator[Reason]:
@@ -50,9 +50,4 @@ def find_ineligible_users(approvers: EligibleApprovers, review: ReviewProgress) 
         if pk in members and isinstance(why, InvolvementDetail):
             code = CODES[why.code]
             reason = code("{users} cannot approve. {cause}", cause=code.meaning)
-            yield reason.with_users(_get_names(approvers, [pk]))
-
-
-def _get_names(approvers: EligibleApprovers, ids: Iterable[int]) -> dict[int, str]:
-    names = sorted((approvers.people[pk].display_name, pk) for pk in ids)
-    return {pk: name for name, pk in names}
+            yield reason.with_users(approvers.get_names([pk]))

@@ -8,16 +8,23 @@ from catalog.access.involvement import InvolvementDetail
 from releases.approvals.duties.involvement import ChangeInvolvement
 from releases.approvals.eligibility import find_approvers
 from releases.context.change import ChangeContext
-from releases.models import ChangeKind
+from releases.models import ChangeKind, ChangeRequest
 from releases.policy.document import ApprovalRule, Policy
 from releases.policy.standard_change_result import StandardChangeResult
-from releases.reasons import ApprovalNeed, Effect, Ineligibility, Reason
-from releases.rules.approvals.approval_free import explain_never_approved, find_content_reasons
+from releases.reasons import ApprovalNeed, Effect, Ineligibility, Reason, Risk
+from releases.rules.approvals.approval_free import (
+    explain_never_approved,
+    find_content_reasons,
+    has_approval_free_path,
+)
 from releases.rules.approvals.selection import select_approval_rules
 from releases.rules.approvals.self_service import find_self_service
 from releases.rules.gates.stage import GateCheck
 from releases.rules.returning_content import find_location_problems
+from releases.rules.risks.classification import needs_approver
+from releases.rules.risks.stage import ChangeRisks
 from releases.rules.rollback_effects import find_rolled_back_state
+from releases.states import APPROVED_STATES, OPEN_STATES, ChangeRequestState
 
 _INDEPENDENT_REVIEW: Final = ApprovalRule(
     "independent-review", 1, title="Independent review", matches_anyone=True
@@ -33,11 +40,11 @@ class ApprovalRequirement(NamedTuple):
     policy: Policy | None
     """With the approval rules that apply."""
     involvement: ChangeInvolvement
+    risks: ChangeRisks
     standard: StandardChangeResult | None = None
     """Whether this is a standard change; None if the policy defines none."""
     objections: Sequence[Reason] = ()
     """Why the change has no approval-free path, whatever the policy allows."""
-    self_service: Sequence[Reason] = ()
 
     @property
     def reasons(self) -> list[Reason]:
@@ -53,13 +60,11 @@ class ApprovalRequirement(NamedTuple):
 
 def determine_requirement(context: ChangeContext, gates: GateCheck) -> ApprovalRequirement:
     if context.policy is None:
-        return ApprovalRequirement(None, gates.involvement)
+        return ApprovalRequirement(None, gates.involvement, ChangeRisks(context, (), ()))
     self_service = find_self_service(context, gates)
     lifters = [pk for act in self_service if act.is_serious for pk in act.user_ids]
-    objections = [
-        reason.with_effect(Effect.APPROVAL) for reason in _find_objections(context, gates, lifters)
-    ]
-    policy, standard = select_approval_rules(context, context.policy, gates.findings, objections)
+    risks = ChangeRisks(context, gates.findings, self_service)
+    policy, standard, objections = _select_rules(context, context.policy, gates, risks, lifters)
     is_lifted_alone = lifters and context.environment.protected
     needs_anyone = gates.needs_two_people or context.restored_unapproved or is_lifted_alone
     if (needs_anyone or _needs_approver_to_return(context)) and not policy.approvals:
@@ -68,7 +73,63 @@ def determine_requirement(context: ChangeContext, gates: GateCheck) -> ApprovalR
     if gates.needs_two_people and _has_one_candidate(context, policy, involvement):
         second = replace(_INDEPENDENT_REVIEW, name="second person")
         policy = replace(policy, approvals=(*policy.approvals, second))
-    return ApprovalRequirement(policy, involvement, standard, objections, self_service)
+    return ApprovalRequirement(policy, involvement, risks, standard, objections)
+
+
+def _select_rules(
+    context: ChangeContext,
+    policy: Policy,
+    gates: GateCheck,
+    risks: ChangeRisks,
+    lifters: Sequence[int],
+) -> tuple[Policy, StandardChangeResult | None, list[Reason]]:
+    """Return the rules that apply, the classification, and why the change has no approval-free path."""
+
+    def select(*reasons: Reason) -> tuple[Policy, StandardChangeResult | None, list[Reason]]:
+        objections = list(dict.fromkeys(row.with_effect(Effect.APPROVAL) for row in reasons))
+        return *select_approval_rules(context, policy, gates.findings, objections), objections
+
+    request = context.change_request
+    objections = list(_find_objections(context, gates, lifters))
+    if not has_approval_free_path(context.effective, request.kind):
+        return select(*objections)
+    if _is_running(request) and _has_stored_rules(request, select(*objections)[0]):
+        return select(*objections)
+    serious = [risk for risk in risks.introduced if needs_approver(risk, context.kind)]
+    objections = [
+        *find_content_reasons(context, gates.findings),
+        *filter(_restores_all_rules, serious),
+        *objections,
+    ]
+    selection = select(*objections)
+    if selection[0].approvals or not serious or _is_cleared_without_approval(request):
+        return selection
+    return select(*objections, ApprovalNeed.SERIOUS_RISK())
+
+
+def _restores_all_rules(risk: Reason) -> bool:
+    """For the other risks, the approver of a conditional rule or a baseline is enough.
+
+    A self-service risk names a person, so the statement has ``LIFTED_BLOCK`` instead.
+    """
+    return needs_approver(risk, ChangeKind.ROLLBACK) and risk.code != Risk.SELF_SERVICE
+
+
+def _is_running(request: ChangeRequest) -> bool:
+    """A request for a manual target starts before anyone deploys it."""
+    awaits_deployer = request.state == ChangeRequestState.DEPLOYING and request.check_again_at
+    return request.state not in OPEN_STATES and not awaits_deployer
+
+
+def _has_stored_rules(request: ChangeRequest, policy: Policy) -> bool:
+    return {rule["name"] for rule in request.rules} == {rule.name for rule in policy.approvals}
+
+
+def _is_cleared_without_approval(request: ChangeRequest) -> bool:
+    """Later risks stop neither a started deployment nor approved recovery."""
+    is_approved_recovery = request.kind != ChangeKind.PROMOTION and request.state in APPROVED_STATES
+    has_started = request.state not in OPEN_STATES
+    return (has_started or is_approved_recovery) and not (request.rules or request.report_only)
 
 
 def _needs_approver_to_return(context: ChangeContext) -> bool:
@@ -96,7 +157,6 @@ def _has_one_candidate(
 def _find_objections(
     context: ChangeContext, gates: GateCheck, lifters: Sequence[int]
 ) -> Iterator[Reason]:
-    yield from find_content_reasons(context, gates.findings)
     yield from find_location_problems(context)
     yield from find_rolled_back_state(context)
     if context.target.runs_new_commit:

@@ -22,7 +22,8 @@ def find_self_service(context: ChangeContext, gates: GateCheck) -> list[Reason]:
     blocks = [*_find_lifted_blocks(context, gates), *_find_manual_evidence(context, gates.findings)]
     acts = [
         _explain(block.lifted_by, _describe(context, block)).serious(
-            when=block.kind not in {BlockKind.RESTRICTION, BlockKind.PREREQUISITE}
+            when=block.kind not in {BlockKind.RESTRICTION, BlockKind.PREREQUISITE},
+            since=block.lifted_at,
         )
         for block in _drop_settled(context, blocks)
     ]

@@ -7,12 +7,13 @@ from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 
 from catalog.models import ArtifactVersion
+from releases.context.change import ChangeContext
 from releases.evidence.current_reports import NO_REPORTS, CurrentReports
 from releases.gates import GateOutcome
 from releases.gates.gate import Gate
 from releases.gates.measurements import ReplacedFailure
 from releases.gates.violations import UNLISTED_FINDINGS_MARKER, Violations, fingerprint
-from releases.models import Evidence, ReleaseItem, Waiver
+from releases.models import Evidence, GateResult, ReleaseItem, Waiver
 from releases.reasons import Blocker, Reason
 from releases.states import GateVerdict
 
@@ -127,3 +128,26 @@ class GateFinding(NamedTuple):
                 "until": until,
             }
         return entry
+
+
+def build_gate_results(context: ChangeContext, findings: Sequence[GateFinding]) -> list[GateResult]:
+    """Return the findings as unsaved rows."""
+    return [
+        GateResult(
+            change_request=context.change_request,
+            position=position,
+            name=finding.gate,
+            item=finding.item,
+            outcome=finding.outcome.outcome,
+            applicable=finding.outcome.applicable,
+            detail=finding.outcome.description,
+            satisfied_by=finding.outcome.satisfied_by,
+            evidence=finding.evidence,
+            reports=[*finding.reports.summarize(), *finding.vex_reports.summarize_vex()],
+            waiver=finding.waiver,
+            manual_uploaders=sorted(finding.uploaders),
+            params=dict(finding.params),
+            evaluated_at=context.at,
+        )
+        for position, finding in enumerate(findings)
+    ]

@@ -4,33 +4,94 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from releases.context.change import ChangeContext
-from releases.context.reports import FAILED_OUTCOMES
+from releases.context.reports import FAILED_OUTCOMES, SubjectReports
 from releases.evidence.current_reports import get_effective_results
 from releases.evidence.related_reports import exclude_rerun_reports
 from releases.models import Evidence
 from releases.reasons import Reason, Risk
+from releases.reasons.findings import RiskFinding
+from releases.reasons.reason import list_findings
 from releases.rules.failed_reports import Replacement, check_successors
+from releases.rules.gates.gate_finding import GateFinding
+from releases.rules.risks.report_findings import identify_adverse_fact
+from releases.rules.risks.tolerance import (
+    EXPLOITED,
+    find_readers,
+    find_tolerated_findings,
+    find_tolerating_gates,
+    find_undecided,
+    reads_any,
+)
 from report_formats.discovery import get_evidence_kind
+from report_formats.kind import AdverseFact
 
 MAX_LISTED: Final = 5
 
 
-def find_adverse_facts(context: ChangeContext) -> Iterator[Reason]:
-    """Yield a risk for each report about changed content, whatever the gates say."""
+def find_adverse_facts(context: ChangeContext, gates: Sequence[GateFinding]) -> Iterator[Reason]:
+    """Yield a risk for each report about the change, whatever the gates say."""
     risks = [
-        risk
-        for subject in context.reports.adverse
-        if subject.is_changed
-        for report, replacement in _find_reports_in_effect(subject.reports)
-        if (risk := _build_risk(report, replacement))
+        risk for row in context.reports.adverse for risk in _find_in_subject(context, gates, row)
     ]
-    risks.sort(key=lambda risk: not risk.is_serious)
+    risks.sort(key=lambda risk: (not risk.is_serious, not risk.findings))
     yield from risks[:MAX_LISTED]
     if others := risks[MAX_LISTED:]:
         more = Risk.ADVERSE_FACT(
             "{count} more {count:plural report has,reports have} problems.", count=len(others)
+        ).with_link("#cr-reports", "View reports")
+        yield more.serious(list_findings(others), when=others[0].is_serious)
+
+
+def _find_in_subject(
+    context: ChangeContext, gates: Sequence[GateFinding], subject: SubjectReports
+) -> Iterator[Reason]:
+    """A new plan describes the change even if its item's digest stays."""
+    for report, replacement in _find_reports_in_effect(subject.reports):
+        if not (texts := _describe_facts(report)):
+            continue
+        risk = Risk.ADVERSE_FACT(
+            "{facts} ({kind} for {subject}{note}).",
+            facts=". ".join(texts.values()),
+            kind=get_evidence_kind(report.kind).report,
+            subject=report.artifact_version or f"release {report.release}",
+            note=f", replaced by {replacement}" if replacement else "",
+            report=report.pk,
+        ).with_link(report.get_absolute_url(), "View report")
+        is_settled = replacement == Replacement.OTHER_PATH or _was_deployed(
+            context, subject, report
         )
-        yield more.with_link("#cr-reports", "View reports").serious(when=others[0].is_serious)
+        serious = [] if is_settled else [fact for fact in texts if fact.is_serious]
+        findings = [
+            row for fact in serious for row in _find_undecided(context, gates, report, fact)
+        ]
+        if subject.is_changed or findings:
+            yield risk.serious(findings, when=bool(findings))
+
+
+def _was_deployed(context: ChangeContext, subject: SubjectReports, report: Evidence) -> bool:
+    """Return whether its content runs, and was deployed when the report existed already."""
+    return all(
+        not step.changes_content
+        and any(row.since and report.added_at < row.since for row in step.present)
+        for step in context.steps
+        if subject.version in {None, step.to}
+    )
+
+
+def _find_undecided(
+    context: ChangeContext, gates: Sequence[GateFinding], report: Evidence, fact: AdverseFact
+) -> list[RiskFinding]:
+    if fact.name == EXPLOITED:
+        known = context.exposure.vulnerabilities
+        if rows := [row for row in known if row.report_id == report.pk and not row.is_from_feed]:
+            return find_undecided(rows, find_tolerated_findings(context, gates), {EXPLOITED})
+    readers = find_tolerating_gates(context, find_readers(gates, report.pk))
+    parts = [name for name in fact.parts if report.facts.get(name)] or [fact.name]
+    is_tolerated = all(
+        any(reads_any(gate, {part, fact.name, fact.listed_in}) for gate in readers)
+        for part in parts
+    )
+    return [] if is_tolerated else identify_adverse_fact(report, fact)
 
 
 def _find_reports_in_effect(
@@ -41,27 +102,13 @@ def _find_reports_in_effect(
     for row in exclude_rerun_reports([row for row in reports if not row.replaced_by_id], []):
         yield row, None
     for row in reports:
-        if (risk := _build_risk(row)) and risk.is_serious:
+        if any(fact.is_serious for fact in _describe_facts(row)):
             yield from check_successors(row, by_id)
 
 
-def _build_risk(report: Evidence, replacement: Replacement | None = None) -> Reason | None:
+def _describe_facts(report: Evidence) -> dict[AdverseFact, str]:
+    """A failed report is a risk already, so only its serious facts are added."""
     kind, results = get_evidence_kind(report.kind), get_effective_results(report)
-    # A failed report is a risk already, so only serious facts are added.
     has_failed = results.outcome in FAILED_OUTCOMES
     facts = [fact for fact in kind.adverse_facts if fact.is_serious or not has_failed]
-    texts = {fact: text for fact in facts if (text := fact.describe(results.facts))}
-    if not texts:
-        return None
-    subject = report.artifact_version or f"release {report.release}"
-    note = f", replaced by {replacement}" if replacement else ""
-    is_serious = replacement != Replacement.OTHER_PATH and any(fact.is_serious for fact in texts)
-    risk = Risk.ADVERSE_FACT(
-        "{facts} ({kind} for {subject}{note}).",
-        facts=". ".join(texts.values()),
-        kind=kind.report,
-        subject=subject,
-        note=note,
-        report=report.pk,
-    )
-    return risk.with_link(report.get_absolute_url(), "View report").serious(when=is_serious)
+    return {fact: text for fact in facts if (text := fact.describe(results.facts))}

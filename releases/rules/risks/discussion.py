@@ -3,8 +3,9 @@
 from collections.abc import Iterator
 
 from releases.context.change import ChangeContext
-from releases.models import CommentKind
+from releases.models import Comment, CommentKind
 from releases.reasons import Reason, Risk
+from releases.reasons.findings import RiskFinding
 
 
 def find_unmet_conditions(context: ChangeContext) -> Iterator[Reason]:
@@ -26,4 +27,10 @@ def find_open_comments(context: ChangeContext) -> Iterator[Reason]:
         users = sorted((row.written_by for row in requests), key=lambda user: user.display_name)
         names = {user.pk: user.display_name for user in users}
         risk = Risk.OPEN_OBJECTION("{users} requested changes.").with_users(names)
-        yield risk.with_link(f"#comment-{requests[0].pk}", "View discussion").serious()
+        risk = risk.with_link(f"#comment-{requests[0].pk}", "View discussion")
+        yield risk.serious(map(identify_objection, requests))
+
+
+def identify_objection(comment: Comment) -> RiskFinding:
+    label = f"a request for changes in CR-{comment.change_request_id}"
+    return RiskFinding.of(Risk.OPEN_OBJECTION, comment.pk, label=label, since=comment.written_at)

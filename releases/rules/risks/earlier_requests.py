@@ -16,6 +16,8 @@ from releases.contents.earlier_requests import ADVERSE_OUTCOME_STATES, EarlierRe
 from releases.context.change import ChangeContext
 from releases.models import Approval, ChangeKind, Comment
 from releases.reasons import Reason, Risk
+from releases.reasons.findings import RiskFinding
+from releases.rules.risks.discussion import identify_objection
 from releases.states import FINAL_STATES, ChangeRequestState
 
 MAX_QUOTE_LENGTH: Final = 200
@@ -24,10 +26,10 @@ MAX_QUOTE_LENGTH: Final = 200
 def find_in_earlier_requests(context: ChangeContext) -> Iterator[Reason]:
     """Yield the risks, newest first."""
     subjects: dict[int, str] = {}
-    states: dict[int, str] = {}
+    requests: dict[int, EarlierRequest] = {}
     for row, name in _find_requests(context):
         subjects[row.number] = name if subjects.get(row.number, name) == name else "this change"
-        states[row.number] = row.state
+        requests[row.number] = row
     rejections, comments = context.past.get_objections(subjects)
     objections = {row.comment: f"commit {row.commit[:8]}" for row in context.past.commit_objections}
     objections |= {row: subjects[row.change_request_id] for row in comments}
@@ -38,34 +40,44 @@ def find_in_earlier_requests(context: ChangeContext) -> Iterator[Reason]:
     yield from sorted(map(_link, risks), key=lambda risk: -risk.params["change_request"])
     unsuccessful = set(ADVERSE_OUTCOME_STATES) - {ChangeRequestState.REJECTED}
     if failed := sorted(
-        (pk for pk, state in states.items() if state in unsuccessful), reverse=True
+        (pk for pk, row in requests.items() if row.state in unsuccessful), reverse=True
     ):
         risk = Risk.FAILED_ATTEMPT(
             "An earlier deployment of {subject} went wrong: {attempts}.",
             subject=subjects[failed[0]],
-            attempts=[f"CR-{pk} ({states[pk].replace('_', ' ')})" for pk in failed],
+            attempts=[f"CR-{pk} ({requests[pk].state.replace('_', ' ')})" for pk in failed],
             change_request=failed[0],
         )
-        yield _link(risk)
+        yield _link(risk).serious(
+            RiskFinding.of(
+                risk.code, pk, label=f"the outcome of CR-{pk}", since=requests[pk].state_since
+            )
+            for pk in failed
+        )
 
 
 def _quote_rejection(rejection: Approval, subject: str) -> Reason:
-    return Risk.EARLIER_REJECTION(
+    risk = Risk.EARLIER_REJECTION(
         "{users} rejected {subject} in CR-{change_request}: “{quote}”",
         subject=subject,
         change_request=rejection.change_request_id,
         quote=_shorten(rejection.comment),
     ).with_users({rejection.person.pk: rejection.person.display_name})
+    label = f"the rejection of CR-{rejection.change_request_id}"
+    return risk.serious(
+        [RiskFinding.of(risk.code, rejection.pk, label=label, since=rejection.given_at)]
+    )
 
 
 def _quote_objection(comment: Comment, subject: str) -> Reason:
-    return Risk.OPEN_OBJECTION(
+    risk = Risk.OPEN_OBJECTION(
         "{users} requested changes to {subject} in CR-{change_request}: “{quote}”",
         subject=subject,
         change_request=comment.change_request_id,
         comment=comment.pk,
         quote=_shorten(comment.text),
     ).with_users({comment.written_by_id: comment.written_by.display_name})
+    return risk.serious([identify_objection(comment)])
 
 
 def _shorten(text: str) -> str:
@@ -74,7 +86,7 @@ def _shorten(text: str) -> str:
 
 def _link(risk: Reason) -> Reason:
     number = risk.params["change_request"]
-    return risk.with_link(get_change_request_url(number), f"View CR-{number}").serious()
+    return risk.with_link(get_change_request_url(number), f"View CR-{number}")
 
 
 def _find_requests(context: ChangeContext) -> Iterator[tuple[EarlierRequest, str]]:

@@ -8,12 +8,17 @@ from typing import Final
 
 from catalog.models import ArtifactKind, ArtifactVersion
 from releases.context.change import ChangeContext
+from releases.context.reports import FAILED_OUTCOMES
 from releases.gates.comparison import format_decimal
 from releases.models import Evidence
 from releases.reasons import Reason, Risk
-from releases.rules.failed_reports import find_failed_reports
+from releases.reasons.findings import RiskFinding
+from releases.reasons.reason import list_findings
+from releases.rules.failed_reports import FailedReport, find_failed_reports
 from releases.rules.gates.gate_finding import KNOWN_AUTHORS_GATE, GateFinding
 from releases.rules.gates.manifest_gates import reads_manifest_diff
+from releases.rules.risks.report_findings import identify_failures
+from releases.rules.risks.tolerance import find_tolerating_gates, reads_any
 from releases.states import GateVerdict
 from report_formats.discovery import get_evidence_kind
 from report_formats.outcomes import EvidenceOutcome
@@ -42,14 +47,40 @@ def find_unblocked_failures(
             is_deployed=is_deployed,
             is_summary=is_named,
         )
-        risks.append(
-            risk.with_link(report.get_absolute_url(), "View report").serious(when=not is_minor)
-        )
-    risks.sort(key=lambda risk: not risk.is_serious)
+        risk = risk.with_link(report.get_absolute_url(), "View report")
+        findings = [] if is_named else _find_undecided(context, failure)
+        risks.append(risk.serious(findings, when=bool(findings) or not is_minor))
+    risks.sort(key=lambda risk: (not risk.is_serious, not risk.findings))
     yield from risks[:MAX_FAILED_REPORTS]
     if count := len(risks[MAX_FAILED_REPORTS:]):
         more = Risk.FAILED_REPORT("{count} more report{count:plural} failed.", count=count)
-        yield more.with_link("#cr-reports", "View reports")
+        findings = list_findings(risks[MAX_FAILED_REPORTS:])
+        yield more.with_link("#cr-reports", "View reports").serious(findings, when=bool(findings))
+
+
+def _find_undecided(context: ChangeContext, failure: FailedReport) -> list[RiskFinding]:
+    """Return the failures that no gate has decided, and that the deployed content does not have."""
+    if not (context.changed and failure.still_counts(unless=())) or _is_decided(context, failure):
+        return []
+    running = {
+        finding
+        for report in context.exposure.deployed_reports
+        if report.kind == failure.report.kind and report.outcome in FAILED_OUTCOMES
+        for finding in identify_failures(report)
+    }
+    # An item's own scan names its vulnerabilities in other risks.
+    findings = identify_failures(failure.report, with_flaws=not failure.is_own)
+    return [finding for finding in findings if finding not in running]
+
+
+def _is_decided(context: ChangeContext, failure: FailedReport) -> bool:
+    """A gate on a scan's vulnerabilities says nothing about the secrets that it found."""
+    if failure.verdicts != {GateVerdict.PASS}:
+        return bool(failure.verdicts)
+    gates = find_tolerating_gates(context, failure.gates)
+    if failure.report.facts.get("secrets"):
+        return any(reads_any(gate, {"secrets"}) for gate in gates)
+    return bool(gates)
 
 
 def _has_only_findings(report: Evidence) -> bool:
@@ -58,7 +89,7 @@ def _has_only_findings(report: Evidence) -> bool:
     return is_scan and report.outcome == EvidenceOutcome.FAIL and not report.facts.get("secrets")
 
 
-def find_replaced_metrics(gates: Sequence[GateFinding]) -> list[Reason]:
+def find_replaced_metrics(context: ChangeContext, gates: Sequence[GateFinding]) -> list[Reason]:
     risks = (
         Risk.REPLACED_METRIC(
             "{version}: {metric} is {value}, replacing {earlier}, with which the gate {gate} fails.",
@@ -67,7 +98,7 @@ def find_replaced_metrics(gates: Sequence[GateFinding]) -> list[Reason]:
             value=format_decimal(row.value),
             earlier=format_decimal(earlier),
             gate=gate.gate,
-        ).serious()
+        ).serious(None if gate.item.artifact_version in context.changed else ())
         for gate in gates
         for row, earlier, champion in gate.replaced_failures
         if gate.item and row.value is not None
@@ -94,7 +125,7 @@ def find_unchecked_items(
 
 
 def find_waived_gates(context: ChangeContext, gates: Sequence[GateFinding]) -> Iterator[Reason]:
-    """Approvers implicitly accept waived gate failures, so list them."""
+    """A waiver needs no second decision, but approvers see it."""
     for finding in gates:
         if finding.waiver is not None:
             ends, starts = finding.waiver.expires_at, context.earliest_start
@@ -111,7 +142,7 @@ def find_waived_gates(context: ChangeContext, gates: Sequence[GateFinding]) -> I
                 until=f"{ends:%Y-%m-%d %H:%M} UTC",
                 detail=finding.outcome.description,
                 waiver=finding.waiver.pk,
-            ).serious()
+            ).serious(findings=())
 
 
 def find_gate_warnings(context: ChangeContext, gates: Sequence[GateFinding]) -> Iterator[Reason]:

@@ -14,6 +14,7 @@ from releases.context.models import ModelFacts
 from releases.model_review.comparison.panel import ComparisonPanel
 from releases.models import ValidationOutcome
 from releases.reasons import Reason, Risk
+from releases.reasons.findings import RiskFinding
 
 _MAX_COLUMNS: Final = 5
 
@@ -66,7 +67,9 @@ def find_rejected_models(context: ChangeContext) -> Iterator[Reason]:
                 "." if model.artifact_id == version.artifact_id else ", under the name {model}."
             )
             risk = Risk.REJECTED_MODEL(template, version=version, model=model)
-            yield risk.with_link(model.get_absolute_url(), "View model").serious()
+            finding = RiskFinding.of(risk.code, validation.pk, since=validation.validated_at)
+            risk = risk.with_link(model.get_absolute_url(), "View model")
+            yield risk.serious([finding] if version in context.changed else ())
 
 
 def _find_in_registry(

@@ -1,20 +1,34 @@
 """The risks in a release's vulnerability scans."""
 
-from collections import Counter
-from collections.abc import Iterator
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 from common.text_lists import join_first
+from releases.context.change import ChangeContext
+from releases.context.exposure import KnownVulnerability
 from releases.context.reports import SEVERE
+from releases.evidence.current_reports import get_effective_results
+from releases.models import Evidence
 from releases.reasons import Reason, Risk
-from releases.rules.vulnerabilities import VulnerabilitySummary
+from releases.reasons.findings import RiskFinding
+from releases.rules.gates.gate_finding import GateFinding
+from releases.rules.risks.tolerance import (
+    find_readers,
+    find_tolerated_findings,
+    find_tolerating_gates,
+    find_undecided,
+    tolerates_vulnerability,
+)
+from releases.rules.vulnerabilities import VulnerabilityRow, VulnerabilitySummary, get_match_key
+from report_formats.discovery import get_evidence_kind
+from report_formats.kind import ScanFinding
 
 _MAX_NAMED: Final = 5
 
 
-def find_scan_risks(scans: VulnerabilitySummary) -> Iterator[Reason]:
-    """Yield the vulnerabilities and the gaps in the scans."""
-    yield from _name_severe_vulnerabilities(scans)
+def find_scan_warnings(scans: VulnerabilitySummary) -> Iterator[Reason]:
+    """Yield the lesser and the suppressed vulnerabilities, and the gaps in the scans."""
     if any(row.flaw.severity not in SEVERE for row in scans.unsuppressed):
         count = len(scans.unsuppressed)
         severities = Counter(row.flaw.severity or "unrated" for row in scans.unsuppressed)
@@ -39,25 +53,83 @@ def find_scan_risks(scans: VulnerabilitySummary) -> Iterator[Reason]:
         yield risk.with_link("#cr-flaws", "View details")
 
 
-def _name_severe_vulnerabilities(scans: VulnerabilitySummary) -> Iterator[Reason]:
+def find_severe_vulnerabilities(
+    context: ChangeContext, gates: Sequence[GateFinding], scans: VulnerabilitySummary
+) -> Iterator[Reason]:
+    """A critical one that already runs stays serious, but nobody has to accept it again."""
     unsuppressed = (*scans.unsuppressed, *scans.unsuppressed_others)
+    severe = [row for row in unsuppressed if row.flaw.severity in SEVERE]
+    undecided = _find_undecided(context, gates, severe) if severe else {}
     for rating in SEVERE:
-        rows = [row for row in unsuppressed if row.flaw.severity == rating]
+        rows = [row for row in severe if row.flaw.severity == rating]
+        if not rows:
+            continue
         names: dict[str, str] = {}
-        for row in rows:
-            note = " (already deployed)" if row.is_deployed else ""
+        for row in sorted(rows, key=lambda row: not undecided[row]):
+            note = " (already deployed)" if row.is_deployed and not undecided[row] else ""
             names.setdefault(
                 row.flaw.id, f"{row.flaw.id} in {row.flaw.where or row.artifact}{note}"
             )
-        if names:
-            is_deployed = all(row.is_deployed for row in rows)
-            is_serious = rating == "critical" or not is_deployed
-            risk = Risk.VULNERABILITY(
-                "{rating} vulnerabilit{count:plural y,ies}: {findings}.",
-                rating=rating.capitalize(),
-                count=len(names),
-                is_deployed=is_deployed,
-                findings=join_first([*names.values()], _MAX_NAMED),
-                named_ids=[*names][:_MAX_NAMED],
-            )
-            yield risk.with_link("#cr-flaws", "View details").serious(when=is_serious)
+        findings = [finding for row in rows for finding in undecided[row]]
+        is_deployed = not findings and all(row.is_deployed for row in rows)
+        risk = Risk.VULNERABILITY(
+            "{rating} vulnerabilit{count:plural y,ies}: {findings}.",
+            rating=rating.capitalize(),
+            count=len(names),
+            is_deployed=is_deployed,
+            findings=join_first([*names.values()], _MAX_NAMED),
+            named_ids=[*names][:_MAX_NAMED],
+        ).with_link("#cr-flaws", "View details")
+        yield risk.serious(findings, when=bool(findings) or (is_deployed and rating == "critical"))
+
+
+def _find_undecided(
+    context: ChangeContext, gates: Sequence[GateFinding], rows: Sequence[VulnerabilityRow]
+) -> dict[VulnerabilityRow, list[RiskFinding]]:
+    """The inventory has every vulnerability in a package. Findings in code are only in their reports."""
+    indexed: dict[tuple[str, str], list[KnownVulnerability]] = defaultdict(list)
+    for known in context.exposure.vulnerabilities:
+        if not known.is_from_feed:
+            indexed[known.version.artifact.name, known.reported_id].append(known)
+    tolerated = find_tolerated_findings(context, gates)
+    by_id = {key: find_undecided(group, tolerated, SEVERE) for key, group in indexed.items()}
+    if any((row.artifact, row.flaw.id) not in by_id for row in rows):
+        by_id = _find_in_reports(context, gates) | by_id
+    # The first row with an ID gets all of its findings, so that a rule with many hits adds no work.
+    first_rows = {(row.artifact, row.flaw.id): row for row in reversed(rows)}
+    return {row: [] for row in rows} | {row: by_id.get(key, []) for key, row in first_rows.items()}
+
+
+def _find_in_reports(
+    context: ChangeContext, gates: Sequence[GateFinding]
+) -> dict[tuple[str, str], list[RiskFinding]]:
+    """Return the new findings that no gate tolerates, by artifact name and ID."""
+    running = {
+        finding for row in context.exposure.deployed_reports for _, finding in _identify(row)
+    }
+    found = defaultdict(list)
+    for version, _, reports in context.reports.adverse:
+        if version is None or version not in context.changed:
+            continue
+        for report in (row for row in reports if not row.replaced_by_id):
+            readers = find_tolerating_gates(context, find_readers(gates, report.pk))
+            for flaw, finding in _identify(report):
+                if not (
+                    finding in running or tolerates_vulnerability(readers, flaw.id, flaw.severity)
+                ):
+                    found[version.artifact.name, flaw.id].append(finding)
+    return found
+
+
+def _identify(report: Evidence) -> Iterator[tuple[ScanFinding, RiskFinding]]:
+    """Line numbers shift, so a rule's hits in one file are counted."""
+    kind, facts = get_evidence_kind(report.kind), get_effective_results(report).facts
+    if not (kind.names_flaws and report.artifact_version and "findings" in facts):
+        return
+    counts = Counter[tuple[str, str]]()
+    for flaw in (row for row in kind.flaws(facts) if row.severity in SEVERE):
+        key = get_match_key(flaw)
+        counts[key] += 1
+        for level in sorted({flaw.severity, "high"}):
+            identity = (report.artifact_version.artifact_id, key, counts[key], level)
+            yield flaw, RiskFinding.of(*identity, label=" in ".join(key), since=report.added_at)

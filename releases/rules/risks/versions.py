@@ -13,6 +13,7 @@ from releases.contents.version_changes import VersionChange
 from releases.context.change import ChangeContext
 from releases.models.environment_state import UNCERTAIN_OUTCOMES
 from releases.reasons import Reason, Risk
+from releases.reasons.findings import RiskFinding
 
 
 def find_partial_rollback(context: ChangeContext) -> Iterator[Reason]:
@@ -74,23 +75,26 @@ def find_uncertain_state(context: ChangeContext) -> Iterator[Reason]:
 
 
 def find_downgrades(context: ChangeContext) -> Iterator[Reason]:
-    if changes := _list_undone(context, downgrades=True):
-        yield Risk.DOWNGRADE("This is a downgrade: {changes}.", changes=changes).serious()
+    if findings := _find_undone(context, downgrades=True):
+        changes = ", ".join(finding.label for finding in findings)
+        yield Risk.DOWNGRADE("This is a downgrade: {changes}.", changes=changes).serious(findings)
     # For example a hotfix of an older line, or a version whose label has no order.
-    if changes := _list_undone(context, downgrades=False):
+    if findings := _find_undone(context, downgrades=False):
         yield Risk.BUILT_LATER(
             "The deployed version was built later and may contain fixes that this release lacks: {changes}.",
-            changes=changes,
-        ).serious()
+            changes=", ".join(finding.label for finding in findings),
+        ).serious(findings)
 
 
-def _list_undone(context: ChangeContext, *, downgrades: bool) -> str:
-    return ", ".join(
-        _describe_version_change(step, deployed)
+def _find_undone(context: ChangeContext, *, downgrades: bool) -> list[RiskFinding]:
+    return [
+        RiskFinding.of(
+            Risk.DOWNGRADE, deployed.version.pk, label=_describe_version_change(step, deployed)
+        )
         for step in context.steps
         for deployed in step.undone
         if step.is_downgrade_from(deployed) == downgrades
-    )
+    ]
 
 
 def _describe_version_change(step: VersionChange, present: DeployedVersion) -> str:
@@ -99,22 +103,25 @@ def _describe_version_change(step: VersionChange, present: DeployedVersion) -> s
 
 
 def find_removed_quarantines(context: ChangeContext) -> Iterator[Reason]:
+    """A quarantine of content that already runs is not the change's."""
+    running = {pk for step in context.steps if not step.changes_content for pk in step.to.digests}
     for match in context.quarantines:
         if removed_at := match.bar.lifted_at:
+            is_new = context.changed and match.bar.digest not in running
+            finding = RiskFinding.of(Risk.REMOVED_QUARANTINE, match.bar.pk, since=removed_at)
             yield Risk.REMOVED_QUARANTINE(
                 "{subject} was quarantined from {since} to {until}. See the Quarantine page for the reasons.",
                 subject=match.what,
                 since=match.bar.barred_at.date(),
                 until=removed_at.date(),
-            ).serious()
+            ).serious([finding] if is_new else ())
 
 
-def find_overtaking(context: ChangeContext) -> Iterator[Reason]:
-    if number := context.past.overtaken_by:
-        yield Risk.OVERTAKEN(
-            "Overtaken: CR-{change_request} has a newer release and is ahead of this request.",
-            change_request=number,
-        ).with_link(get_change_request_url(number), f"View CR-{number}")
+def explain_overtaking(number: int) -> Reason:
+    return Risk.OVERTAKEN(
+        "Overtaken: CR-{change_request} has a newer release and is ahead of this request.",
+        change_request=number,
+    ).with_link(get_change_request_url(number), f"View CR-{number}")
 
 
 def find_removed_commits(context: ChangeContext) -> Iterator[Reason]:

@@ -1,0 +1,175 @@
+"""The severe vulnerabilities of a change request, beside those of the versions that it replaces.
+
+Only stored advisories are read, so an unavailable feed delays nothing.
+"""
+
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import chain
+
+from catalog.models import ArtifactVersion
+from deployments.advisories.models import FeedSettings
+from deployments.inventory.acceptances import FindingIndex, load_acceptances
+from deployments.inventory.assessment import Assessment, Assessor, build_short_key
+from deployments.inventory.feed_matches import load_matches
+from deployments.inventory.findings import (
+    IndexedFinding,
+    load_findings,
+    load_statements,
+    load_waivers,
+)
+from deployments.inventory.running import Location, RunningArtifact, attach_reports
+from deployments.inventory.unmatched_reports import preview_matches
+from releases.context.change import ChangeContext
+from releases.context.exposure import KnownVulnerability
+from releases.context.reports import SEVERE
+from releases.models import Evidence
+
+_Items = Mapping[ArtifactVersion, RunningArtifact]
+
+
+def uses_feeds() -> bool:
+    return FeedSettings.load().enabled
+
+
+def find(context: ChangeContext) -> list[KnownVulnerability]:
+    """Return the critical, high and exploited findings of scans, and the feeds' urgent matches."""
+    reports = context.reports
+    if not (context.exposure.uses_feeds or reports.severe_findings or reports.adverse):
+        return []
+    requested, deployed = _load_items(context)
+    assessor = _load_assessor(context, [*requested.values(), *deployed.values()])
+    return [
+        vulnerability
+        for version, item in requested.items()
+        for vulnerability in _compare(context, assessor, version, item, deployed.get(version))
+    ]
+
+
+def _load_items(context: ChangeContext) -> tuple[_Items, _Items]:
+    """Return the requested artifacts and those that they replace, each with the reports that count."""
+    releases = {item.artifact_version: item.source_id or item.release_id for item in context.items}
+    requested = {row: _build_item(context, row, releases[row]) for row in context.versions}
+    deployed = {
+        step.to: _build_item(
+            context, row.version, context.exposure.deployed_release_ids[step.to.artifact_id]
+        )
+        for step in context.steps
+        for row in step.present
+        if row.is_certain
+    }
+    rebuilt = {version: _build_earlier_items(context, version) for version in requested}
+    attach_reports([*requested.values(), *deployed.values(), *chain(*rebuilt.values())])
+    for version, item in requested.items():
+        _inherit_sboms(item, rebuilt[version])
+    _drop_reports(deployed, context.exposure.claims_about_deployed)
+    vex_ids = [row.id for item in requested.values() for row in item.reports if row.kind == "vex"]
+    vex = list(Evidence.objects.filter(pk__in=vex_ids).defer("facts"))
+    _drop_reports(requested, context.exposure.select_from_involved(vex))
+    return requested, deployed
+
+
+def _build_item(
+    context: ChangeContext, version: ArtifactVersion, release_id: int | None = None
+) -> RunningArtifact:
+    project, environment = context.project, context.environment
+    return RunningArtifact(
+        Location(environment.pk, project.pk, project.slug, environment.name, environment.tier),
+        version.artifact.name,
+        version.pk,
+        version.version,
+        version.digest,
+        number=context.change_request.pk,
+        release_id=release_id,
+    )
+
+
+def _build_earlier_items(context: ChangeContext, version: ArtifactVersion) -> list[RunningArtifact]:
+    """Return the earlier builds of the version's commit, newest first."""
+    builds = [row for row in context.past.other_builds.get(version, ()) if row.pk < version.pk]
+    return [_build_item(context, row) for row in sorted(builds, key=lambda row: -row.pk)]
+
+
+def _inherit_sboms(item: RunningArtifact, earlier: Sequence[RunningArtifact]) -> None:
+    """A rebuild without the SBOM job has the packages of the last build that had it."""
+    for build in (item, *earlier):
+        if sboms := [row for row in build.reports if row.kind == "sbom"]:
+            item.reports = list(dict.fromkeys([*item.reports, *sboms]))
+            return
+
+
+def _drop_reports(items: _Items, reports: set[Evidence]) -> None:
+    ids = {report.pk for report in reports}
+    for item in items.values():
+        item.reports = [report for report in item.reports if report.id not in ids]
+
+
+def _load_assessor(context: ChangeContext, items: Sequence[RunningArtifact]) -> Assessor:
+    matched = items if context.exposure.uses_feeds else ()
+    previewed = preview_matches(matched)  # first, because a worker may store them meanwhile
+    involvement = context.people.involvement
+    acceptances = [
+        row
+        for row in load_acceptances([context.project.pk] if matched else [])
+        if not involvement.reason(row.settled_by_id or 0, context.at)
+    ]
+    return Assessor(
+        load_findings(items),
+        {**load_matches(matched), **previewed},
+        load_statements(items),
+        load_waivers(items),
+        FindingIndex(acceptances),
+    )
+
+
+def _compare(
+    context: ChangeContext,
+    assessor: Assessor,
+    version: ArtifactVersion,
+    item: RunningArtifact,
+    deployed: RunningArtifact | None,
+) -> Iterator[KnownVulnerability]:
+    running = {
+        (row.finding.name, build_short_key(row.finding.reported_name), level)
+        for row in (assessor.assess(deployed) if deployed else ())
+        for level in _get_levels(row.finding)
+    }
+    uploads = {report.id: report.added_at for report in item.reports}
+    is_changed = version in context.changed
+    for row in filter(_is_severe, assessor.assess(item)):
+        finding, levels = row.finding, _get_levels(row.finding)
+        key, since = build_short_key(finding.reported_name), uploads[finding.report_id]
+        new_levels = (level for level in levels if (finding.name, key, level) not in running)
+        yield KnownVulnerability(
+            version=version,
+            report_id=finding.report_id,
+            name=finding.name,
+            reported_id=finding.reported_id,
+            package=finding.reported_name,
+            package_key=key,
+            package_version=finding.version,
+            fixed_in=finding.fixed_in,
+            levels=levels,
+            new_levels=frozenset(new_levels if is_changed else ()),
+            is_from_feed=finding.is_from_feed,
+            has_exception=bool(row.suppressed_by or row.is_waived or row.acceptance),
+            since=max(since, finding.match.matched_at)
+            if finding.match and finding.is_from_feed
+            else since,
+        )
+
+
+def _is_severe(assessment: Assessment) -> bool:
+    finding = assessment.finding
+    if finding.is_from_feed and finding.match:
+        return finding.match.is_urgent
+    return bool(_get_levels(finding))
+
+
+def _get_levels(finding: IndexedFinding) -> frozenset[str]:
+    levels = {
+        "high": finding.severity in SEVERE,
+        "critical": finding.severity == "critical",
+        "known_exploited": finding.is_exploited,
+        "malware": finding.is_from_feed and finding.match and finding.match.is_malware,
+    }
+    return frozenset(level for level, is_reached in levels.items() if is_reached)

@@ -1,0 +1,135 @@
+"""The severe vulnerabilities of a change request's content, and what the deployed content has too."""
+
+from collections.abc import Collection
+from datetime import datetime
+from typing import NamedTuple
+
+from django.db.models import Q, QuerySet
+
+from catalog.models import ArtifactVersion
+from common.db.compiled_query import compiled_query
+from releases.context.fact import FactGroup, fact
+from releases.hooks import RELEASE_VULNERABILITIES
+from releases.models import ChangeRequest, Evidence
+from releases.models.evidence import is_about_content
+from releases.reasons.findings import RiskFinding
+
+
+class KnownVulnerability(NamedTuple):
+    """A vulnerability in a package of a requested version, from a scan or an advisory feed.
+
+    Attributes:
+        name: its CVE ID, if it has one.
+        package_key: identifies the package in the reports of any tool.
+        levels: all of ``high``, ``critical``, ``known_exploited`` and ``malware`` that it reaches.
+        new_levels: those that it does not reach in the deployed version.
+        has_exception: whether an independent VEX statement, waiver or acceptance covers it.
+    """
+
+    version: ArtifactVersion
+    report_id: int
+    name: str
+    reported_id: str
+    package: str
+    package_key: str
+    package_version: str
+    fixed_in: str
+    levels: frozenset[str]
+    new_levels: frozenset[str]
+    is_from_feed: bool
+    has_exception: bool
+    since: datetime
+
+    def identify(self, level: str) -> RiskFinding:
+        """Each level is a finding, so that a higher rating is a new risk, and a lower one is not."""
+        label = f"{self.name} in {self.package}"
+        return RiskFinding.of(self.name, self.package_key, level, label=label, since=self.since)
+
+
+class ExposureFacts(FactGroup):
+    """``ChangeContext.exposure``. Without a scan, an SBOM or a failed report, no rule runs a query."""
+
+    @fact
+    def vulnerabilities(self) -> list[KnownVulnerability]:
+        change = self._change
+        if not (change.reports.has_inventory or change.past.other_builds):
+            return []
+        return RELEASE_VULNERABILITIES.load().find(change)
+
+    @fact
+    def uses_feeds(self) -> bool:
+        return RELEASE_VULNERABILITIES.load().uses_feeds()
+
+    @fact
+    def replaced_sboms(self) -> list[Evidence]:
+        """The manual SBOMs of changed content that have taken the place of one from CI."""
+        change = self._change
+        if not (change.reports.count("sbom") > 1 and self.uses_feeds):
+            return []
+        about = Q(is_about_content([row.pk for row in change.changed])) | Q(
+            release=change.release.pk
+        )
+        rows = Evidence.objects.filter(about, kind="sbom").select_related("artifact_version")
+        by_id = {row.pk: row for row in rows}
+        manual = change.people.get_uploaders(by_id.values())
+        successors = {_get_current(row, by_id) for row in by_id.values() if row.pk not in manual}
+        return sorted((row for row in successors if row.pk in manual), key=lambda row: row.pk)
+
+    @fact
+    def deployed_release_ids(self) -> dict[int, int]:
+        """Artifact ID → the release that deployed it."""
+        numbers = {
+            row.version.artifact_id: row.number for row in self._change.deployed if row.is_certain
+        }
+        requests = ChangeRequest.objects.filter(pk__in=numbers.values())
+        releases = dict(requests.values_list("pk", "release"))
+        return {artifact: releases[number] for artifact, number in numbers.items()}
+
+    @fact
+    def deployed_reports(self) -> list[Evidence]:
+        """The reports that show what already runs. A claim by someone involved does not."""
+        return [row for row in self._deployed_reports if row not in self.claims_about_deployed]
+
+    @fact
+    def claims_about_deployed(self) -> set[Evidence]:
+        """The reports that someone involved uploaded about the deployed content, after its deployment."""
+        times = {
+            row.version.artifact_id: row.since
+            for row in self._change.deployed
+            if row.is_certain and row.since
+        }
+        first = min(times.values(), default=self._change.at)
+        later = [
+            row
+            for row in self._deployed_reports
+            if row.added_at
+            > times.get(row.artifact_version.artifact_id if row.artifact_version else 0, first)
+        ]
+        return self.select_from_involved(later)
+
+    def select_from_involved(self, reports: Collection[Evidence]) -> set[Evidence]:
+        """Return those that a person who is involved in the change uploaded."""
+        people = self._change.people
+        uploaders = people.get_uploaders(reports)
+        return {
+            row
+            for row in reports
+            if any(people.involvement.reason(pk, row.added_at) for pk in uploaders.get(row.pk, ()))
+        }
+
+    @fact
+    def _deployed_reports(self) -> list[Evidence]:
+        versions = [row.version.pk for row in self._change.deployed if row.is_certain]
+        return _load_reports(versions, list(self.deployed_release_ids.values())) if versions else []
+
+
+def _get_current(report: Evidence, by_id: dict[int, Evidence]) -> Evidence:
+    while successor := by_id.get(report.replaced_by_id or 0):
+        report = successor
+    return report
+
+
+@compiled_query("artifact_version")
+def _load_reports(versions: list[int], releases: list[int]) -> QuerySet[Evidence]:
+    about = Q(is_about_content(versions)) | Q(release__in=releases)
+    return Evidence.objects.without_monitoring().current().filter(about)

@@ -1,0 +1,39 @@
+"""Whether anyone has disputed a change or its commits. Usually nobody has, which takes one query to learn."""
+
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from django.db.models import Exists, QuerySet
+
+from catalog.models import Environment
+from common.db.compiled_query import compiled_values
+from releases.context.loaders.objections import find_disputable_commits, select_objections
+from releases.context.loaders.refusals import select_refused_requests
+from releases.models import Comment
+
+if TYPE_CHECKING:
+    from releases.context.change import ChangeContext
+
+
+class Disputes(NamedTuple):
+    has_comments: bool
+    has_objections: bool
+    has_refused_requests: bool
+
+
+def load_disputes(context: "ChangeContext") -> Disputes:
+    commits = sorted(find_disputable_commits(context))
+    [row] = _load(context.environment.pk, context.change_request.pk, commits)
+    return Disputes(*row)
+
+
+@compiled_values
+def _load(environment_id: int, number: int, commits: list[str]) -> QuerySet[Any, Any]:
+    return (
+        Environment.objects.filter(pk=environment_id)
+        .order_by()
+        .values_list(
+            Exists(Comment.objects.filter(change_request=number)),
+            Exists(select_objections(environment_id, commits)),
+            Exists(select_refused_requests(environment_id, commits)),
+        )
+    )
