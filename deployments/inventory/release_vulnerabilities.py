@@ -3,7 +3,7 @@
 Only stored advisories are read, so an unavailable feed delays nothing.
 """
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import chain
 
 from catalog.models import ArtifactVersion
@@ -59,12 +59,12 @@ def _load_items(context: ChangeContext) -> tuple[_Items, _Items]:
     }
     rebuilt = {version: _build_earlier_items(context, version) for version in requested}
     attach_reports([*requested.values(), *deployed.values(), *chain(*rebuilt.values())])
-    for version, item in requested.items():
-        _inherit_sboms(item, rebuilt[version])
-    _drop_reports(deployed, context.exposure.claims_about_deployed)
-    vex_ids = [row.id for item in requested.values() for row in item.reports if row.kind == "vex"]
-    vex = list(Evidence.objects.filter(pk__in=vex_ids).defer("facts"))
-    _drop_reports(requested, context.exposure.select_from_involved(vex))
+    _drop_reports(deployed, {row.pk for row in context.exposure.claims_about_deployed})
+    _drop_reports(requested, _find_claims(context, requested.values(), "vex"))
+    if any(rebuilt.values()):
+        claims = _find_claims(context, chain(requested.values(), *rebuilt.values()), "sbom")
+        for version, item in requested.items():
+            _inherit_sboms(item, rebuilt[version], claims)
     return requested, deployed
 
 
@@ -89,16 +89,24 @@ def _build_earlier_items(context: ChangeContext, version: ArtifactVersion) -> li
     return [_build_item(context, row) for row in sorted(builds, key=lambda row: -row.pk)]
 
 
-def _inherit_sboms(item: RunningArtifact, earlier: Sequence[RunningArtifact]) -> None:
+def _find_claims(context: ChangeContext, items: Iterable[RunningArtifact], kind: str) -> set[int]:
+    """Return the IDs of the reports of this kind that someone involved in the change uploaded."""
+    ids = [row.id for item in items for row in item.reports if row.kind == kind]
+    reports = list(Evidence.objects.filter(pk__in=ids).defer("facts"))
+    return {row.pk for row in context.exposure.select_from_involved(reports)}
+
+
+def _inherit_sboms(
+    item: RunningArtifact, earlier: Sequence[RunningArtifact], claims: set[int]
+) -> None:
     """A rebuild without the SBOM job has the packages of the last build that had it."""
     for build in (item, *earlier):
-        if sboms := [row for row in build.reports if row.kind == "sbom"]:
+        if sboms := [row for row in build.reports if row.kind == "sbom" and row.id not in claims]:
             item.reports = list(dict.fromkeys([*item.reports, *sboms]))
             return
 
 
-def _drop_reports(items: _Items, reports: set[Evidence]) -> None:
-    ids = {report.pk for report in reports}
+def _drop_reports(items: _Items, ids: set[int]) -> None:
     for item in items.values():
         item.reports = [report for report in item.reports if report.id not in ids]
 

@@ -1,10 +1,9 @@
 """Load the data of the change request page in a constant number of queries."""
 
 from dataclasses import dataclass
+from datetime import datetime
 from functools import cached_property, partial
 from typing import Any
-
-from django.utils import timezone
 
 from audit.models import Event
 from catalog.access.project_permissions import ProjectPermissions
@@ -31,12 +30,12 @@ from releases.models import (
 from releases.policy.baselines.effective import get_evaluated_policy
 from releases.policy.document import Policy
 from releases.reasons import Effect, Reason
-from releases.reasons.stored import get_reasons, parse_reason
+from releases.reasons.stored import WORDING_VERSION, get_reasons, parse_reason
 from releases.records.commit_details import load_commits
 from releases.rules.vulnerabilities import VulnerabilitySummary, summarize_vulnerabilities
 from releases.states import ACTIVE_STATES, OPEN_STATES
 from releases.validation.conditions import find_open_conditions
-from releases.workflow.risks import is_evaluation_due, with_overtaking
+from releases.workflow.risks import with_overtaking
 
 
 @dataclass
@@ -89,19 +88,25 @@ class ChangeRequestDetail:
     @cached_property
     def risks(self) -> list[Reason]:
         """The risks, worst first. Once the request starts, they no longer change."""
-        if self.change_request.is_final and self.record:
-            return [parse_reason(row) for row in self.record.risks]
         request = self.change_request
-        if request.state in OPEN_STATES and is_evaluation_due(request, timezone.now()):
+        if request.is_final and self.record:
+            return [parse_reason(row) for row in self.record.risks]
+        risks = get_reasons(request, Effect.RISK)
+        if request.state not in OPEN_STATES:
+            return risks
+        if self._has_unread_reports or request.blocking_wording != WORDING_VERSION:
             risks = evaluate(
                 ChangeContext(request)
             ).find_risks()  # a worker is about to store these
-        else:
-            risks = get_reasons(request, Effect.RISK)
+        return with_overtaking(risks, self.data.overtaken_by)
+
+    @property
+    def _has_unread_reports(self) -> bool:
+        if not (self.data.reports and self.gates):
+            return False
         return (
-            with_overtaking(risks, self.data.overtaken_by)
-            if request.state in OPEN_STATES
-            else risks
+            datetime.fromisoformat(self.data.reports[0]["last_added_at"])
+            > self.gates[0].evaluated_at
         )
 
     @property

@@ -231,7 +231,8 @@ SELECT json_build_object(
                 coalesce(nullif(ev.name, ''), ev.file_name) AS name,
                 coalesce(ev.remainder ->> 'outcome', ev.outcome) AS outcome,
                 coalesce(ev.remainder ->> 'summary', ev.summary) AS summary,
-                count(*) OVER (PARTITION BY a.id, ev.kind) > 1 AS has_siblings, count(*) OVER () AS total
+                count(*) OVER (PARTITION BY a.id, ev.kind) > 1 AS has_siblings, count(*) OVER () AS total,
+                max(ev.added_at) OVER () AS last_added_at
             FROM releases_evidence ev
             LEFT JOIN catalog_artifactversion v ON v.id = ev.artifact_version_id
             LEFT JOIN catalog_artifact a ON a.id = v.artifact_id

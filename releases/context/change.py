@@ -39,6 +39,7 @@ from releases.context.differences import DifferenceFacts
 from releases.context.exposure import ExposureFacts
 from releases.context.fact import ExpiredContextError, fact
 from releases.context.gates import GateFacts
+from releases.context.loaders.disputes import select_open_comments
 from releases.context.models import ModelFacts
 from releases.context.past import PastFacts
 from releases.context.people import PeopleFacts
@@ -309,8 +310,8 @@ class ChangeContext:
         return self.change_request.statement if self.decisions else None
 
     @fact
-    def comments(self) -> list[Comment]:
-        if self.is_new or not self.past.disputes.has_comments:
+    def open_comments(self) -> list[Comment]:
+        if self.is_new or not self.past.disputes.has_open_comments:
             return []
         return _load_comments(self.change_request.pk)
 
@@ -360,7 +361,7 @@ def _load_decisions(number: int) -> QuerySet[Approval]:
 
 @compiled_query("written_by")
 def _load_comments(number: int) -> QuerySet[Comment]:
-    return Comment.objects.filter(change_request=number).order_by("pk")
+    return select_open_comments(number).order_by("pk")
 
 
 @compiled_query("change_request")

@@ -2,6 +2,7 @@
 
 from collections.abc import Collection
 from datetime import datetime
+from itertools import chain
 from typing import NamedTuple
 
 from django.db.models import Q, QuerySet
@@ -64,11 +65,12 @@ class ExposureFacts(FactGroup):
     def replaced_sboms(self) -> list[Evidence]:
         """The manual SBOMs of changed content that have taken the place of one from CI."""
         change = self._change
-        if not (change.reports.count("sbom") > 1 and self.uses_feeds):
+        count = change.reports.count("sbom")
+        inherited = [] if count else list(chain(*change.past.other_builds.values()))
+        if not ((count > 1 or inherited) and self.uses_feeds):
             return []
-        about = Q(is_about_content([row.pk for row in change.changed])) | Q(
-            release=change.release.pk
-        )
+        ids = [row.pk for row in (*change.changed, *inherited)]
+        about = Q(is_about_content(ids)) | Q(release=change.release.pk)
         rows = Evidence.objects.filter(about, kind="sbom").select_related("artifact_version")
         by_id = {row.pk: row for row in rows}
         manual = change.people.get_uploaders(by_id.values())

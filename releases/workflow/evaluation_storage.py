@@ -19,7 +19,7 @@ from releases.rules.approvals.risk_acceptance import add_reviewers
 from releases.states import ChangeRequestState
 from releases.workflow.contributors import sync_contributors
 
-_RESULT_COLUMNS: Final = ", ".join(field.column for field in GateResult._meta.concrete_fields)
+_RESULT_COLUMNS: Final = ", ".join(field.attname for field in GateResult._meta.concrete_fields)
 _TOUCH_RESULTS_SQL: Final = f"""
 UPDATE releases_gateresult SET evaluated_at = %s WHERE change_request_id = %s RETURNING {_RESULT_COLUMNS}
 """  # noqa: S608 -- column names

@@ -1,7 +1,6 @@
 """Store a request's risks, so that the inbox, trains, messages and the API need no further queries."""
 
 from collections.abc import Sequence
-from datetime import datetime
 
 from django.db.models import Q
 
@@ -17,15 +16,10 @@ from releases.rules.risks.versions import explain_overtaking
 from releases.states import OPEN_STATES
 
 
-def is_evaluation_due(change_request: ChangeRequest, at: datetime) -> bool:
-    """Return whether an input has changed, or an earlier version stored the reasons."""
-    is_legacy = change_request.blocking_wording != WORDING_VERSION
-    return is_legacy or (change_request.check_again_at or at) <= at
-
-
 def has_outdated_risks(evaluation: ChangeRequestEvaluation) -> bool:
     request = evaluation.context.change_request
-    if is_evaluation_due(request, evaluation.at):
+    is_due = (request.check_again_at or evaluation.at) <= evaluation.at
+    if is_due or request.blocking_wording != WORDING_VERSION:
         return True
     stored = list_findings(get_reasons(request, Effect.RISK))
     return bool(evaluation.review.rules) and set(stored) != set(evaluation.findings)

@@ -39,6 +39,8 @@ class Build:
     number: int
     author: str
     reports: dict[str, Report] = field(default_factory=dict)
+    deleted_resources: frozenset[str] = frozenset()
+    """According to its newest plan, which no gate reads."""
 
 
 @dataclass(frozen=True)
@@ -56,6 +58,8 @@ class Approval(Decision):
     """Policies, target and reports at that time."""
     running: Build | None
     reauthentication: str = ""
+    deleted_resources: frozenset[str] = frozenset()
+    """Those that the approver could know of."""
 
 
 @dataclass(frozen=True)

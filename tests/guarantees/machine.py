@@ -108,6 +108,7 @@ class GuaranteeMachine(TrainRules, AlertRules, PromotionRules, DelegationRules, 
         features = {
             oracle.get_effective_kind(ledger, request): True,
             "standard": ledger.policy.allows_standard_patches and not request.approvals,
+            "accepted risk": request.kind == "promotion" and request.build.deleted_resources,
             "waived": request.waivers,
             "overridden": request.overrides,
             "delegated": any(approval.delegated_roles for approval in request.approvals),

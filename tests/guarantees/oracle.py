@@ -1,4 +1,4 @@
-"""Guarantees G1 to G5, written from the manual, independently of the code that enforces them.
+"""Guarantees G1 to G5 and rule R12, written from the manual, independently of the code that enforces them.
 
 The oracle states what must be true whenever a change is cleared to deploy. Gatehouse may be stricter.
 """
@@ -36,6 +36,8 @@ def find_approval_violations(ledger: Ledger, number: int) -> list[str]:
     for policy in ledger.policies:
         violations += _check_gates(ledger, request, policy)
         violations += _check_approvals(ledger, request, policy)
+    if ledger.in_progress != number:
+        violations += _check_risks(ledger, request)
     return violations
 
 
@@ -228,6 +230,21 @@ def _check_approvals(ledger: Ledger, request: Request, policy: Policy) -> Iterat
         yield "G4: the return to a rolled-back state has no approval"
     if not _is_met(ledger, rules, list(valid.values())):
         yield f"G2: {policy.name} requires {rules}; valid approvals: {sorted(valid)}"
+
+
+def _check_risks(ledger: Ledger, request: Request) -> Iterator[str]:
+    """Recovery does not wait for later risks, and content that runs introduces none."""
+    has_rules = any(policy.rules for policy in ledger.policies)
+    if request.kind != "promotion" or request.build is ledger.running or not has_rules:
+        return
+    accepted = {
+        resource
+        for approval in request.approvals
+        if _is_current(ledger, request, approval) and not _is_involved(ledger, request, approval)
+        for resource in approval.deleted_resources
+    }
+    for resource in sorted(request.build.deleted_resources - accepted):
+        yield f"R12: no approver accepted the deletion of {resource}"
 
 
 def _select_ordinary_rules(ledger: Ledger, request: Request, policy: Policy) -> Rules:

@@ -21,7 +21,7 @@ SEED = int(os.environ.get("SOAK_SEED", "1"))
 FEATURES = {
     "promotion", "emergency", "rollback", "standard", "waived", "overridden", "delegated", "automatic",
     "baseline", "protected", "query_ci_gate", "start_worker", "second approver", "auto-promoted",
-    "train", "pipeline job",
+    "train", "pipeline job", "accepted risk",
 }  # fmt: skip
 
 

@@ -74,9 +74,9 @@ class Team:
             self.upload(version, report)
         return version
 
-    def upload(self, version, report=PASSED, *, kind="junit", by=None):
+    def upload(self, version, report=PASSED, *, kind="junit", name="ci", by=None):
         return add_evidence(
-            version, kind=kind, stream=io.BytesIO(report), name="ci", by=by or self.ci
+            version, kind=kind, stream=io.BytesIO(report), name=name, by=by or self.ci
         )
 
     def request(self, *versions, by=None, **fields):

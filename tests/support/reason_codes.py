@@ -12,7 +12,8 @@ def pytest_runtest_call(item):
     expected = {code for marker in item.iter_markers("reasons") for code in marker.args}
     if not expected:
         return (yield)
-    from releases.reasons import ReasonCode  # noqa: PLC0415 -- needs Django
+    from releases.reasons import Reason, ReasonCode  # noqa: PLC0415 -- needs Django
+    from releases.rules.risks import classification  # noqa: PLC0415 -- needs Django
 
     build, produced = ReasonCode.__call__, []
 
@@ -20,8 +21,16 @@ def pytest_runtest_call(item):
         produced.append(build(code, *args, **params))
         return produced[-1]
 
+    make_serious = Reason.serious
+
+    def check_classified(*args, **options):
+        risk = make_serious(*args, **options)
+        assert not risk.findings or risk.code in classification.ACCEPTED_BY_REQUESTER, risk.code
+        return risk
+
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(ReasonCode, "__call__", record)
+        patch.setattr(Reason, "serious", check_classified)
         result = yield
     missing = expected - {reason.code for reason in produced}
     assert not missing, f"The test did not produce these reasons: {sorted(missing)}"

@@ -8,14 +8,14 @@ from catalog.models import Environment
 from common.db.compiled_query import compiled_values
 from releases.context.loaders.objections import find_disputable_commits, select_objections
 from releases.context.loaders.refusals import select_refused_requests
-from releases.models import Comment
+from releases.models import Comment, CommentKind
 
 if TYPE_CHECKING:
     from releases.context.change import ChangeContext
 
 
 class Disputes(NamedTuple):
-    has_comments: bool
+    has_open_comments: bool
     has_objections: bool
     has_refused_requests: bool
 
@@ -26,13 +26,18 @@ def load_disputes(context: "ChangeContext") -> Disputes:
     return Disputes(*row)
 
 
+def select_open_comments(number: int) -> QuerySet[Comment]:
+    comments = Comment.objects.filter(change_request=number, settled_at=None)
+    return comments.exclude(kind=CommentKind.COMMENT)
+
+
 @compiled_values
 def _load(environment_id: int, number: int, commits: list[str]) -> QuerySet[Any, Any]:
     return (
         Environment.objects.filter(pk=environment_id)
         .order_by()
         .values_list(
-            Exists(Comment.objects.filter(change_request=number)),
+            Exists(select_open_comments(number)),
             Exists(select_objections(environment_id, commits)),
             Exists(select_refused_requests(environment_id, commits)),
         )

@@ -19,7 +19,7 @@ def find_unmet_conditions(context: ChangeContext) -> Iterator[Reason]:
 
 
 def find_open_comments(context: ChangeContext) -> Iterator[Reason]:
-    unresolved = [comment for comment in context.comments if comment.is_unresolved]
+    unresolved = context.open_comments
     if questions := [row for row in unresolved if row.kind == CommentKind.QUESTION]:
         risk = Risk.OPEN_QUESTION("{count} open question{count:plural}.", count=len(questions))
         yield risk.with_link(f"#comment-{questions[0].pk}", "View discussion")

@@ -26,6 +26,7 @@ from tests.guarantees.ledger import Build, Report, Request, Waiver
 from tests.guarantees.oracle import ARTIFACT, MAX_SCAN_AGE
 from tests.guarantees.rules.base import INDEXES, USERS, pick, step
 from tests.guarantees.rules.deployment import DeploymentRules, get_commit
+from tests.releases.risks.acceptance.team import CACHE, DATABASE, plan
 
 MAX_OPEN_REQUESTS = 2
 """Each costs an evaluation per step. The oldest is withdrawn to make room."""
@@ -196,6 +197,16 @@ class ChangeRules(DeploymentRules):
     def rerun_check(self, index, user, gate, problems):
         if number := pick(self.get_open_requests(), index):
             self.upload(user, self.get_released_build(number), gate, problems)
+
+    @step(
+        index=st.integers(0, 1), deleted=st.sampled_from([[DATABASE], [CACHE], [CACHE, DATABASE]])
+    )
+    def upload_late_plan(self, index, deleted):
+        if number := pick(self.get_open_requests(), index):
+            released = self.get_released_build(number)
+            stream = io.BytesIO(json.dumps(plan(*deleted)).encode() + b" " * next(self.sequence))
+            assert self.act(CI, add_evidence, released.version, name="plan", stream=stream)
+            released.build.deleted_resources = frozenset(deleted)
 
     @step(index=INDEXES, user=USERS, gate=st.sampled_from(["scan", "tests"]))
     def waive_gate(self, index, user, gate):

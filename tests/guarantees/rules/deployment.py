@@ -121,7 +121,12 @@ class DeploymentRules(BaseRules):
             ledger, request = self.ledger, self.ledger.requests[change_request.number]
             reviewed = ledger.get_reviewed_inputs(request.build)
             approval = Approval(
-                user, ledger.get_delegated_roles(user), reviewed, ledger.running, method
+                user,
+                ledger.get_delegated_roles(user),
+                reviewed,
+                ledger.running,
+                method,
+                request.build.deleted_resources,
             )
             request.approvals.append(approval)
         return result

@@ -1,0 +1,182 @@
+"""Every serious risk stops a standard change, an approved request and a rebuild until a person accepts it."""
+
+import pytest
+
+from deployments.actions.submit_manual_result import submit_manual_result
+from releases.actions.add_quarantine import add_quarantine
+from releases.actions.comment import add_comment
+from releases.actions.create_release import create_release
+from releases.actions.reject import reject
+from releases.actions.remove_quarantine import remove_quarantine
+from releases.actions.withdraw import withdraw
+from releases.reasons import Risk
+from releases.rules.risks.classification import ACCEPTED_BY_REQUESTER
+from tests.deployments.inventory.reports import LOG4J, LOG4SHELL, sbom, trivy
+from tests.guarantees.rules.changes import build_junit
+from tests.releases.risks.acceptance.team import DATABASE, HARMLESS, MALWARE, PATCHES, plan
+from tests.releases.validation.helpers import create_record, validate
+
+
+def request_emergency(team, version):
+    """It goes ahead of a promotion, and always waits for an approver."""
+    return team.request(version, kind="emergency", incident="INC-1")
+
+
+def adverse_fact(team, version):
+    team.report(plan(DATABASE), version)
+
+
+def failed_report(team, version):
+    team.upload(version, build_junit(["refund"]), name="integration")
+
+
+def vulnerability(team, version):
+    team.report(trivy(LOG4SHELL), version)
+
+
+def malware(team, version):
+    team.report(sbom(MALWARE), version)
+
+
+def known_exploited(team, version):
+    team.report(sbom(LOG4J), version)
+
+
+def replaced_sbom(team, version):
+    team.report(sbom(HARMLESS, MALWARE), version)
+    team.report(sbom(HARMLESS), version, by=team.ben)
+
+
+def open_objection(team, version):
+    other = request_emergency(team, version)
+    add_comment(other.number, text="Add a limit.", kind="changes_asked", by=team.ann)
+    withdraw(other.number, by=team.ci)
+
+
+def earlier_rejection(team, version):
+    other = request_emergency(team, version)
+    reject(other.number, statement_digest=other.statement.digest, comment="No.", by=team.ann)
+
+
+def failed_attempt(team, version):
+    other = request_emergency(team, version)
+    team.approve(other, team.ann)
+    assert team.starts(other)
+    submit_manual_result(
+        other.deployments.get().pk, result="failed", comment="Crashed.", by=team.ann
+    )
+
+
+def refused_commit(team, version):
+    other = team.build(artifact="worker", commit=version.commit, authors=version.authors)
+    add_quarantine(other, reason="It leaks.", by=team.ann)
+
+
+def removed_quarantine(team, version, by=None):
+    quarantine = add_quarantine(version, reason="It leaks.", by=team.ann)
+    remove_quarantine(quarantine, reason="It does not.", by=by or team.ann)
+
+
+def self_service(team, version):
+    removed_quarantine(team, version, by=team.ben)
+
+
+def regrouped_release(team, version):
+    team.ship(request_emergency(team, worker := team.build("ben", artifact="worker")))
+    ids = [version.pk, worker.pk]
+    release = create_release(team.project, version="both", artifact_versions=ids, by=team.ci)
+    add_quarantine(release, reason="They do not match.", by=team.ann)
+
+
+def downgrade(team, version):
+    team.ship(request_emergency(team, team.build("ben")))
+
+
+def rejected_model(team, version):
+    record = create_record(team.project, version.artifact.name)
+    validate(record, by=team.vera, outcome="rejected", expires_on=None)
+
+
+CAUSES = {
+    # The function that causes the risk: the code under which a rebuild shows it.
+    adverse_fact: "adverse_fact",
+    failed_report: "failed_report",
+    vulnerability: "failed_report",
+    malware: "malware",
+    known_exploited: "known_exploited",
+    replaced_sbom: "replaced_sbom",
+    open_objection: "open_objection",
+    earlier_rejection: "earlier_rejection",
+    failed_attempt: "failed_attempt",
+    refused_commit: "refused_commit",
+    removed_quarantine: "refused_commit",
+    self_service: "refused_commit",
+    regrouped_release: "refused_commit",
+    downgrade: "downgrade",
+    rejected_model: "rejected_model",
+}
+FROM_THE_STATEMENT = {
+    "built_later", "deleted_objects", "helm_values", "model_reference", "not_applied", "replaced_metric",
+    "retired_artifact", "side_effect",
+}  # fmt: skip
+"""These follow from the target, the diff, a gate's input or the deployed versions, so each request finds
+them anew. Their tests are those of the executors and registries that can cause them."""
+ONLY_IN_RECOVERY = {"guarded_paths", "partial_rollback", "rolled_back_state", "undoes_later_change"}
+NEVER_ACCEPTED = {
+    "changed_comparison", "claimed_history", "different_data", "dry_run", "gate_warning", "input_schema",
+    "lowered_tier", "manifests", "manual_evidence", "manual_version", "metric_warning", "missing_scan",
+    "only_bots", "open_condition", "open_question", "overtaken", "release_branches_not_set",
+    "removed_commits", "retrained", "skipped_versions", "suppressed_vulnerability", "uncertain_state",
+    "unchecked_item", "uncommitted_code", "unconfirmed_credential", "unfair_model", "unknown_metrics",
+    "unproven_location", "waived_gate", "worse_model",
+}  # fmt: skip
+"""Warnings, and the waiver, which is a decision already. ``reason_codes`` checks that none has findings."""
+
+
+@pytest.mark.core
+def test_every_risk_code_is_classified():
+    serious = {cause.__name__ for cause in CAUSES} | FROM_THE_STATEMENT | ONLY_IN_RECOVERY
+    assert set(ACCEPTED_BY_REQUESTER) == serious
+    assert set(Risk) - serious == NEVER_ACCEPTED
+
+
+@pytest.mark.reasons("malware", "known_exploited", "replaced_sbom")
+def test_feed_matches_are_risks_of_the_closed_request(team, mirror):
+    team.publish_advisories(mirror, LOG4SHELL)
+    request = team.submit(sbom(HARMLESS))
+    team.report(sbom(HARMLESS, MALWARE, LOG4J), by=team.cai)
+    team.ship(team.refresh(request))
+    page = team.read(request, team.ben)
+    for code in ("malware", "known_exploited", "replaced_sbom"):
+        assert team.get_risk(request, code)["message"] in page
+
+
+@pytest.mark.parametrize("route", ["standard change", "late arrival", "rebuild"])
+@pytest.mark.parametrize("cause", CAUSES)
+def test_serious_risk_is_not_deployed_until_a_person_has_seen_it(make_team, mirror, cause, route):
+    options = {} if route == "late arrival" else {"standard": PATCHES}
+    roles = [("ben", "release-manager"), ("vera", "validator")]
+    team, content = make_team(protected=False, gates=[], roles=roles, **options), {}
+    if cause in {malware, known_exploited, replaced_sbom}:
+        team.publish_advisories(mirror, LOG4SHELL)
+    if cause is rejected_model:
+        content = {"artifact": "churn", "kind": "model"}
+        team.ship(team.request(team.build("ben", **content)))
+    version, code = team.build("ben", **content), cause.__name__
+    if route == "late arrival":
+        request = team.request(version)
+        assert team.review(request, team.ann) == "queued"
+    cause(team, version)
+    if route == "rebuild":
+        version, code = team.rebuild(version), CAUSES[cause]
+    if route != "late arrival":
+        request = team.request(version)
+
+    assert not team.starts(request)
+
+    if (code, request.state) == ("downgrade", "superseded"):
+        return
+    assert team.get_risk(request, code)["findings"]
+    assert team.review(request, team.ann) == "queued"
+    assert team.starts(request)
+    assert team.get_risk(request, code)["reviewers"] == [{"username": "ann", "coverage": "seen"}]
