@@ -20,7 +20,6 @@ from releases.context.gate_inputs import (
     reads_validation,
 )
 from releases.context.loaders.code_reviews import CodeReviews, load_code_reviews
-from releases.context.loaders.gate_authors import load_gate_authors
 from releases.context.loaders.prior_runs import PriorRun, load_prior_runs
 from releases.evidence.current_reports import CurrentReports, load_current_reports
 from releases.evidence.related_reports import load_related_reports
@@ -66,11 +65,6 @@ class GateFacts(FactGroup):
             environment=change.environment.name,
             tier=change.environment.tier,
         )
-
-    @fact
-    def added_by(self) -> dict[str, int]:
-        """Gate name → the ID of the user who added it without a second person."""
-        return load_gate_authors(self._change)
 
     @fact
     def items(self) -> list[tuple[ReleaseItem, GateItem]]:

@@ -14,6 +14,7 @@ from typing import Any, Final
 from releases.calendar.start_times import DEFAULT_CHANGE_REQUEST_TTL
 from releases.gates.checks import MetricThreshold
 from releases.gates.gate import Gate
+from releases.gates.limits import list_limits
 from releases.models import ChangeKind
 from releases.policy.baselines.effective import EffectivePolicy
 from releases.policy.document import SemverBump, UnknownAuthorsAction
@@ -109,16 +110,17 @@ def _keeps_gates(new: Sequence[Gate], old: Sequence[Gate]) -> bool:
 
 
 def _reads_more_reports(new: Sequence[Gate], old: Sequence[Gate]) -> bool:
-    """A failed report ends approval-free paths only while no gate reads it, and a gate may be lenient."""
-    return not all(
-        any(
-            (other.evidence, other.per_release) == (gate.evidence, gate.per_release)
-            and _GATE_FIELDS["applies_to"](other.applies_to, gate.applies_to)
+    """A serious finding ends approval-free paths only while no gate limits it, and a gate may be lenient."""
+    for gate in (row for row in new if row.evidence):
+        readers = [
+            other
             for other in old
-        )
-        for gate in new
-        if gate.evidence
-    )
+            if (other.evidence, other.per_release) == (gate.evidence, gate.per_release)
+            and _GATE_FIELDS["applies_to"](other.applies_to, gate.applies_to)
+        ]
+        if not readers or list_limits(gate).difference(*map(list_limits, readers)):
+            return True
+    return False
 
 
 def _keeps_prerequisites(

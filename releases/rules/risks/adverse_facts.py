@@ -7,6 +7,7 @@ from releases.context.change import ChangeContext
 from releases.context.reports import FAILED_OUTCOMES, SubjectReports
 from releases.evidence.current_reports import get_effective_results
 from releases.evidence.related_reports import exclude_rerun_reports
+from releases.gates.limits import EXPLOITED, reads_any
 from releases.models import Evidence
 from releases.reasons import Reason, Risk
 from releases.reasons.findings import RiskFinding
@@ -15,12 +16,10 @@ from releases.rules.failed_reports import Replacement, check_successors
 from releases.rules.gates.gate_finding import GateFinding
 from releases.rules.risks.report_findings import identify_adverse_fact
 from releases.rules.risks.tolerance import (
-    EXPLOITED,
     find_readers,
     find_tolerated_findings,
     find_tolerating_gates,
     find_undecided,
-    reads_any,
 )
 from report_formats.discovery import get_evidence_kind
 from report_formats.kind import AdverseFact

@@ -7,9 +7,10 @@ from typing import Final
 from common.text_lists import join_first
 from releases.context.change import ChangeContext
 from releases.context.exposure import KnownVulnerability
+from releases.gates.limits import EXPLOITED
 from releases.reasons import Reason, Risk
 from releases.rules.gates.gate_finding import GateFinding
-from releases.rules.risks.tolerance import EXPLOITED, find_tolerated_findings, find_undecided
+from releases.rules.risks.tolerance import find_tolerated_findings, find_undecided
 
 _MAX_NAMED: Final = 5
 _RISKS: Final = {

@@ -10,6 +10,7 @@ from catalog.models import ArtifactKind, ArtifactVersion
 from releases.context.change import ChangeContext
 from releases.context.reports import FAILED_OUTCOMES
 from releases.gates.comparison import format_decimal
+from releases.gates.limits import reads_any
 from releases.models import Evidence
 from releases.reasons import Reason, Risk
 from releases.reasons.findings import RiskFinding
@@ -18,7 +19,7 @@ from releases.rules.failed_reports import FailedReport, find_failed_reports
 from releases.rules.gates.gate_finding import KNOWN_AUTHORS_GATE, GateFinding
 from releases.rules.gates.manifest_gates import reads_manifest_diff
 from releases.rules.risks.report_findings import identify_failures
-from releases.rules.risks.tolerance import find_tolerating_gates, reads_any
+from releases.rules.risks.tolerance import find_tolerating_gates
 from releases.states import GateVerdict
 from report_formats.discovery import get_evidence_kind
 from report_formats.outcomes import EvidenceOutcome
@@ -75,12 +76,11 @@ def _find_undecided(context: ChangeContext, failure: FailedReport) -> list[RiskF
 
 def _is_decided(context: ChangeContext, failure: FailedReport) -> bool:
     """A gate on a scan's vulnerabilities says nothing about the secrets that it found."""
-    if failure.verdicts != {GateVerdict.PASS}:
-        return bool(failure.verdicts)
-    gates = find_tolerating_gates(context, failure.gates)
-    if failure.report.facts.get("secrets"):
-        return any(reads_any(gate, {"secrets"}) for gate in gates)
-    return bool(gates)
+    if failure.verdicts == {GateVerdict.PASS} and failure.report.facts.get("secrets"):
+        return any(
+            reads_any(gate, {"secrets"}) for gate in find_tolerating_gates(context, failure.gates)
+        )
+    return bool(failure.verdicts)
 
 
 def _has_only_findings(report: Evidence) -> bool:

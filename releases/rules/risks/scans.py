@@ -9,6 +9,7 @@ from releases.context.change import ChangeContext
 from releases.context.exposure import KnownVulnerability
 from releases.context.reports import SEVERE
 from releases.evidence.current_reports import get_effective_results
+from releases.gates.limits import tolerates_vulnerability
 from releases.models import Evidence
 from releases.reasons import Reason, Risk
 from releases.reasons.findings import RiskFinding
@@ -18,7 +19,6 @@ from releases.rules.risks.tolerance import (
     find_tolerated_findings,
     find_tolerating_gates,
     find_undecided,
-    tolerates_vulnerability,
 )
 from releases.rules.vulnerabilities import VulnerabilityRow, VulnerabilitySummary, get_match_key
 from report_formats.discovery import get_evidence_kind

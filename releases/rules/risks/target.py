@@ -10,6 +10,7 @@ from common.text_lists import join_first
 from releases.contents.locations import changes_repository
 from releases.context.change import ChangeContext
 from releases.context.dry_run import WARNING_MARKER, DryRunResult
+from releases.gates.limits import reads_any
 from releases.models import ChangeKind
 from releases.reasons import Reason, Risk
 from releases.reasons.findings import RiskFinding
@@ -17,7 +18,7 @@ from releases.rules.blockers.target import explain_outage
 from releases.rules.gates.gate_finding import GateFinding
 from releases.rules.gates.manifest_gates import reads_manifest_diff
 from releases.rules.risks.report_findings import identify_names
-from releases.rules.risks.tolerance import find_tolerating_gates, reads_any
+from releases.rules.risks.tolerance import find_tolerating_gates
 
 MAX_VALUE_KEYS: Final = 20
 _DIFF_LINK: Final = ("#cr-manifests", "View diff")

@@ -1,20 +1,14 @@
 """Findings that a gate has decided, and that need no second decision."""
 
 from collections.abc import Collection, Iterable, Sequence
-from typing import Final
 
 from releases.context.change import ChangeContext
 from releases.context.exposure import KnownVulnerability
 from releases.gates.gate import Gate
-from releases.gates.references import get_referenced_fields
+from releases.gates.limits import tolerates_vulnerability
 from releases.reasons.findings import RiskFinding
 from releases.rules.gates.gate_finding import GateFinding
 from releases.states import GateVerdict
-
-EXPLOITED: Final = "known_exploited"
-_THRESHOLDS: Final = ("critical", "fixable", "highest_cvss", "total")
-_LIMITS: Final = {"critical": _THRESHOLDS, "high": ("high", *_THRESHOLDS), EXPLOITED: (EXPLOITED,)}
-"""The facts by which a gate limits findings of each level. Allowing no critical ones tolerates high ones."""
 
 
 def find_readers(gates: Sequence[GateFinding], report_id: int) -> list[GateFinding]:
@@ -26,36 +20,13 @@ def find_readers(gates: Sequence[GateFinding], report_id: int) -> list[GateFindi
 
 
 def find_tolerating_gates(context: ChangeContext, results: Iterable[GateFinding]) -> list[Gate]:
-    """Return the gates among the results that passed or were waived.
-
-    One person can add a gate to a protected environment, so it tolerates nothing in their own change.
-    """
+    """Return the gates among the results that passed or were waived."""
     names = {
         row.gate
         for row in results
         if row.outcome.applicable and row.outcome.outcome in {GateVerdict.PASS, GateVerdict.WAIVED}
     }
-    gates = [gate for gate in context.gates.definitions if gate.name in names]
-    if not (gates and context.environment.protected):
-        return gates
-    involved = context.people.involvement.get_involved(context.at)
-    return [gate for gate in gates if context.gates.added_by.get(gate.name) not in involved]
-
-
-def reads_any(gate: Gate, facts: Collection[str]) -> bool:
-    """Return whether the gate's expression names one of these facts."""
-    fields = get_referenced_fields(gate.expression, "evidence") or frozenset()
-    return not fields.isdisjoint(facts)
-
-
-def tolerates_vulnerability(gates: Iterable[Gate], name: str, level: str) -> bool:
-    """Return whether a gate limits findings of this level, or lists this one."""
-    words = (name, EXPLOITED if level == EXPLOITED else "severity")
-    return any(
-        reads_any(gate, _LIMITS[level])
-        or (reads_any(gate, {"findings"}) and any(word in gate.expression for word in words))
-        for gate in gates
-    )
+    return [gate for gate in context.gates.definitions if gate.name in names]
 
 
 def find_tolerated_findings(

@@ -103,18 +103,15 @@ def _describe_version_change(step: VersionChange, present: DeployedVersion) -> s
 
 
 def find_removed_quarantines(context: ChangeContext) -> Iterator[Reason]:
-    """A quarantine of content that already runs is not the change's."""
-    running = {pk for step in context.steps if not step.changes_content for pk in step.to.digests}
+    """The removal is a decision already. By someone involved, it is also a self-service risk."""
     for match in context.quarantines:
         if removed_at := match.bar.lifted_at:
-            is_new = context.changed and match.bar.digest not in running
-            finding = RiskFinding.of(Risk.REMOVED_QUARANTINE, match.bar.pk, since=removed_at)
             yield Risk.REMOVED_QUARANTINE(
                 "{subject} was quarantined from {since} to {until}. See the Quarantine page for the reasons.",
                 subject=match.what,
                 since=match.bar.barred_at.date(),
                 until=removed_at.date(),
-            ).serious([finding] if is_new else ())
+            ).serious(findings=())
 
 
 def explain_overtaking(number: int) -> Reason:

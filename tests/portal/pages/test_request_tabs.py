@@ -67,7 +67,7 @@ def test_open_questions_and_requested_changes_are_risks(world, as_):
     url = reverse("portal:comment", args=[request.number])
     as_("sofia").post(url, {"text": "Is it warm?", "kind": "question", "whom": "person:tom"})
     as_("sofia").post(url, {"text": "Name an owner.", "kind": "changes_asked"})
-    risks = [risk.message for risk in as_("tom").get(get_url(request)).context["risks"]]
+    risks = [risk.message for risk, *_ in as_("tom").get(get_url(request)).context["risks"]]
     assert risks[:2] == ["Sofia Marino requested changes.", "1 open question."]
     page = as_("tom").get(get_url(request), {"tab": "changes"}).text
     assert f'href="{get_url(request)}#cr-risks"' in page

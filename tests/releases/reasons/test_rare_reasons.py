@@ -104,7 +104,7 @@ def test_hooks_and_permissions_in_a_diff_are_risks(team):
     context = ChangeContext(team.request(team.build("ann")))
     facts = {"removed": 0, "rbac_objects": 1, "hooks": ["migrate", "warm-up"]}
     context.target.dry_run = DryRun(target="", diff={"facts": facts, "warnings": []})
-    assert [risk.message for risk in find_in_diff(context)] == [
+    assert [risk.message for risk in find_in_diff(context, ())] == [
         "This change affects roles, role bindings or service accounts.",
         "The manifests have 2 hooks. A rollback does not undo what hooks do.",
     ]

@@ -44,7 +44,7 @@ def test_closed_request_keeps_its_risks_and_commits(state):
     assert team.refresh(request).state == state
     assert client.get(url).json()["risks"] == risks
     page = team.browser(team.ann).get(f"/change-requests/{request.label}/")
-    assert [risk.code for risk in page.context["risks"]] == [risk["code"] for risk in risks]
+    assert [risk.code for risk, *_ in page.context["risks"]] == [risk["code"] for risk in risks]
     [commit] = page.context["commits"].new
     assert (commit.id, commit.authors) == (version.commit, ["ben@example.com"])
     assert not page.context["commits"].taken_back

@@ -34,7 +34,7 @@ def test_page_highlights_what_changed_since_the_deployed_version(cards, record, 
     def risks(candidate):
         request = cards.scene.request(cards.scene.release(candidate))
         response = client.get(reverse("portal:change-request", args=[request.number]))
-        return [risk.message for risk in response.context["risks"]]
+        return [risk.message for risk, *_ in response.context["risks"]]
 
     client.force_login(cards.sofia)
     add_registry_record(cards.scene, version, signature=inputs(age="long"))

@@ -72,13 +72,9 @@ def refused_commit(team, version):
     add_quarantine(other, reason="It leaks.", by=team.ann)
 
 
-def removed_quarantine(team, version, by=None):
-    quarantine = add_quarantine(version, reason="It leaks.", by=team.ann)
-    remove_quarantine(quarantine, reason="It does not.", by=by or team.ann)
-
-
 def self_service(team, version):
-    removed_quarantine(team, version, by=team.ben)
+    quarantine = add_quarantine(version, reason="It leaks.", by=team.ann)
+    remove_quarantine(quarantine, reason="It does not.", by=team.ben)
 
 
 def regrouped_release(team, version):
@@ -109,7 +105,6 @@ CAUSES = {
     earlier_rejection: "earlier_rejection",
     failed_attempt: "failed_attempt",
     refused_commit: "refused_commit",
-    removed_quarantine: "refused_commit",
     self_service: "refused_commit",
     regrouped_release: "refused_commit",
     downgrade: "downgrade",
@@ -128,9 +123,9 @@ NEVER_ACCEPTED = {
     "only_bots", "open_condition", "open_question", "overtaken", "release_branches_not_set",
     "removed_commits", "retrained", "skipped_versions", "suppressed_vulnerability", "uncertain_state",
     "unchecked_item", "uncommitted_code", "unconfirmed_credential", "unfair_model", "unknown_metrics",
-    "unproven_location", "waived_gate", "worse_model",
+    "unproven_location", "removed_quarantine", "waived_gate", "worse_model",
 }  # fmt: skip
-"""Warnings, and the waiver, which is a decision already. ``reason_codes`` checks that none has findings."""
+"""Warnings, and decisions that were already made. ``reason_codes`` checks that none has findings."""
 
 
 @pytest.mark.core

@@ -1,12 +1,16 @@
 """A serious risk ends a standard change only if the change introduces it and nothing has decided it."""
 
+from contextlib import suppress
+
 import pytest
 
+from catalog.errors import DomainError
+from catalog.models import ConfigChange
 from releases.actions.activate_policy import activate_policy
-from releases.policy_presets import get_policy_presets
 from tests import factories
 from tests.deployments.inventory.reports import LOG4J, LOG4SHELL, sbom, trivy, vex
 from tests.releases.risks.acceptance.team import DATABASE, HARMLESS, MALWARE, PATCHES, gate, plan
+from tests.releases.team import Team
 
 HIGH, CRITICAL = trivy(LOG4SHELL, severity="HIGH"), trivy(LOG4SHELL)
 LONG = [f"CVE-2026-{number}" for number in range(1000, 1600)]
@@ -99,14 +103,24 @@ def test_gate_tolerates_only_what_it_limits(make_team, check, report, is_standar
     assert team.starts(request) == is_standard
 
 
-@pytest.mark.parametrize("editor", ["ben", "cai"])
-def test_author_cannot_add_the_gate_that_tolerates_their_change(make_team, editor):
-    team = make_team(standard=PATCHES, roles=[(editor, "risk")])
-    preset = get_policy_presets()["small-team"]["document"]
-    gates = [*preset["gates"], gate("plan", "evidence.destroys < 100")]
-    policy = factories.policy("lenient", preset | {"standard": PATCHES, "gates": gates})
-    activate_policy(team.production, policy, by=getattr(team, editor))
-    assert team.starts(team.submit(plan(DATABASE))) == (editor == "cai")
+@pytest.mark.parametrize(
+    ("kind", "old", "added", "needs_review"),
+    [
+        ("plan", "evidence.create < 10", "evidence.destroys < 100", True),
+        ("plan", "evidence.create < 10", "evidence.update < 10", False),
+        ("vulnerabilities", "evidence.critical == 0", "evidence.known_exploited < 9", True),
+        ("vulnerabilities", "evidence.critical == 0", "evidence.high == 0", False),
+    ],
+)
+def test_gate_that_could_tolerate_more_needs_a_second_person(db, kind, old, added, needs_review):
+    team = Team(standard=PATCHES, gates=[gate(kind, old)], roles=[("ben", "risk"), ("cai", "risk")])
+    document = team.production.policy_activations.first().policy_version.document
+    gates = [*document["gates"], gate(kind, added) | {"name": "added"}]
+    policy = factories.policy("lenient", document | {"gates": gates})
+    with suppress(DomainError):
+        activate_policy(team.production, policy, by=team.ben)
+    assert ConfigChange.objects.pending().exists() == needs_review
+    assert policy.activations.exists() != needs_review
 
 
 @pytest.mark.parametrize("report", [CRITICAL, sbom(LOG4J)])
