@@ -14,7 +14,7 @@ from releases.clearance.tracking import refresh_clearance
 from releases.contents.values import changes_values
 from releases.evaluation.result import ChangeRequestEvaluation
 from releases.history.later_builds import has_earlier_build
-from releases.history.superseding import find_superseding_request
+from releases.history.superseding import find_superseding_request, has_own_settings
 from releases.models import ChangeKind, ChangeRequest
 from releases.policy.baselines.effective import get_effective_policy
 from releases.states import (
@@ -126,8 +126,8 @@ def _allows_superseding(evaluation: ChangeRequestEvaluation) -> bool:
 
 def _find_newer_superset(change_request: ChangeRequest) -> int | None:
     """Return a newer queued request that contains a version of every artifact in this one."""
-    if changes_values(change_request):
-        return None  # its values would be lost
+    if has_own_settings(change_request) or changes_values(change_request):
+        return None  # its values or commit would be lost
     queued = ChangeRequest.objects.queued().filter(
         environment=change_request.environment_id, number__gt=change_request.number
     )

@@ -57,7 +57,9 @@ from releases.workflow.duplicate_requests import (
     check_no_duplicate,
     check_values_not_deployed,
     is_release_taken,
+    load_active_requests,
 )
+from releases.workflow.inheritance import inherit_ticket_and_start
 from releases.workflow.replaced_requests import (
     supersede_blocked_promotion,
     supersede_earlier_builds,
@@ -152,7 +154,9 @@ def open_change_request(  # noqa: PLR0913 -- the origins of a request
     _validate_request(context, policy)
     _set_deploy_commit(context, plan, by=by)
     supersede_blocked_promotion(change_request, by=by)
-    check_no_duplicate(change_request, takes_back)
+    active = load_active_requests(release.pk, locked.pk)
+    check_no_duplicate(change_request, active, takes_back)
+    predecessors = inherit_ticket_and_start(change_request, active, policy)
     if values is not None and imported is None and change_request.kind != ChangeKind.ROLLBACK:
         check_values_not_deployed(change_request)
     if not change_request.is_report_only:
@@ -168,6 +172,7 @@ def open_change_request(  # noqa: PLR0913 -- the origins of a request
         promotion.change_request = change_request
         promotion.save()
     origin: dict[str, Any] = {"promoted_from": promotion.source_id} if promotion else {}
+    origin |= {"inherits_from": predecessors} if predecessors else {}
     record(
         ReleaseEvent.SUBMITTED,
         subject=change_request,

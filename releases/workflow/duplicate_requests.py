@@ -1,6 +1,8 @@
 """Reject a submission that repeats an open or deployed request."""
 
-from django.db.models import Exists, QuerySet
+from collections.abc import Sequence
+
+from django.db.models import Exists, Q, QuerySet
 
 from catalog.errors import AlreadyExists
 from catalog.models import Environment
@@ -9,6 +11,7 @@ from releases.contents.not_applied import may_apply_more
 from releases.contents.values import changes_values
 from releases.history.promotions import load_version_changes
 from releases.history.rollback_plans import RollbackPlan
+from releases.history.superseding import has_own_settings
 from releases.models import (
     ChangeKind,
     ChangeRequest,
@@ -22,9 +25,11 @@ from releases.states import (
 )
 
 
-def check_no_duplicate(change_request: ChangeRequest, takes_back: ChangeRequest | None) -> None:
+def check_no_duplicate(
+    change_request: ChangeRequest, active: Sequence[ChangeRequest], takes_back: ChangeRequest | None
+) -> None:
     release, environment = change_request.release, change_request.environment
-    other = next(iter(_load_active_requests(release.pk, environment.pk)), None) or (
+    other = next((row for row in active if row.release_id == release.pk), None) or (
         getattr(takes_back, "taken_back_by", None) if takes_back else None
     )
     if other is not None and _has_other_settings(change_request, other):
@@ -76,10 +81,12 @@ def is_release_taken(plan: RollbackPlan) -> bool:
     """A release has one active request, which may be the change of values that the rollback undoes."""
     if plan.release_id is None or plan.undoes is None:
         return False
-    others = _load_active_requests(plan.release_id, plan.history.environment_id)
+    others = load_active_requests(plan.release_id, plan.history.environment_id)
     return any(
-        row.kind != ChangeKind.ROLLBACK and row.state != ChangeRequestState.BLOCKED
+        row.kind != ChangeKind.ROLLBACK
+        and (row.state != ChangeRequestState.BLOCKED or has_own_settings(row))
         for row in others
+        if row.release_id == plan.release_id
     )
 
 
@@ -92,7 +99,10 @@ def _has_other_settings(request: ChangeRequest, other: ChangeRequest) -> bool:
 
 
 @compiled_query()
-def _load_active_requests(release_id: int, environment_id: int) -> QuerySet[ChangeRequest]:
+def load_active_requests(release_id: int, environment_id: int) -> QuerySet[ChangeRequest]:
+    """Load the release's active request, and those with a ticket or start time to pass on."""
     return ChangeRequest.objects.filter(
-        release=release_id, environment=environment_id, state__in=ACTIVE_STATES
+        Q(release=release_id) | ~Q(ticket="") | Q(not_before__isnull=False),
+        environment=environment_id,
+        state__in=ACTIVE_STATES,
     )

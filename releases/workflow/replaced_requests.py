@@ -1,11 +1,14 @@
 """Supersede the open requests that a new submission replaces."""
 
+from collections.abc import Iterator
+
 from django.db.models import Q, QuerySet
 
 from catalog.models import User
 from releases.audit_events import ReleaseEvent
 from releases.changes.locking import lock_change_request
 from releases.contents.rebuilds import find_earlier_releases, get_release_origin
+from releases.history.superseding import has_own_settings
 from releases.models import (
     ChangeKind,
     ChangeRequest,
@@ -28,18 +31,28 @@ def supersede_blocked_promotion(rollback: ChangeRequest, *, by: User) -> None:
         kind=ChangeKind.PROMOTION,
         state=ChangeRequestState.BLOCKED,
     )
-    _supersede(blocked, "a rollback to its release", by=by)
+    for request in _lock(blocked):
+        rollback.ticket = rollback.ticket or request.ticket
+        _supersede(request, "a rollback to its release", by=by)
 
 
 def supersede_earlier_builds(change_request: ChangeRequest, *, by: User) -> None:
-    """Close the requests that CI's rebuild replaces. Rollbacks, trains and other values stay."""
+    _replace(find_rebuilt_requests(change_request), change_request, by=by)
+
+
+def supersede_outdated_additions(change_request: ChangeRequest, *, by: User) -> None:
+    _replace(find_outdated_additions(change_request), change_request, by=by)
+
+
+def find_rebuilt_requests(change_request: ChangeRequest) -> QuerySet[ChangeRequest]:
+    """Return the requests that CI's rebuild replaces. Rollbacks, trains and other values stay."""
     release = change_request.release.base or change_request.release
     if change_request.kind == ChangeKind.ROLLBACK or change_request.imported is not None:
-        return
+        return ChangeRequest.objects.none()
     earlier = find_earlier_releases(release)
     if not earlier or not get_release_origin(release).is_from_ci:
-        return
-    outdated = ChangeRequest.objects.filter(
+        return ChangeRequest.objects.none()
+    return ChangeRequest.objects.filter(
         Q(release__in=earlier) | Q(release__base__in=earlier),
         Q(helm_values=None) | Q(helm_values=change_request.helm_values_id),
         environment=change_request.environment_id,
@@ -48,30 +61,46 @@ def supersede_earlier_builds(change_request: ChangeRequest, *, by: User) -> None
         imported__isnull=True,
         train_member=None,
     )
-    _supersede(outdated, change_request.label, by=by)
 
 
-def supersede_outdated_additions(change_request: ChangeRequest, *, by: User) -> None:
-    """Close the blocked requests for the same models that have another chart or other images."""
+def find_outdated_additions(change_request: ChangeRequest) -> QuerySet[ChangeRequest]:
+    """Return the blocked requests for the same models that have another chart or other images."""
     base_id = change_request.release.base_id
     if base_id is None or change_request.kind == ChangeKind.ROLLBACK:
-        return
-    outdated = ChangeRequest.objects.filter(
+        return ChangeRequest.objects.none()
+    return ChangeRequest.objects.filter(
         Q(release__base=base_id) | Q(release=base_id),
         environment=change_request.environment_id,
         state=ChangeRequestState.BLOCKED,
         kind=change_request.kind,
     ).exclude(pk=change_request.pk)
-    _supersede(outdated, change_request.label, by=by)
 
 
-def _supersede(requests: QuerySet[ChangeRequest], by_request: str, *, by: User) -> None:
+def may_replace(successor: ChangeRequest, request: ChangeRequest) -> bool:
+    """A person's own values or commit give way only when a person submits them again."""
+    is_same = (successor.helm_values_id, successor.commit) == (
+        request.helm_values_id,
+        request.commit,
+    )
+    return not has_own_settings(request) or (is_same and has_own_settings(successor))
+
+
+def _replace(requests: QuerySet[ChangeRequest], successor: ChangeRequest, *, by: User) -> None:
+    for request in _lock(requests):
+        if may_replace(successor, request):
+            _supersede(request, successor.label, by=by)
+
+
+def _lock(requests: QuerySet[ChangeRequest]) -> Iterator[ChangeRequest]:
     locked = requests.select_for_update(of=("self",), no_key=True).order_by("pk")
-    for number in locked.values_list("pk", flat=True):
-        apply_transition(
-            lock_change_request(number),
-            ChangeRequestTransition.SUPERSEDE,
-            ReleaseEvent.SUPERSEDED,
-            by=by,
-            by_request=by_request,
-        )
+    return map(lock_change_request, locked.values_list("pk", flat=True))
+
+
+def _supersede(request: ChangeRequest, by_request: str, *, by: User) -> None:
+    apply_transition(
+        request,
+        ChangeRequestTransition.SUPERSEDE,
+        ReleaseEvent.SUPERSEDED,
+        by=by,
+        by_request=by_request,
+    )
