@@ -2571,8 +2571,8 @@ def find_current_release(client: ApiClient, label: str, args: argparse.Namespace
     release = build.get("release") or get_exact_label(label)
     if (newest := build.get("newest_release")) and newest != release:
         client.console.info(
-            f"Using the build {release}, which production accepted or a rollback needs. For the "
-            f"newest build, add --version {newest}."
+            f"Using the build {release}, which was approved or waived, or which a rollback needs. "
+            f"For the newest build, add --version {newest}."
         )
     elif release != label:
         client.console.info(f"Using the build {release}.")
@@ -2580,15 +2580,17 @@ def find_current_release(client: ApiClient, label: str, args: argparse.Namespace
 
 
 def handle_can_skip_build(client: ApiClient, args: argparse.Namespace) -> int:
-    """Exit with 0 if production has approved or deployed a build of this version and commit."""
+    """Exit with 0 if a build of this version and commit has a waiver, or production accepted it."""
     label = resolve_version(args)
     request = get_current_build(client, label, commit=get_build_commit()).get("accepted_by")
     client.console.result["can_skip"] = bool(request)
     if not request:
-        client.console.info(f"{label} has no current build that production accepted. Build it.")
+        client.console.info(f"{label} has no usable build that was approved or waived. Build it.")
         return EXIT_FAILURE
     client.console.result.update(release=request["release"], change_request=request["number"])
     status = "was deployed to" if request["deployed_at"] else "has approval for"
+    if request.get("is_waiver"):
+        status = "has a waiver for"
     client.console.info(
         f"No build is needed: {request['release']} {status} {request['environment']} "
         f"(CR-{request['number']})."
@@ -3078,6 +3080,15 @@ def check_not_outdated(client: ApiClient, version: str, args: argparse.Namespace
         raise CommandError(EXIT_FAILURE, reason, {"code": OUTDATED_BUILD})
 
 
+def check_not_quarantined(status: Mapping[str, Any], version: str) -> None:
+    """Fail a rerun for a deployed build that has been quarantined since."""
+    if status.get("is_quarantined"):
+        raise CommandError(
+            EXIT_FAILURE,
+            f"The deployed build {version} is quarantined. Roll back, or release other content.",
+        )
+
+
 def fingerprint_command(args: argparse.Namespace) -> str:
     """Identify the deployment command. It may contain secrets, so the hash is slow and short."""
     from hashlib import pbkdf2_hmac
@@ -3113,7 +3124,9 @@ def skip_deployed_request(
         )
     client.console.result["state"] = "deployed"
     query = {"release": request["release"]["version"], "command": fingerprint_command(args)}
-    if get_build_status(client, args, **query).get("is_new_command"):
+    status = get_build_status(client, args, **query)
+    check_not_quarantined(status, query["release"])
+    if status.get("is_new_command"):
         raise CommandError(
             EXIT_FAILURE,
             f"CR-{request['number']} was already deployed with another command, so this one was not "
@@ -3158,7 +3171,9 @@ def is_same_time(first: str, second: str) -> bool:
 
 def check_repeated_request(client: ApiClient, number: int, args: argparse.Namespace) -> None:
     """Accept a request for the running release only if it repeats one that was deployed."""
-    message = f"{args.release_version} is already deployed to {args.environment}."
+    version = args.release_version
+    check_not_quarantined(get_build_status(client, args, release=version), version)
+    message = f"{version} is already deployed to {args.environment}."
     if list_ignored_options({}, args):
         current = client.get(f"change-requests/{number}/")
         earlier = client.paginate(

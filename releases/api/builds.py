@@ -23,12 +23,13 @@ class BuildQuerySerializer(serializers.Serializer[Any]):
 
 
 class AcceptingRequestSerializer(serializers.Serializer[Any]):
-    """The request with which production approved or deployed a build of the commit."""
+    """The request with which production approved or deployed a build of the commit, or that has a waiver."""
 
-    number = serializers.IntegerField()
-    release = serializers.CharField(source="release.version")
-    environment = serializers.CharField(source="environment.name")
-    deployed_at = serializers.DateTimeField(allow_null=True)
+    number = serializers.IntegerField(source="request.number")
+    release = serializers.CharField(source="request.release.version")
+    environment = serializers.CharField(source="request.environment.name")
+    deployed_at = serializers.DateTimeField(source="request.deployed_at", allow_null=True)
+    is_waiver = serializers.BooleanField(help_text="Whether only a waiver keeps the build.")
 
 
 class CurrentBuildSerializer(serializers.Serializer[Any]):
@@ -67,6 +68,6 @@ class CurrentBuildView(BaseApiView):
             "release": builds.select(query["environment"], is_rollback=query["rollback"]),
             "newest_release": builds.newest,
             "rebuilt_versions": {row.artifact.name: row.pk for row in rebuilt},
-            "accepted_by": builds.find_accepting_request(commit) if commit else None,
+            "accepted_by": builds.find_acceptance(commit) if commit else None,
         }
         return Response(CurrentBuildSerializer(result).data)

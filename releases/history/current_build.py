@@ -4,22 +4,24 @@ from collections.abc import Sequence
 from datetime import datetime
 from typing import NamedTuple
 
-from django.db.models import Max, Q
+from django.db.models import Exists, Max, OuterRef, Q
 
 from catalog.artifacts.rebuilds import select_usable_builds
 from catalog.environments.promotion_order import list_production_environments
 from catalog.models import Project, User
 from releases.contents.rebuilds import get_release_origin, load_release_builds
-from releases.models import ApprovalDecision, ChangeKind, ChangeRequest, Release
+from releases.models import ApprovalDecision, ChangeKind, ChangeRequest, Release, Waiver
+from releases.quarantine.lookup import find_active_quarantines
 from releases.state_history.reader import find_last_success
 from releases.states import ACTIVE_STATES, APPROVED_STATES, STARTED_STATES, ChangeRequestState
 
 
 class Acceptance(NamedTuple):
-    """A request with which production approved or deployed a build."""
+    """A request with which production approved or deployed a build, or on which a gate was waived."""
 
     at: datetime
     request: ChangeRequest
+    is_waiver: bool = False
 
 
 class LabelBuilds:
@@ -57,20 +59,30 @@ class LabelBuilds:
             earlier = (row for row in ran if row.release != live.release)
             is_repeat = live == ran[0] and live.kind == ChangeKind.ROLLBACK
             return (live if is_repeat else next(earlier, ran[0])).release
-        accepted = self.find_accepting_request()
+        accepted = self.find_acceptance()
         ready = [row.release for row in own if row.state in (*APPROVED_STATES, *STARTED_STATES)]
-        choices = {accepted.release if accepted else self.newest, *ready}
+        choices = {accepted.request.release if accepted else self.newest, *ready}
         return next(row for row in reversed(self._usable) if row in choices)
 
-    def find_accepting_request(self, commit: str = "") -> ChangeRequest | None:
-        """Return production's latest approved or deployed request, unless a rebuild followed it."""
+    def find_acceptance(self, commit: str = "") -> Acceptance | None:
+        """Return production's latest approval or deployment or, without one, the latest waiver.
+
+        It does not count if a rebuild followed it, or its build is quarantined.
+        """
         builds = [
             release
             for release in self._usable
             if not commit or any(row.commit == commit for row in release.artifact_versions.all())
         ]
-        last = max(self._load_acceptances(builds), key=lambda row: row.at, default=None)
-        return last.request if last and last.at >= self._usable[-1].sealed_at else None
+        approval = self._select_latest(self._load_acceptances(builds))
+        return approval or self._select_latest(_load_waivers(builds))
+
+    def _select_latest(self, acceptances: Sequence[Acceptance]) -> Acceptance | None:
+        current = [row for row in acceptances if row.at >= self._usable[-1].sealed_at]
+        current.sort(key=lambda row: row.at, reverse=True)
+        return next(
+            (row for row in current if not find_active_quarantines(row.request.release)), None
+        )
 
     def _load_acceptances(self, builds: Sequence[Release]) -> list[Acceptance]:
         is_valid = Q(approvals__decision=ApprovalDecision.APPROVED, approvals__voided_at=None)
@@ -84,6 +96,24 @@ class LabelBuilds:
             for row in requests.select_related("release", "environment")
             if (at := _get_acceptance_time(row))
         ]
+
+
+def _load_waivers(builds: Sequence[Release]) -> list[Acceptance]:
+    """Load those that a rebuild would lose, in any environment. A rejected build is not worth keeping."""
+    waivers = Waiver.objects.active().filter(
+        Q(change_request__state__in=[*ACTIVE_STATES, ChangeRequestState.DEPLOYED])
+        | Q(artifact_version__isnull=False),
+        change_request__release__in=builds,
+    )
+    rejections = ChangeRequest.objects.filter(
+        release=OuterRef("change_request__release"),
+        state=ChangeRequestState.REJECTED,
+        state_since__gt=OuterRef("waived_at"),
+    )
+    rows = waivers.filter(~Exists(rejections)).select_related(
+        "change_request__release", "change_request__environment"
+    )
+    return [Acceptance(row.waived_at, row.change_request, is_waiver=True) for row in rows]
 
 
 def _get_acceptance_time(request: ChangeRequest) -> datetime | None:

@@ -146,6 +146,13 @@ def get_active_quarantines(bars: Sequence[QuarantineMatch]) -> list[QuarantineMa
     return [bar for bar in bars if bar.bar.lifted_at is None]
 
 
+def find_active_quarantines(release: Release) -> list[QuarantineMatch]:
+    """Return the active quarantines on the release's content."""
+    return get_active_quarantines(
+        find_release_quarantines(release, load_release_versions(release.pk))
+    )
+
+
 def check_not_quarantined(release: Release, versions: Sequence[ArtifactVersion]) -> None:
     """Reject a release with quarantined content; see ``reject_quarantined``."""
     reject_quarantined(find_release_quarantines(release, versions))

@@ -11,6 +11,7 @@ from catalog.api.openapi import api_operation, query_parameter
 from deployments.lifecycle.job_inputs import is_new_command
 from releases.history.outdated_builds import explain_outdated
 from releases.models import Release
+from releases.quarantine.lookup import find_active_quarantines
 
 
 class BuildStatusSerializer(serializers.Serializer[Any]):
@@ -18,6 +19,9 @@ class BuildStatusSerializer(serializers.Serializer[Any]):
 
     outdated = serializers.CharField(
         help_text="Why `no_downgrade` would skip it. Empty if it would not."
+    )
+    is_quarantined = serializers.BooleanField(
+        help_text="Whether a quarantine bars it here. Always false in report-only mode."
     )
     is_new_command = serializers.BooleanField(
         help_text="Whether jobs have deployed it here, but none with this command."
@@ -44,6 +48,9 @@ class BuildStatusView(BaseApiView):
         release = Release.objects.filter(project=environment.project_id, version=version).first()
         status = {
             "outdated": explain_outdated(release, environment) if release else "",
+            "is_quarantined": bool(
+                release and not environment.report_only and find_active_quarantines(release)
+            ),
             "is_new_command": bool(
                 release and command and is_new_command(environment, release.pk, command)
             ),

@@ -63,8 +63,8 @@ def find_current_release(client: ApiClient, label: str, args: argparse.Namespace
     release = build.get("release") or get_exact_label(label)
     if (newest := build.get("newest_release")) and newest != release:
         client.console.info(
-            f"Using the build {release}, which production accepted or a rollback needs. For the "
-            f"newest build, add --version {newest}."
+            f"Using the build {release}, which was approved or waived, or which a rollback needs. "
+            f"For the newest build, add --version {newest}."
         )
     elif release != label:
         client.console.info(f"Using the build {release}.")
@@ -72,15 +72,17 @@ def find_current_release(client: ApiClient, label: str, args: argparse.Namespace
 
 
 def handle_can_skip_build(client: ApiClient, args: argparse.Namespace) -> int:
-    """Exit with 0 if production has approved or deployed a build of this version and commit."""
+    """Exit with 0 if a build of this version and commit has a waiver, or production accepted it."""
     label = resolve_version(args)
     request = get_current_build(client, label, commit=get_build_commit()).get("accepted_by")
     client.console.result["can_skip"] = bool(request)
     if not request:
-        client.console.info(f"{label} has no current build that production accepted. Build it.")
+        client.console.info(f"{label} has no usable build that was approved or waived. Build it.")
         return EXIT_FAILURE
     client.console.result.update(release=request["release"], change_request=request["number"])
     status = "was deployed to" if request["deployed_at"] else "has approval for"
+    if request.get("is_waiver"):
+        status = "has a waiver for"
     client.console.info(
         f"No build is needed: {request['release']} {status} {request['environment']} "
         f"(CR-{request['number']})."

@@ -57,6 +57,15 @@ def check_not_outdated(client: ApiClient, version: str, args: argparse.Namespace
         raise CommandError(EXIT_FAILURE, reason, {"code": OUTDATED_BUILD})
 
 
+def check_not_quarantined(status: Mapping[str, Any], version: str) -> None:
+    """Fail a rerun for a deployed build that has been quarantined since."""
+    if status.get("is_quarantined"):
+        raise CommandError(
+            EXIT_FAILURE,
+            f"The deployed build {version} is quarantined. Roll back, or release other content.",
+        )
+
+
 def fingerprint_command(args: argparse.Namespace) -> str:
     """Identify the deployment command. It may contain secrets, so the hash is slow and short."""
     from hashlib import pbkdf2_hmac
@@ -92,7 +101,9 @@ def skip_deployed_request(
         )
     client.console.result["state"] = "deployed"
     query = {"release": request["release"]["version"], "command": fingerprint_command(args)}
-    if get_build_status(client, args, **query).get("is_new_command"):
+    status = get_build_status(client, args, **query)
+    check_not_quarantined(status, query["release"])
+    if status.get("is_new_command"):
         raise CommandError(
             EXIT_FAILURE,
             f"CR-{request['number']} was already deployed with another command, so this one was not "
@@ -137,7 +148,9 @@ def is_same_time(first: str, second: str) -> bool:
 
 def check_repeated_request(client: ApiClient, number: int, args: argparse.Namespace) -> None:
     """Accept a request for the running release only if it repeats one that was deployed."""
-    message = f"{args.release_version} is already deployed to {args.environment}."
+    version = args.release_version
+    check_not_quarantined(get_build_status(client, args, release=version), version)
+    message = f"{version} is already deployed to {args.environment}."
     if list_ignored_options({}, args):
         current = client.get(f"change-requests/{number}/")
         earlier = client.paginate(

@@ -1,13 +1,21 @@
 """Rerunning a pipeline whose build is not reproducible."""
 
+from datetime import timedelta
+
 import pytest
+from django.utils import timezone
 
 from catalog.models import ArtifactVersion
 from deployments.actions.set_target import TargetSpec, set_target
+from releases.actions.add_quarantine import add_quarantine
+from releases.actions.reject import reject
+from releases.actions.revoke_waiver import revoke_waiver
+from releases.actions.waive import waive_gate
 from releases.models import ChangeRequest, Release
 from tests import factories
 from tests.integrations.cli.test_client import API, WORKER, checkout, git, run
 from tests.integrations.cli.test_deploy import approve_newest
+from tests.portal.pages.sample_project import FAILED
 from tests.support.closed_port import CLOSED_URL
 
 __all__ = ["checkout", "run"]
@@ -65,6 +73,54 @@ def test_build_is_skipped_once_production_approved_it(run, succeed, world, check
     git(checkout, "commit", "--quiet", "--allow-empty", "-m", "Second")
     assert run("can-skip-build").returncode == 1
     assert "needs the same commit" in run("register", image(4), "--rebuild").stderr
+
+
+@pytest.mark.parametrize(("tier", "ending"), [("production", "revoked"), ("staging", "rejected")])
+def test_waived_build_is_skipped(run, succeed, world, checkout, tier, ending):
+    world.project.environments.filter(name="staging").update(tier=tier)
+    (checkout / "report.xml").write_bytes(FAILED)
+    run("ship", "staging", "--rebuild", "--artifact", API, "--report", "report.xml")
+    fields = {"gate": "tests", "reason": "Flaky.", "expires_at": timezone.now() + timedelta(days=1)}
+    waiver = waive_gate(ChangeRequest.objects.get().pk, **fields, by=factories.person("sofia"))
+    assert "1.4.2 has a waiver for staging" in succeed("can-skip-build")
+    succeed("request", "staging")
+    assert list_requests() == [("1.4.2", "awaiting_approval")]
+    if ending == "revoked":
+        revoke_waiver(waiver, reason="It is a real failure.", by=factories.person("sofia"))
+    else:
+        request = ChangeRequest.objects.get()
+        reject(
+            request.pk,
+            statement_digest=request.statement.digest,
+            comment="No.",
+            by=factories.person("sofia"),
+        )
+    assert run("can-skip-build").returncode == 1
+
+
+@pytest.mark.parametrize("model", [Release, ArtifactVersion])
+def test_quarantined_running_build_is_built_again(run, succeed, world, model):
+    world.project.environments.filter(name="staging").update(tier="production")
+    set_target(
+        world.project.environments.get(name="staging"),
+        TargetSpec(executor="pipeline"),
+        by=factories.admin(),
+    )
+    deploy = ("deploy", "staging", "--", "true")
+
+    def ship(reference):
+        return "ship", "staging", "--rebuild", "--artifact", reference, "--report", "report.xml"
+
+    succeed(*ship(API))
+    approve_newest()
+    succeed(*deploy)
+    succeed("can-skip-build")
+    add_quarantine(model.objects.get(), reason="Bad base image.", by=factories.person("sofia"))
+    assert run("can-skip-build").returncode == 1
+    for result in (run(*ship(API)), run(*deploy)):  # a reproducible build
+        assert (result.returncode, "is quarantined" in result.stderr) == (1, True), result.stderr
+    succeed(*ship(image(3)))
+    assert list_requests()[-1] == ("1.4.2+rebuild.1", "awaiting_approval")
 
 
 def test_report_only_deployment_of_commit_uses_rebuild(succeed, world, checkout):

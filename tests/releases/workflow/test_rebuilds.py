@@ -210,8 +210,8 @@ def test_rollback_uses_the_build_that_ran_and_is_not_superseded(world):
 def test_only_approval_in_production_skips_the_build(world):
     first = world.deployed(world.request(build(world, "one"))).release
     request = world.request(first, world.production)
-    assert get_builds(world).find_accepting_request(COMMIT) is None
+    assert get_builds(world).find_acceptance(COMMIT) is None
     world.approve(request, "tom")
-    assert get_builds(world).find_accepting_request(COMMIT) == request
+    assert get_builds(world).find_acceptance(COMMIT).request == request
     assert build(world, "deliberate") == get_builds(world).select("production")
-    assert get_builds(world).find_accepting_request(COMMIT) is None
+    assert get_builds(world).find_acceptance(COMMIT) is None
