@@ -263,6 +263,8 @@ class ReportRun(models.Model):
     """``Parsed.platform``; null until it is read from a report that was stored without it."""
     path = models.CharField(max_length=MAX_PATH_LENGTH, blank=True, default="", db_default="")
     """The file's path on the uploader's machine."""
+    run_number = models.BigIntegerField(null=True, blank=True)
+    """The number of the CI run, if the client sent it. Paths are compared without it."""
 
     def __str__(self) -> str:
         return f"run of report {self.evidence_id}"

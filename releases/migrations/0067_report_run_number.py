@@ -1,0 +1,13 @@
+"""Store the number of the CI run that uploaded a report."""
+
+from django.db import migrations, models
+
+
+class Migration(migrations.Migration):
+    dependencies = [("releases", "0066_state_history")]
+
+    operations = [
+        migrations.AddField(
+            "reportrun", "run_number", models.BigIntegerField(blank=True, null=True)
+        ),
+    ]
