@@ -1470,6 +1470,24 @@ WORKSPACE_VARIABLES = {
 """By marker, the variable with the directory that contains the job's checkouts."""
 
 
+RUN_NUMBER_VARIABLES = {
+    "GITHUB_ACTIONS": ("GITHUB_RUN_NUMBER",),
+    "GITLAB_CI": ("CI_JOB_ID", "CI_PIPELINE_ID", "CI_PIPELINE_IID"),
+    "CIRCLECI": ("CIRCLE_BUILD_NUM",),
+    "BUILDKITE": ("BUILDKITE_BUILD_NUMBER",),
+    "TF_BUILD": ("BUILD_BUILDID",),
+    "JENKINS_URL": ("BUILD_NUMBER",),
+}
+"""By marker, the variables that count runs."""
+
+
+def find_run_number(text: str) -> str:
+    """Return the job's run number if the text contains it, or ""."""
+    numbers = re.findall(r"(?<![0-9])[0-9]{1,15}(?![0-9])", text)
+    names = RUN_NUMBER_VARIABLES.get(detect_ci().marker, ())
+    return next((os.environ[name] for name in names if os.environ.get(name) in numbers), "")
+
+
 def find_workspace_repository(directory: str = "") -> str:
     """Return the root of a directory's repository if the CI system checked it out, or ""."""
     workspace = os.environ.get(WORKSPACE_VARIABLES.get(detect_ci().marker, ""))
@@ -3734,13 +3752,29 @@ def upload_report(
     args: argparse.Namespace,
 ) -> dict[str, Any]:
     """Upload the files as one report."""
-    boundary = os.urandom(16).hex()
     parts = [("name", args.report_name), ("kind", args.report_kind)]
     paths = [sanitize_log_line(path)[-500:] for path, _ in files]
     parts += [("sent_with", sent_with), ("path", paths[0])]
     parts += [("replaces", number) for number in args.replaces]
     if len({os.path.dirname(path) for path in paths}) > 1:
         parts += [("paths", path) for path in paths]
+    run_number = ("run_number", find_run_number(" ".join(paths)))
+    try:
+        return post_report(client, endpoint, [*parts, run_number], files)
+    except CommandError as error:
+        if "run_number" not in error.problem.get("errors", ()):  # unknown up to Gatehouse 0.6.0
+            raise
+    return post_report(client, endpoint, parts, files)
+
+
+def post_report(
+    client: ApiClient,
+    endpoint: str,
+    parts: Sequence[tuple[str, Any]],
+    files: Sequence[tuple[str, bytes]],
+) -> dict[str, Any]:
+    """Send the fields that have a value and the files as a multipart form."""
+    boundary = os.urandom(16).hex()
     body = b"".join(
         f'--{boundary}\r\nContent-Disposition: form-data; name="{name}"\r\n\r\n{value}\r\n'.encode()
         for name, value in parts

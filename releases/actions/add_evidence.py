@@ -1,11 +1,13 @@
 """Add evidence: store the file, parse its facts and re-evaluate open change requests."""
 
 from collections.abc import Sequence
+from contextlib import ExitStack
 from copy import copy
 from dataclasses import replace
 from datetime import datetime
+from io import SEEK_END
 from pathlib import PurePosixPath
-from typing import BinaryIO, Final
+from typing import BinaryIO, Final, NamedTuple
 
 from django.conf import settings
 from django.db import transaction
@@ -16,6 +18,7 @@ from catalog.models import ArtifactVersion, User
 from catalog.permissions import Permission, require_permission
 from common.governance import Safeguard, governed
 from releases.evidence.custom_kinds import get_upload_kind
+from releases.evidence.file_kinds import group_files_by_kind
 from releases.evidence.multi_file import ReportFile, bundle_report_files, parse_report_files
 from releases.evidence.platforms import identify_platform
 from releases.evidence.recording import (
@@ -38,6 +41,22 @@ MAX_FILE_NAME_LENGTH = 255
 _MAX_STEM_LENGTH: Final = 200
 
 
+class _Part(NamedTuple):
+    """The files of an upload that are stored together."""
+
+    files: Sequence[ReportFile]
+    opened: UnpackedReports
+    upload: UploadMetadata
+    all_kinds: bool = False
+    """Whether to also add the other kinds that the files contain."""
+
+
+class _Report(NamedTuple):
+    evidence: Evidence
+    parsed: Parsed
+    upload: UploadMetadata
+
+
 @governed(Safeguard.AUTHOR_RESPONSIBLE)
 def add_evidence(  # noqa: PLR0913 -- the fields of an upload
     about: ArtifactVersion | Release,
@@ -57,7 +76,7 @@ def add_evidence(  # noqa: PLR0913 -- the fields of an upload
     read. It is stored before the row exists; a crash in between leaves an orphaned file.
 
     Args:
-        kind: detected from the content if empty. The file's other kinds are then added too, as the
+        kind: detected from the content if empty. The files' other kinds are then added too, as the
             report's ``also``.
         stream: seekable; read from the start.
         others: additional files of the same report.
@@ -79,73 +98,103 @@ def add_evidence(  # noqa: PLR0913 -- the fields of an upload
     files = [ReportFile(stream, file_name), *others]
     _hash_and_check_size(stream)
     opened = unpack_reports(files, kind=kind, project=project, limit=settings.EVIDENCE_MAX_BYTES)
-    evidence_kind = opened.kind
-    if evidence_kind.excuses_others:
-        require_permission(Permission.SUPPRESS_FINDINGS, by, project)
-    if evidence_kind.is_named_by_file and not name:
-        name = _clean_name(PurePosixPath(file_name).stem[:MAX_REPORT_NAME_LENGTH])
     evidence = Evidence(
         project=project,
         artifact_version=about if isinstance(about, ArtifactVersion) else None,
         release=about if isinstance(about, Release) else None,
         name=name,
-        named_by=ReportNameSource.SENDER if name else "",
-        file_name=file_name[-MAX_FILE_NAME_LENGTH:].replace("\x00", ""),
         signatures=[signer.as_facts() for signer in opened.signers],
         valid_until=valid_until,
         added_by=by,
         confirmation_ids=list(by.confirmation_ids),
     )
-    if others:
-        stem = PurePosixPath(evidence.file_name).stem[:_MAX_STEM_LENGTH] or evidence_kind.kind
-        evidence.file_name = f"{stem} and {len(others)} more.zip"
-    with bundle_report_files(files) as (stored_file, evidence.files):
-        evidence.sha256, evidence.size = _hash_and_check_size(stored_file)
-        for file, path in zip(evidence.files, upload.paths, strict=False):
-            file["path"] = path
-        reports = _read_reports(evidence, opened, all_kinds=not kind)
-        if evidence.is_kept:
-            store_evidence_file(stored_file, evidence.sha256)
-    for report, _ in reports:
-        backfill_report_identity(report)
-    return _save_evidence(reports, upload, by=by)
+    parts = [_Part(files, opened, upload, all_kinds=not kind)]
+    if others and not kind and not opened.about:
+        _check_size(sum(file.stream.seek(0, SEEK_END) for file in files))
+        parts = _split_by_kind(opened, upload)
+    if any(part.opened.kind.excuses_others for part in parts):
+        require_permission(Permission.SUPPRESS_FINDINGS, by, project)
+    reports = _read_and_store(evidence, parts)
+    for report in reports:
+        backfill_report_identity(report.evidence)
+    return _save_evidence(reports, by=by)
 
 
-def _read_reports(
-    evidence: Evidence, opened: UnpackedReports, *, all_kinds: bool
-) -> list[tuple[Evidence, Parsed]]:
-    _, parsed = first = _read_as(opened.kind, evidence, opened)
-    also = parsed.also if all_kinds else ()
-    reports = [first, *(_read_as(get_evidence_kind(kind), copy(evidence), opened) for kind in also)]
-    for report, _ in reports:
-        report.is_kept = not any(result.holds_secrets for _, result in reports)
+def _split_by_kind(opened: UnpackedReports, upload: UploadMetadata) -> list[_Part]:
+    """Return a part for each kind of the unsigned files, with the paths of its own files."""
+    paths = dict(
+        zip(opened.files, upload.list_paths([row.name for row in opened.files]), strict=True)
+    )
+    parts = []
+    for kind, files in group_files_by_kind(opened.files, opened.kind).items():
+        own = [paths[file] for file in files]
+        metadata = replace(upload, path=own[0], paths=own if upload.paths else ())
+        parts.append(_Part(files, UnpackedReports(files, get_upload_kind(kind)), metadata))
+    return parts
+
+
+def _read_and_store(template: Evidence, parts: Sequence[_Part]) -> list[_Report]:
+    """Parse all parts, and then store their files, unless any of them has secrets."""
+    reports, bundles = [], {}
+    with ExitStack() as stack:
+        for part in parts:
+            evidence = _name_report(copy(template), part)
+            stream, evidence.files = stack.enter_context(bundle_report_files(part.files))
+            evidence.sha256, evidence.size = _hash_and_check_size(stream)
+            bundles[evidence.sha256] = stream
+            for file, path in zip(evidence.files, part.upload.paths, strict=False):
+                file["path"] = path
+            reports += _read_reports(evidence, part)
+        is_kept = not any(report.parsed.holds_secrets for report in reports)
+        for sha256, stream in bundles.items() if is_kept else ():
+            store_evidence_file(stream, sha256)
+    for report in reports:
+        report.evidence.is_kept = is_kept
     return reports
 
 
-def _read_as(kind: Kind, evidence: Evidence, opened: UnpackedReports) -> tuple[Evidence, Parsed]:
+def _name_report(evidence: Evidence, part: _Part) -> Evidence:
+    kind, (first, *others) = part.opened.kind, part.files
+    if kind.is_named_by_file and not evidence.name:
+        evidence.name = _clean_name(PurePosixPath(first.name).stem[:MAX_REPORT_NAME_LENGTH])
+    evidence.named_by = ReportNameSource.SENDER if evidence.name else ""
+    evidence.file_name = first.name[-MAX_FILE_NAME_LENGTH:].replace("\x00", "")
+    if others:
+        stem = PurePosixPath(evidence.file_name).stem[:_MAX_STEM_LENGTH] or kind.kind
+        evidence.file_name = f"{stem} and {len(others)} more.zip"
+    return evidence
+
+
+def _read_reports(evidence: Evidence, part: _Part) -> list[_Report]:
+    first = _read_as(part.opened.kind, evidence, part)
+    also = first.parsed.also if part.all_kinds else ()
+    return [first, *(_read_as(get_evidence_kind(kind), copy(evidence), part) for kind in also)]
+
+
+def _read_as(kind: Kind, evidence: Evidence, part: _Part) -> _Report:
     evidence.kind, evidence.parser_version = kind.kind, kind.version
-    parsed = kind.as_named(
-        _parse_reports(replace(opened, kind=kind), evidence.about), evidence.name
-    )
-    return evidence, replace(parsed, platform=identify_platform(evidence, parsed, opened.about))
+    opened = replace(part.opened, kind=kind)
+    parsed = kind.as_named(_parse_reports(opened, evidence.about), evidence.name)
+    platform = identify_platform(evidence, parsed, opened.about)
+    return _Report(evidence, replace(parsed, platform=platform), part.upload)
 
 
 @transaction.atomic(durable=True)
-def _save_evidence(
-    reports: Sequence[tuple[Evidence, Parsed]], upload: UploadMetadata, *, by: User
-) -> Evidence:
-    (evidence, parsed), *others = reports
+def _save_evidence(reports: Sequence[_Report], *, by: User) -> Evidence:
+    (evidence, parsed, upload), *others = reports
     subject = evidence.about
     if isinstance(subject, ArtifactVersion):
         lock_first_label(subject)
     else:
         lock_row(subject)
     require_permission(Permission.ADD_EVIDENCE, by, evidence.project)
-    if get_evidence_kind(evidence.kind).excuses_others:
+    if any(get_evidence_kind(row.evidence.kind).excuses_others for row in reports):
         require_permission(Permission.SUPPRESS_FINDINGS, by, evidence.project)
     record_evidence(evidence, parsed, by=by, upload=upload)
-    upload = replace(upload, replaces=())
-    evidence.also = [record_evidence(*other, by=by, upload=upload) for other in others]
+    evidence.also = [
+        record_evidence(row.evidence, row.parsed, by=by, upload=replace(row.upload, replaces=()))
+        for row in others
+    ]
     return evidence
 
 
@@ -168,6 +217,11 @@ def _parse_reports(opened: UnpackedReports, subject: ArtifactVersion | Release) 
 
 def _hash_and_check_size(stream: BinaryIO) -> tuple[str, int]:
     sha256, size = hash_stream(stream)
+    _check_size(size)
+    return sha256, size
+
+
+def _check_size(size: int) -> None:
     limit = settings.EVIDENCE_MAX_BYTES
     if size > limit:
         message = (
@@ -179,7 +233,6 @@ def _hash_and_check_size(stream: BinaryIO) -> tuple[str, int]:
         raise EvidenceRefused.for_field(
             "file", "The file is empty. Check that the job wrote its report."
         )
-    return sha256, size
 
 
 def _check_expiry(valid_until: datetime | None) -> None:

@@ -178,6 +178,12 @@ class NewEvidenceSerializer(StrictSerializer):
         required=False,
         help_text="The path of each file, if they are not all in the directory of `path`.",
     )
+    run_number = serializers.IntegerField(
+        min_value=0,
+        max_value=2**53,
+        required=False,
+        help_text="The number of the CI run, if the paths contain it, as in `build-17/junit.xml`.",
+    )
     replaces = serializers.ListField(
         child=serializers.IntegerField(),
         required=False,
@@ -229,6 +235,7 @@ class EvidenceEndpoint(BaseApiView):
         upload = UploadMetadata(
             path=fields.get("path", ""),
             paths=fields.get("paths", ()),
+            run_number=fields.get("run_number"),
             sent_with=frozenset(fields.get("sent_with", "").split()),
             from_old_client=is_cli and "sent_with" not in fields,
             replaces=fields.get("replaces", ()),

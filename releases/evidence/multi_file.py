@@ -50,7 +50,7 @@ def parse_report_files(
         files[0].stream.seek(0)
         parsed = [kind.parse(files[0].stream, limit=limit)]
     else:
-        parsed = [_parse_file(file, kind, limit=limit) for file in files]
+        parsed = [parse_named_file(file, kind, limit=limit) for file in files]
     for part in parsed:
         check(part.about)
     if model_files is not None:
@@ -61,6 +61,7 @@ def parse_report_files(
     merged = replace(
         merged,
         holds_secrets=any(part.holds_secrets for part in parsed),
+        also=tuple(dict.fromkeys(kind for report in parsed for kind in report.also)),
         tools={tool for report in parsed for tool in report.tools},
         subjects={subject for report in parsed for subject in report.subjects},
         about=tuple(digest for report in parsed for digest in report.about),
@@ -77,7 +78,8 @@ def parse_report_files(
     return merged
 
 
-def _parse_file(file: ReportFile, kind: Kind, *, limit: int) -> Parsed:
+def parse_named_file(file: ReportFile, kind: Kind, *, limit: int) -> Parsed:
+    """Parse one of several files, and name it in any error."""
     file.stream.seek(0)
     try:
         return kind.parse(file.stream, limit=limit)

@@ -33,7 +33,10 @@ def identify_platform(
 
 def get_platform(report: Evidence, run: ReportRun) -> Platform:
     """Return the stored markers. File names supply the attributes that the content does not state."""
-    paths = [run.path or report.file_name, *(str(file["name"]) for file in report.files)]
+    paths = [
+        run.path or report.file_name,
+        *(str(file.get("path") or file["name"]) for file in report.files),
+    ]
     # Maven and Gradle name files after test classes, such as TEST-shop.windows.PathTest.xml.
     named = parse_platform(*(path.partition("TEST-")[0] for path in paths))
     return with_defaults(run.platform or (), named)

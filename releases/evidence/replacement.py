@@ -4,6 +4,7 @@ A report is replaced only by a rerun of the same tool on the same subject and pl
 file of the same client call. Without a name, the rerun must also come from the same path.
 """
 
+import posixpath
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
@@ -20,10 +21,20 @@ from releases.errors import EvidenceLost
 from releases.evidence.current_reports import get_effective_results, get_report_label
 from releases.evidence.platforms import get_platform
 from releases.evidence.report_names import is_rerun_name, parse_shard_name
-from releases.evidence.report_paths import get_path_key, get_path_keys, get_retry_words
+from releases.evidence.report_paths import (
+    find_retried_paths,
+    get_path_key,
+    get_path_keys,
+    list_paths_in_run,
+)
 from releases.evidence.stored_reports import parse_stored_report
 from releases.models import Evidence, Release, ReportNameSource, ReportRun
-from releases.models.evidence import MAX_REPORT_NAME_LENGTH, EvidenceQuerySet, is_about_content
+from releases.models.evidence import (
+    MAX_PATH_LENGTH,
+    MAX_REPORT_NAME_LENGTH,
+    EvidenceQuerySet,
+    is_about_content,
+)
 from report_formats.discovery import get_evidence_kind
 from report_formats.errors import EvidenceRefused, EvidenceRejected
 from report_formats.facts.platforms import covers_platform
@@ -48,6 +59,7 @@ class UploadMetadata:
         sent_with: SHA-256 of all files of the same client call.
         from_old_client: whether the client sends several files in one call without declaring it.
         replaces: IDs of reports that the client withdraws explicitly.
+        run_number: the number of the CI run, which the paths may contain.
     """
 
     path: str = ""
@@ -55,6 +67,14 @@ class UploadMetadata:
     sent_with: Collection[str] = ()
     from_old_client: bool = False
     replaces: Collection[int] = ()
+    run_number: int | None = None
+
+    def list_paths(self, names: Sequence[str]) -> list[str]:
+        """Return the path of each named file. By default, they are in the directory of the first."""
+        known = list(self.paths[: len(names)]) or [self.path]
+        directory = posixpath.dirname(self.path.replace("\\", "/"))
+        others = (posixpath.join(directory, name) for name in names[len(known) :])
+        return known + [path[-MAX_PATH_LENGTH:] if self.path else "" for path in others]
 
 
 SINGLE_UPLOAD: Final = UploadMetadata()
@@ -73,6 +93,7 @@ def replace_earlier_reports(
     """
     earlier = _get_sibling_reports(evidence)
     evidence.run = _build_run(evidence, parsed, path=upload.path)
+    evidence.run.run_number = upload.run_number
     evidence.run.save(force_insert=True)
     replaced = _get_withdrawn(earlier, evidence, upload.replaces)
     candidates = [
@@ -236,18 +257,37 @@ def may_come_from_different_jobs(earlier: Evidence, later: Evidence) -> bool:
     if later.named_by == ReportNameSource.SENDER:
         return False
     kind, have_paths = get_evidence_kind(later.kind), _have_paths(earlier, later)
-    before, now = (
-        get_path_keys(row.paths if have_paths else (row.file_name,), is_test_run=kind.tracks_cases)
-        for row in (earlier, later)
-    )
+    old, new = _align_paths(earlier, later, kind)
+    before, now = (get_path_keys(paths, is_test_run=kind.tracks_cases) for paths in (old, new))
     repeated = before & now
-    if kind.tracks_cases and (words := get_retry_words(_path(later))) is not None:
-        repeated |= {key for key in before if words.issubset(key)}
+    if kind.tracks_cases:
+        repeated |= {get_path_key(path, is_test_run=True) for path in find_retried_paths(old, new)}
     # File names alone do not tell modules apart.
     lacks_files = not have_paths and _have_paths(earlier) and len(later.files) < len(earlier.files)
     if repeated == before and not lacks_files:
         return False
     return not (repeated and _is_partial_rerun(earlier, later, kind))
+
+
+def _align_paths(
+    earlier: Evidence, later: Evidence, kind: Kind
+) -> tuple[tuple[str, ...], tuple[str, ...]]:
+    """Return the paths of both, the earlier ones with the later run's number where that makes them match."""
+    if not _have_paths(earlier, later):
+        return (earlier.file_name,), (later.file_name,)
+    old, new = earlier.run.run_number, later.run.run_number
+    if old is None or new is None or old == new:
+        return earlier.paths, later.paths
+    keys = get_path_keys(later.paths, is_test_run=kind.tracks_cases)
+
+    def align(path: str) -> str:
+        candidates = list_paths_in_run(path, old, new)
+        matches = (
+            row for row in candidates if get_path_key(row, is_test_run=kind.tracks_cases) in keys
+        )
+        return next(matches, path)
+
+    return tuple(map(align, earlier.paths)), later.paths
 
 
 def _is_partial_rerun(earlier: Evidence, later: Evidence, kind: Kind) -> bool:
@@ -360,6 +400,7 @@ def _is_unnamed_rerun(earlier: Evidence, later: Evidence, kind: Kind) -> bool:
     is_same_file = (
         get_path_key(_path(earlier)) == get_path_key(_path(later))
         or earlier.file_name == later.file_name == ""
+        or (_have_paths(earlier, later) and _have_same_paths(earlier, later, kind))
     )
     if not before:
         was_read = _stored_run(earlier).tools is not None
@@ -368,6 +409,13 @@ def _is_unnamed_rerun(earlier: Evidence, later: Evidence, kind: Kind) -> bool:
         return not now or bool(before & now)  # a revision may withdraw statements by omitting them
     mostly_overlaps = not now or 2 * len(before & now) > min(len(before), len(now))
     return before <= now or (is_same_file and mostly_overlaps)
+
+
+def _have_same_paths(earlier: Evidence, later: Evidence, kind: Kind) -> bool:
+    before, now = (
+        get_path_keys(row, is_test_run=False) for row in _align_paths(earlier, later, kind)
+    )
+    return before == now
 
 
 def _has_same_tools(earlier: Evidence, later: Evidence) -> bool:

@@ -6,7 +6,10 @@ build matrix, and mistaking one cell for a rerun of another would hide a failure
 
 import posixpath
 import re
+from collections import defaultdict
+from collections.abc import Sequence
 from functools import lru_cache
+from pathlib import PureWindowsPath
 from typing import Final
 
 _GENERIC_WORDS: Final = frozenset({
@@ -86,8 +89,37 @@ def get_path_keys(paths: tuple[str, ...], *, is_test_run: bool) -> frozenset[Pat
     return frozenset(get_path_key(path, is_test_run=is_test_run) for path in paths)
 
 
-def get_retry_words(path: str) -> set[str] | None:
-    """If a test report is named like a retry, return the words that the first run's path must have."""
-    if not _RETRY.search(path):
-        return None
-    return set(get_path_key(_RETRY.sub("-", path), is_test_run=True)) - _GENERIC_WORDS
+def find_retried_paths(earlier: Sequence[str], later: Sequence[str]) -> set[str]:
+    """Return the earlier test files that a later file retries, judging by their paths."""
+    # The files' tests are merged, and those of another cell must not pass for a retry.
+    is_alone = all(map(_RETRY.search, later))
+    retries = [path for path in later if _RETRY.search(path) and (is_alone or _get_words(path))]
+    if not retries:
+        return set()
+    cells = set(map(_get_words, retries))
+    by_directory = defaultdict(set)
+    for path in retries:
+        if _RETRY.search(PureWindowsPath(path).name):
+            by_directory[_get_directory(path)].add(_get_words(path))
+    return {
+        path
+        for path in earlier
+        if (words := _get_words(path)) in cells
+        or any(other <= words for other in by_directory[_get_directory(path)])
+    }
+
+
+def _get_words(path: str) -> frozenset[str]:
+    """Return the words that can name a module or a matrix cell."""
+    return frozenset(get_path_key(_RETRY.sub("-", path), is_test_run=True)) - _GENERIC_WORDS
+
+
+def _get_directory(path: str) -> PathKey:
+    return get_path_key(posixpath.dirname(path.replace("\\", "/")) + "/", is_test_run=True)
+
+
+def list_paths_in_run(path: str, number: int, new_number: int) -> list[str]:
+    """Return the paths that a job may use in another run. The number can also be a version by chance."""
+    pattern, new = re.compile(rf"(?<![0-9])(?<![0-9]\.){number}(?!\.?[0-9])"), str(new_number)
+    each = (path[: match.start()] + new + path[match.end() :] for match in pattern.finditer(path))
+    return [path, pattern.sub(new, path), *each]

@@ -52,6 +52,24 @@ WORKSPACE_VARIABLES = {
 """By marker, the variable with the directory that contains the job's checkouts."""
 
 
+RUN_NUMBER_VARIABLES = {
+    "GITHUB_ACTIONS": ("GITHUB_RUN_NUMBER",),
+    "GITLAB_CI": ("CI_JOB_ID", "CI_PIPELINE_ID", "CI_PIPELINE_IID"),
+    "CIRCLECI": ("CIRCLE_BUILD_NUM",),
+    "BUILDKITE": ("BUILDKITE_BUILD_NUMBER",),
+    "TF_BUILD": ("BUILD_BUILDID",),
+    "JENKINS_URL": ("BUILD_NUMBER",),
+}
+"""By marker, the variables that count runs."""
+
+
+def find_run_number(text: str) -> str:
+    """Return the job's run number if the text contains it, or ""."""
+    numbers = re.findall(r"(?<![0-9])[0-9]{1,15}(?![0-9])", text)
+    names = RUN_NUMBER_VARIABLES.get(detect_ci().marker, ())
+    return next((os.environ[name] for name in names if os.environ.get(name) in numbers), "")
+
+
 def find_workspace_repository(directory: str = "") -> str:
     """Return the root of a directory's repository if the CI system checked it out, or ""."""
     workspace = os.environ.get(WORKSPACE_VARIABLES.get(detect_ci().marker, ""))

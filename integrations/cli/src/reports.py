@@ -8,6 +8,7 @@ import re
 from typing import TYPE_CHECKING, Any
 
 from integrations.cli.src.api_client import ApiClient
+from integrations.cli.src.ci import find_run_number
 from integrations.cli.src.errors import EXIT_USAGE, CommandError
 from integrations.cli.src.files import expand_file_patterns, read_bytes
 from integrations.cli.src.output import sanitize_log_line
@@ -180,13 +181,29 @@ def upload_report(
     args: argparse.Namespace,
 ) -> dict[str, Any]:
     """Upload the files as one report."""
-    boundary = os.urandom(16).hex()
     parts = [("name", args.report_name), ("kind", args.report_kind)]
     paths = [sanitize_log_line(path)[-500:] for path, _ in files]
     parts += [("sent_with", sent_with), ("path", paths[0])]
     parts += [("replaces", number) for number in args.replaces]
     if len({os.path.dirname(path) for path in paths}) > 1:
         parts += [("paths", path) for path in paths]
+    run_number = ("run_number", find_run_number(" ".join(paths)))
+    try:
+        return post_report(client, endpoint, [*parts, run_number], files)
+    except CommandError as error:
+        if "run_number" not in error.problem.get("errors", ()):  # unknown up to Gatehouse 0.6.0
+            raise
+    return post_report(client, endpoint, parts, files)
+
+
+def post_report(
+    client: ApiClient,
+    endpoint: str,
+    parts: Sequence[tuple[str, Any]],
+    files: Sequence[tuple[str, bytes]],
+) -> dict[str, Any]:
+    """Send the fields that have a value and the files as a multipart form."""
+    boundary = os.urandom(16).hex()
     body = b"".join(
         f'--{boundary}\r\nContent-Disposition: form-data; name="{name}"\r\n\r\n{value}\r\n'.encode()
         for name, value in parts

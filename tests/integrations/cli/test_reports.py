@@ -72,3 +72,23 @@ def test_kind_is_suggested_only_where_it_helps(run, checkout):
     (checkout / "other.xml").write_text("<other/>")
     assert "--report-kind" in run("register", API, "--report", "other.xml").stderr
     assert run("report", "pmd.xml").stderr.strip().endswith("SARIF output instead.")
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "critical"),
+    [
+        ("build-17", "build-18", 0),
+        ("build-17/jdk-17", "build-18/jdk-17", 0),
+        ("jdk-17", "jdk-17", 0),
+        ("build-17", "build-21", 1),
+        ("go-1.17", "go-1.18", 1),
+    ],
+)
+def test_run_number_of_the_job_is_ignored_in_paths(run, checkout, first, second, critical):
+    for number, folder, content in (("17", first, scan(critical=1)), ("18", second, scan())):
+        (checkout / folder).mkdir(parents=True, exist_ok=True)
+        (checkout / folder / "scan.json").write_text(content)
+        job = {"JENKINS_URL": "https://ci.example.com/", "BUILD_NUMBER": number}
+        result = run("register", API, "--report", f"{folder}/scan.json", **job)
+        assert result.returncode == 0, result.stderr
+    assert count("critical") == critical

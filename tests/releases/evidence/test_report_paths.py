@@ -138,6 +138,10 @@ def test_other_scanners_do_not_erase_a_vulnerability(upload):
         ("py39/junit.xml", "py312/junit-rerun.xml", 1),
         ("py39/junit.xml", "py39/junit-rerun-2.xml", 0),
         ("py39/junit.xml", "py39/retry/results.xml", 0),
+        ("py39/junit.xml", "retry/junit.xml", 1),
+        ("junit-py39.xml", "retry/junit.xml", 1),
+        ("py39/mysql/junit.xml", "py39/junit-retry.xml", 1),
+        ("target/TEST-a.Cart.xml", "target/rerun.xml", 0),
         ("junit.xml", "attempt-2/junit.xml", 0),
         ("junit.xml", "junit-second-attempt.xml", 0),
         ("shard-1-of-2.xml", "shard-3-of-4.xml", 0),
@@ -178,3 +182,34 @@ def test_withdrawing_a_matrix_with_one_of_its_cells_is_no_rerun(upload):
     matrix = upload({"py39/junit.xml": suite(fails=True), "py312/junit.xml": suite(fails=True)})
     upload({"py39/junit.xml": suite()}, replaces=[matrix.pk])
     assert may_come_from_different_jobs(*Evidence.objects.order_by("pk"))
+
+
+@pytest.mark.parametrize("order", [1, -1])
+def test_each_file_of_an_upload_can_be_a_retry(upload, order):
+    upload({"web/junit.xml": suite(fails=True)})
+    upload(dict([("core/junit.xml", suite("Tax")), ("web/junit-retry.xml", suite())][::order]))
+    assert count("failed") == 0
+
+
+def test_module_named_retry_does_not_make_other_files_a_rerun(upload):
+    upload({"junit.xml": suite(fails=True)})
+    upload({"retry/junit.xml": suite("Backoff"), "py312/junit.xml": suite()})
+    assert count("failed") == 1
+
+
+def test_each_file_has_its_own_platform(upload):
+    upload({"windows/junit.xml": suite(fails=True)})
+    upload({"linux/junit.xml": suite(), "windows/junit.xml": suite()})
+    assert count("failed") == 0
+
+
+@pytest.mark.parametrize("order", [1, -1])
+def test_each_file_has_its_own_kinds(upload, order):
+    files = [("a/scan.json", scan(critical=1)), ("b/scan.json", scan(misconfigured=True))]
+    report = upload(dict([*files, ("junit.xml", suite())][::order]))
+    assert {row.kind: sorted(row.paths) for row in (report, *report.also)} == {
+        "vulnerabilities": ["a/scan.json", "b/scan.json"],
+        "config_checks": ["b/scan.json"],
+        "junit": ["junit.xml"],
+    }
+    assert (count("critical"), count("failed")) == (1, 1)
