@@ -1,7 +1,7 @@
 """Find change requests by the commits that they had at their last evaluation."""
 
 from django.contrib.postgres.fields import ArrayField
-from django.contrib.postgres.fields.array import ArrayOverlap
+from django.contrib.postgres.lookups import Overlap
 from django.db.models import Exists, Func, IntegerField, OuterRef, Q, TextField
 from django.db.models.lookups import GreaterThan
 
@@ -27,7 +27,7 @@ def find_requests_with_commits(commits: list[str]) -> Q:
     items = ReleaseItem.objects.filter(
         release=OuterRef("release"), artifact_version__commit__in=commits
     )
-    return Q(ArrayOverlap(AddedCommits(), commits)) | Q(Exists(items))
+    return Q(Overlap(AddedCommits(), commits)) | Q(Exists(items))
 
 
 def find_requests_that_may_include(commits: list[str]) -> Q:
