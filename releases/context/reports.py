@@ -96,12 +96,18 @@ class ReportFacts(FactGroup):
 
     @fact
     def of_earlier_builds(self) -> EarlierReports:
-        change, builds = self._change, self._change.past.other_builds
+        """Content that is deployed, or that a rollback restores, inherits only the tests of its label."""
+        change = self._change
+        is_recovery = change.restored and not change.restored_unapproved
+        new = [] if is_recovery else change.changed
+        builds = change.past.other_builds if new else {}
+        by_version = {}
+        for row in change.versions:
+            reports = load_version_reports(row, builds.get(row, ()))
+            by_version[row.pk] = reports if row in new else _select_tests(reports)
         earlier = [row for version, rows in builds.items() for row in rows if row.pk < version.pk]
-        return EarlierReports(
-            {row.pk: load_version_reports(row, builds.get(row, ())) for row in change.versions},
-            load_release_reports(change.release, earlier),
-        )
+        of_release = load_release_reports(change.release, earlier)
+        return EarlierReports(by_version, of_release if new else _select_tests(of_release))
 
     @fact
     def merged(self) -> Mapping[tuple[int, str], Parsed]:
@@ -157,6 +163,10 @@ class ReportFacts(FactGroup):
         """The kind and outcome of every report, and its facts as JSON if they can be adverse."""
         kinds = [kind.kind for kind in get_uploadable_kinds() if kind.adverse_facts]
         return _load_summaries(*self._subjects, kinds)
+
+
+def _select_tests(reports: Sequence[Evidence]) -> list[Evidence]:
+    return [row for row in reports if get_evidence_kind(row.kind).tracks_cases]
 
 
 def _has_adverse_fact(kind: str, facts: Mapping[str, Any]) -> bool:

@@ -8,7 +8,9 @@ import pytest
 from releases.actions.add_evidence import add_evidence
 from releases.evidence.replacement import UploadMetadata
 from tests import factories
+from tests.releases.reruns import request_build, request_rebuild
 from tests.releases.risks.test_adverse_facts import plan
+from tests.releases.team import Team
 from tests.support.broker import capture_tasks
 
 SCAN_GATE = {"name": "scan", "evidence": "vulnerabilities", "expression": "evidence.critical == 0"}
@@ -161,3 +163,26 @@ def test_manually_replaced_report_counts_until_ci_checks_rebuild(project, first,
 def test_report_about_one_build_does_not_carry_over(project, first):
     project.upload(first, b"Skipped reports\nscan.json is missing.", kind="skipped_reports")
     assert not has_serious_report(project, project.request(rebuild(project, first)))
+
+
+def test_rollback_to_rebuild_is_not_blocked_by_late_scan_of_earlier_build(project, first):
+    project.activate(gates=[SCAN_GATE])
+    second = rebuild(project, first, "1.0.0-fixed")
+    requests = []
+    for version in (second, project.build()):
+        upload(project, version, trivy(version, is_bad=False))
+        requests.append(project.world.deployed(project.request(version)))
+    upload(project, first, ecr(first, is_bad=True), path="nightly.json")
+    assert project.request(release=requests[0].release, kind="rollback").state != "blocked"
+
+
+def test_rebuild_without_scan_job_is_no_standard_change(db):
+    team = Team(2, standard={"largest_jump": "patch"})
+    team.ship(team.request(team.build("ben")))
+    version = team.build("ben")
+    upload(team, version, trivy(version, is_bad=True))
+    request = request_rebuild(team, request_build(team, version))
+    assert request.state == "awaiting_approval"
+    rebuilt = request.release.artifact_versions.get()
+    upload(team, rebuilt, trivy(rebuilt, is_bad=False))
+    assert team.refresh(request).state == "queued"
