@@ -14,13 +14,22 @@ from typing import Any, ParamSpec, TypeVar, cast
 
 from django.core.exceptions import ImproperlyConfigured, ObjectDoesNotExist
 from django.db import transaction
+from django.db.models import Model, QuerySet
 
 from audit.recording.origin import RequestOrigin, get_request_origin, use_request_origin
 from audit.recording.record import record
 from catalog.audit_events import CatalogEvent
-from catalog.models import ConfigChange, Environment, Project, User
+from catalog.models import (
+    ConfigChange,
+    ConfigChangeState,
+    Environment,
+    Project,
+    User,
+    get_system_user,
+)
 from catalog.permissions import GlobalPermission, Permission, ReservedPermission
 from catalog.protection.arguments import decode, encode
+from catalog.protection.closing import close_config_change
 from catalog.protection.diff import build_diff
 from catalog.protection.errors import ApprovalRequired, ConfigChangeOutdated
 from catalog.protection.proposal_context import get_proposal_context
@@ -41,6 +50,7 @@ class _ReviewNeeded(Exception):
 
 @dataclass
 class _Replay:
+    change_id: int
     fingerprint: str
     matched: bool = False
 
@@ -171,6 +181,23 @@ def save_proposal(change: ConfigChange, environments: list[Environment]) -> Conf
     return change
 
 
+def find_proposals(action: str, subject: Model) -> QuerySet[ConfigChange]:
+    """Return the pending calls of the action that have the row as their first argument."""
+    return ConfigChange.objects.pending().filter(action=action, arguments__0__0=encode(subject))
+
+
+def cancel_proposals(action: str, subject: Model, reason: str) -> None:
+    """Close the pending calls that can no longer be applied, in the caller's transaction.
+
+    One that a reviewer is deciding on is left to that decision, which waits for the caller's locks.
+    """
+    changes = find_proposals(action, subject).select_for_update(no_key=True, skip_locked=True)
+    if replay := _replay.get():
+        changes = changes.exclude(pk=replay.change_id)
+    for change in changes:
+        close_config_change(change, ConfigChangeState.OUTDATED, reason, by=get_system_user())
+
+
 @transaction.atomic
 def replay_action(change: ConfigChange) -> int | None:
     """Run the stored call as its proposer, with all of the action's checks. Changes nothing on failure.
@@ -187,7 +214,7 @@ def replay_action(change: ConfigChange) -> int | None:
         args, kwargs = decode(change.arguments)
     except (LookupError, ObjectDoesNotExist):
         raise ConfigChangeOutdated(_STATE_CHANGED) from None
-    replay = _Replay(change.fingerprint)
+    replay = _Replay(change.pk, change.fingerprint)
     token = _replay.set(replay)
     origin = get_request_origin()
     try:

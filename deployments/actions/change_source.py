@@ -1,7 +1,7 @@
 """Change the interval of a snapshot source, or retire it."""
 
 from collections.abc import Mapping
-from typing import Any
+from typing import Any, Final
 
 from django.utils import timezone
 
@@ -11,7 +11,7 @@ from catalog.db.validation import check_fields, check_reason
 from catalog.errors import InvalidState
 from catalog.models import Environment, User
 from catalog.permissions import Permission, require_permission
-from catalog.protection.review import require_second_approver, reviewed_action
+from catalog.protection.review import cancel_proposals, require_second_approver, reviewed_action
 from common.governance import Safeguard, governed
 from deployments.actions.report_snapshot import require_reporter
 from deployments.audit_events import DeploymentEvent
@@ -21,9 +21,11 @@ from deployments.sources.detection import get_source_findings
 from deployments.sources.live_state import combine_reports
 from deployments.status.observation import end_observation
 
+_SET_INTERVAL: Final = "set_source_interval"
+
 
 @governed(Safeguard.SECOND_PERSON)
-@reviewed_action("set_source_interval")
+@reviewed_action(_SET_INTERVAL)
 def set_source_interval(source: SnapshotSource, *, seconds: int, by: User) -> SnapshotSource:
     """Set how often the source has to report.
 
@@ -47,6 +49,7 @@ def set_source_interval(source: SnapshotSource, *, seconds: int, by: User) -> Sn
             {"interval in seconds": seconds},
         )
     source.save(update_fields=["interval_seconds"])
+    cancel_proposals(_SET_INTERVAL, source, "The source's interval has changed.")
     record(
         DeploymentEvent.SOURCE_CHANGED,
         subject=environment,
@@ -92,6 +95,7 @@ def retire_source(source: SnapshotSource, *, reason: str, by: User) -> SnapshotS
         source=source.name,
     )
     message = f"The source {source} was retired."
+    cancel_proposals(_SET_INTERVAL, source, message)
     for finding in findings:
         close_finding(finding, message)
     if environment.snapshot_sources.active().exists():

@@ -119,3 +119,19 @@ def test_unconfirmed_report_stops_counting_with_protection(db):
     team.protect()
     sweep()
     assert "not confirmed" in team.get()["observed"]["why_not"]
+
+
+@pytest.mark.parametrize("is_retired", [True, False])
+def test_interval_review_ends_when_its_source_changes(team, is_retired):
+    [api] = team.deploy("api")
+    for name in ("web-1", "web-2"):
+        team.report(api, source=name)
+        other = team.report(api, source=name, interval_seconds=7200, status=202)
+
+    if is_retired:
+        source = SnapshotSource.objects.get(name="web-1")
+        team.review(team.propose(f"snapshot-sources/{source.pk}/retire/"))
+    else:
+        team.report(api, source="web-1", interval_seconds=600)
+
+    assert ConfigChange.objects.pending().get().pk == other["config_change"]
