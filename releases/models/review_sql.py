@@ -98,7 +98,8 @@ WHERE card.artifact_version_id = {version_id} AND revision.is_complete AND revie
             AND later.id > review.id AND later.reviewed_at <= {at}
         ORDER BY later.id DESC LIMIT 1) IS NOT TRUE
     AND NOT {involved}
-    AND (review.carried_from_id IS NULL OR {_build_origin_stands_sql(at)})
+    AND (review.carried_from_id IS NULL
+        OR {_build_origin_stands_sql(at)} AND NOT {_build_rejected_since_sql(at)})
 OFFSET 0)"""
 
 
@@ -117,6 +118,18 @@ def _build_origin_stands_sql(at: str) -> str:
         SELECT FROM releases_cardreview earlier JOIN releases_cardreview objection USING (revision_id)
         WHERE origin.id IN (earlier.id, earlier.carried_from_id) AND earlier.id < review.id
             AND objection.id > earlier.id AND objection.sent_back AND objection.reviewed_at <= {at})
+    OFFSET 0)"""
+
+
+def _build_rejected_since_sql(at: str) -> str:
+    """Return the condition that a validation rejected the card's content after the review."""
+    return f"""EXISTS (
+    SELECT FROM {_SAME_CONTENT}
+        JOIN model_inventory_inventorymodel record ON record.artifact_id = same.artifact_id
+        JOIN releases_validation rejection ON rejection.inventory_model_id = record.id
+        LEFT JOIN catalog_artifactversion covered ON covered.id = rejection.artifact_version_id
+    WHERE subject.id = card.artifact_version_id AND coalesce(covered.digest = subject.digest, true)
+        AND rejection.outcome = 'rejected' AND rejection.validated_at BETWEEN review.reviewed_at AND {at}
     OFFSET 0)"""
 
 

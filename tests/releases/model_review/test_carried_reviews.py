@@ -10,6 +10,7 @@ from catalog.actions.add_identity import add_identity
 from models_registry.inventory.actions.save_record import save_inventory_record
 from releases.actions.import_card import import_model_card
 from releases.actions.prepare_cards import prepare_model_cards
+from releases.actions.record_validation import record_validation
 from releases.actions.review_card import review_model_card
 from releases.actions.save_card import save_model_card, update_model_card
 from releases.errors import SelfReview
@@ -153,3 +154,22 @@ def test_new_tier_ends_the_carried_review_of_an_open_request(team):
     save_inventory_record(team.project, "churn", {"risk_tier": "critical"}, by=team.rita)
     reevaluate_project(team.project.pk)
     assert "revision 2 has not been reviewed" in team.refresh(request).blocking[0]
+
+
+@pytest.mark.parametrize("covers_all", [True, False])
+def test_rejected_validation_ends_it_until_a_new_review(team, covers_all):
+    other, version = (get_card(team.train()).artifact_version for _ in range(2))
+    request, model = team.request(version), team.project.inventory_models.get()
+    fields = {"summary": "Read.", "version": "" if covers_all else version.version, "by": team.val}
+
+    record_validation(model, outcome="rejected", **fields)
+
+    assert not get_card(version).is_reviewed
+    assert "no longer stands" in " ".join(team.refresh(request).blocking)
+    assert get_card(other).is_reviewed != covers_all
+    assert get_card(team.first).is_reviewed
+    expires_on = timezone.now().date() + timedelta(days=30)
+    record_validation(model, outcome="approved", expires_on=expires_on, **fields)
+    assert not get_card(version).is_reviewed
+    review(version, team.rita)
+    assert get_card(version).is_reviewed
