@@ -43,7 +43,7 @@ def waive_gate(
     expires_at: datetime,
     compensating_control: str = "",
     artifact_version: int | None = None,
-    statement_digest: str = "",
+    statement_digest: str | None = None,
     by: User,
 ) -> Waiver:
     """Accept the gate's current violations until a date. New or worse ones block again.
@@ -55,7 +55,7 @@ def waive_gate(
         compensating_control: the measure that mitigates the risk in the meantime.
         artifact_version: ID of a version in the release. The waiver then applies to that version in
             every request for the environment; otherwise only to this request.
-        statement_digest: the statement that the user reviewed, if the client sends it.
+        statement_digest: the statement that the user reviewed. Only the API may omit it.
 
     Raises:
         NotPermitted: without ``waive_gate`` in the environment, or ``edit_policies`` for a
@@ -89,7 +89,7 @@ def waive_gate(
     require_baseline_gate_permission(gate, by)
     _check_not_involved(evaluation, findings, by)
     is_author = bool(evaluation.involvement.reason(by.pk, now))
-    if statement_digest:
+    if statement_digest is not None:
         check_statement_is_current(change_request, statement_digest, evaluation)
     waiver = Waiver.objects.create(
         change_request=change_request,

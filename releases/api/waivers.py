@@ -1,6 +1,6 @@
 """API for waivers, which are time-limited exceptions to failing gates."""
 
-from typing import Any
+from typing import Any, Final
 
 from django.db.models import QuerySet
 from django.utils import timezone
@@ -19,6 +19,11 @@ from releases.actions.waive import waive_gate
 from releases.api.change_requests import ChangeRequestEndpoint
 from releases.models import Waiver
 from releases.states import GateVerdict
+
+NO_DIGEST_WARNING: Final = (
+    "No statement_digest was sent, so the waiver may cover findings that you have not seen. Check "
+    "covers in this response, and send the digest that you reviewed next time."
+)
 
 
 class WaiverSerializer(serializers.Serializer[Any]):
@@ -61,6 +66,17 @@ class WaiverSerializer(serializers.Serializer[Any]):
     ended_by = serializers.CharField(source="ended_by.username", allow_null=True, default=None)
     ended_at = serializers.DateTimeField(allow_null=True)
     why_ended = serializers.CharField()
+
+
+class CreatedWaiverSerializer(WaiverSerializer):
+    """A new waiver."""
+
+    warnings = serializers.SerializerMethodField(
+        help_text="Has an entry if the call had no `statement_digest`."
+    )
+
+    def get_warnings(self, _waiver: Waiver) -> list[str]:
+        return [] if self.context["has_digest"] else [NO_DIGEST_WARNING]
 
 
 class NewWaiverSerializer(StrictSerializer):
@@ -169,7 +185,7 @@ class ChangeRequestWaiversView(ChangeRequestEndpoint):
         "Waive a gate on a change request",
         name="change_requests_waive",
         body=NewWaiverSerializer,
-        response=WaiverSerializer,
+        response=CreatedWaiverSerializer,
         status=201,
         scope=Scope.APPROVE,
     )
@@ -180,10 +196,10 @@ class ChangeRequestWaiversView(ChangeRequestEndpoint):
         environment.
         """
         self.ensure_visible(number)
-        waiver = waive_gate(number, **self.validate_body(NewWaiverSerializer), by=self.caller)
-        return Response(
-            WaiverSerializer(_get_visible_waivers(self).get(pk=waiver.pk)).data, status=201
-        )
+        fields = self.validate_body(NewWaiverSerializer)
+        waiver = _get_visible_waivers(self).get(pk=waive_gate(number, **fields, by=self.caller).pk)
+        context = {"has_digest": "statement_digest" in fields}
+        return Response(CreatedWaiverSerializer(waiver, context=context).data, status=201)
 
 
 def _get_visible_waivers(view: BaseApiView) -> QuerySet[Waiver]:

@@ -154,10 +154,10 @@ class OverrideForm(forms.Form):
     )
     reviewed = forms.JSONField(required=False, widget=forms.HiddenInput)
 
-    def clean_reviewed(self) -> list[str] | None:
-        """Return the restrictions that the page showed, or None if it sent none."""
+    def clean_reviewed(self) -> list[str]:
+        """Return the restrictions that the page showed. The override covers no others."""
         reviewed = self.cleaned_data["reviewed"]
-        return [str(text) for text in reviewed] if isinstance(reviewed, list) else None
+        return [str(text) for text in reviewed] if isinstance(reviewed, list) else []
 
 
 class LockForm(forms.Form):

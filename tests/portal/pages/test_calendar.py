@@ -1,6 +1,7 @@
 """Calendar pages: creating, viewing, overriding, importing and removing restrictions."""
 
 import html
+import json
 import re
 from datetime import UTC, datetime, timedelta
 
@@ -156,9 +157,9 @@ def test_override_is_shown_with_its_reason(world, frozen, as_):
     request = world.approve(world.request(), "tom", "sofia")
     page = reverse("portal:change-request", args=[request.number])
     assert "Override freeze" in page_text(as_("priya").get(page))
-    as_("priya").post(
-        reverse("portal:override", args=[request.number]), {"reason": "Nobody can pay."}
-    )
+    url, data = reverse("portal:override", args=[request.number]), {"reason": "Nobody can pay."}
+    assert as_("priya").post(url, data).status_code == 409
+    as_("priya").post(url, data | {"reviewed": json.dumps(request.held_by)})
     text = page_text(as_("tom").get(page))
     assert "Restriction overridden by Priya" in text
     assert "Nobody can pay." in text

@@ -47,7 +47,8 @@ def test_request_reaches_reviewers_and_is_granted_by_waiving(world, blocked, as_
     for name in ("sofia", "rashid", "tom"):
         assert ("A waiver needs your decision" in as_(name).get(page).text) == (name != "tom")
     until = f"{timezone.now() + timedelta(days=2):%Y-%m-%dT%H:%M}"
-    as_("sofia").post(f"{page}waive/", {"gate": "tests", "reason": "Fine.", "expires_at": until})
+    shown = as_("sofia").get(f"{page}waive/?gate=tests").context["form"].initial
+    as_("sofia").post(f"{page}waive/", shown | {"reason": "Fine.", "expires_at": until})
     granted = WaiverRequest.objects.get()
     assert (granted.state, granted.waiver) == ("granted", blocked.waivers.get())
     assert "Sofia Marino granted the waiver" in as_("priya").get(page).text

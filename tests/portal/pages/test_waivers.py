@@ -20,13 +20,14 @@ def failing(world):
     return world.request(world.release(version, tested=False))
 
 
-def waiver_data(**changes):
+def waiver_data(request, **changes):
     until = f"{timezone.now() + timedelta(days=3):%Y-%m-%dT%H:%M}"
     return {
         "gate": "tests",
         "reason": REASON,
         "expires_at": until,
         "artifact_version": "",
+        "statement_digest": request.statement.digest,
         **changes,
     }
 
@@ -37,8 +38,8 @@ def test_waiver_is_shown_to_approvers_and_can_be_revoked(failing, as_):
     client = as_("rashid")
     assert form in page_text(client.get(page))
     assert "All tests passed: " in page_text(client.get(form))
-    assert client.post(form, waiver_data(reason="")).status_code == 422
-    assert client.post(form, waiver_data(), follow=True).redirect_chain[-1][0] == page
+    assert client.post(form, waiver_data(failing, reason="")).status_code == 422
+    assert client.post(form, waiver_data(failing), follow=True).redirect_chain[-1][0] == page
     text = page_text(as_("tom").get(page))
     assert "Waived by Rashid Haddad" in text
     assert REASON in text
@@ -58,6 +59,24 @@ def test_waiving_a_gate_requires_permission(failing, as_):
     form = reverse("portal:waive", args=[failing.number])
     assert form not in page_text(as_("priya").get(page))
     assert as_("priya").get(form).status_code == 403
-    assert as_("priya").post(form, waiver_data()).status_code == 403
+    assert as_("priya").post(form, waiver_data(failing)).status_code == 403
     assert as_("olga").get(form).status_code == 404
     assert not Waiver.objects.exists()
+
+
+def test_form_without_a_digest_is_shown_again(failing, as_):
+    url = reverse("portal:waive", args=[failing.number])
+    response = as_("rashid").post(url, waiver_data(failing, statement_digest=""))
+    assert response.status_code == 409
+    assert failing.statement.digest in response.text
+    assert not Waiver.objects.exists()
+
+
+@pytest.mark.parametrize("has_digest", [True, False])
+def test_api_warns_about_a_missing_digest(failing, as_, has_digest):
+    body = {"gate": "tests", "reason": REASON, "expires_at": timezone.now() + timedelta(days=1)}
+    body |= {"statement_digest": failing.statement.digest} if has_digest else {}
+    url = f"/api/v1/change-requests/{failing.number}/waivers/"
+    response = as_("rashid").post(url, body, content_type="application/json")
+    assert response.status_code == 201
+    assert bool(response.json()["warnings"]) != has_digest
