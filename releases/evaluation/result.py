@@ -118,6 +118,8 @@ class ChangeRequestEvaluation:
     def next_check_at(self) -> datetime:
         """When the result may change with time alone."""
         ends = [row.expires_at for row in self.gates if row.expires_at and row.expires_at > self.at]
+        if self.policy and (hours := self.policy.approval_ttl_hours):
+            ends += [row.given_at + timedelta(hours=hours) for row in self.approvals]
         return min(
             filter(None, [self.at + MAX_EVALUATION_INTERVAL, self.start.next_check_at, *ends])
         )
