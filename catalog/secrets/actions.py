@@ -11,7 +11,7 @@ from audit.recording.record import record
 from catalog.access.account_authority import require_superuser
 from catalog.db.locking import lock_row
 from catalog.errors import AlreadyExists, InvalidInput, InvalidState, NotFound
-from catalog.models import Project, User
+from catalog.models import ConfigChange, Project, User, get_system_user
 from catalog.permissions import Permission, require_permission
 from catalog.protection.destinations import DestinationCheck
 from catalog.protection.review import reviewed_action
@@ -103,8 +103,26 @@ def delete_secret(project: Project, name: str, *, by: User) -> None:
     if not secret.is_active:
         raise NotFound(f"The project {project.slug} has no secret {mask_name(name)!r:.120}.")
     with _review(secret, "Delete", by=by):
-        secret.ciphertext, secret.hosts, secret.updated_by = "", [], by
-        secret.save()
+        _delete_value(secret, by=by)
+
+
+@governed(Safeguard.SYSTEM_ONLY)
+@transaction.atomic(durable=True)
+def delete_unused_pasted_secrets(project: Project) -> None:
+    """Delete the pasted secrets that neither an integration nor a pending proposal refers to."""
+    pasted = StoredSecret.objects.active().filter(project=project, is_pasted=True)
+    secrets = list(pasted.select_for_update(skip_locked=True))
+    # Proposals are read first, so that one that is applied in between shows as a use.
+    proposed = str(list(ConfigChange.objects.pending().values_list("arguments", flat=True)))
+    uses = find_secret_uses(project, include_retired=True)
+    for secret in secrets:
+        if not uses[secret.name] and secret.name not in proposed:
+            _delete_value(secret, by=get_system_user())
+
+
+def _delete_value(secret: StoredSecret, *, by: User) -> None:
+    secret.ciphertext, secret.hosts, secret.is_pasted, secret.updated_by = "", [], False, by
+    secret.save()
     record(SecretEvent.DELETED, subject=secret, by=by)
 
 

@@ -112,6 +112,7 @@ class StoredSecret(models.Model):
     Attributes:
         hosts: the only hosts that the value may be sent to.
         version: increases with every new value.
+        is_pasted: whether a form created it for one integration, so that it ends with its last use.
     """
 
     project = models.ForeignKey(Project, models.PROTECT, related_name="+", db_index=False)
@@ -119,6 +120,7 @@ class StoredSecret(models.Model):
     ciphertext = models.TextField(blank=True)
     hosts = ArrayField(models.CharField(max_length=253), default=list, blank=True)
     version = models.PositiveIntegerField(default=0)
+    is_pasted = models.BooleanField(default=False, db_default=False)
     updated_at = models.DateTimeField(auto_now=True)
     updated_by = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
 

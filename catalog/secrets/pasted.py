@@ -51,6 +51,7 @@ def add_pasted_secrets(
                 project=project,
                 name=secret.name,
                 ciphertext=encrypt_value(project, secret.name, secret.value, field=field),
+                is_pasted=True,
                 updated_by=by,
             )
             for field, secret in pasted.items()

@@ -23,9 +23,13 @@ class SecretUse:
     environments: Sequence[Environment] = ()
 
 
-def find_secret_uses(project: Project) -> defaultdict[str, list[SecretUse]]:
+def find_secret_uses(
+    project: Project, *, include_retired: bool = False
+) -> defaultdict[str, list[SecretUse]]:
     """Return the project's references to stored secrets and files, by secret name."""
-    environments = list(project.environments.in_use())
+    environments = list(
+        project.environments.all() if include_retired else project.environments.in_use()
+    )
     uses = defaultdict(list)
     for module in load_app_modules("secret_uses"):
         for use in module.find_uses(project, environments):
