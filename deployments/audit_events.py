@@ -194,6 +194,11 @@ class DeploymentEvent(EventName):
         "deployments.finding_assigned",
         "{actor} became the assignee of finding {finding} in {object}.",
     )
+    ACCEPTANCE_ENDED = (
+        "deployments.finding_acceptance_ended",
+        "A risk acceptance in {object} ended, because the vulnerability is now known to be exploited.",
+        "not_approved",
+    )
     ACCEPTANCE_EXPIRED = (
         "deployments.no_longer_accepted",
         "The risk acceptance for a finding in {object} expired: {what}",

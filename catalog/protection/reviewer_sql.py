@@ -60,6 +60,8 @@ _HAS_GLOBAL_PERMISSION: Final = f"""{_CODENAME} = ANY(ARRAY(
 _IS_QUALIFIED: Final = f"""(
     person.is_superuser
     OR CASE WHEN {_IS_PROJECT_PERMISSION} THEN {_has_grants("project", _CODENAME, "needed.projects")}
+            WHEN change.permission = '{Permission.APPROVE_CHANGE}'
+                THEN {_has_grants("environment", _CODENAME, "needed.environments")}
             ELSE {_HAS_GLOBAL_PERMISSION} END
     OR change.permission <> '{GlobalPermission.EDIT_POLICIES}'
        AND {_has_grants("environment", "'activate_policy'", "needed.environments")}

@@ -93,16 +93,9 @@ def _find_qualified(change: ConfigChange, environments: list[Environment]) -> Qu
         qualified |= holders
     environment_ids = [environment.pk for environment in environments]
     if environment_ids and change.permission != GlobalPermission.EDIT_POLICIES:
-        governors = (
-            EnvironmentUserObjectPermission.objects.with_permission(
-                Permission.ACTIVATE_POLICY.codename
-            )
-            .filter(content_object__in=environment_ids)
-            .values("user")
-            .annotate(governed=Count("content_object"))
-            .filter(governed=len(environment_ids))
-        )
-        qualified |= Q(pk__in=governors.values("user"))
+        qualified |= _has_in_all(Permission.ACTIVATE_POLICY, environment_ids)
+    if environment_ids and change.permission == Permission.APPROVE_CHANGE:
+        qualified |= _has_in_all(Permission.APPROVE_CHANGE, environment_ids)
     if environment_ids and not change.project_id and change.permission in PROJECT_PERMISSIONS:
         project_ids = {environment.project_id for environment in environments}
         managers = (
@@ -114,6 +107,17 @@ def _find_qualified(change: ConfigChange, environments: list[Environment]) -> Qu
         )
         qualified |= Q(pk__in=managers.values("user"))
     return User.objects.filter(qualified, kind=UserKind.PERSON, is_active=True)
+
+
+def _has_in_all(permission: Permission, environment_ids: list[int]) -> Q:
+    holders = (
+        EnvironmentUserObjectPermission.objects.with_permission(permission.codename)
+        .filter(content_object__in=environment_ids)
+        .values("user")
+        .annotate(granted=Count("content_object"))
+        .filter(granted=len(environment_ids))
+    )
+    return Q(pk__in=holders.values("user"))
 
 
 def find_excluded_ids(change: ConfigChange) -> set[int]:

@@ -1,29 +1,33 @@
 """Accept the risk of a finding, indefinitely or until a date."""
 
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 
-from django.db import transaction
 from django.utils import timezone
 
 from audit.recording.record import record
+from catalog.access.issuers import get_responsible_user
 from catalog.db.locking import lock_row
 from catalog.db.validation import check_text
 from catalog.errors import InvalidInput, InvalidState
 from catalog.models import Environment, User
-from common.governance import Exemption, governed
+from catalog.permissions import Permission
+from catalog.protection.review import cancel_proposals, require_second_approver, reviewed_action
+from common.governance import Safeguard, governed
 from deployments.advisories.stale_marks import mark_projects_stale
 from deployments.audit_events import DeploymentEvent
 from deployments.findings.permissions import get_acceptance_permission, require_finding_permission
+from deployments.inventory.acceptance_duties import ACCEPT_ACTION, load_acceptance_duties
 from deployments.inventory.acceptances import DEFAULT_ACCEPTANCE_PERIOD, get_same_risks
 from models_registry.models import Finding, FindingState
 from models_registry.models.finding import VULNERABILITY_KIND
+from releases.errors import SelfApproval
 
 MAX_REASON_LENGTH = 2000
 MAX_ACCEPTANCE_PERIOD = timedelta(days=365)
 
 
-@governed(Exemption.OPERATIONS)
-@transaction.atomic(durable=True)
+@governed(Safeguard.SECOND_PERSON)
+@reviewed_action(ACCEPT_ACTION)
 def accept_finding(
     finding: Finding, *, reason: str, until: datetime | None = None, by: User
 ) -> Finding:
@@ -34,6 +38,8 @@ def accept_finding(
     Raises:
         NotPermitted: without ``deploy_to_environment`` in each environment that has the finding.
             For a vulnerability, ``waive_gate`` is enough.
+        SelfApproval: production is protected, and the user's own change deployed the vulnerability.
+        ApprovalRequired: the same, under cross review. The acceptance was saved as a proposal.
         InvalidState: the finding is resolved, or is a model registry finding.
         InvalidInput: the reason is empty, or ``until`` is in the past or too far ahead.
     """
@@ -59,20 +65,51 @@ def accept_finding(
             "until", f"Enter a time within the next {MAX_ACCEPTANCE_PERIOD.days} days."
         )
     if row.kind == VULNERABILITY_KIND:
-        until = until or now + DEFAULT_ACCEPTANCE_PERIOD
-        _accept_same_risks(row, reason, until, by)
+        _accept_vulnerability(row, reason, until, by)
         mark_projects_stale([environment.project_id])
-    _accept(row, reason, until, by)
+    else:
+        _accept(row, reason, until, by)
     return row
 
 
-def _accept_same_risks(finding: Finding, reason: str, until: datetime, by: User) -> None:
-    """Replace any earlier acceptance, which may have been longer."""
-    others = get_same_risks(finding)
-    others.filter(state=FindingState.SETTLED).update(accepted_until=None)
-    for other in others.unsettled().select_related("environment__project"):
+def _accept_vulnerability(finding: Finding, reason: str, until: datetime | None, by: User) -> None:
+    """Replace any earlier acceptance in the project, which may have been longer."""
+    same_risks = get_same_risks(finding)
+    others = list(same_risks.unsettled().select_related("environment__project"))
+    for other in others:
         require_finding_permission(other, get_acceptance_permission(other, by), by)
-        _accept(other, reason, until, by)
+    _require_independence(finding, reason, until, by)
+    until = until or timezone.now() + DEFAULT_ACCEPTANCE_PERIOD
+    same_risks.filter(state=FindingState.SETTLED).update(accepted_until=None)
+    for row in (*others, finding):
+        row.accepted_as_exploited = finding.facts["known_exploited"]
+        _accept(row, reason, until, by)
+        cancel_proposals(ACCEPT_ACTION, row, "The risk has been accepted in the meantime.")
+
+
+def _require_independence(finding: Finding, reason: str, until: datetime | None, by: User) -> None:
+    duties = load_acceptance_duties(finding)
+    if duties is None:
+        return
+    user = get_responsible_user(by) if by.is_person else by
+    if denial := duties.get_denial(user):
+        raise SelfApproval(f"{denial} {duties.describe_who_can_accept()}")
+    if not duties.get_involvement(user):
+        return
+    facts, expiry = finding.facts, f"{DEFAULT_ACCEPTANCE_PERIOD.days} days after approval"
+    require_second_approver(
+        summary=f"Accept the risk of {facts['vulnerability']} in {facts['package']}",
+        before={},
+        after={
+            "severity": "malware" if facts["malware"] else facts["severity"],
+            "known exploited": "yes" if facts["known_exploited"] else "no",
+            "reason": reason,
+            "expires": f"{until.astimezone(UTC):%Y-%m-%d %H:%M} UTC" if until else expiry,
+        },
+        permission=Permission.APPROVE_CHANGE,
+        project=finding.project,
+        environments=duties.protected,
+    )
 
 
 def _accept(row: Finding, reason: str, until: datetime | None, by: User) -> None:

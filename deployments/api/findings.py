@@ -169,7 +169,8 @@ class AcceptFindingView(FindingEndpoint):
     def post(self, request: Request, pk: int) -> Response:
         """The finding reopens when `until` passes or the live state changes.
 
-        Requires `deploy_to_environment`.
+        Requires `deploy_to_environment`, or `waive_gate` for a vulnerability. If production is protected,
+        a vulnerability needs a person who was not involved in deploying it, or two under cross review.
         """
         finding = self.finding(pk)
         fields = self.validate_body(AcceptanceSerializer)

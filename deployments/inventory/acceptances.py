@@ -33,6 +33,19 @@ class FindingIndex:
         keys = ((project_id, match.package_key, name) for name in (match.name, *match.identifiers))
         return next(filter(None, map(self._rows.get, keys)), None)
 
+    def find_acceptance(self, project_id: int, match: FeedMatch) -> Finding | None:
+        """Return the accepted finding, unless the vulnerability has since become known exploited."""
+        finding = self.find(project_id, match)
+        if finding and match.is_exploited and not was_accepted_as_exploited(finding):
+            return None
+        return finding
+
+
+def was_accepted_as_exploited(finding: Finding) -> bool:
+    if finding.accepted_as_exploited is None:
+        return bool(finding.facts["known_exploited"])
+    return finding.accepted_as_exploited
+
 
 def load_acceptances(project_ids: Collection[int]) -> list[Finding]:
     """Return the findings whose acceptance has not expired. Runs at most one query."""

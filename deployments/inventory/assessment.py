@@ -68,7 +68,7 @@ class Assessor:
                 applicable,
                 "vex" if has_vex else "scanner" if finding.is_ignored else "",
                 waivers,
-                self.acceptances.find(location.project_id, finding.match)
+                self.acceptances.find_acceptance(location.project_id, finding.match)
                 if finding.match
                 else None,
             )

@@ -107,7 +107,7 @@ class FindingPlanner:
     def _plan_urgent(
         self, project_id: int, urgent: UrgentVulnerability, finding: Finding | None
     ) -> Iterator[FindingChange]:
-        acceptance = self._acceptances.find(project_id, urgent.match)
+        acceptance = self._acceptances.find_acceptance(project_id, urgent.match)
         state = FindingState.ACCEPTED if acceptance else FindingState.OPEN
         if finding is None:
             # Waiting for the end of a first download puts all of its findings into one summary.

@@ -3,7 +3,7 @@
 from typing import Any
 
 from django import forms
-from django.db.models import FilteredRelation, Q
+from django.db.models import Exists, FilteredRelation, OuterRef, Q
 from django.http import HttpRequest, HttpResponse
 from django.http.response import HttpResponseBase
 from django.shortcuts import get_object_or_404, redirect
@@ -13,6 +13,7 @@ from django.utils.functional import cached_property
 from catalog.access.project_permissions import get_project_permissions
 from catalog.models import Environment
 from catalog.permissions import Permission
+from catalog.protection.review import find_proposals
 from catalog.views.page import Page, PageAction
 from deployments.actions.accept_finding import accept_finding
 from deployments.actions.assign_finding import assign_finding
@@ -25,6 +26,11 @@ from deployments.findings.registry import get_finding_kinds
 from deployments.findings.remediation import adopt_live_state, revert_drift
 from deployments.findings.vulnerability_details import describe_vulnerability
 from deployments.forms import AcceptRiskForm, ReasonForm
+from deployments.inventory.acceptance_duties import (
+    ACCEPT_ACTION,
+    get_protected_production,
+    load_acceptance_duties,
+)
 from deployments.inventory.acceptances import DEFAULT_ACCEPTANCE_PERIOD
 from models_registry.models import Finding, FindingState
 from models_registry.models.finding import VULNERABILITY_KIND
@@ -44,6 +50,7 @@ class FindingPage(Page):
         visible = with_condition_text(Finding.objects.visible_to(self.caller))
         related = visible.annotate(
             baselines=build_baselines_annotation(),
+            is_protected=Exists(get_protected_production().filter(project=OuterRef("project"))),
             activation=FilteredRelation(
                 "environment__policy_activations",
                 condition=Q(environment__policy_activations__ended_at=None),
@@ -107,6 +114,7 @@ class FindingPage(Page):
                 else finding.state == FindingState.OPEN
             )
             and permissions.has(get_acceptance_permission(finding, self.caller), environment.pk),
+            **(self._describe_acceptance() if is_unresolved else {}),
             "restore_form": ReasonForm(auto_id="id_restore_%s"),
             "adopt_form": ReasonForm(auto_id="id_adopt_%s"),
             "accept_form": self.build_accept_form(),
@@ -123,6 +131,19 @@ class FindingPage(Page):
             days = DEFAULT_ACCEPTANCE_PERIOD.days
             form.fields["until"].help_text = f"Leave empty to accept the risk for {days} days."
         return form
+
+    def _describe_acceptance(self) -> dict[str, Any]:
+        finding = self.finding
+        is_governed = finding.kind == VULNERABILITY_KIND and vars(finding)["is_protected"]
+        duties = load_acceptance_duties(finding) if is_governed else None
+        if duties is None:
+            return {}
+        return {
+            "accept_denial": duties.get_denial(self.caller),
+            "accept_needs_approval": bool(duties.get_involvement(self.caller)),
+            "who_can_accept": duties.describe_who_can_accept(),
+            "proposal": find_proposals(ACCEPT_ACTION, finding).first(),
+        }
 
     def _describe_approvals(self, environment: Environment) -> dict[str, str]:
         activation = getattr(self.finding, "activation", None)
@@ -176,7 +197,10 @@ class AcceptFinding(PageAction, FindingPage):
     def perform_action(self, fields: dict[str, Any]) -> str:
         accept_finding(self.finding, **fields, by=self.caller)
         if self.finding.kind == VULNERABILITY_KIND:
-            return "The risk was accepted. The finding reopens when the acceptance expires."
+            return (
+                "The risk was accepted. The finding reopens when the acceptance expires or the "
+                "vulnerability becomes known exploited."
+            )
         return (
             "The risk was accepted. The finding reopens when the acceptance expires or the live "
             "state changes."

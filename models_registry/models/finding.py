@@ -139,6 +139,8 @@ class Finding(models.Model):
     )
     comment = models.TextField(blank=True)
     accepted_until = models.DateTimeField(null=True, blank=True)
+    accepted_as_exploited = models.BooleanField(null=True, blank=True)
+    """Whether the vulnerability was known exploited when it was accepted. Null if 0.6.0 accepted it."""
 
     objects = FindingQuerySet.as_manager()
 

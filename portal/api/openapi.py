@@ -86,6 +86,7 @@ REVIEWED_OPERATIONS: Final = frozenset(
         "bindings_remove",
         "clusters_update",
         "environment_policy_activate",
+        "findings_accept",
         "environments_change",
         "environments_create",
         "environments_reinstate",

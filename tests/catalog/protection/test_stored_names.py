@@ -10,6 +10,7 @@ from catalog.protection.review import reviewed_action, reviewed_actions
 from tests.catalog.protection.helpers import proposed
 
 STORED_NAMES = """
+    accept_finding
     activate_baseline activate_policy add_binding add_identity add_team_member archive_project
     assign_github_repository change_environment change_person change_project change_role choose_alias
     connect_ci_system delete_group_mapping delete_secret end_subscription give_membership issue_scim_token
