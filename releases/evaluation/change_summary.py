@@ -7,7 +7,9 @@ from typing import Any, Final
 from catalog.artifacts.author_accounts import get_identity_keys, needs_account
 from catalog.models import ArtifactKind, ArtifactVersion
 from common.ticket_keys import find_ticket_keys
+from releases.contents.parties import Origin, Party
 from releases.evaluation.result import ChangeRequestEvaluation
+from releases.evaluation.stored_summary import StoredSummary
 from releases.rules.failed_reports import FailedReport, find_failed_reports
 from releases.rules.gates.gate_finding import GateFinding
 from releases.states import GateVerdict, TestingStatus
@@ -27,28 +29,28 @@ def summarize_change(evaluation: ChangeRequestEvaluation) -> dict[str, Any]:
         context.history.commits,
         sorted(context.history.versions, key=lambda row: row.pk),
     )
-    return {
-        "commits": list(islice(commits, MAX_COMMITS)),
-        "commit_count": len(commits),
-        "tickets": find_ticket_keys("\n".join(commits.values()))[:MAX_TICKETS],
-        "authors": sorted(
+    return StoredSummary(
+        commits=list(islice(commits, MAX_COMMITS)),
+        commit_count=len(commits),
+        tickets=find_ticket_keys("\n".join(commits.values()))[:MAX_TICKETS],
+        authors=sorted(
             {
                 *context.people.authors.known,
                 *(evaluation.gate_check.code_review or {}).get("authors", ()),
             }
         ),
-        "has_former_authors": context.people.authors.has_former_authors,
-        "skips_history": bool(context.history.claimed_starts or context.history.unlisted_starts),
-        "versions": [version.pk for version in versions],
-        "author_counts": [len(version.authors) for version in versions],
-        "deployed_versions": sorted(map(list, context.applied_ids.items())),
-        "has_values_commits": bool(context.values_history.commits),
-        "is_rollback": context.restored is not None,
-        "origins": list(_find_origins(evaluation)),
-    }
+        has_former_authors=context.people.authors.has_former_authors,
+        skips_history=bool(context.history.claimed_starts or context.history.unlisted_starts),
+        versions=[version.pk for version in versions],
+        author_counts=[len(version.authors) for version in versions],
+        deployed_versions=context.applied_ids,
+        has_values_commits=bool(context.values_history.commits),
+        is_rollback=context.restored is not None,
+        origins=list(_find_origins(evaluation)),
+    ).serialize()
 
 
-def _find_origins(evaluation: ChangeRequestEvaluation) -> Iterator[dict[str, Any]]:
+def _find_origins(evaluation: ChangeRequestEvaluation) -> Iterator[Origin]:
     """Yield the merges that the code review gate has read, if all their authors have accounts."""
     if not (review := evaluation.gate_check.code_review):
         return
@@ -56,7 +58,7 @@ def _find_origins(evaluation: ChangeRequestEvaluation) -> Iterator[dict[str, Any
     checked = {pull["number"] for pull in review["pull_requests"]}
     problems = {problem["commit"] for problem in review["problems"]}
 
-    def find_users(author: Mapping[str, str]) -> list[dict[str, int]]:
+    def find_users(author: Mapping[str, str]) -> list[Party]:
         users = reviews.accounts.users
         return [{"user": users[key].pk} for key in get_identity_keys(author) if key in users]
 

@@ -16,8 +16,10 @@ from catalog.artifacts.commits import MAX_COMMITS, get_commit_people
 from catalog.models import ArtifactVersion
 from common.db.compiled_query import compiled_query
 from releases.contents.included_versions import NON_CUMULATIVE_KINDS
+from releases.contents.parties import Party
+from releases.evaluation.stored_summary import StoredSummary, get_summary
 from releases.models import ChangeRecord, ChangeRequest, CommitLookup
-from releases.records.authorship import Accounts, Authorship, Party, identify, is_unknown
+from releases.records.authorship import Accounts, Authorship, identify, is_unknown
 from releases.records.independence import get_bot_commits
 
 Commit: TypeAlias = Mapping[str, Any]
@@ -33,7 +35,7 @@ def load_accounts(authors: Iterable[Mapping[str, str]]) -> Accounts:
 
 
 def list_authors(
-    summary: Mapping[str, Any],
+    summary: StoredSummary,
     request: ChangeRequest,
     versions: Sequence[ArtifactVersion],
     accounts: Accounts,
@@ -41,7 +43,7 @@ def list_authors(
     """Return the authors that an evaluation found, and the dependency bots, with their commits."""
     unknown = [identify(author, {}) for author in request.unknown_authors or ()]
     parties: dict[str, Party] = {_get_key(party): party for party in unknown}
-    parties |= {_get_key({"user": pk}): {"user": pk} for pk in summary["authors"]}
+    parties |= {_get_key({"user": pk}): {"user": pk} for pk in summary.authors}
     unlisted, own = set(), {key: set[str]() for key in parties}
     commits = {key: set[str]() for key in parties}
     for author, commit, is_first in _iter_authors(summary, request, versions):
@@ -67,17 +69,17 @@ def list_authors(
 
 
 def list_skipped_authors(
-    summary: Mapping[str, Any], versions: Sequence[ArtifactVersion], accounts: Accounts
+    summary: StoredSummary, versions: Sequence[ArtifactVersion], accounts: Accounts
 ) -> list[Party]:
     """Return those who may have written the history that the change did not list, or did not check."""
     earlier = [
         author
-        for version in (versions if summary["has_former_authors"] else ())
+        for version in (versions if summary.has_former_authors else ())
         for author in version.authors
         if BEFORE_STARTING_COMMIT_KEY in author and needs_account(author)
-        if identify(author, accounts).get("user") not in summary["authors"]
+        if identify(author, accounts).get("user") not in summary.authors
     ]
-    unnamed: list[Party] = [{}] if summary["skips_history"] else []
+    unnamed: list[Party] = [{}] if summary.skips_history else []
     return [*unnamed, *(identify(author, {}) for author in earlier)]
 
 
@@ -112,7 +114,8 @@ def iter_commits(
     yield from (
         (commit, version.repository) for version in versions for commit in get_commits(version)
     )
-    if (source := request.values_source) and (request.summary or {}).get("has_values_commits"):
+    source, summary = request.values_source, get_summary(request)
+    if source and summary and summary.has_values_commits:
         yield from ((commit, source["repository"]) for commit in source["commits"])
 
 
@@ -129,11 +132,11 @@ def _may_be_merge(commit: Commit) -> bool:
 
 
 def _iter_authors(
-    summary: Mapping[str, Any], request: ChangeRequest, versions: Sequence[ArtifactVersion]
+    summary: StoredSummary, request: ChangeRequest, versions: Sequence[ArtifactVersion]
 ) -> Iterator[tuple[Mapping[str, str], str, bool]]:
     """Yield each author with a commit's ID, empty if CI listed none, and whether they may be its first."""
-    is_complete = summary["commit_count"] == len(summary["commits"])
-    added = set(summary["commits"])
+    is_complete = summary.commit_count == len(summary.commits)
+    added = set(summary.commits)
     for commit, _ in iter_commits(request, versions):
         if not is_complete or commit["id"] in added:
             for position, author in enumerate(get_commit_people(commit)):

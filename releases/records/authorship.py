@@ -5,33 +5,9 @@ from typing import TypeAlias, TypedDict
 
 from catalog.artifacts.author_accounts import IDENTITY_KINDS, IdentityKey, get_identity_keys
 from catalog.models import User
+from releases.contents.parties import Origin, Party
 
 Accounts: TypeAlias = Mapping[IdentityKey, User]
-
-
-class Party(TypedDict, total=False):
-    """Someone behind a change. An empty one is unknown, and cannot be linked to an account.
-
-    Attributes:
-        identity: the address or username of someone who had no account.
-        commits: their commits; absent if those are not known one by one.
-        own_commits: those that name them as the first author.
-    """
-
-    user: int
-    is_bot: bool
-    identity: dict[str, str]
-    commits: list[str]
-    own_commits: list[str]
-
-
-class Origin(TypedDict):
-    """Who is behind some commits, according to the Git provider."""
-
-    commits: list[str]
-    writers: list[Party]
-    merged_by: list[Party]
-    is_reviewed: bool
 
 
 class Decision(TypedDict):

@@ -5,14 +5,8 @@ from enum import StrEnum
 from itertools import combinations
 from typing import Any, TypedDict
 
-from releases.records.authorship import (
-    Authorship,
-    Origin,
-    Party,
-    get_user_ids,
-    is_unknown,
-    iter_parties,
-)
+from releases.contents.parties import Origin, Party
+from releases.records.authorship import Authorship, get_user_ids, is_unknown, iter_parties
 from releases.states import Independence
 
 

@@ -2,13 +2,15 @@
 
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
-from typing import Any, Final
+from dataclasses import replace
+from typing import Final
 
 from catalog.artifacts.author_accounts import needs_account
 from catalog.models import ArtifactVersion
 from catalog.models.artifact import NULL_COMMIT
 from common.db.raw_sql import fetch_rows
 from releases.contents.change_history import is_mlflow_user
+from releases.evaluation.stored_summary import StoredSummary
 from releases.models import ChangeKind, ChangeRequest, GateResult, ReleaseItem
 from releases.records.authors import load_accounts
 from releases.records.authorship import get_user_ids, identify, is_unknown
@@ -40,12 +42,9 @@ WHERE cr.number = ANY(%(numbers)s::bigint[])
 """
 
 
-def complete_legacy_evaluations(requests: Sequence[ChangeRequest]) -> dict[int, dict[str, Any]]:
+def complete_legacy_evaluations(legacy: Sequence[ChangeRequest]) -> dict[int, StoredSummary]:
     """Return each request's ``summary``, and set its ``tests`` and ``unknown_authors`` without saving."""
-    summaries = {request.pk: dict(request.summary or {}) for request in requests}
-    legacy = [request for request in requests if "versions" not in summaries[request.pk]]
-    if not legacy:
-        return summaries
+    summaries = {row.pk: StoredSummary.parse(row.summary) for row in legacy if row.summary}
     items = defaultdict(list)
     rows = ReleaseItem.objects.filter(release__in={request.release_id for request in legacy})
     for item in rows.select_related("artifact_version__artifact").order_by("pk"):
@@ -54,7 +53,7 @@ def complete_legacy_evaluations(requests: Sequence[ChangeRequest]) -> dict[int, 
         summaries |= _summarize_before_0_5(older, items)
     built = ArtifactVersion.objects.filter(
         artifact__in={row.artifact_id for versions in items.values() for row in versions},
-        commit__in={commit for request in legacy for commit in summaries[request.pk]["commits"]},
+        commit__in={commit for request in legacy for commit in summaries[request.pk].commits},
     ).order_by("artifact_id", "commit", "pk")
     builds = {(row.artifact_id, row.commit): row for row in built.distinct("artifact_id", "commit")}
     for request in legacy:
@@ -67,25 +66,25 @@ def complete_legacy_evaluations(requests: Sequence[ChangeRequest]) -> dict[int, 
         versions = {row.pk: row for row in changed} | {
             skipped.pk: skipped
             for row in changed
-            for commit in summary["commits"]
+            for commit in summary.commits
             if (skipped := builds.get((row.artifact_id, commit)))
         }
         first = [
             row for row in changed if all(row.artifact.name != old["artifact"] for old in running)
         ]
-        summary |= {
-            "versions": sorted(versions),
-            "author_counts": [_count_evaluated_authors(versions[pk]) for pk in sorted(versions)],
-            "is_rollback": request.kind == ChangeKind.ROLLBACK,
-            "skips_history": request.summary is not None
+        summaries[request.pk] = replace(
+            summary,
+            versions=sorted(versions),
+            author_counts=[_count_evaluated_authors(versions[pk]) for pk in sorted(versions)],
+            is_rollback=request.kind == ChangeKind.ROLLBACK,
+            skips_history=request.summary is not None
             and any(
                 row.artifact_id == own.artifact_id
-                and row.authors_since not in {"", NULL_COMMIT, *summary["commits"]}
+                and row.authors_since not in {"", NULL_COMMIT, *summary.commits}
                 for row in versions.values()
                 for own in first
             ),
-            "origins": [],
-        }
+        )
     return summaries
 
 
@@ -97,7 +96,7 @@ def _count_evaluated_authors(version: ArtifactVersion) -> int:
 
 def _summarize_before_0_5(
     requests: Sequence[ChangeRequest], items: Mapping[int, Sequence[ArtifactVersion]]
-) -> dict[int, dict[str, Any]]:
+) -> dict[int, StoredSummary]:
     """These stored neither commits, authors nor a test status. Use their versions, gates and reports."""
     numbers = [request.pk for request in requests]
     tests = dict(
@@ -126,11 +125,11 @@ def _summarize_before_0_5(
             if is_unknown(party) and request.pk in had_unknown
         ]
         commits = list(dict.fromkeys(version.commit for version in versions if version.commit))
-        summaries[request.pk] = {
-            "commits": commits,
-            "commit_count": len(commits),
-            "tickets": [],
-            "authors": sorted(get_user_ids(authors)),
-            "has_former_authors": False,
-        }
+        summaries[request.pk] = StoredSummary(
+            commits=commits,
+            commit_count=len(commits),
+            tickets=[],
+            authors=sorted(get_user_ids(authors)),
+            has_former_authors=False,
+        )
     return summaries

@@ -15,6 +15,7 @@ from catalog.access.delegations import load_delegations
 from catalog.artifacts.commits import get_commit_people
 from catalog.models import Deputy, Environment, Tier
 from common.db.compiled_query import compiled_values
+from releases.evaluation.stored_summary import StoredSummary, get_summary
 from releases.models import (
     Approval,
     ApprovalDecision,
@@ -53,8 +54,9 @@ class _Surroundings(NamedTuple):
 
 def write_record(request: ChangeRequest) -> None:
     """Record a locked request that is about to start or close."""
-    deployed = (request.summary or {}).get("deployed_versions")
-    details = None if deployed is None else capture_commits(request, dict(deployed))
+    summary = get_summary(request)
+    deployed = summary.deployed_versions if summary else None
+    details = None if deployed is None else capture_commits(request, deployed)
     _save(*_build([copy(request)], details))
 
 
@@ -77,11 +79,11 @@ def _save(records: Sequence[ChangeRecord], lookups: Sequence[CommitLookup]) -> N
 def _build(
     requests: Sequence[ChangeRequest], commit_details: dict[str, Any] | None = None
 ) -> tuple[list[ChangeRecord], list[CommitLookup]]:
-    summaries = complete_legacy_evaluations(requests)
+    summaries = _load_summaries(requests)
     numbers = list(summaries)
     surroundings = {pk: _Surroundings(*row) for pk, *row in _load_surroundings(numbers)}
     decisions = _load_decisions(requests)
-    ids = sorted({pk for summary in summaries.values() for pk in summary["versions"]})
+    ids = sorted({pk for summary in summaries.values() for pk in summary.versions})
     all_versions = {row.pk: row for row in load_versions(ids)} if ids else {}
     authors = [author for row in all_versions.values() for author in row.authors]
     authors += [
@@ -94,19 +96,19 @@ def _build(
     records, lookups = [], list[CommitLookup]()
     for request in requests:
         summary, other = summaries[request.pk], surroundings[request.pk]
-        versions = [all_versions[pk] for pk in summary["versions"]]
+        versions = [all_versions[pk] for pk in summary.versions]
         review = request.code_review
         authorship: Authorship = {
             "authors": list_authors(summary, request, versions, accounts),
             "skipped": list_skipped_authors(summary, versions, accounts),
-            "origins": summary["origins"],
+            "origins": summary.origins,
             "decisions": decisions[request.pk],
             "excluded": sorted({request.requested_by_id, *other.excluded}),
             "required": sum(rule["required"] for rule in request.rules),
             "needs_two_people": any(rule.get("needs_two_people") for rule in request.rules),
             "is_reviewed": bool(review and review["status"] == "passed")
-            and not summary.get("has_values_commits"),
-            "is_rollback": summary["is_rollback"],
+            and not summary.has_values_commits,
+            "is_rollback": summary.is_rollback,
             "is_import": request.imported is not None,
             "is_report_only": request.report_only,
         }
@@ -121,18 +123,25 @@ def _build(
             code_review=review and review | {"is_waived": other.is_review_waived},
             risks=[serialize_recorded_risk(risk) for risk in get_reasons(request, Effect.RISK)],
             commits={
-                "ids": summary["commits"],
-                "count": summary["commit_count"],
-                "tickets": summary["tickets"],
+                "ids": summary.commits,
+                "count": summary.commit_count,
+                "tickets": summary.tickets,
             },
             commit_details=commit_details,
-            version_ids=summary["versions"],
-            author_counts=summary["author_counts"],
+            version_ids=summary.versions,
+            author_counts=summary.author_counts,
             **build_assessment(authorship),
         )
         records.append(record)
         lookups += list_lookups(record, authorship, versions)
     return records, lookups
+
+
+def _load_summaries(requests: Sequence[ChangeRequest]) -> dict[int, StoredSummary]:
+    summaries = {row.pk: summary for row in requests if (summary := get_summary(row))}
+    if legacy := [row for row in requests if row.pk not in summaries]:
+        summaries |= complete_legacy_evaluations(legacy)
+    return summaries
 
 
 def _load_decisions(requests: Sequence[ChangeRequest]) -> Mapping[int, list[Decision]]:

@@ -1,0 +1,53 @@
+"""The type of ``ChangeRequest.summary``."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field, fields
+from typing import Any, Self
+
+from releases.contents.parties import Origin
+from releases.models import ChangeRequest
+
+
+@dataclass(frozen=True, kw_only=True)
+class StoredSummary:
+    """What an evaluation stores for the change record. 0.5.0 stored only the fields without a default.
+
+    Attributes:
+        commits: the IDs of the first commits. ``commit_count`` counts all of them.
+        authors: user IDs.
+        versions: the IDs of the artifact versions that the change adds or includes.
+        author_counts: how many authors each of those versions had.
+        deployed_versions: artifact ID → the ID of the version that was deployed before, if known.
+    """
+
+    commits: list[str]
+    commit_count: int
+    tickets: list[str]
+    authors: list[int]
+    has_former_authors: bool
+    skips_history: bool = False
+    versions: list[int] = field(default_factory=list)
+    author_counts: list[int] = field(default_factory=list)
+    deployed_versions: dict[int, int] | None = None
+    has_values_commits: bool = False
+    is_rollback: bool = False
+    origins: list[Origin] = field(default_factory=list)
+
+    @classmethod
+    def parse(cls, stored: Mapping[str, Any]) -> Self:
+        """Ignore unknown keys, which a later release may store during a rolling upgrade."""
+        values = {row.name: stored[row.name] for row in fields(cls) if row.name in stored}
+        if (pairs := values.get("deployed_versions")) is not None:
+            values["deployed_versions"] = dict(pairs)
+        return cls(**values)
+
+    def serialize(self) -> dict[str, Any]:
+        deployed = self.deployed_versions
+        pairs = None if deployed is None else sorted(map(list, deployed.items()))
+        return vars(self) | {"deployed_versions": pairs}
+
+
+def get_summary(request: ChangeRequest) -> StoredSummary | None:
+    """Return None if 0.5.0 or earlier evaluated the request last; see ``releases.records.legacy``."""
+    stored = request.summary
+    return StoredSummary.parse(stored) if stored and "versions" in stored else None

@@ -1,0 +1,28 @@
+"""The stored form of a request's summary."""
+
+from releases.evaluation.stored_summary import StoredSummary
+from tests.releases.team import Team
+
+
+def test_summary_keeps_its_released_form(db):
+    team = Team()
+    old, new = team.build("ann"), team.build("ben")
+    team.ship(team.request(old))
+
+    stored = team.refresh(team.request(new)).summary
+
+    assert stored == {
+        "commits": [new.commit],
+        "commit_count": 1,
+        "tickets": [],
+        "authors": [team.ben.pk],
+        "has_former_authors": False,
+        "skips_history": False,
+        "versions": [new.pk],
+        "author_counts": [1],
+        "deployed_versions": [[old.artifact_id, old.pk]],
+        "has_values_commits": False,
+        "is_rollback": False,
+        "origins": [],
+    }
+    assert StoredSummary.parse(stored | {"added_later": 1}).serialize() == stored
