@@ -14,6 +14,7 @@ from common.retries import backoff
 from models_registry.audit_events import ModelEvent
 from models_registry.clients.base import RemoteMeasurements, RemoteRun
 from models_registry.models import DigestBasis, Intake, ModelVersion
+from models_registry.models.problems import VersionProblem
 from models_registry.models.registry_kind import DEFAULT_KIND
 from models_registry.models.version import MODELS_SCHEME
 from models_registry.retraining.version_linking import get_retraining_tag, link_retraining_request
@@ -55,7 +56,11 @@ def renew_import_lease(version: ModelVersion) -> None:
 @governed(Safeguard.SYSTEM_ONLY)
 @transaction.atomic(durable=True)
 def postpone_version_import(
-    version: ModelVersion, sentence: str, *, seconds: int | None = None
+    version: ModelVersion,
+    sentence: str,
+    *,
+    seconds: int | None = None,
+    problem: VersionProblem | None = None,
 ) -> None:
     """Schedule another import attempt. The message appears on the version's page.
 
@@ -64,10 +69,12 @@ def postpone_version_import(
     """
     tries = version.intake_tries if seconds is None else 0
     delay = backoff(tries, initial=10, maximum=MAX_BACKOFF_SECONDS) if seconds is None else seconds
+    version.set_message("digest_sentence", sentence, problem)
     _lease(version).held().filter(intake=Intake.WAITING).update(
         intake_due_at=timezone.now() + timedelta(seconds=delay),
         intake_tries=tries,
         digest_sentence=sentence,
+        problems=version.problems,
     )
 
 
@@ -101,7 +108,7 @@ def complete_version_import(
     if measurements is not None:
         apply_measurements(row, measurements)
     elif row.mlflow_model_id and row.model.registry.kind == DEFAULT_KIND:
-        row.metric_remarks = [SOURCE_GONE]
+        row.set_message("metric_remarks", [SOURCE_GONE], VersionProblem.SOURCE_GONE)
     row.metrics_read_at = row.metrics_checked_at = timezone.now()
     row.snapshot_digest = compute_snapshot_digest(row)
     digest = _apply_file_scan(row, read)
@@ -138,13 +145,14 @@ def _apply_file_scan(row: ModelVersion, scan: FileScan) -> str:
     row.remarks = [*row.remarks, *scan.remarks]
     if scan.files:
         row.digest_basis = DigestBasis.PINNED if scan.is_pinned else DigestBasis.FILES
-        row.digest_sentence = scan.sentence
+        row.set_message("digest_sentence", scan.sentence)
         return compute_files_digest(scan.files)
     row.digest_basis = DigestBasis.RECORD
-    row.digest_sentence = (
+    message = (
         f"{scan.sentence} The digest covers the version's registry metadata only, so it does not "
         "detect changes to the files."
     )
+    row.set_message("digest_sentence", message, scan.problem)
     return _find_digest_of_copy(row) or compute_metadata_digest(row)
 
 

@@ -16,7 +16,7 @@ from common.leases import Lease
 from models_registry.audit_events import ModelEvent
 from models_registry.clients.base import RemoteVersion
 from models_registry.models import Hint, IntegrityOutcome, ModelVersion
-from models_registry.models.version import UNREADABLE_FILES
+from models_registry.models.problems import VersionProblem
 from models_registry.sync.comparison import FileComparison
 from models_registry.sync.integrity_findings import update_file_findings, update_run_findings
 from models_registry.sync.prompts.edits import report_deployed_edit
@@ -61,6 +61,7 @@ def finish_version_check(
     version: ModelVersion,
     mismatch: str,
     *,
+    problem: VersionProblem | None = None,
     files: FileComparison | None = None,
     is_run_deleted: bool | None = None,
     prompt: RemoteVersion | None = None,
@@ -70,6 +71,7 @@ def finish_version_check(
 
     Args:
         mismatch: How the registry's version differs from the imported one. Empty if they match.
+        problem: The mismatch's code, if it has one.
         files: The comparison of the files, if the check got that far.
         is_run_deleted: Whether the source run was deleted, or None if that is unknown.
         prompt: What the registry holds now, if the version is a prompt that differs.
@@ -77,7 +79,8 @@ def finish_version_check(
     """
     row = _lease(version).lock()
     row.model, before, now = version.model, row.mismatch, timezone.now()
-    if mismatch.startswith(UNREADABLE_FILES) and row.integrity == IntegrityOutcome.DIFFERENT:
+    is_outage = problem == VersionProblem.UNREADABLE_FILES
+    if keeps_difference := is_outage and row.integrity == IntegrityOutcome.DIFFERENT:
         mismatch = before  # an outage does not undo a known difference
     files = files or FileComparison()
     if files.is_different or not mismatch:
@@ -87,10 +90,13 @@ def finish_version_check(
     if is_run_deleted is not None and is_run_deleted != (row.run_deleted_at is not None):
         update_run_findings(row, deployed_to, is_deleted=is_run_deleted)
         row.run_deleted_at = now if is_run_deleted else None
+    if not keeps_difference:
+        row.set_message("mismatch", mismatch, problem)
     delay = timedelta(seconds=files.recurring_bytes / REREAD_BYTES_PER_SECOND)
     _lease(row).release(
         confirmed_at=now,
         mismatch=mismatch,
+        problems=row.problems,
         check_error="",
         check_summary=files.summary,
         check_due_at=now + min(CHECK_INTERVAL + delay, MAX_CHECK_INTERVAL),

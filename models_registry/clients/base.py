@@ -49,7 +49,6 @@ class NoModelAtSource(RegistryRejected):
     MESSAGE: Final = (
         "MLflow cannot load this version, because its run has no files at its source path."
     )
-    """Stored in ``ModelVersion.digest_sentence``, where it blocks deployments. Do not reword it."""
     HINT: Final = "Register the model again with mlflow.register_model(model_info.model_uri, name)."
 
     def __init__(self) -> None:

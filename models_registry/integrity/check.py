@@ -19,10 +19,10 @@ from models_registry.clients.base import ModelRegistry, RegistryError, VersionLo
 from models_registry.clients.connection import connect
 from models_registry.integrity.result import IntegrityResult
 from models_registry.models import IntegrityOutcome, ModelVersion
+from models_registry.models.problems import VersionProblem
 from models_registry.models.proof import get_digest_proof
-from models_registry.models.version import UNREADABLE_FILES
 from models_registry.sync.comparison import FileComparison, compare_files
-from models_registry.sync.identity import describe_version_mismatch, get_current_model_name
+from models_registry.sync.identity import find_version_mismatch, get_current_model_name
 
 MAX_RESULT_AGE: Final = timedelta(minutes=1)
 """A deployment reuses a result newer than this."""
@@ -79,16 +79,23 @@ def check_version(
     try:
         client = connect(version.model.registry)
         name = get_current_model_name(client, version.model)
-        if mismatch := describe_version_mismatch(client, version, name):
+        if mismatch := find_version_mismatch(client, version, name):
             prompt = (
                 client.version(name, version.number) if name and version.model.is_prompt else None
             )
-            finish_version_check(version, mismatch, prompt=prompt, deployed_to=deployed_to)
+            finish_version_check(
+                version,
+                mismatch.message,
+                problem=mismatch.problem,
+                prompt=prompt,
+                deployed_to=deployed_to,
+            )
             return True
         comparison = _compare(client, version, name, _build_lease_renewer(version, on_progress))
         finish_version_check(
             version,
             comparison.problem,
+            problem=VersionProblem.UNREADABLE_FILES if comparison.is_unreadable else None,
             files=comparison,
             is_run_deleted=_is_run_deleted(client, version),
             deployed_to=deployed_to,
@@ -103,7 +110,7 @@ def check_version(
 def _compare(
     client: ModelRegistry, version: ModelVersion, name: str, on_progress: Callable[[], None]
 ) -> FileComparison:
-    if version.model.is_prompt:  # it has no files, and describe_version_mismatch compared it
+    if version.model.is_prompt:  # it has no files, and find_version_mismatch compared it
         return FileComparison(summary="The text and model configuration match.")
     if not version.digest_proof.covers_files:
         return FileComparison(summary="The registry's metadata matches. No files were compared.")
@@ -113,8 +120,10 @@ def _compare(
     try:
         return compare_files(client, location, version, on_progress)
     except RegistryError as error:  # the registry knows the version, but its artifact store fails
-        problem = f"{UNREADABLE_FILES} {version}. {error.sentence}"
-        return FileComparison(problem=problem, fingerprints=version.file_fingerprints)
+        problem = f"Cannot verify the files of {version}. {error.sentence}"
+        return FileComparison(
+            problem=problem, is_unreadable=True, fingerprints=version.file_fingerprints
+        )
 
 
 def _is_run_deleted(client: ModelRegistry, version: ModelVersion) -> bool | None:

@@ -5,6 +5,7 @@ be edited. Gatehouse therefore keeps its own copy. Only metrics and parameters a
 ``EarlierMetrics`` keeps what they replace.
 """
 
+from copy import copy
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Any
 
@@ -14,6 +15,12 @@ from django.db import models
 from django.utils import timezone
 
 from catalog.models import ArtifactVersion, Project
+from models_registry.models.problems import (
+    MessageField,
+    VersionProblem,
+    build_mismatch_filter,
+    is_in_legacy_message,
+)
 from models_registry.models.proof import DigestProof
 from models_registry.models.registered_model import RegisteredModel
 from models_registry.models.registry_kind import DEFAULT_KIND
@@ -23,8 +30,6 @@ if TYPE_CHECKING:
 
 MODELS_SCHEME = "models:/"
 """Starts the source of a version of a logged model, or of a copy of another version."""
-UNREADABLE_FILES = "Cannot verify the files of"
-"""Starts a ``mismatch`` that may be a temporary outage of the artifact store, so it is retried sooner."""
 
 
 class Intake(models.TextChoices):
@@ -74,7 +79,8 @@ class ModelVersionQuerySet(models.QuerySet["ModelVersion"]):
         """Return the mismatched versions that are due for another check."""
         now = timezone.now()
         due = models.Q(confirmed_at__lte=now - timedelta(hours=1)) | models.Q(
-            confirmed_at__lte=now - timedelta(minutes=1), mismatch__startswith=UNREADABLE_FILES
+            build_mismatch_filter(VersionProblem.UNREADABLE_FILES),
+            confirmed_at__lte=now - timedelta(minutes=1),
         )
         return self.filter(due).exclude(mismatch="")
 
@@ -222,6 +228,10 @@ class ModelVersion(models.Model):
     """What the digest covers, or why the files could not be read."""
     remarks = ArrayField(models.TextField(), default=list)
     """Warnings about missing or truncated snapshot data."""
+    problems = models.JSONField(
+        default=dict, db_default=models.Value({}, models.JSONField()), blank=True
+    )
+    """``{field: {"message", "codes"}}``. Use ``set_message`` and ``has_problem``."""
 
     objects = ModelVersionQuerySet.as_manager()
 
@@ -306,10 +316,23 @@ class ModelVersion(models.Model):
         """The proof as pages name it. A prompt has no files. Reads the model's artifact."""
         return "Text and configuration hashed" if self.model.is_prompt else self.digest_proof.label
 
+    def set_message(
+        self, field: MessageField, message: str | list[str], *problems: VersionProblem | None
+    ) -> None:
+        """Set a message with its codes. The caller saves the field and ``problems``."""
+        setattr(self, field, message)
+        self.problems[field] = {"message": copy(message), "codes": list(filter(None, problems))}
+
+    def has_problem(self, problem: VersionProblem) -> bool:
+        message, coded = getattr(self, problem.field), self.problems.get(problem.field)
+        if coded and coded["message"] == message:
+            return problem in coded["codes"]
+        return is_in_legacy_message(problem, message)
+
     @property
     def integrity(self) -> IntegrityOutcome:
         """The outcome of the last check. A difference stands until a check finds a match."""
-        if self.mismatch and not self.mismatch.startswith(UNREADABLE_FILES):
+        if self.mismatch and not self.has_problem(VersionProblem.UNREADABLE_FILES):
             return IntegrityOutcome.DIFFERENT
         if self.mismatch or self.check_error or self.confirmed_at is None:
             return IntegrityOutcome.UNKNOWN

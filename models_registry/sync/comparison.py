@@ -36,6 +36,7 @@ class FileComparison:
 
     problem: str = ""
     is_different: bool = False
+    is_unreadable: bool = False
     summary: str = ""
     fingerprints: Mapping[str, str] = field(default_factory=dict)
     recurring_bytes: int = 0

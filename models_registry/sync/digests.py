@@ -8,7 +8,7 @@ Anyone with the files can recompute it.
 import hashlib
 import reprlib
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
 import yaml
@@ -17,12 +17,14 @@ from django.conf import settings
 from common.canonical import canonical_event_bytes
 from models_registry.clients.base import (
     ModelRegistry,
+    NoModelAtSource,
     RegistryError,
     RegistryRejected,
     RemoteFile,
     VersionLocation,
 )
 from models_registry.models import ModelVersion
+from models_registry.models.problems import VersionProblem
 
 MLMODEL_FILE_NAME: Final = "MLmodel"
 MAX_MLMODEL_BYTES: Final = 1024 * 1024
@@ -72,6 +74,7 @@ class FileScan:
     description: Mapping[str, Any] = field(default_factory=dict)
     remarks: list[str] = field(default_factory=list)
     is_pinned: bool = False
+    problem: VersionProblem | None = None
 
     @property
     def size(self) -> int | None:
@@ -100,6 +103,9 @@ def read_files(
         )
     try:
         return _scan_files(client, version, on_progress)
+    except NoModelAtSource as error:
+        scan = build_unreadable_scan(client, version, error.sentence)
+        return replace(scan, problem=VersionProblem.NO_MODEL_AT_SOURCE)
     except RegistryRejected as error:
         return build_unreadable_scan(client, version, error.sentence)
 

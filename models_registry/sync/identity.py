@@ -5,8 +5,11 @@ in mlflow/store/model_registry/sqlalchemy_store.py). A version is therefore iden
 and its model's creation times, its source, its run and the digest of its files.
 """
 
+from typing import NamedTuple
+
 from models_registry.clients.base import ModelRegistry, RemoteModel
 from models_registry.models import ModelVersion, RegisteredModel
+from models_registry.models.problems import VersionProblem
 from models_registry.sync.prompts.edits import describe_prompt_edit
 
 
@@ -30,22 +33,34 @@ def find_remote_model(client: ModelRegistry, model: RegisteredModel) -> RemoteMo
     return next((candidate for candidate in all_models if is_same_model(model, candidate)), None)
 
 
-def describe_version_mismatch(client: ModelRegistry, version: ModelVersion, name: str) -> str:
-    """Describe how the registry's version differs from the imported one. Empty if they match.
+class Mismatch(NamedTuple):
+    message: str
+    problem: VersionProblem | None = None
+
+
+def find_version_mismatch(
+    client: ModelRegistry, version: ModelVersion, name: str
+) -> Mismatch | None:
+    """Return how the registry's version differs from the imported one, if it does.
 
     Args:
         name: The model's current name, from ``get_current_model_name``.
     """
     product = version.model.registry.product.label
     if not name:
-        return f"The model {version.model.name} was deleted in {product}, or another one has its name now."
+        return Mismatch(
+            f"The model {version.model.name} was deleted in {product}, or another one has its name now."
+        )
     remote = client.version(name, version.number)
     if remote is None:
-        return f"{product} has no version {version.number} of {version.model.name} any more."
+        return Mismatch(
+            f"{product} has no version {version.number} of {version.model.name} any more."
+        )
     before = (version.registered_at, version.source, version.run_id)
     if (remote.created_at, remote.source, remote.run_id[:100]) == before:
-        return describe_prompt_edit(version, remote)
-    return (
+        edit = describe_prompt_edit(version, remote)
+        return Mismatch(edit, VersionProblem.PROMPT_EDITED) if edit else None
+    return Mismatch(
         f"{product} has another version as {version} now: it comes from {remote.source or 'nowhere'}, and "
         f"{version.source or 'one without a source'} was taken in."
     )

@@ -12,6 +12,7 @@ from models_registry.audit_events import ModelEvent
 from models_registry.clients.base import RemoteMeasurements
 from models_registry.clients.metrics import Metric, get_series, with_earlier_values
 from models_registry.models import EarlierMetrics, ModelVersion
+from models_registry.models.problems import VersionProblem
 from models_registry.models.version import ModelVersionQuerySet
 from models_registry.sync.queue import enqueue_metric_refresh
 from models_registry.sync.snapshot import apply_measurements, compute_snapshot_digest
@@ -40,10 +41,15 @@ def store_measurements(
     row: ModelVersion, found: RemoteMeasurements | None, *, at: datetime, by: User
 ) -> bool:
     """Update the locked row, which the caller saves, and return whether a value changed."""
-    is_correction = row.metrics_read_at is None or _UNCORRECTED in row.metric_remarks
+    is_correction = row.metrics_read_at is None or row.has_problem(
+        VersionProblem.UNCORRECTED_METRICS
+    )
     row.metrics_read_at = at
     if found is None:
-        row.metric_remarks = [SOURCE_GONE, _UNCORRECTED] if is_correction else [SOURCE_GONE]
+        remarks = {VersionProblem.SOURCE_GONE: SOURCE_GONE}
+        if is_correction:
+            remarks[VersionProblem.UNCORRECTED_METRICS] = _UNCORRECTED
+        row.set_message("metric_remarks", list(remarks.values()), *remarks)
         return False
     earlier = EarlierMetrics(
         version=row, metrics=row.metrics, parameters=row.parameters, is_corrected=is_correction

@@ -100,9 +100,10 @@ def fetch_measurements(client: ModelRegistry, row: ModelVersion) -> RemoteMeasur
 
 def apply_measurements(row: ModelVersion, found: RemoteMeasurements) -> None:
     """Replace the version's metrics, and add the parameters."""
-    row.metric_remarks = list(found.remarks)
+    remarks = list(found.remarks)
     metrics = sorted(found.metrics, key=get_series)
-    row.metrics = _truncate_list(metrics, "metrics", row.metric_remarks)
+    row.metrics = _truncate_list(metrics, "metrics", remarks)
+    row.set_message("metric_remarks", remarks)
     if len(metrics) > MAX_ENTRIES:  # a metric must not pass on only some of its datasets
         row.metrics = [
             entry for entry in row.metrics if entry["key"] != metrics[MAX_ENTRIES]["key"]

@@ -38,8 +38,9 @@ from models_registry.clients.connection import connect
 from models_registry.clients.naming import matches_patterns, split_patterns
 from models_registry.integrity.check import MAX_RESULT_AGE, check_files
 from models_registry.models import AliasOrder, Hint, ModelVersion, Registry, SyncResult
+from models_registry.models.problems import VersionProblem
 from models_registry.sync.digests import FileScan, build_unreadable_scan, read_files
-from models_registry.sync.identity import describe_version_mismatch, get_current_model_name
+from models_registry.sync.identity import find_version_mismatch, get_current_model_name
 from models_registry.sync.queue import enqueue_file_scan, enqueue_hint_sync
 from models_registry.sync.snapshot import fetch_measurements, find_logged_model_id
 from models_registry.workers.reconcile import ProgressCallback, RegistryReconciler, ignore_progress
@@ -266,11 +267,13 @@ def _scan_files(client: ModelRegistry, version: ModelVersion) -> FileScan | None
         return read_files(client, location, on_progress=_build_lease_renewer(version))
     except RegistryServerError as error:
         prefix = f"{version.model.registry.product.label} cannot read the files itself:"
-        failed_before = version.digest_sentence.startswith(prefix)
+        failed_before = version.has_problem(VersionProblem.STORE_ERROR)
         is_exhausted = failed_before and version.intake_tries >= MAX_STORE_ATTEMPTS
         if is_exhausted and not client.keeps(location.uri):
             return build_unreadable_scan(client, location, error.sentence)
-        postpone_version_import(version, f"{prefix} {error.sentence}")
+        postpone_version_import(
+            version, f"{prefix} {error.sentence}", problem=VersionProblem.STORE_ERROR
+        )
         return None
 
 
@@ -340,8 +343,8 @@ def _set_alias(client: ModelRegistry, order: AliasOrder) -> None:
     if Bar.objects.active().for_digests([digest], project).exists():
         raise RegistryRejected(f"{version} is quarantined.")
     name = get_current_model_name(client, order.model)
-    if mismatch := describe_version_mismatch(client, version, name):
-        raise RegistryRejected(mismatch)
+    if mismatch := find_version_mismatch(client, version, name):
+        raise RegistryRejected(mismatch.message)
     if version.artifact_version is not None:
         result = check_files(version.artifact_version, max_age=MAX_RESULT_AGE)
         if not result.is_same:

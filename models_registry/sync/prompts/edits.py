@@ -1,7 +1,6 @@
 """Detect edits of imported prompts. MLflow keeps the version number when the text changes."""
 
 from collections.abc import Sequence
-from typing import Final
 
 from django.db.models import QuerySet
 
@@ -14,11 +13,10 @@ from models_registry.audit_events import ModelEvent
 from models_registry.clients.base import RemoteVersion
 from models_registry.models import Finding, FindingKind, ModelVersion
 from models_registry.models.finding import Severity
+from models_registry.models.problems import VersionProblem
 from models_registry.sync.aliases import get_serving_environments
 from models_registry.sync.findings import open_model_finding, resolve_model_findings
 from models_registry.sync.prompts.tags import serialize_prompt
-
-_EDITED: Final = "The text or model configuration of"
 
 
 def describe_prompt_edit(row: ModelVersion, remote: RemoteVersion) -> str:
@@ -29,8 +27,8 @@ def describe_prompt_edit(row: ModelVersion, remote: RemoteVersion) -> str:
     if digest == row.digest:
         return ""
     return (
-        f"{_EDITED} the prompt {row} was edited in MLflow: its digest is {digest[:19]}…, not "
-        f"{row.digest[:19]}…. Undo the edit, or register it as a new version."
+        f"The text or model configuration of the prompt {row} was edited in MLflow: its digest is "
+        f"{digest[:19]}…, not {row.digest[:19]}…. Undo the edit, or register it as a new version."
     )
 
 
@@ -40,9 +38,9 @@ def record_prompt_edit(row: ModelVersion, remote: RemoteVersion, *, by: User) ->
     An edit also opens a finding if the prompt is in a release. Others cannot have been approved.
     """
     mismatch = describe_prompt_edit(row, remote)
-    if mismatch != row.mismatch and (mismatch or row.mismatch.startswith(_EDITED)):
-        row.mismatch = mismatch
-        row.save(update_fields=["mismatch"])
+    if mismatch != row.mismatch and (mismatch or row.has_problem(VersionProblem.PROMPT_EDITED)):
+        row.set_message("mismatch", mismatch, VersionProblem.PROMPT_EDITED if mismatch else None)
+        row.save(update_fields=["mismatch", "problems"])
         event = ModelEvent.VERSION_MISSED if mismatch else ModelEvent.VERSION_THERE_AGAIN
         record(
             event, subject=row, by=by, outcome="failure" if mismatch else "success", why=mismatch

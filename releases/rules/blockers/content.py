@@ -7,6 +7,7 @@ from datetime import UTC
 from django.urls import reverse
 
 from models_registry.clients.base import NoModelAtSource
+from models_registry.models.problems import VersionProblem
 from releases.context.change import ChangeContext
 from releases.models import ChangeKind
 from releases.policy.review import ReviewProgress
@@ -36,7 +37,7 @@ def check_registry_records(context: ChangeContext) -> Iterator[Reason]:
                 date=f"{row.gone_at:%Y-%m-%d}",
             )
             yield _advise_replacement(context, reason)
-        elif NoModelAtSource.MESSAGE in row.digest_sentence:
+        elif row.has_problem(VersionProblem.NO_MODEL_AT_SOURCE):
             reason = code("{version}: {problem}", version=row, problem=NoModelAtSource.MESSAGE)
             yield reason.with_advice(NoModelAtSource.HINT)
 

@@ -8,7 +8,7 @@ from django.urls import reverse
 from catalog.models import ArtifactVersion
 from common.text_lists import join_first
 from models_registry.models import ModelVersion
-from models_registry.sync.metric_updates import SOURCE_GONE
+from models_registry.models.problems import VersionProblem
 from releases.context.change import ChangeContext
 from releases.context.models import ModelFacts
 from releases.model_review.comparison.panel import ComparisonPanel
@@ -94,7 +94,7 @@ def _find_in_registry(
 def _explain_unknown_metrics(record: ModelVersion) -> str:
     if not record.model.registry.is_active:
         return "its registry is disabled" if record.mlflow_model_id else ""
-    if SOURCE_GONE in record.metric_remarks:
+    if record.has_problem(VersionProblem.SOURCE_GONE):
         return "its run is no longer readable"
     return "MLflow could not be read" if record.metrics_error else ""
 

@@ -18,6 +18,7 @@ from models_registry.actions.confirm_version import (
     finish_version_check,
 )
 from models_registry.models import AliasOrder, ModelVersion, Sync
+from models_registry.models.problems import VersionProblem
 from models_registry.sync.aliases import queue_alias_updates
 from models_registry.workers import registry_sync
 from models_registry.workers.pre_deployment_check import verify_model_versions
@@ -236,3 +237,32 @@ def test_quarantined_version_gets_alias_only_after_quarantine_is_removed(
     assert apply_alias_updates(scored, fake_mlflow) == {}
     remove_quarantine(quarantine, reason="It does not.", by=sofia)
     assert apply_alias_updates(scored, fake_mlflow) == {"staging": 1}
+
+
+@pytest.mark.parametrize(
+    ("legacy_message", "integrity"),
+    [
+        ("", "unknown"),
+        ("Cannot verify the files of it.", "unknown"),
+        ("The files changed.", "different"),
+    ],
+)
+def test_code_decides_unless_an_older_process_replaced_the_message(
+    scored, legacy_message, integrity
+):
+    version = claim_version_check(ModelVersion.objects.get().pk)
+    finish_version_check(version, "Reworded.", problem=VersionProblem.UNREADABLE_FILES)
+    ModelVersion.objects.update(confirmed_at=timezone.now() - timedelta(minutes=2))
+    if legacy_message:
+        ModelVersion.objects.update(mismatch=legacy_message)
+
+    assert ModelVersion.objects.get().integrity == integrity
+    assert ModelVersion.objects.due_for_recheck().exists() == (integrity == "unknown")
+
+
+def test_outage_from_before_the_upgrade_is_retried(scored):
+    checked_at = timezone.now() - timedelta(minutes=2)
+    ModelVersion.objects.update(
+        problems={}, mismatch="Cannot verify the files of it.", confirmed_at=checked_at
+    )
+    assert ModelVersion.objects.due_for_recheck().get().integrity == "unknown"
