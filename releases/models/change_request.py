@@ -15,6 +15,7 @@ from releases.models.evidence import Evidence
 from releases.models.policy import PolicyVersion
 from releases.models.release import Release, ReleaseItem
 from releases.models.rendering import HelmValues
+from releases.models.target_warnings import TargetWarnings, parse_warnings
 from releases.states import (
     FINAL_STATES,
     NOT_APPLICABLE,
@@ -206,6 +207,8 @@ class ChangeRequest(Confirmable):
     """The earliest start; null if nothing blocks it or the time is unknown."""
     dry_run = models.JSONField(default=dict, blank=True)
     """The result of the target's dry run; see releases.dry_run."""
+    dry_run_warnings = models.JSONField(null=True, blank=True, editable=False)
+    """Read it as ``target_warnings``. It is not part of ``dry_run``, where 0.6.0 rejects unknown keys."""
     dry_run_due_at = models.DateTimeField(null=True, blank=True)
     """When to run or retry the dry run."""
     delivery = models.JSONField(null=True, blank=True, editable=False)
@@ -376,6 +379,11 @@ class ChangeRequest(Confirmable):
         if self.state == ChangeRequestState.DEPLOYED:
             return self.partly_rolled_back or bool(self.notices)
         return self.state == ChangeRequestState.ROLLED_BACK
+
+    @property
+    def target_warnings(self) -> TargetWarnings:
+        at, message = self.dry_run.get("at", ""), self.dry_run.get("sentence", "")
+        return parse_warnings(self.dry_run_warnings, at, message)
 
     @property
     def is_final(self) -> bool:
