@@ -17,6 +17,7 @@ from deployments.executors.work import sanitize_message
 from releases.changes.locking import lock_change_request
 from releases.context.dry_run import DryRun, DryRunResult
 from releases.models import ChangeKind, ChangeRequest, RenderedDiff
+from releases.models.target_warnings import TargetWarnings
 from releases.states import OPEN_STATES
 from releases.workflow.apply_evaluation import apply_evaluation
 
@@ -55,6 +56,7 @@ def record_dry_run(
     sentence: str,
     changes: RenderedChanges | None = None,
     delivery: Delivery | None = None,
+    warnings: TargetWarnings | None = None,
 ) -> None:
     """Store the result and re-evaluate the request. Discard the result if the target has changed since.
 
@@ -83,6 +85,9 @@ def record_dry_run(
             "sentence": sanitize_message(sentence),
             "at": now.isoformat(),
         }
+        change_request.dry_run_warnings = _sanitize(warnings or TargetWarnings()).serialize(
+            stored["at"]
+        )
     change_request.dry_run = {**stored, "tries": attempts}
     if changes is not None:
         change_request.dry_run["diff"] = changes.summary
@@ -94,6 +99,7 @@ def record_dry_run(
     if not lease.release(
         change_request.dry_run_due_at,
         dry_run=change_request.dry_run,
+        dry_run_warnings=change_request.dry_run_warnings,
         delivery=change_request.delivery,
     ):
         return
@@ -147,3 +153,7 @@ def _next_run_at(now: datetime, result: DryRunResult, attempts: int) -> datetime
         return now + RETRY_INTERVALS[result]
     initial, maximum = RETRY_INTERVALS[result].total_seconds(), MAX_RETRY_DELAY.total_seconds()
     return now + timedelta(seconds=backoff(attempts, initial=initial, maximum=maximum))
+
+
+def _sanitize(warnings: TargetWarnings) -> TargetWarnings:
+    return replace(warnings, risks=[sanitize_message(risk) for risk in warnings.risks])

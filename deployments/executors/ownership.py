@@ -52,14 +52,18 @@ def find_owner(metadata: Mapping[str, Any]) -> Owner | None:
     return Owner("Argo CD", "", "gitops") if _ARGO_CD_MANAGER in managers else None
 
 
-def warn_about_owners(workloads: Iterable[Mapping[str, Any]], executor: str) -> str:
-    """Return text to append to a message, with a warning for each tool that needs another executor."""
+def warn_about_owners(workloads: Iterable[Mapping[str, Any]], executor: str) -> list[str]:
+    """Return a warning for each tool that needs another executor."""
     names: dict[Owner, list[str]] = {}
     for workload in workloads:
         if (owner := find_owner(workload["metadata"])) and owner.executor != executor:
             names.setdefault(owner, []).append(workload["metadata"]["name"])
-    return "".join(
-        f"{WARNING_MARKER}{owner} manages {Truncator(', '.join(owned)).chars(100)}, and will undo or "
+    return [
+        f"{owner} manages {Truncator(', '.join(owned)).chars(100)}, and will undo or "
         f"conflict with a direct change. Use the {owner.executor_title} executor for this environment."
         for owner, owned in list(names.items())[:_MAX_WARNINGS]
-    )
+    ]
+
+
+def append_warnings(message: str, warnings: Iterable[str]) -> str:
+    return WARNING_MARKER.join([message, *warnings])

@@ -7,6 +7,7 @@ from django.db import models
 from django.utils import timezone
 
 from deployments.models.target import Target
+from releases.models.target_warnings import parse_warnings
 
 PENDING_TIMEOUT: Final = timedelta(seconds=30)
 """If a test is still pending after this long, its task is assumed lost and is queued again."""
@@ -39,6 +40,8 @@ class TargetTest(models.Model):
     """Whether the test creates missing resources, such as the namespace."""
     result = models.CharField(max_length=10, choices=ConnectionTestResult, blank=True)
     sentence = models.TextField(blank=True)
+    warnings = models.JSONField(null=True, blank=True)
+    """A serialized ``TargetWarnings``."""
     workloads = models.JSONField(default=list)
     """``[{"kind", "name", "container", "image"}]``: the containers that could be bound."""
 
@@ -57,3 +60,7 @@ class TargetTest(models.Model):
 
     def __str__(self) -> str:
         return f"connection test of {self.target}"
+
+    @property
+    def has_warnings(self) -> bool:
+        return bool(parse_warnings(self.warnings, self.asked_at.isoformat(), self.sentence).risks)

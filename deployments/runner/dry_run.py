@@ -13,6 +13,7 @@ from catalog.workers.external_calls import postpone_task
 from deployments.actions.claim_dry_run import claim_dry_run
 from deployments.actions.record_dry_run import RenderedChanges, record_dry_run
 from deployments.delivery.plan import Delivery
+from deployments.executors.dry_run_message import DryRunMessage
 from deployments.executors.port import PermanentError, TransientError
 from deployments.models import Target
 from deployments.protection.repositories import require_reviewed_repository
@@ -23,6 +24,7 @@ from deployments.targets.importing.executor import get_request_executor
 from releases.changes.queue import DRY_RUN_TASK
 from releases.context.dry_run import DryRunResult
 from releases.models import ChangeRequest
+from releases.models.target_warnings import TargetWarnings
 
 UNAVAILABLE_CACHE_SECONDS = 30
 """How long to skip dry runs for a target after it failed to respond."""
@@ -36,6 +38,7 @@ class _Findings:
 
     changes: RenderedChanges | None = None
     delivery: Delivery | None = None
+    warnings: TargetWarnings | None = None
 
 
 def dry_run(number: int) -> None:
@@ -55,6 +58,7 @@ def dry_run(number: int) -> None:
         sentence=message,
         changes=found.changes,
         delivery=found.delivery,
+        warnings=found.warnings,
     )
 
 
@@ -85,6 +89,7 @@ def _query_target(change_request: ChangeRequest, found: _Findings) -> tuple[DryR
         if result != DryRunResult.ACCEPTED:
             return result, message
         summary = _check_change(change_request, found)
+        found.warnings = summary.warnings if isinstance(summary, DryRunMessage) else None
         return result, f"{message} {summary}".strip()
     except (PermanentError, RenderError) as rejected:
         return DryRunResult.REFUSED, rejected.sentence

@@ -21,7 +21,7 @@ from deployments.executors.kubernetes.clusters import get_cluster_client
 from deployments.executors.kubernetes.target_fields import CHECKS_FIELD
 from deployments.executors.live_models import read_live_settings
 from deployments.executors.live_workloads import list_live_workloads, translate_read_errors
-from deployments.executors.ownership import warn_about_owners
+from deployments.executors.ownership import append_warnings, warn_about_owners
 from deployments.executors.port import FoundWorkload, PermanentError, TransientError
 from deployments.executors.registry import get_executor
 from deployments.executors.watching import is_watched
@@ -30,6 +30,7 @@ from deployments.models import ConnectionTestResult, Target, TargetTest
 from deployments.targets.importing.configuration import read_configurations
 from deployments.targets.importing.inventory import read_inventory
 from deployments.targets.model_offers import find_model_offers
+from releases.models.target_warnings import TargetWarnings
 
 _CHECKS_TIME_LIMIT: Final = 20.0
 """No further checks are started after this many seconds."""
@@ -117,7 +118,9 @@ def _run_pending_test(target_id: int) -> None:
     shown = (failed or outcomes)[0]
     # Only the last part lists workloads: the executor's own test does not know the selector.
     fields = {"workloads": [], "inventory": {"error": outcomes[-1]["sentence"]}, **outcomes[-1]}
-    sentence = shown["sentence"] + fields.pop("warnings", "")
+    warnings = fields.get("warnings", [])
+    sentence = append_warnings(shown["sentence"], warnings)
+    fields["warnings"] = TargetWarnings(warnings).serialize(test.asked_at.isoformat())
     fields |= {"result": shown["result"], "sentence": sentence, "model_references": references}
     fields["checks"] = _probe_checks(target)
     seconds = (timezone.now() - test.asked_at).total_seconds()
@@ -169,7 +172,7 @@ def _test_watch(target: Target) -> dict[str, Any]:
         "warnings": (
             warn_about_owners((live.body for live in workloads), target.executor)
             if target.executor in {"kubernetes", "helm"}  # the others do not write to the cluster
-            else ""
+            else []
         ),
         "workloads": [
             vars(FoundWorkload(*live.key(container), image))

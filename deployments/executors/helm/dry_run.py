@@ -14,6 +14,7 @@ from deployments.clients.cluster import (
     ClusterRejected,
     WorkloadMissing,
 )
+from deployments.executors.dry_run_message import DryRunMessage
 from deployments.executors.helm.change import Change
 from deployments.executors.helm.history import get_records_path
 from deployments.executors.helm.locations import describe_object, find_scope_problems, locate
@@ -21,6 +22,7 @@ from deployments.executors.helm.permissions import find_missing_permissions
 from deployments.executors.helm.release import HelmRelease, get_hook_events, select_objects
 from deployments.executors.port import PermanentError
 from deployments.rendering import Manifest, redact_values
+from releases.models.target_warnings import TargetWarnings
 
 _POD_SECURITY_WARNING: Final = re.compile(r'would violate PodSecurity "([^"]+)"')
 _MISSING_DEPENDENCY: Final = re.compile(
@@ -66,7 +68,7 @@ def dry_run_change(
         )
     if warnings := list(dict.fromkeys(check.warnings))[:_MAX_WARNINGS]:
         summary += f" Warnings: {'; '.join(warnings)}."
-    return summary
+    return DryRunMessage(summary, TargetWarnings(has_cluster_warnings=bool(warnings)))
 
 
 class _DryRun:

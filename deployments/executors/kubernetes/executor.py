@@ -10,6 +10,7 @@ from deployments.checks.registry import get_check_title
 from deployments.clients.cluster import ClusterRejected
 from deployments.delivery.plan import Delivery
 from deployments.executors.destinations import Destination, get_namespace_destinations
+from deployments.executors.dry_run_message import DryRunMessage
 from deployments.executors.indirect_fields import INDIRECT_FIELDS
 from deployments.executors.kubernetes import (
     apply_step,
@@ -36,7 +37,7 @@ from deployments.executors.kubernetes.migration_field import MIGRATION_FIELD
 from deployments.executors.kubernetes.target_fields import CHECKS_FIELD
 from deployments.executors.kubernetes.workload_deployer import WorkloadDeployer
 from deployments.executors.live_workloads import list_live_workloads, require_in_scope
-from deployments.executors.ownership import warn_about_owners
+from deployments.executors.ownership import append_warnings, warn_about_owners
 from deployments.executors.port import (
     Document,
     Done,
@@ -49,6 +50,7 @@ from deployments.executors.watching import REQUIRED_WATCH_FIELDS, check_watch
 from deployments.executors.work import Work
 from deployments.models import StepType, Target
 from releases.models import ChangeKind, ChangeRequest
+from releases.models.target_warnings import TargetWarnings
 
 
 class KubernetesExecutor(Executor):
@@ -132,9 +134,12 @@ class KubernetesExecutor(Executor):
                     cluster, placements, change_request, heartbeat=lambda: None
                 )
             except ClusterRejected as rejected:  # such as a conflict with the owner
-                raise PermanentError(rejected.message + warnings) from rejected
+                raise PermanentError(append_warnings(rejected.message, warnings)) from rejected
             migration = migration_step.dry_run(cluster, change_request, target, placements)
-        return f"{message} {migration}".strip() + warnings
+        return DryRunMessage(
+            append_warnings(f"{message} {migration}".strip(), warnings),
+            TargetWarnings(warnings, message.warnings.has_cluster_warnings),
+        )
 
     def steps(self, change_request: ChangeRequest, target: Target) -> list[PlannedStep]:
         """Return the steps: plan, migrate, apply, roll out, shift traffic, verify, and run checks.

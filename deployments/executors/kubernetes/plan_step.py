@@ -3,11 +3,13 @@
 from collections.abc import Callable, Sequence
 
 from deployments.clients.serving import ServingCluster
+from deployments.executors.dry_run_message import DryRunMessage
 from deployments.executors.kubernetes.apply_step import build_annotations
 from deployments.executors.kubernetes.workload_deployer import PreviousState, WorkloadDeployer
 from deployments.executors.work import Work
 from deployments.models import StepType
 from releases.models import ChangeRequest
+from releases.models.target_warnings import TargetWarnings
 
 
 def start_plan(work: Work) -> None:
@@ -37,7 +39,7 @@ def dry_run_workloads(
     change_request: ChangeRequest,
     *,
     heartbeat: Callable[[], None],
-) -> tuple[dict[str, PreviousState], str]:
+) -> tuple[dict[str, PreviousState], DryRunMessage]:
     """Read the live state and dry-run every workload. Return the state and a summary.
 
     Args:
@@ -58,7 +60,8 @@ def dry_run_workloads(
         heartbeat()
         annotations = build_annotations(change_request)
         warnings += placement.apply(cluster, before[placement.name], annotations, dry_run=True)
-    return before, _format_summary(placements, before, warnings)
+    summary = _format_summary(placements, before, warnings)
+    return before, DryRunMessage(summary, TargetWarnings(has_cluster_warnings=bool(warnings)))
 
 
 def get_previous_states(work: Work) -> dict[str, PreviousState]:

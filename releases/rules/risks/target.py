@@ -9,7 +9,7 @@ from catalog.models import ArtifactKind
 from common.text_lists import join_first
 from releases.contents.locations import changes_repository
 from releases.context.change import ChangeContext
-from releases.context.dry_run import WARNING_MARKER, DryRunResult
+from releases.context.dry_run import DryRunResult
 from releases.gates.limits import reads_any
 from releases.models import ChangeKind
 from releases.reasons import Reason, Risk
@@ -122,5 +122,5 @@ def find_in_dry_run(context: ChangeContext) -> Iterator[Reason]:
     if dry_run.result == DryRunResult.NO_ANSWER:
         yield explain_outage(dry_run.sentence, Risk.DRY_RUN)
     elif dry_run.result == DryRunResult.ACCEPTED:
-        for warning in dry_run.sentence.split(WARNING_MARKER)[1:]:
+        for warning in context.change_request.target_warnings.risks:
             yield Risk.DRY_RUN("{warning}", warning=warning)

@@ -50,6 +50,10 @@ def test_approvers_are_warned(scenario, target):
     request = scenario.submit()
     assert request.state == "awaiting_approval"
     assert WARNING in request.notices
+    request.dry_run["sentence"] = "Reworded. Warning: Quoted text."
+    assert request.target_warnings.risks == [WARNING]
+    request.dry_run["at"] = "2027-01-01T00:00:00+00:00"  # as if 0.6.0 had repeated the dry run
+    assert request.target_warnings.risks == ["Quoted text."]
 
 
 def test_conflict_names_the_owner(scenario, target):
