@@ -16,7 +16,6 @@ from assurance.rules.approved_before_deployment import REPORT_ONLY_EXCEPTION
 from assurance.rules.no_self_approval import ISSUER_NOTE
 from assurance.rules.tested_and_reviewed import TESTS_FAILED_EXCEPTION
 from common.ticket_keys import find_ticket_keys
-from deployments.findings.sync import SUPERSEDED_MESSAGE
 from models_registry.models import FindingState
 from releases.models import ChangeKind
 from releases.reasons.stored import parse_reason
@@ -169,7 +168,7 @@ def _get_exceptions(record: Record, people: People) -> Iterator[ChangeException]
 
 
 def _build_outside_change(key: int, at: datetime, record: Record, people: People) -> ReportRow:
-    is_superseded = record["comment"] == SUPERSEDED_MESSAGE
+    is_superseded = record["is_superseded"]
     is_resolved = record["state"] == FindingState.SETTLED and not is_superseded
     status = "Superseded" if is_superseded else FindingState(record["state"]).label
     resolution, comment = "Not resolved.", ""

@@ -12,7 +12,7 @@ from assurance.rules.environment_filter import (
 from deployments.actions.record_observation_gap import OBSERVATION_GAP_MESSAGE
 from deployments.findings.leftovers import LEFT_BY
 from deployments.findings.registry import get_finding_kinds
-from deployments.findings.sync import SUPERSEDED_MESSAGE
+from deployments.findings.transitions import SUPERSEDED_KEY
 from deployments.observation.polling import (
     MAX_READING_AGE,
     OVERDUE_SOURCE_MESSAGE,
@@ -25,6 +25,8 @@ from models_registry.models.finding import PRODUCTION_STAGE
 BRIEF_GAP_MINUTES: Final = 15
 """Allows for restarts and upgrades. A change that outlasts a gap is found when the gap ends."""
 
+_LEGACY_SUPERSEDED_COMMENT: Final = "The problem has changed and is tracked as a new finding."
+"""The only mark that 0.6.0 and earlier left on a superseded finding."""
 _KINDS: Final = (
     *(kind.name for kind in get_finding_kinds().values() if kind.is_outside_change),
     FindingKind.ALIAS_SET.value,
@@ -53,6 +55,7 @@ def build_outside_changes_sql(tier_until: str = "f.found_at") -> str:
 SELECT f.id AS finding, f.found_at AS at, p.slug AS project, en.name AS environment, f.kind,
     coalesce(m.name, nullif(a.registry_name, ''), a.name, f.place) AS service, f.sentence, f.state,
     f.settled_at, f.settled_by_id, f.comment, f.model_id,
+    f.facts ? '{SUPERSEDED_KEY}' OR f.comment = '{_LEGACY_SUPERSEDED_COMMENT}' AS is_superseded,
     a.id AS artifact_id, en.id IS NULL OR {build_tier_at_sql("f.found_at")} = 'production' AS is_production
 FROM models_registry_finding f
     LEFT JOIN catalog_environment en ON en.id = f.environment_id
@@ -138,7 +141,7 @@ SELECT CASE WHEN model_id IS NULL THEN 'finding' ELSE 'model' END AS about,
     coalesce(model_id, finding)::text AS id, concat_ws('/', project, environment) AS label, at,
     false AS holds, sentence || CASE state WHEN 'open' THEN ' Not resolved.'
         ELSE CASE WHEN state = 'accepted' THEN ' Risk accepted on '
-            WHEN comment = '{SUPERSEDED_MESSAGE}' THEN ' Superseded on ' ELSE ' Resolved on ' END
+            WHEN is_superseded THEN ' Superseded on ' ELSE ' Resolved on ' END
             || to_char(settled_at AT TIME ZONE 'UTC', 'YYYY-MM-DD') || '.' END AS why, 1::bigint AS cases
 FROM ({OUTSIDE_CHANGES_SQL}) outside WHERE {IS_AUDITED_SQL}
 """,

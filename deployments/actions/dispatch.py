@@ -31,7 +31,7 @@ from deployments.lifecycle.dispatch_queue import (
     is_outdated,
 )
 from deployments.lifecycle.manual_runs import find_assignees, find_manual_run_url
-from deployments.lifecycle.outage_holds import explain_hold
+from deployments.lifecycle.outage_holds import OutageHold, find_hold
 from deployments.lifecycle.pipeline_runs import record_waiting_run
 from deployments.models import Dispatch
 from releases.changes.locking import lock_change_request
@@ -60,8 +60,8 @@ def claim_dispatch(number: int, *, worker: str) -> Dispatch | None:
         request
     ):
         return None
-    if trigger and (reason := explain_hold(request, dispatch)):
-        _hold(request, reason)
+    if trigger and (hold := find_hold(request, dispatch)):
+        _hold(request, hold)
         return None
     if not trigger or not dispatch or dispatch.needs_person:
         dispatch = _reset(request)
@@ -163,10 +163,11 @@ def _is_cleared(request: ChangeRequest) -> bool:
     return clearance.granted and not is_obsolete
 
 
-def _hold(request: ChangeRequest, reason: str) -> None:
+def _hold(request: ChangeRequest, hold: OutageHold) -> None:
     """Ask a person to retry. A run that has already started is rejected when it asks to deploy."""
     dispatch = _reset(request)
-    dispatch.detail = reason
+    dispatch.detail = hold.value
+    dispatch.overdue_key = dispatch.key if hold is OutageHold.OVERDUE else None
     _give_up(dispatch)
 
 

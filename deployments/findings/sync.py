@@ -21,7 +21,12 @@ from deployments.findings.kinds import unapproved_image
 from deployments.findings.pending import Detection, ProblemGracePeriodTracker
 from deployments.findings.pointers import detect_pointer_problems
 from deployments.findings.registry import detect_problems, get_finding_kinds
-from deployments.findings.transitions import close_finding, open_finding, reopen_finding
+from deployments.findings.transitions import (
+    close_finding,
+    open_finding,
+    reopen_finding,
+    supersede_finding,
+)
 from deployments.findings.uncertain_items import confirm_observed_versions
 from deployments.live_state.deployed_state import DeployedArtifact
 from deployments.live_state.deployed_versions import get_deployed_state
@@ -31,7 +36,6 @@ from deployments.observation.model_references import ObservedModel
 from models_registry.models import Finding
 from releases.models import ChangeRequest, ReleaseItem
 
-SUPERSEDED_MESSAGE: Final = "The problem has changed and is tracked as a new finding."
 MAX_FINDINGS_PER_SYNC: Final = 100
 """The limit per transaction, highest priority first, so that the environment is not locked for long."""
 
@@ -178,7 +182,7 @@ def _update_unresolved(
         if problem is None:
             close_finding(unresolved.pop(key), "The problem is no longer detected.")
         elif _facts(problem) != finding.facts:
-            close_finding(unresolved.pop(key), SUPERSEDED_MESSAGE)
+            supersede_finding(unresolved.pop(key))
         elif finding.accepted_until is not None and finding.accepted_until <= now:
             reopen_finding(finding)
 

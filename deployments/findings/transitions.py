@@ -1,7 +1,7 @@
 """Open, escalate, resolve and reopen a finding, with its audit event. Called inside an action."""
 
 from collections.abc import Mapping
-from typing import Any
+from typing import Any, Final
 
 from django.utils import timezone
 
@@ -11,6 +11,8 @@ from deployments.audit_events import DeploymentEvent
 from deployments.executors.work import sanitize_message
 from models_registry.inventory.models import InventoryModel
 from models_registry.models import Finding, FindingState, Severity
+
+SUPERSEDED_KEY: Final = "is_superseded"
 
 
 def open_finding(
@@ -81,6 +83,12 @@ def close_finding(finding: Finding, reason: str) -> None:
         why=reason,
         finding=finding.pk,
     )
+
+
+def supersede_finding(finding: Finding) -> None:
+    """Close a finding whose problem continues in another form."""
+    finding.facts |= {SUPERSEDED_KEY: True}
+    close_finding(finding, "The problem has changed and is tracked as a new finding.")
 
 
 def reopen_finding(finding: Finding) -> None:

@@ -1,6 +1,7 @@
 """Hold a report-only promotion that could replace a newer build, which failed open during an outage."""
 
 from datetime import timedelta
+from enum import Enum
 from typing import Final
 
 from django.db.models import Max, Q
@@ -16,24 +17,28 @@ from releases.errors import OutdatedBuild
 from releases.models import ChangeKind, ChangeRequest
 
 MAX_DELAY: Final = timedelta(minutes=1)
-OVERDUE_MESSAGE: Final = (
-    "The start is overdue. If a newer build was deployed while Gatehouse was down, "
-    "withdraw this request."
-)
-"""Also identifies a held dispatch, so rewording it needs a data migration."""
-UNREGISTERED_MESSAGE: Final = (
-    "A version that has no release was deployed after this build. If it is newer, "
-    "withdraw this request."
-)
 
 
-def explain_hold(request: ChangeRequest, dispatch: Dispatch | None) -> str:
-    """Return why a person must retry a request that has a trigger; empty if it may proceed."""
+class OutageHold(Enum):
+    """Why a person must retry a request. The value is the message."""
+
+    OVERDUE = (
+        "The start is overdue. If a newer build was deployed while Gatehouse was down, "
+        "withdraw this request."
+    )
+    UNREGISTERED = (
+        "A version that has no release was deployed after this build. If it is newer, "
+        "withdraw this request."
+    )
+
+
+def find_hold(request: ChangeRequest, dispatch: Dispatch | None) -> OutageHold | None:
+    """Return None if a request that has a trigger may proceed."""
     if not _can_be_held(request):
-        return ""
+        return None
     if _precedes_unregistered(request):
-        return UNREGISTERED_MESSAGE
-    return OVERDUE_MESSAGE if _is_overdue(request, dispatch) else ""
+        return OutageHold.UNREGISTERED
+    return OutageHold.OVERDUE if _is_overdue(request, dispatch) else None
 
 
 def check_not_held(request: ChangeRequest) -> None:
@@ -47,8 +52,17 @@ def check_not_held(request: ChangeRequest) -> None:
             f"{request.environment.name} may run a newer version, which has no release. "
             f"To deploy release {request.release} anyway, {advice}."
         )
-    if dispatch and (dispatch.detail == OVERDUE_MESSAGE or _is_overdue(request, dispatch)):
-        raise OutdatedBuild(f"{OVERDUE_MESSAGE} Otherwise, {advice}.")
+    if dispatch and (_is_held_as_overdue(dispatch) or _is_overdue(request, dispatch)):
+        raise OutdatedBuild(f"{OutageHold.OVERDUE.value} Otherwise, {advice}.")
+
+
+def _is_held_as_overdue(dispatch: Dispatch) -> bool:
+    return dispatch.overdue_key == dispatch.key or _has_legacy_overdue_message(dispatch)
+
+
+def _has_legacy_overdue_message(dispatch: Dispatch) -> bool:
+    """0.6.0 stored only the message."""
+    return dispatch.detail.startswith("The start is overdue. If a newer build")
 
 
 def _can_be_held(request: ChangeRequest) -> bool:

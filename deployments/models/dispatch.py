@@ -29,6 +29,8 @@ class Dispatch(models.Model):
     """The run, or where a person can start one."""
     detail = models.TextField(blank=True)
     """The run's status, or why the start failed."""
+    overdue_key = models.UUIDField(null=True, blank=True)
+    """The ``key`` of the start that was held as overdue. Any release's retry changes the key."""
     assignee_ids = ArrayField(models.BigIntegerField(), default=list, blank=True)
     """The users who were asked to act."""
     lease_holder = models.CharField(max_length=120, blank=True)

@@ -10,8 +10,7 @@ from assurance.change_report.unwatched import find_unwatched
 from catalog.actions.update_environment import update_environment
 from catalog.models import Environment
 from deployments.actions.accept_finding import accept_finding
-from deployments.findings.sync import SUPERSEDED_MESSAGE
-from deployments.findings.transitions import close_finding, open_finding
+from deployments.findings.transitions import close_finding, open_finding, supersede_finding
 from deployments.models import Snapshot, Watcher
 from models_registry.models import Finding
 from tests.assurance.change_report.report import read_rows, run_check, summarize
@@ -54,11 +53,16 @@ def test_changes_are_listed_with_their_resolutions():
     assert run_check("outside-changes").exceptions == 4
     assert run_check("outside-changes", tier="staging").exceptions == 1
 
-    close_finding(Finding.objects.get(state="accepted"), "The problem is no longer detected.")
-    close_finding(Finding.objects.get(kind="break_glass"), SUPERSEDED_MESSAGE)
+    close_finding(
+        Finding.objects.get(settled_by__isnull=False), "The problem is no longer detected."
+    )
+    legacy_comment = "The problem has changed and is tracked as a new finding."
+    close_finding(Finding.objects.get(kind="break_glass"), legacy_comment)
     _, accepted, superseded, _ = read_rows(tier="production")
     assert "after its risk was accepted" in accepted.exceptions[0].message
     assert superseded.result == "superseded"
+    supersede_finding(Finding.objects.get(settled_by__isnull=False))
+    assert read_rows(tier="production")[1].result == "superseded"
 
 
 def test_scope_of_one_artifact_has_its_outside_changes():
