@@ -34,6 +34,10 @@ class UnsupportedType(CanonicalizationError, TypeError):
     """A value is a float or not a JSON type, or a key is not a string."""
 
 
+class NotAnInteger(UnsupportedType):
+    """A value is a float."""
+
+
 def canonical_bytes(value: object) -> bytes:
     """Return the canonical UTF-8 bytes of a document.
 
@@ -116,7 +120,7 @@ def _check_scalar(value: object, path: str) -> None:
         case None | int():
             pass
         case float():
-            raise UnsupportedType(
+            raise NotAnInteger(
                 path, f"is {value}, which is not an integer. Use an integer instead."
             )
         case _:

@@ -127,15 +127,15 @@ WHERE m.rolname = ANY(%s) AND g.rolname = %s
 
 def check_privileges() -> DoctorResult:
     """Check that each role has exactly the expected privileges, directly or through PUBLIC."""
-    problems = []
+    problems, roles = [], {name for (name,) in fetch_rows("SELECT rolname::text FROM pg_roles")}
     for role in EXPECTED_PRIVILEGES:
-        if not fetch_rows("SELECT FROM pg_roles WHERE rolname = %s", role):
+        if role not in roles:
             problems.append(f"There is no role {role}.")
             continue
         problems += _find_table_privilege_errors(role)
         if fetch_value("SELECT has_schema_privilege(%s, 'public', 'CREATE')", role):
             problems.append(f"{role} has the CREATE privilege on the public schema.")
-    if not any(f"no role {APP}" in problem for problem in problems):
+    if APP in roles:
         problems += _find_column_privilege_errors()
     success_message = (
         f"{APP} can insert and read events, {SEQUENCER} inserts leaves and {SIGNER} inserts "

@@ -58,6 +58,8 @@ class LiveState:
     is_polled: bool = False
     is_reported: bool = False
     """Whether it comes from snapshot sources."""
+    has_failed: bool = False
+    """Whether ``why_not`` is a problem with the target, and not a wait for a reading or the watcher."""
 
 
 def get_live_states(environments: Iterable[int]) -> dict[int, LiveState]:
@@ -89,8 +91,9 @@ def live_state_from_snapshot(
     environment = snapshot.environment
     target: Target | None = getattr(environment, "target", None)
     stale = explain_stale_reading(target) if target else None
+    has_failed = not snapshot.is_known or bool(stale)
     if environment.retired_at or not is_observed(target):
-        reason = NOT_WATCHED_MESSAGE
+        reason, has_failed = NOT_WATCHED_MESSAGE, True
     elif snapshot.is_known and stale is not None:
         # An earlier reading would show the previous version as running without approval.
         polled_at = target.polled_at if target else None
@@ -101,6 +104,7 @@ def live_state_from_snapshot(
         images=tuple(ObservedImage(**image) for image in snapshot.images),
         is_known=not reason,
         why_not=reason,
+        has_failed=has_failed,
         is_polled=stale is not None,
         is_reported=bool(target and target.reported_until),
         configuration=ConfigurationStatus() if reason else _get_configuration_status(environment),

@@ -160,7 +160,7 @@ class _Images:
     def find_misplaced(self, old: Mapping[_Field, Any], new: Mapping[_Field, Any]) -> list[str]:
         """Return the objects in which an artifact's image replaces, or is replaced by, a foreign one."""
         misplaced = [
-            _describe(field).partition(":")[0]
+            _describe_object(field)
             for field in sorted(old.keys() & new.keys())
             if self._are_images(old[field], new[field])
             and old[field] != new[field]
@@ -232,5 +232,10 @@ def _get_tokens(
 
 
 def _describe(field: _Field) -> str:
-    kind, name, _namespace, _group, _repeat, *path = field
-    return f"{kind}/{name.replace(_PLACEHOLDER, '*')}:{'.'.join(path)}"
+    _kind, _name, _namespace, _group, _repeat, *path = field
+    return f"{_describe_object(field)}:{'.'.join(path)}"
+
+
+def _describe_object(field: _Field) -> str:
+    kind, name, *_ = field
+    return f"{kind}/{name.replace(_PLACEHOLDER, '*')}"

@@ -11,6 +11,8 @@ from django.utils import timezone
 from catalog.models import Environment
 from catalog.permissions import Permission
 from catalog.zones import format_local_time
+from deployments.checks.base import CHECK_KEY
+from deployments.checks.registry import get_check_title
 from deployments.lifecycle.pipeline_runs import has_pipeline_target, is_deployed_manually
 from deployments.models import DeploymentState, StepType
 from portal.change_requests.blockers import get_blocker_links
@@ -171,7 +173,7 @@ def _describe_manual_check(detail: ChangeRequestDetail) -> NextStep | None:
     is_allowed = can_submit_result(detail)
     return NextStep(
         tone="warn",
-        title=f"Verification required: {detail.pending_manual_check.title.removeprefix('Check: ')}",
+        title=f"Verification required: {get_check_title(detail.pending_manual_check.record[CHECK_KEY])}",
         text="The release is deployed. The deployment fails unless it is verified before the timeout.",
         action_url="#attest-title" if is_allowed else "",
         action_label="Verify deployment" if is_allowed else "",

@@ -12,7 +12,7 @@ from portal.configuration.state import ProjectState, describe_activation
 from releases.actions.activate_policy import activate_policy
 from releases.actions.create_policy import create_policy
 from releases.actions.publish_policy import publish_policy
-from releases.actions.save_policy_version import find_policy_errors, save_policy_version
+from releases.actions.save_policy_version import find_policy_problems, save_policy_version
 from releases.models import Policy, PolicyVersion
 from releases.policy.document import Policy as Document
 from releases.policy.unmatched_gates import describe_unmatched_gates
@@ -95,12 +95,11 @@ def _get_next_number(stored: dict[int, PolicyVersion]) -> int:
 
 
 def _validate_document(run: Run, version: Entry) -> bool:
-    errors = find_policy_errors(version["document"])
+    errors = find_policy_problems(version["document"])
     for error in errors:
-        json_path, _, message = error.partition(": ")
-        keys = re.findall(r"\[(\d+)\]|\.([^.\[]+)", json_path)
+        keys = re.findall(r"\[(\d+)\]|\.([^.\[]+)", error.path)
         path = (*version.path, "document", *(key or int(index) for index, key in keys))
-        run.source.errors.append(run.source.build_message(path, message))
+        run.source.errors.append(run.source.build_message(path, error.sentence))
     return not errors
 
 

@@ -10,20 +10,9 @@ from deployments.admission.models import Enforcement
 from deployments.admission.status import OUTDATED_MESSAGE, OUTDATED_NEXT_STEP
 from deployments.models import Cluster, ConnectionTestResult, Target
 from deployments.observation.display import (
-    NO_WATCHER_MESSAGE,
-    NOT_OBSERVED_YET_MESSAGE,
     get_live_states,
 )
-from deployments.observation.polling import NOT_READ_SINCE_DEPLOYMENT_MESSAGE
 from portal.system.component import Component, ComponentGroup, ComponentStatus
-
-_BENIGN_REASONS: Final = (
-    "",
-    NOT_OBSERVED_YET_MESSAGE,
-    NOT_READ_SINCE_DEPLOYMENT_MESSAGE,
-    NO_WATCHER_MESSAGE,
-)
-"""Reasons for a missing observation that are not the cluster's fault."""
 
 
 def _check_clusters() -> Iterator[Component]:
@@ -47,7 +36,7 @@ def _check_clusters() -> Iterator[Component]:
                 ConnectionTestResult.NO_ANSWER,
             }:
                 failures.append((target, test.sentence))
-            elif observations[target.environment_id].why_not not in _BENIGN_REASONS:
+            elif observations[target.environment_id].has_failed:
                 failures.append((target, observations[target.environment_id].why_not))
         if not failures:
             count = len(by_cluster[cluster.pk])

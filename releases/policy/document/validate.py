@@ -4,7 +4,7 @@ from collections import Counter
 from collections.abc import Collection, Iterator, Mapping
 from typing import Any, Final
 
-from common.canonical import CanonicalizationError, canonical_bytes
+from common.canonical import CanonicalizationError, NotAnInteger, canonical_bytes
 from releases.policy.document.conditions import RuleCondition, is_valid_path_pattern
 from releases.policy.document.document import ApprovalRule, Policy
 from releases.policy.document.gate_problems import find_gate_problems
@@ -33,11 +33,8 @@ def validate(
     try:
         canonical_bytes(document)
     except CanonicalizationError as error:
-        advice = (
-            ' or write it as text, such as "0.05".' if error.sentence.endswith("integer.") else ""
-        )
-        message = error.sentence.removesuffix(".") if advice else error.sentence
-        return [PolicyProblem(error.path, f"The value {message}{advice}")]
+        advice = ' Or write it as text, such as "0.05".' if isinstance(error, NotAnInteger) else ""
+        return [PolicyProblem(error.path, f"The value {error.sentence}{advice}")]
     problems = find_schema_problems(document) or list(_check_control_characters("$", "", document))
     if problems:
         return problems
