@@ -10,6 +10,7 @@ from audit.reading.descriptions import ERASED_PLACEHOLDER
 from catalog.erasure import get_author_names, pseudonymize_commits
 from catalog.models import Bar, User
 from models_registry.models import Finding
+from releases.gates.layout import LAYOUT_PARAM
 from releases.models import (
     Approval,
     CardReview,
@@ -188,7 +189,11 @@ def _erase_in_gates(person: User) -> int:
             for result in GateResult.objects.filter(**{f"{field}__icontains": name}):
                 text = replace_name(getattr(result, field), name, person)
                 if text != getattr(result, field):
-                    mentioned += GateResult.objects.filter(pk=result.pk).update(**{field: text})
+                    # The layout repeats the message, which pages show in its place.
+                    params = result.params and result.params | {LAYOUT_PARAM: None}
+                    mentioned += GateResult.objects.filter(pk=result.pk).update(
+                        params=params, **{field: text}
+                    )
         requests = ChangeRequest.objects.filter(report_only=True, would_block__icontains=name)
         for number, blockers in requests.values_list("number", "would_block"):
             for blocker in blockers:

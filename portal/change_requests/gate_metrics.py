@@ -1,11 +1,11 @@
-"""Turn the numeric results in a gate's message into a table.
-
-Gate results store only their message, and waivers depend on its wording, so it is parsed here.
-Sentences in any other form remain text.
-"""
+"""The table and text of a gate result. Results of 0.6.0 and earlier have only a message to parse."""
 
 import re
-from typing import Final, NamedTuple
+from typing import Final
+
+from releases.gates.layout import LAYOUT_PARAM, GateLayout, GateMetric
+from releases.models import GateResult
+from releases.states import GateVerdict
 
 _NUMBER: Final = r"-?\d+(?:\.\d+)?"
 _SENTENCE_END: Final = re.compile(r"(?<=\.) ")
@@ -21,16 +21,25 @@ _PATTERNS: Final = tuple(
 _MAX_SENTENCE_LENGTH: Final = 400
 
 
-class GateMetric(NamedTuple):
-    """A row of the table. ``note`` has the values that the actual one is compared with or made of."""
+def get_gate_layout(result: GateResult, expression: str) -> GateLayout:
+    params = result.params or {}
+    if stored := params.get(LAYOUT_PARAM):
+        return GateLayout.parse(stored)
+    text = result.detail.removeprefix(f"{result.item}: ")  # the row's title names the item
+    if LAYOUT_PARAM in params:
+        return GateLayout(text)
+    return _parse_legacy_message(text, expression, has_passed=result.outcome == GateVerdict.PASS)
 
-    metric: str
-    actual: str
-    required: str
-    note: str = ""
+
+def _parse_legacy_message(message: str, expression: str, *, has_passed: bool) -> GateLayout:
+    rule = f", the rule is {expression}"
+    if has_passed and rule in message:
+        return GateLayout(message.replace(rule, ""), lists_values=True)
+    metrics, text = split_legacy_metrics(message)
+    return GateLayout(text, tuple(metrics))
 
 
-def split_metrics(message: str) -> tuple[list[GateMetric], str]:
+def split_legacy_metrics(message: str) -> tuple[list[GateMetric], str]:
     """Return the numeric results of a message, and its other sentences."""
     metrics, others = [], []
     for sentence in _SENTENCE_END.split(message):

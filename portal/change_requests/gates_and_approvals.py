@@ -11,10 +11,11 @@ from catalog.accounts.authentication_methods import describe_method
 from catalog.zones import format_local_time
 from portal.change_requests.blockers import is_code_review, link_gate
 from portal.change_requests.detail import ChangeRequestDetail
-from portal.change_requests.gate_metrics import GateMetric, split_metrics
+from portal.change_requests.gate_metrics import get_gate_layout
 from portal.change_requests.tabs import PageTabs
 from releases.changes.list_rows import describe_second_person
 from releases.evidence.display import get_kind_title
+from releases.gates.layout import GateMetric
 from releases.models import Approval, ApprovalDecision, GateResult, Release, Waiver
 from releases.policy.document import Policy
 from releases.reasons import Effect, Reason
@@ -210,19 +211,16 @@ def _describe_invalidation(approval: Approval) -> str:
 def _build_gate_row(result: GateResult, title: str, expression: str, release: Release) -> GateRow:
     item_suffix = f" · {result.item}" if result.item else ""
     evidence = result.evidence
-    message = result.detail.removeprefix(f"{result.item}: ")
-    values, rule = "", f", the rule is {expression}"
-    if result.outcome == GateVerdict.PASS and rule in message:
-        message = message.replace(rule, "")
-        if evidence and evidence.summary and not result.reports:
-            values, message = message, evidence.summary
-    metrics, message = split_metrics(message)
+    layout = get_gate_layout(result, expression)
+    values, message = "", layout.text
+    if layout.lists_values and evidence and evidence.summary and not result.reports:
+        values, message = message, evidence.summary
     has_build = evidence and result.outcome != GateVerdict.PASS and not result.manual_uploaders
     return GateRow(
         name=f"{title}{item_suffix}",
         outcome=result.status,
         detail=message,
-        metrics=metrics,
+        metrics=list(layout.metrics),
         build_url=result.item.artifact_version.build_url if has_build and result.item else "",
         remedy=result.satisfied_by,
         expression=expression,

@@ -15,6 +15,7 @@ from common.text_lists import join_first
 from releases.gates import messages
 from releases.gates.checks import ComparisonCheck, MetricThreshold, NoChampionAction
 from releases.gates.gate import Gate, GateItem, GateOutcome
+from releases.gates.layout import GateLayout, GateMetric
 from releases.gates.measurements import (
     MetricKey,
     MetricMeasurement,
@@ -61,6 +62,13 @@ class _MetricResult:
     """The message with the dataset. Waivers compare the message, so it stays as released."""
     missed_bound: tuple[str, str] | None = None
     """The metric's name and its limit, such as "at least 0.8"."""
+    row: GateMetric | None = None
+
+    @property
+    def layout(self) -> GateLayout:
+        if self.row:
+            return GateLayout(metrics=(self.row,))
+        return GateLayout(self.explanation or self.message)
 
 
 def evaluate_comparison(
@@ -100,6 +108,7 @@ def evaluate_comparison(
         f"{item}: {' '.join(dict.fromkeys(result.message for result in deciding))}",
         (gate.satisfied_by or _join_remedies(deciding)) if verdict != GateVerdict.PASS else "",
         explanation=f"{item}: {' '.join(explanations)}",
+        layout=GateLayout.join(result.layout for result in deciding),
         applicable=has_measured or verdict != GateVerdict.PASS,
     )
 
@@ -283,8 +292,15 @@ def _compare_with_champion(
     if measurement.value is None:
         return
     for bound, requirement in _get_relative_bounds(threshold, champion_measurement.value):
-        against = f"{champion} has {format_decimal(champion_measurement.value)}; {requirement}"
-        yield _check_bound(threshold, measurement, measurement.value, bound, against)
+        against = f"{champion} has {format_decimal(champion_measurement.value)}"
+        yield _check_bound(
+            threshold,
+            measurement,
+            measurement.value,
+            bound,
+            against=against,
+            requirement=requirement,
+        )
 
 
 def _get_relative_bounds(
@@ -305,8 +321,8 @@ def _get_relative_bounds(
 
 def _describe_required_change(amount: str, change: Decimal) -> str:
     if change > 0:
-        return f"required: better by at least {amount}"
-    return f"required: worse by at most {amount}" if change else "required: not worse"
+        return f"better by at least {amount}"
+    return f"worse by at most {amount}" if change else "not worse"
 
 
 def _check_bound(
@@ -314,16 +330,21 @@ def _check_bound(
     measurement: MetricMeasurement,
     value: Decimal,
     bound: Decimal,
+    *,
     against: str = "",
+    requirement: str = "",
 ) -> _MetricResult:
     operator = "at least" if threshold.greater_is_better else "at most"
     passes = value >= bound if threshold.greater_is_better else value <= bound
     limit = f"{operator} {format_decimal(bound)}"
-    rule = against or f"the requirement is {limit}"
+    row = GateMetric(measurement.label, format_decimal(value), requirement or limit, against)
+    rule = f"{against}; required: {requirement}" if against else f"the requirement is {limit}"
     sentence = f"{measurement.name} is {format_decimal(value)}, {rule}."
     if passes:
-        return _MetricResult(GateVerdict.PASS, sentence)
-    return _MetricResult(GateVerdict.FAIL, sentence, missed_bound=(measurement.name, limit))
+        return _MetricResult(GateVerdict.PASS, sentence, row=row)
+    return _MetricResult(
+        GateVerdict.FAIL, sentence, missed_bound=(measurement.name, limit), row=row
+    )
 
 
 def _missing_metric_result(

@@ -26,6 +26,7 @@ from releases.gates.gate import (
     GateValidation,
     InconclusiveReportAction,
 )
+from releases.gates.layout import GateLayout
 from releases.gates.licenses import evaluate_licenses
 from releases.gates.references import find_references, reads_variable
 from releases.gates.tokens import split_conjuncts
@@ -98,9 +99,10 @@ def evaluate_for_items(
     applicable = [(item, report) for item, report in items if gate.applies_to.includes(item)]
     if not applicable:
         return GateOutcome.not_applicable()
-    return combine_outcomes(
+    outcome = combine_outcomes(
         evaluate_gate(gate, item, report, context, now) for item, report in applicable
     )
+    return replace(outcome, layout=None)  # only the description names the items
 
 
 def combine_outcomes(outcomes: Iterable[GateOutcome]) -> GateOutcome:
@@ -114,7 +116,14 @@ def combine_outcomes(outcomes: Iterable[GateOutcome]) -> GateOutcome:
         merge_violations(result.violations for result in deciding),
         " ".join(dict.fromkeys(result.description for result in deciding)),
         applicable=any(result.applicable for result in deciding),
+        layout=_combine_layouts(deciding),
     )
+
+
+def _combine_layouts(outcomes: Sequence[GateOutcome]) -> GateLayout | None:
+    if not any(result.layout for result in outcomes):
+        return None
+    return GateLayout.join(result.layout or GateLayout(result.description) for result in outcomes)
 
 
 @lru_cache(maxsize=1024)
@@ -228,7 +237,9 @@ def _evaluate_expression(gate: Gate, item: GateItem, variables: Mapping[str, Jso
         rule = compile_rule(gate.expression)
         if rule.evaluate(variables):
             sentence = f"{item}: {messages.describe_values(gate.expression, variables)}."
-            return GateOutcome(GateVerdict.PASS, sentence)
+            values = messages.list_values(gate.expression, variables)
+            layout = GateLayout(f"{values}.", lists_values=True) if values else None
+            return GateOutcome(GateVerdict.PASS, sentence, layout=layout)
     except RuleCompileError as error:
         verdict = GateVerdict.ERROR
         sentence = f"The expression of the gate {gate.name} is invalid. {error.message}"
@@ -239,12 +250,14 @@ def _evaluate_expression(gate: Gate, item: GateItem, variables: Mapping[str, Jso
         )
     else:
         failed = _failed_conditions(rule, variables)
+        explanation, layout = explain_failure(failed, variables, gate.evidence)
         return GateOutcome(
             gate.failure_verdict,
             f"{item}: {'; '.join(messages.describe_values(part, variables) for part in failed)}.",
             suggest_next_step(gate, item),
             find_violations(failed, variables, gate.evidence),
-            f"{item}: {explain_failure(failed, variables, gate.evidence)}".rstrip(),
+            f"{item}: {explanation}".rstrip(),
+            layout=layout if layout.metrics else None,
         )
     return GateOutcome(verdict, sentence, messages.suggest_fix(gate, item))
 

@@ -6,6 +6,7 @@ from typing import Final
 
 from common.canonical import Json
 from releases.gates.gate import Gate, GateItem
+from releases.gates.layout import GateLayout, GateMetric
 from releases.gates.messages import describe_values, format_value
 from releases.gates.references import find_references
 from report_formats.discovery import get_evidence_kind
@@ -35,18 +36,26 @@ _EXPLAINED_BY_SOURCE: Final = frozenset(
 
 def explain_failure(
     conditions: Sequence[str], variables: Mapping[str, Json], kind: str | None
-) -> str:
-    """Return a sentence for each condition. Only one that is too complex to describe is quoted.
+) -> tuple[str, GateLayout]:
+    """Explain each condition, as text and in parts. Only one that is too complex to describe is quoted.
 
     Args:
         kind: the kind of evidence in ``variables``, if the gate reads any.
     """
-    sentences = (
-        _explain_condition(condition, variables, kind) or describe_values(condition, variables)
-        for condition in conditions
-        if condition not in _EXPLAINED_BY_SOURCE
-    )
-    return " ".join(f"{sentence}." for sentence in dict.fromkeys(sentences))
+    parts: dict[str, GateLayout] = {}
+    for condition in conditions:
+        if condition in _EXPLAINED_BY_SOURCE:
+            continue
+        part = _explain_condition(condition, variables, kind) or describe_values(
+            condition, variables
+        )
+        if isinstance(part, GateMetric):
+            parts[f"{part.metric} is {part.actual}, the requirement is {part.required}."] = (
+                GateLayout(metrics=(part,))
+            )
+        else:
+            parts[f"{part}."] = GateLayout(f"{part}.")
+    return " ".join(parts), GateLayout.join(parts.values())
 
 
 def suggest_next_step(gate: Gate, item: GateItem) -> str:
@@ -59,16 +68,19 @@ def suggest_next_step(gate: Gate, item: GateItem) -> str:
     return f"{kind.next_step} and upload a new {kind.report} for {item}."
 
 
-def _explain_condition(condition: str, variables: Mapping[str, Json], kind: str | None) -> str:
+def _explain_condition(
+    condition: str, variables: Mapping[str, Json], kind: str | None
+) -> str | GateMetric:
     references = find_references(condition)
     flag, match = _FLAG.fullmatch(condition), _COMPARISON.fullmatch(condition)
     if len(references) != 1:
         return ""
     [reference] = references
     try:
-        actual = f"{reference.name} is {format_value(reference.find(variables))}"
+        value = format_value(reference.find(variables))
     except KeyError:
         return ""
+    actual = f"{reference.name} is {value}"
     if flag:
         return f"{actual} but must be {'false' if flag['negation'] else 'true'}"
     if match and match["number"]:
@@ -76,7 +88,7 @@ def _explain_condition(condition: str, variables: Mapping[str, Json], kind: str 
         description = ""
         if kind and reference.root == "evidence" and (operator, float(number)) in _EXPECTS_NONE:
             description = describe_by_kind(kind, as_mapping(variables["evidence"]), reference.name)
-        return description or f"{actual}, the requirement is {_OPERATORS[operator]} {number}"
+        return description or GateMetric(reference.name, value, f"{_OPERATORS[operator]} {number}")
     if match and match["operator"] in _VERBS:
         return f"{actual} but {_VERBS[match['operator']]} {match['literal']}"
     return ""

@@ -3,12 +3,13 @@
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from decimal import Decimal
-from typing import Any
+from typing import Any, NamedTuple
 
 from common.canonical import Json
 from releases.gates.checks import FairnessCheck, SmallSliceAction
 from releases.gates.comparison import format_decimal
 from releases.gates.gate import Gate, GateItem, GateOutcome
+from releases.gates.layout import GateLayout, GateMetric
 from releases.gates.measurements import float_to_decimal
 from releases.states import GateVerdict
 
@@ -50,6 +51,12 @@ class FairnessDisparity:
         return _value(self.lowest) / top if top > 0 else None
 
 
+class _Result(NamedTuple):
+    verdict: GateVerdict
+    message: str
+    layout: GateLayout | None = None
+
+
 def compute_disparities(facts: Mapping[str, Json], rule: FairnessCheck) -> list[FairnessDisparity]:
     """Return the disparity in the rule's metric for each attribute, in report order."""
     slices: Any = facts.get("slices", [])
@@ -67,22 +74,23 @@ def evaluate_fairness(
         for result in _check_disparity(disparity, rule)
     ]
     if not results:
-        results = [(GateVerdict.INCONCLUSIVE, "The fairness report has no slices.")]
-    failures = [sentence for verdict, sentence in results if verdict == GateVerdict.FAIL]
-    inconclusive = [
-        sentence for verdict, sentence in results if verdict == GateVerdict.INCONCLUSIVE
-    ]
+        results = [_Result(GateVerdict.INCONCLUSIVE, "The fairness report has no slices.")]
+    failures = [row for row in results if row.verdict == GateVerdict.FAIL]
+    inconclusive = [row for row in results if row.verdict == GateVerdict.INCONCLUSIVE]
+    deciding = [*failures, *inconclusive] or results
+    message = f"{item}: {' '.join(row.message for row in deciding)}"
+    layout = GateLayout.join(row.layout or GateLayout(row.message) for row in deciding)
     if not failures and not inconclusive:
-        sentences = " ".join(sentence for _, sentence in results)
-        return GateOutcome(GateVerdict.PASS, f"{item}: {sentences}")
+        return GateOutcome(GateVerdict.PASS, message, layout=layout)
     verdict = gate.failure_verdict if failures else GateVerdict.INCONCLUSIVE
     if failures and inconclusive and verdict == GateVerdict.WARN:
         # A warning about one group must not pass another group that is inconclusive.
         verdict = GateVerdict.INCONCLUSIVE
     return GateOutcome(
         verdict,
-        f"{item}: {' '.join([*failures, *inconclusive])}",
+        message,
         gate.satisfied_by or _describe_remedy(rule, item, is_unfair=bool(failures)),
+        layout=layout,
     )
 
 
@@ -118,24 +126,22 @@ def _compute_disparity(
     return FairnessDisparity(attribute, tuple(groups), tuple(small), tuple(undefined))
 
 
-def _check_disparity(
-    disparity: FairnessDisparity, rule: FairnessCheck
-) -> Iterator[tuple[GateVerdict, str]]:
+def _check_disparity(disparity: FairnessDisparity, rule: FairnessCheck) -> Iterator[_Result]:
     name = disparity.attribute
     if disparity.small and rule.small_slices is SmallSliceAction.BLOCK:
         small_groups = _format_groups(disparity.small)
-        yield (
+        yield _Result(
             GateVerdict.INCONCLUSIVE,
             f"{name}: too few cases for {small_groups}; each group needs at least {rule.min_n}.",
         )
     if disparity.undefined:
         groups = ", ".join(entry.group for entry in disparity.undefined)
-        yield (
+        yield _Result(
             GateVerdict.INCONCLUSIVE,
             f"{name}: no value of {rule.metric} was reported for {groups}.",
         )
     if len(disparity.groups) < 2:  # noqa: PLR2004 -- one group has nothing to be compared with
-        yield (
+        yield _Result(
             GateVerdict.INCONCLUSIVE,
             f"{name}: fewer than two groups have {rule.metric} and at least {rule.min_n} cases.",
         )
@@ -143,25 +149,31 @@ def _check_disparity(
     yield _compare(disparity, rule)
 
 
-def _compare(disparity: FairnessDisparity, rule: FairnessCheck) -> tuple[GateVerdict, str]:
+def _compare(disparity: FairnessDisparity, rule: FairnessCheck) -> _Result:
     low, high, ratio = disparity.lowest, disparity.highest, disparity.ratio
-    values = (
-        f"{disparity.attribute}: {rule.metric} is {format_decimal(_value(low))} for {low.group} and "
+    name = f"{disparity.attribute}: {rule.metric}"
+    rates = (
+        f"{format_decimal(_value(low))} for {low.group} and "
         f"{format_decimal(_value(high))} for {high.group}"
     )
+    values = f"{name} is {rates}"
     if ratio is None and rule.min_ratio is not None:
-        return (
+        return _Result(
             GateVerdict.INCONCLUSIVE,
             f"{values}; the ratio is undefined because the highest value is zero.",
         )
     too_low = rule.min_ratio is not None and ratio is not None and ratio < rule.min_ratio
     too_far = rule.max_difference is not None and disparity.difference > rule.max_difference
-    share = "" if ratio is None else f", {format_decimal(_floor(ratio * 100))} %"
+    verdict = GateVerdict.FAIL if too_low or too_far else GateVerdict.PASS
     left_out = (
         f" Ignored as too small: {_format_groups(disparity.small)}." if disparity.small else ""
     )
-    sentence = f"{values}{share}; required: {describe_fairness_rule(rule)}.{left_out}"
-    return (GateVerdict.FAIL if too_low or too_far else GateVerdict.PASS), sentence
+    required = describe_fairness_rule(rule)
+    if ratio is None:
+        return _Result(verdict, f"{values}; required: {required}.{left_out}")
+    share = f"{format_decimal(_floor(ratio * 100))} %"
+    layout = GateLayout(left_out.strip(), (GateMetric(name, share, required, rates),))
+    return _Result(verdict, f"{values}, {share}; required: {required}.{left_out}", layout)
 
 
 def _format_groups(groups: Sequence[GroupRate]) -> str:

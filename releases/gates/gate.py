@@ -10,6 +10,7 @@ from unicodedata import normalize
 
 from common.canonical import Json
 from releases.gates.checks import ComparisonCheck, FairnessCheck, LicenseCheck, ReproducibilityCheck
+from releases.gates.layout import GateLayout
 from releases.states import GateVerdict
 from report_formats.outcomes import EvidenceOutcome
 
@@ -221,6 +222,8 @@ class GateOutcome:
     """The failure in the user's words. Unlike `message`, waivers and findings never compare it."""
     applicable: bool = field(default=True, compare=False)
     """False if the gate checked nothing."""
+    layout: GateLayout | None = field(default=None, compare=False)
+    """The description in parts, unless it is plain text."""
 
     @classmethod
     def not_applicable(
@@ -241,6 +244,7 @@ class GateOutcome:
             message=" ".join(filter(None, (before, self.message, after))),
             explanation=self.explanation
             and " ".join(filter(None, (before, self.explanation, after))),
+            layout=self.layout and self.layout.with_note(before=before, after=after),
         )
 
     @property

@@ -91,9 +91,14 @@ def suggest_fix(gate: Gate, item: GateItem) -> str:
 
 def describe_values(expression: str, variables: Mapping[str, Json]) -> str:
     """Return `coverage is 71.2, the rule is evidence.coverage >= 80.0`."""
+    values, rule = list_values(expression, variables), f"the rule is {expression}"
+    return f"{values}, {rule}" if values else rule
+
+
+def list_values(expression: str, variables: Mapping[str, Json]) -> str:
+    """Return `coverage is 71.2`, or an empty string if the expression reads nothing."""
     values = [_describe_value(reference, variables) for reference in find_references(expression)]
-    rule = f"the rule is {expression}"
-    return f"{_join_with_and(values)}, {rule}" if values else rule
+    return _join_with_and(values) if values else ""
 
 
 def describe_evaluation_error(

@@ -55,7 +55,8 @@ class RegistryMetricCheck:
         for values in self._by_dataset:
             outcome = evaluate(self._build_reports(values))
             if dataset := next(iter(values.values())).dataset_label:
-                outcome = replace(outcome, explanation=f"{outcome.description} Dataset: {dataset}.")
+                noted = outcome.with_note(after=f"Dataset: {dataset}.")
+                outcome = replace(outcome, explanation=noted.description, layout=noted.layout)
             if outcome.outcome == self.gate.failure_verdict and not self.gate.satisfied_by:
                 outcome = replace(outcome, satisfied_by="Use a version that meets the requirement.")
             outcomes.append(outcome)

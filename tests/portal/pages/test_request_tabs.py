@@ -10,8 +10,9 @@ from django.test.utils import CaptureQueriesContext
 from django.urls import reverse
 from playwright.sync_api import expect
 
-from portal.change_requests.gate_metrics import GateMetric, split_metrics
+from portal.change_requests.gate_metrics import split_legacy_metrics
 from releases.actions.add_evidence import add_evidence
+from releases.gates.layout import GateMetric
 from tests import factories
 from tests.portal.pages.sample_project import FAILED
 from tests.portal.pages.test_vulnerabilities import CRITICAL, add_scan
@@ -113,8 +114,8 @@ def test_passed_gate_shows_the_report_summary_and_keeps_the_values(world, as_):
     assert f"<p>{gate.values}</p>" in response.text
 
 
-def test_numeric_results_become_rows():
-    assert split_metrics(
+def test_legacy_numeric_results_become_rows():
+    assert split_legacy_metrics(
         "auc is 0.7, the requirement is at least 0.75. "
         "auc for age=over 60 is 0.741, credit 8 has 0.769; required: worse by at most 0.01. "
         "No value was reported for brier. "
