@@ -7,6 +7,7 @@ from typing import Final
 from integrations.tickets.polling import get_ticket_gate_channels
 from releases.blockers.base import BlockerSource, StartBlocker
 from releases.reasons import Wait
+from releases.reasons.params import ReasonParams
 
 # Rollbacks and emergency changes never wait. A change without a ticket is blocked.
 _PENDING_TICKETS_SQL: Final = """
@@ -31,8 +32,13 @@ def _build_blockers(rows: Sequence[str]) -> Iterator[StartBlocker]:
             if row["state"]
             else "Waiting for approval in {system}, which has not reported a ticket yet."
         ) + (" The last request failed: {error}" if row["trouble"] else "")
-        params = {"ticket": row["ticket"], "state": row["state"], "error": row["trouble"]}
-        yield StartBlocker(Wait.UNDECIDED_TICKET(template, system=system, **params))
+        params: ReasonParams = {
+            "system": system,
+            "ticket": row["ticket"],
+            "state": row["state"],
+            "error": row["trouble"],
+        }
+        yield StartBlocker(Wait.UNDECIDED_TICKET(template, **params))
 
 
 TICKET_APPROVAL_BLOCKER: Final = BlockerSource(

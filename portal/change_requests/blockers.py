@@ -34,7 +34,7 @@ def get_blocker_links(detail: ChangeRequestDetail) -> list[Reason]:
         if reason.url
         else reason.with_link(environment_url, f"View {name}")
         for reason in get_reasons(request, Effect.BLOCK)
-        if "gate" not in reason.params
+        if not reason.gate
     ]
 
 
@@ -44,7 +44,7 @@ def _without_url_in_text(reason: Reason) -> Reason:
 
 def link_gate(gate: GateResult, detail: ChangeRequestDetail) -> BlockerLink:
     """Return the next step for a blocking gate, with the page where it is taken."""
-    if confirmation := (gate.params or {}).get("confirmation"):
+    if confirmation := gate.get_params().get("confirmation"):
         url = reverse("catalog:config-change", args=[confirmation])
         return BlockerLink(
             f"{CONFIRM_OR_UPLOAD_HINT} A second person can confirm it.", url, "View confirmation"
@@ -64,7 +64,7 @@ def is_code_review(result: GateResult, detail: ChangeRequestDetail) -> bool:
 
 
 def _get_review_link(gate: GateResult, slug: str) -> tuple[str, str]:
-    problem = (gate.params or {}).get("review_problem")
+    problem = gate.get_params().get("review_problem")
     if problem in {ReviewProblem.UNKNOWN_REVIEWER, ReviewProblem.UNKNOWN_AUTHOR}:
         return reverse("catalog:unmatched-authors", args=[slug]), "Match usernames"
     if problem in {

@@ -144,7 +144,9 @@ def build_gate_rows(
         gate = gates_by_name.get(result.name)
         title = policy.get_gate_title(result.name) if policy else result.name
         expression = gate.expression if gate else ""
-        blocker = by_gate.get((result.name, result.item and result.item.artifact_version_id))
+        blocker = by_gate.get(
+            (result.name, result.item.artifact_version_id if result.item else None)
+        )
         rows.append(replace(_build_gate_row(result, title, expression, release), blocker=blocker))
     return rows
 

@@ -67,7 +67,7 @@ class DryRunPage(ProjectPage):
             "release": release,
             "environment": environment,
             "found": evaluation,
-            "blockers": [row for row in evaluation.blockers if "gate" not in row.params],
+            "blockers": [row for row in evaluation.blockers if not row.gate],
             "risks": [risk.message for risk in evaluation.find_risks()],
             "gates": build_gate_rows(
                 evaluation.gate_results, evaluation.policy, release, evaluation.blockers

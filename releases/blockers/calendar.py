@@ -12,6 +12,7 @@ from releases.calendar.environment_calendar import (
 )
 from releases.models import PeriodKind
 from releases.reasons import Reason, Wait
+from releases.reasons.params import ReasonParams
 
 
 def find_calendar_blockers(calendar: EnvironmentCalendar, at: datetime) -> Iterator[StartBlocker]:
@@ -55,7 +56,7 @@ def _explain_window(
         if until
         else ", and none is scheduled. Add one, or remove the change window {name}."
     )
-    params = {
+    params: ReasonParams = {
         "environment": calendar.environment_name,
         "until": until,
         "name": restriction.entry.name,

@@ -36,4 +36,4 @@ def summarize_gates(results: Iterable[GateResult]) -> str:
 def _is_exempt(result: GateResult) -> bool:
     if result.params is None:  # stored by 0.5.0 or earlier
         return result.detail.startswith(EXEMPT_PREFIX)
-    return "is_exempt" in result.params
+    return result.get_params().get("is_exempt", False)

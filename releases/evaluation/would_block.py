@@ -32,13 +32,13 @@ def find_would_block(evaluation: ChangeRequestEvaluation) -> list[dict[str, str]
 
 
 def _find_request_blockers(evaluation: ChangeRequestEvaluation) -> Iterator[tuple[str, str]]:
-    others = [reason for reason in evaluation.blockers if "gate" not in reason.params]
+    others = [reason for reason in evaluation.blockers if not reason.gate]
     for reason in others:
         if reason.code == Blocker.QUARANTINED:
             yield _CAUSES[reason.code], reason.audit_text
     for finding in evaluation.gates:
         if not finding.is_passing:
-            unread = "Reviews" if "review_problem" in finding.params else "Metrics"
+            unread = "Reviews" if finding.blocker.review_problem else "Metrics"
             cause = f"{unread} not read yet" if finding.is_pending else f"Gate: {finding.gate}"
             yield cause, finding.blocker.text
     has_policy = evaluation.context.effective.version is not None

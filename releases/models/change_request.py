@@ -1,6 +1,6 @@
 """Change requests, with their approval statements, gate results and approvals."""
 
-from typing import TYPE_CHECKING, Any, ClassVar, Final
+from typing import TYPE_CHECKING, Any, ClassVar, Final, cast
 
 from django.conf import settings
 from django.contrib.postgres.fields import ArrayField
@@ -30,6 +30,7 @@ from releases.states import (
 
 if TYPE_CHECKING:
     from catalog.models import User
+    from releases.reasons.params import GateParams
 
 
 class ChangeKind(models.TextChoices):
@@ -466,7 +467,7 @@ class GateResult(models.Model):
     )
     """Ids of the people who manually uploaded its evidence."""
     params = models.JSONField(null=True, blank=True)
-    """What code needs to know about the message, such as `is_exempt`. Null before 0.6.0."""
+    """Use ``get_params``. Null before 0.6.0."""
     evaluated_at = models.DateTimeField()
 
     uploader_names: "tuple[str, ...] | list[str]" = ()
@@ -487,6 +488,9 @@ class GateResult(models.Model):
 
     def __str__(self) -> str:
         return f"{self.name}: {self.outcome}"
+
+    def get_params(self) -> "GateParams":
+        return cast("GateParams", self.params or {})
 
     @property
     def status(self) -> str:

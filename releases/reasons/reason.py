@@ -5,12 +5,13 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime
 from enum import StrEnum
 from string import Formatter
-from typing import Any, Final, Self
+from typing import Any, Final, Self, Unpack, cast
 
 from django.template.defaultfilters import pluralize
 
 from common.text_lists import join_first
 from releases.reasons.findings import RiskFinding, RiskReviewer
+from releases.reasons.params import ReasonParams
 
 
 class Effect(StrEnum):
@@ -73,14 +74,16 @@ class ReasonCode(StrEnum):
         """The usual effect. A rule may give a reason another one."""
         raise NotImplementedError  # each subclass in codes/ defines it
 
-    def __call__(self, template: str = "", /, **params: object) -> "Reason":
+    def __call__(self, template: str = "", /, **params: Unpack[ReasonParams]) -> "Reason":
         """Return a reason. The template defaults to the meaning, and must be a literal.
 
         ``{names}`` shows the first items of a list, and ``{count:plural}`` or ``{count:plural y,ies}``
         a suffix.
         """
         values = {name: _to_json(value) for name, value in params.items()}
-        return Reason(self.value, self.effect, template or self.meaning, values)
+        return Reason(
+            self.value, self.effect, template or self.meaning, cast("ReasonParams", values)
+        )
 
 
 @dataclass(frozen=True)
@@ -88,8 +91,7 @@ class Reason:
     """A fact about a change request, and what it means for it.
 
     Attributes:
-        params: the template's values, and IDs for clients. Personal data goes only in ``users``
-            and ``quote``, which erasure replaces, or in the ``detail`` of a gate.
+        params: the template's values, and IDs for clients.
         user_ids: the people whom it names or quotes, in the order of ``params["users"]``.
         advice, actor: a next step for this case and who can take it, instead of the code's.
         findings: what the change introduces of a serious risk. A person must accept each.
@@ -100,7 +102,7 @@ class Reason:
     code: str
     effect: str
     template: str
-    params: Mapping[str, Any] = field(default_factory=dict, hash=False)
+    params: ReasonParams = field(default_factory=ReasonParams, hash=False)
     user_ids: tuple[int, ...] = ()
     advice: str = ""
     actor: str = ""
@@ -123,9 +125,9 @@ class Reason:
     @property
     def who(self) -> str:
         """Who can take the next step: the people who are asked to approve, or else a role."""
-        if "required" in self.params and (names := self.params.get("users")):
-            needs_all = len(names) <= self.params["required"] - self.params["given"]
-            return join_first(names, conjunction="and" if needs_all else "or")
+        missing = self.params.get("required", 0) - self.params.get("given", 0)
+        if missing and (names := self.params.get("users")):
+            return join_first(names, conjunction="and" if len(names) <= missing else "or")
         return self.actor or (CODES[self.code].actor if self.code in CODES else Actor.NONE)
 
     @property
@@ -153,6 +155,16 @@ class Reason:
         return " ".join(filter(None, (self.message, self.advice, build and f"Build: {build}")))
 
     @property
+    def gate(self) -> str:
+        """The name of the gate that it is about; empty if none."""
+        return self.params.get("gate", "")
+
+    @property
+    def review_problem(self) -> str:
+        """Why a code review was not accepted; empty for any other reason."""
+        return self.params.get("review_problem", "")
+
+    @property
     def is_serious(self) -> bool:
         return self.severity == Severity.SERIOUS
 
@@ -165,7 +177,7 @@ class Reason:
 
     def with_users(self, names: Mapping[int, str]) -> Self:
         """Name people, given by ID, as ``{users}``."""
-        params = {**self.params, "users": list(names.values())}
+        params: ReasonParams = {**self.params, "users": list(names.values())}
         return replace(self, params=params, user_ids=tuple(names))
 
     def with_effect(self, effect: Effect) -> Self:

@@ -230,7 +230,7 @@ def _find_suppressions(
 def _has_ignored_vex(result: GateResult) -> bool:
     if result.params is None:  # stored by 0.5.0 or earlier
         return IGNORED_VEX_MESSAGE in result.detail
-    return "has_ignored_vex" in result.params
+    return result.get_params().get("has_ignored_vex", False)
 
 
 def _describe_suppression(suppression: Facts) -> str:

@@ -88,8 +88,9 @@ def _record_news(
 
 def _prepare_blocking_cards(evaluation: ChangeRequestEvaluation) -> None:
     for blocker in evaluation.blockers:
-        if blocker.actor in {Actor.CARD_AUTHOR, Actor.CARD_REVIEWER}:
-            enqueue_task(PREPARE_CARD_TASK, blocker.params["artifact_version"])
+        version_id = blocker.params.get("artifact_version")
+        if version_id and blocker.actor in {Actor.CARD_AUTHOR, Actor.CARD_REVIEWER}:
+            enqueue_task(PREPARE_CARD_TASK, version_id)
 
 
 def _save_changes(change_request: ChangeRequest, saved: Mapping[str, Any]) -> None:

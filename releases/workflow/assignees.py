@@ -68,7 +68,8 @@ def get_task_key(reason: Reason) -> dict[str, Any]:
     """Identify a reason among those of its request."""
     return {
         "code": reason.code,
-        **{name: reason.params.get(name) for name in ("gate", "artifact_version")},
+        "gate": reason.params.get("gate"),
+        "artifact_version": reason.params.get("artifact_version"),
     }
 
 

@@ -80,7 +80,7 @@ def get_mentioned_names(person: User) -> set[str]:
 
 
 def _erase(reason: Reason, person: User, known_names: set[str]) -> Reason:
-    params = dict(reason.params)
+    params = reason.params.copy()
     if person.pk in reason.user_ids:
         if "quote" in params:
             params["quote"] = ERASED_PLACEHOLDER

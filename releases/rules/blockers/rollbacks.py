@@ -12,6 +12,7 @@ from releases.history.rollback_links import get_rollback_url
 from releases.history.timeline import VALUES
 from releases.models import ChangeKind
 from releases.reasons import Blocker, Reason
+from releases.reasons.params import ReasonParams
 
 _DEPLOY_AGAIN: Final = "To deploy it again, submit a promotion or an emergency change."
 
@@ -24,7 +25,10 @@ def check_rollback(context: ChangeContext) -> Iterator[Reason]:
 
 def _check_earlier_state(context: ChangeContext) -> Iterator[Reason]:
     restoration = context.past.restoration
-    names = {"release": context.release.version, "environment": context.environment.name}
+    names: ReasonParams = {
+        "release": context.release.version,
+        "environment": context.environment.name,
+    }
     if restoration is None:
         yield Blocker.INVALID_ROLLBACK(
             "A rollback must target a release that was verified in {environment} before, and {release} "
@@ -35,7 +39,8 @@ def _check_earlier_state(context: ChangeContext) -> Iterator[Reason]:
         reason = Blocker.INVALID_ROLLBACK(
             "A rollback cannot restore artifacts that were retired from {environment}: {artifacts}.",
             artifacts=retired,
-            **names,
+            release=context.release.version,
+            environment=context.environment.name,
         ).with_advice(f"Roll back again to leave it out. {_DEPLOY_AGAIN}")
         yield reason.with_link(get_rollback_url(context.environment), "Roll back again")
     elif _get_values(context) != restoration.state.revisions[VALUES].content:

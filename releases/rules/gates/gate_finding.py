@@ -1,10 +1,9 @@
 """The result of evaluating one gate."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime
-from types import MappingProxyType
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, Unpack
 
 from catalog.models import ArtifactVersion
 from releases.context.change import ChangeContext
@@ -15,6 +14,7 @@ from releases.gates.measurements import ReplacedFailure
 from releases.gates.violations import UNLISTED_FINDINGS_MARKER, Violations, fingerprint
 from releases.models import Evidence, GateResult, ReleaseItem, Waiver
 from releases.reasons import Blocker, Reason
+from releases.reasons.params import GateParams
 from releases.states import GateVerdict
 
 KNOWN_AUTHORS_GATE: Final = "known authors"
@@ -54,10 +54,9 @@ class GateFinding(NamedTuple):
     """The code of its blocker, if the verdict does not tell."""
     actor: str = ""
     """Who can fix it, if the code does not tell."""
-    params: Mapping[str, Any] = MappingProxyType({})
-    """See ``GateResult.params``."""
+    params: GateParams = GateParams()
 
-    def with_params(self, **params: Any) -> "GateFinding":
+    def with_params(self, **params: Unpack[GateParams]) -> "GateFinding":
         return self._replace(params={**self.params, **params})
 
     @property

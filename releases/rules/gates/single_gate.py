@@ -29,6 +29,7 @@ from releases.gates.multi_report import select_reports
 from releases.gates.vex import describe_suppressed, get_vex_statements, suppress_findings
 from releases.gates.violations import find_unwaived_violations
 from releases.models import Release, ReleaseItem
+from releases.reasons.params import GateParams
 from releases.reasons.reason import Actor
 from releases.rules.gates.gate_finding import GateFinding
 from releases.rules.gates.manifest_gates import evaluate_on_diff, reads_manifest_diff
@@ -203,7 +204,7 @@ def _evaluate_on_item(
         return GateFinding(gate.name, item, outcome, None, inputs=(card.digest,) if card else ())
     reports = gate_inputs.reports[version, gate.evidence] if gate.evidence else NO_REPORTS
     gate_reports, vex_note, vex_reports = reports.gate_inputs, "", NO_REPORTS
-    ends, inputs, params = [reports.get_expiry(gate)], [], {}
+    ends, inputs, params = [reports.get_expiry(gate)], [], GateParams()
     if card:
         ends.append(card.next_review_at)
         inputs.append(card.digest)

@@ -37,7 +37,7 @@ def find_in_earlier_requests(context: ChangeContext) -> Iterator[Reason]:
         *(_quote_rejection(row, subjects[row.change_request_id]) for row in rejections),
         *(_quote_objection(row, subject) for row, subject in objections.items()),
     ]
-    yield from sorted(map(_link, risks), key=lambda risk: -risk.params["change_request"])
+    yield from sorted(map(_link, risks), key=lambda risk: -(risk.params["change_request"] or 0))
     unsuccessful = set(ADVERSE_OUTCOME_STATES) - {ChangeRequestState.REJECTED}
     if failed := sorted(
         (pk for pk, row in requests.items() if row.state in unsuccessful), reverse=True

@@ -129,7 +129,6 @@ def _get_inputs(signature: Mapping[str, Any]) -> dict[str, str]:
 
 def _find_in_comparison(panel: ComparisonPanel) -> Iterator[Reason]:
     anchor = f"#comparison-title-{panel.id}"
-    sides = {"version": panel.challenger, "champion": panel.champion}
     if lines := panel.on_other_data:
         new, old = (
             join_first(sorted({row.dataset_label or "unnamed data" for row in side if row}))
@@ -141,17 +140,22 @@ def _find_in_comparison(panel: ComparisonPanel) -> Iterator[Reason]:
             datasets=new,
             champion_datasets=old,
             metrics=join_first(list(dict.fromkeys(line.metric for line in lines))),
-            **sides,
+            version=panel.challenger,
+            champion=panel.champion,
         ).with_link(anchor, "View comparison")
     if worse := panel.regressions:
         yield Risk.WORSE_MODEL(
             "{version} is worse than {champion} in {metrics}.",
             metrics=join_first(worse, 2),
-            **sides,
+            version=panel.challenger,
+            champion=panel.champion,
         ).with_link(anchor, "View comparison")
     if unfair := [
         f"{row.attribute} ({row.percent})" for row in panel.fairness if row.tone == "bad"
     ]:
         yield Risk.UNFAIR_MODEL(
-            "{version} misses the four-fifths rule for {attributes}.", attributes=unfair, **sides
+            "{version} misses the four-fifths rule for {attributes}.",
+            attributes=unfair,
+            version=panel.challenger,
+            champion=panel.champion,
         ).with_link(anchor, "View fairness")

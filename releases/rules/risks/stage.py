@@ -159,6 +159,6 @@ def _rank(risk: Reason) -> tuple[bool, ...]:
     return (
         not risk.is_serious,
         not risk.findings,
-        "review_problem" not in risk.params,
+        not risk.review_problem,
         risk.code in _LAST,
     )

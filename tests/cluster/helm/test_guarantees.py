@@ -14,9 +14,9 @@ from deployments.runner.deploy import run_deployment
 from releases.actions.add_quarantine import add_quarantine
 from releases.actions.create_period import create_calendar_period
 from tests import factories
-from tests.cluster.helm.scenario import ONE_APPROVAL, drill
+from tests.cluster.helm.scenario import FILES, ONE_APPROVAL, drill
 from tests.deployments.scenario import expire_lease, run
-from tests.support.oci_registry import requires_registry
+from tests.support.oci_registry import get_registry, package_chart, requires_registry, unique_path
 from tests.support.wait import wait_for
 
 pytestmark = requires_registry
@@ -117,3 +117,30 @@ def test_g4_approval_free_paths_change_only_the_image(shop):
     assert patch.state == "awaiting_approval"
     assert "more than its images: ConfigMap/settings:data.greeting" in " ".join(patch.notices)
     assert scenario.submit(release=shop.release, kind="rollback").state == "queued"
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "codes"),
+    [
+        ("{name: api}", '{name: api, labels: {helm.sh/chart: "shop-{{ .Chart.Version }}"}}', set()),
+        (
+            "- name: app",
+            "- name: app\n        securityContext: {privileged: true}",
+            {"side_effect"},
+        ),
+        ("{name: settings}", "{name: renamed}", {"side_effect", "deleted_objects"}),
+    ],
+)
+def test_g4_standard_change_of_a_chart_is_judged_by_its_diff(shop, old, new, codes):
+    scenario = shop.scenario
+    factories.person("wanda")  # the author of every version
+    shop.deploy()
+    scenario.policy("free", approvals=ONE_APPROVAL, standard={"risk_tiers": ["high"]})
+    files = FILES | {"templates/app.yaml": FILES["templates/app.yaml"].replace(old, new)}
+    pushed = get_registry().push_chart(unique_path("shop"), package_chart("shop", files, "1.0.1"))
+    chart = scenario.version("shop-chart", kind="chart", uri=pushed.uri, digest=pushed.digest)
+
+    request = scenario.submit(chart, scenario.version())
+
+    assert {row["code"] for row in request.reasons if row.get("findings")} == codes
+    assert request.state == ("awaiting_approval" if codes else "queued")

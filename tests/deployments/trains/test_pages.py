@@ -11,12 +11,13 @@ from releases.actions.create_period import create_calendar_period
 from releases.actions.withdraw import withdraw
 from releases.models import ChangeRequest
 from releases.reasons import Effect, Notice
-from releases.reasons.stored import REASON_FIELDS, replace_reasons
+from releases.reasons.stored import REASON_FIELDS, get_reasons, replace_reasons
 from tests import factories
 from tests.deployments.trains.scenario import deploy, deploy_and_sweep, newest_release, state_of
 from tests.portal.pages.sample_project import FAILED
 from tests.portal.pages.test_query_counts import count_page_queries
 from tests.portal.pages.test_vulnerabilities import add_scan
+from tests.releases.risks.acceptance.team import read_hidden_fields
 
 NEW = "/release-trains/new/"
 
@@ -185,6 +186,21 @@ def test_review_does_not_preselect_a_request_with_a_serious_risk(fleet, client):
     assert boxes == [(risky.label, ""), (ordinary.label, "checked")]
     for text in (page, client.get("/").text):
         assert "Critical vulnerability: CVE-2021-44228 in log4j-core" in text
+
+
+def test_review_submits_the_risks_that_it_showed(fleet, client):
+    world, version = fleet.payments, fleet.payments.version()
+    shown = ("CVE-2021-44228", "log4j-core", "CRITICAL")
+    add_scan(world, version, shown)
+    request = world.request(world.release(version))
+    url = f"/release-trains/{fleet.create([request]).pk}/review/"
+    client.force_login(fleet.sofia)
+    form = read_hidden_fields(client.get(url).text)
+    add_scan(world, version, shown, ("CVE-2021-45046", "log4j-core", "CRITICAL"))
+    client.post(url, form | {"statement_digests": f"{request.pk} {request.statement.digest}"})
+    request.refresh_from_db()
+    [risk] = (row for row in get_reasons(request) if row.findings)
+    assert risk.reviewers == ((fleet.sofia.pk, "partly_seen"),)
 
 
 def test_the_calendar_shows_trains_with_a_visible_member_that_matches_the_filter(fleet, client):

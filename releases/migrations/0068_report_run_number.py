@@ -4,7 +4,7 @@ from django.db import migrations, models
 
 
 class Migration(migrations.Migration):
-    dependencies = [("releases", "0066_state_history")]
+    dependencies = [("releases", "0067_accepted_risks")]
 
     operations = [
         migrations.AddField(
