@@ -410,7 +410,7 @@ def fail_evaluation(request, error):
     """Make the evaluation of this request raise ``error`` when it stores gate results."""
 
     def run(execute, sql, params, many, context):
-        if "releases_gateresult" in sql and params == {"number": request.number}:
+        if "UPDATE releases_gateresult" in sql and request.number in params:
             raise error
         return execute(sql, params, many, context)
 

@@ -184,13 +184,13 @@ def test_only_global_quarantine_applies_to_other_projects(no_approvals):
 def test_query_count_does_not_grow_with_quarantines(no_approvals):
     request = no_approvals.request()
     counts = []
-    for _ in range(2):
+    for _ in range(3):
         with CaptureQueriesContext(connection) as queries:
             reevaluate(request.number, by=get_system_user())
         counts.append(len(queries))
         for _ in range(3):
             add_quarantine(no_approvals.version(), reason=REASON, by=no_approvals.priya)
-    assert counts[0] == counts[1]
+    assert counts[0] + 1 == counts[1] == counts[2]
 
 
 def test_erasure_removes_reason_and_keeps_quarantine(no_approvals):

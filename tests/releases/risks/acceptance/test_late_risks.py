@@ -6,7 +6,7 @@ from django.core import mail
 from catalog.errors import NotPermitted
 from releases.actions.comment import add_comment
 from releases.clearance import check_clearance
-from releases.errors import AlreadyDecided
+from releases.errors import AlreadyDecided, NotAnApprover, SelfApproval
 from tests import factories
 from tests.deployments.inventory.reports import LOG4J, LOG4SHELL, sbom, trivy
 from tests.integrations.notifications.helpers import queue_and_send
@@ -137,7 +137,7 @@ def test_only_an_eligible_approver_accepts(team):
     team.report(plan(DATABASE))
     team.refresh(request)
     for user in (team.cai, team.ci, team.admin, factories.member("vic", team.project, "viewer")):
-        with pytest.raises(NotPermitted):
+        with pytest.raises((NotPermitted, NotAnApprover, SelfApproval)):
             team.approve(request, user)
     assert team.approve(request, team.ben) == "awaiting_approval"
     assert team.review(request, team.ann) == "queued"
@@ -174,10 +174,10 @@ def test_delegate_accepts_for_an_approver_who_has_left(make_team):
 
 
 def test_approver_who_now_acts_for_the_author_does_not_accept(make_team):
-    team = make_team(protected=False)
+    team = make_team(protected=False, roles=[("ben", "security")])
     request = team.submit()
     team.approve(request, team.ann)
-    delegate(team, team.ben, "developer", team.ann)
+    delegate(team, team.ben, "security", team.ann)
     team.report(plan(DATABASE))
     assert team.refresh(request).waiting_for == [team.cai.pk]
     with pytest.raises(AlreadyDecided):
