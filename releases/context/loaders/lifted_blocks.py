@@ -5,7 +5,7 @@ from datetime import datetime, timedelta
 from itertools import chain
 from typing import TYPE_CHECKING, Final, TypeAlias
 
-from django.db.models import Max, Q, QuerySet, prefetch_related_objects
+from django.db.models import Exists, Max, OuterRef, Q, QuerySet, prefetch_related_objects
 
 from common.db.compiled_query import compiled_query
 from releases.models import BlockKind, ChangeRequest, LiftedBlock
@@ -33,6 +33,7 @@ def load_lifted_blocks(context: "ChangeContext") -> Iterator[LiftedBlock]:
         artifacts=list(artifacts),
         quarantines=[match.bar.pk for match in context.quarantines],
         since=change_request.requested_at - RESTRICTION_NOTICE_PERIOD,
+        requested_at=change_request.requested_at,
     )
     earlier = context.gates.required_environments
     # There are usually none, and joining these tables would take longer than the query itself.
@@ -55,12 +56,21 @@ def _load_lifted_blocks(
     artifacts: list[int],
     quarantines: list[int],
     since: datetime,
+    requested_at: datetime,
 ) -> QuerySet[LiftedBlock]:
     recent = Q(kind=BlockKind.RESTRICTION, lifted_at__gte=since)
+    # An unpin or unlock concerns the requests made until the next deployment.
+    deployed_since = ChangeRequest.objects.filter(
+        environment=environment_id,
+        deployed_at__gt=OuterRef("lifted_at"),
+        deployed_at__lt=requested_at,
+    )
     return LiftedBlock.objects.filter(
         Q(Q(digest__in=digests) | Q(artifact__in=artifacts), project=project_id)
         | Q(quarantine__in=quarantines)
-        | Q(recent, Q(environment=environment_id) | Q(period__isnull=False))
+        | Q(
+            recent, Q(~Exists(deployed_since), environment=environment_id) | Q(period__isnull=False)
+        )
     ).order_by("pk")
 
 

@@ -21,6 +21,7 @@ from releases.actions.remove_quarantine import remove_quarantine
 from releases.actions.save_policy_version import save_policy_version
 from releases.actions.submit import submit
 from releases.actions.unlock_environment import unlock_environment
+from releases.actions.unpin import unpin_environment
 from releases.actions.validator_findings import raise_finding, resolve_validator_finding
 from releases.actions.withdraw import withdraw
 from releases.context.change import ChangeContext
@@ -33,6 +34,7 @@ from tests.catalog.protection.helpers import proposed
 from tests.guarantees.inputs.responsibility import shows_responsibility
 from tests.releases.duties_scenario import Production
 from tests.releases.scenario import ENGINEERING, TESTS_PASS, policy_document
+from tests.releases.team import Team
 from tests.releases.validation.helpers import create_record, validate
 from tests.releases.validation.test_validations import GATE, delegate
 from tests.support.cached_fixtures import cached_fixture
@@ -347,3 +349,14 @@ def test_report_is_not_late_because_another_item_was_requested(cached_scenario):
         get_acts(site.submit(release=cached_scenario.create_release(chart, image), by=site.priya))
         == []
     )
+
+
+def test_unpinning_is_shown_until_the_next_deployment(db):
+    team = Team()
+    first, _ = (team.ship(team.request(team.build("ann"))) for _ in range(2))
+    team.ship(team.roll_back(first, by=team.ann))
+    unpin_environment(team.production, reason="Fixed.", by=team.ann)
+    fix = team.request(team.build("ann"))
+    assert "unpinned production" in str(fix.notices)
+    team.ship(fix)
+    assert "unpinned production" not in str(team.request(team.build("ann")).notices)
