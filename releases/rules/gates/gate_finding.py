@@ -10,6 +10,7 @@ from releases.context.change import ChangeContext
 from releases.evidence.current_reports import NO_REPORTS, CurrentReports
 from releases.gates import GateOutcome
 from releases.gates.gate import Gate
+from releases.gates.layout import LAYOUT_PARAM
 from releases.gates.measurements import ReplacedFailure
 from releases.gates.violations import UNLISTED_FINDINGS_MARKER, Violations, fingerprint
 from releases.models import Evidence, GateResult, ReleaseItem, Waiver
@@ -58,6 +59,11 @@ class GateFinding(NamedTuple):
 
     def with_params(self, **params: Unpack[GateParams]) -> "GateFinding":
         return self._replace(params={**self.params, **params})
+
+    @property
+    def stored_params(self) -> dict[str, Any]:
+        layout = self.outcome.layout
+        return {**self.params, LAYOUT_PARAM: layout and layout.serialize()}
 
     @property
     def violations(self) -> Violations:
@@ -145,7 +151,7 @@ def build_gate_results(context: ChangeContext, findings: Sequence[GateFinding]) 
             reports=[*finding.reports.summarize(), *finding.vex_reports.summarize_vex()],
             waiver=finding.waiver,
             manual_uploaders=sorted(finding.uploaders),
-            params=dict(finding.params),
+            params=finding.stored_params,
             evaluated_at=context.at,
         )
         for position, finding in enumerate(findings)

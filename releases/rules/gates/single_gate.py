@@ -94,11 +94,17 @@ def _with_display_name(finding: GateFinding, item: GateItem) -> GateFinding:
         return finding
     outcome = finding.outcome
     name = rf"(?<![\w-]){re.escape(item.artifact)}(?= (?:\d|is deployed|{re.escape(item.version)}))"
-    explanation, remedy = (
-        re.sub(name, lambda _: item.registry_name, text)
-        for text in (outcome.description, outcome.satisfied_by)
+
+    def rename(text: str) -> str:
+        return re.sub(name, lambda _: item.registry_name, text)
+
+    renamed = replace(
+        outcome,
+        explanation=rename(outcome.description),
+        satisfied_by=rename(outcome.satisfied_by),
+        layout=outcome.layout and outcome.layout.map_texts(rename),
     )
-    return finding._replace(outcome=replace(outcome, explanation=explanation, satisfied_by=remedy))
+    return finding._replace(outcome=renamed)
 
 
 def _with_uploaders(

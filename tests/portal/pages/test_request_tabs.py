@@ -16,6 +16,7 @@ from releases.gates.layout import GateMetric
 from tests import factories
 from tests.portal.pages.sample_project import FAILED
 from tests.portal.pages.test_vulnerabilities import CRITICAL, add_scan
+from tests.releases.team import Team
 
 
 def get_url(request):
@@ -164,3 +165,10 @@ def test_blocker_links_to_the_build_unless_the_report_was_uploaded_manually(worl
         response = as_("tom").get(get_url(request))
         assert (f'href="{build}"' in response.text) == has_link
         assert response.context["next"].reasons == []
+
+
+def test_rows_do_not_depend_on_the_message(db):
+    team = Team(gates=[{"name": "tests", "evidence": "junit", "expression": "evidence.failed > 5"}])
+    request = team.request(team.build("ann"))
+    request.gate_results.update(detail="Reworded.")
+    assert "more than 5</td>" in team.read(request, team.ben)
