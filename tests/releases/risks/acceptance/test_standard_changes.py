@@ -4,8 +4,8 @@ from contextlib import suppress
 
 import pytest
 
-from catalog.errors import DomainError
 from catalog.models import ConfigChange
+from catalog.protection.errors import ApprovalRequired
 from releases.actions.activate_policy import activate_policy
 from tests import factories
 from tests.deployments.inventory.reports import LOG4J, LOG4SHELL, sbom, trivy, vex
@@ -117,7 +117,7 @@ def test_gate_that_could_tolerate_more_needs_a_second_person(db, kind, old, adde
     document = team.production.policy_activations.first().policy_version.document
     gates = [*document["gates"], gate(kind, added) | {"name": "added"}]
     policy = factories.policy("lenient", document | {"gates": gates})
-    with suppress(DomainError):
+    with suppress(ApprovalRequired):
         activate_policy(team.production, policy, by=team.ben)
     assert ConfigChange.objects.pending().exists() == needs_review
     assert policy.activations.exists() != needs_review
