@@ -35,6 +35,8 @@ _KINDS: Final = (
     FindingKind.VERSION_CHANGED.value,
     FindingKind.FILES_CHANGED.value,
 )
+_LEGACY_IS_STOPPED_SQL: Final = "strpos(f.sentence, 'is scaled to zero') > 0"
+"""Findings from 0.6.0 and earlier have only their message."""
 
 
 def _build_in_environment_sql(since: str, until: str) -> str:
@@ -67,7 +69,7 @@ WHERE (f.kind IN {_KINDS} AND f.environment_id IS NOT NULL AND NOT f.facts ? '{L
         OR f.kind = '{FindingKind.STAGE_CHANGED}'
             AND '{PRODUCTION_STAGE}' IN (f.facts ->> 'before', f.facts ->> 'after')
         OR f.kind = 'not_running' AND (f.facts @> '{{"is_there": false}}' OR f.facts @> '{{"value": ""}}'
-            OR strpos(f.sentence, 'is scaled to zero') > 0))
+            OR coalesce((f.facts -> 'is_stopped')::boolean, {_LEGACY_IS_STOPPED_SQL})))
     AND {IN_PERIOD_SQL.format("f.found_at")} AND {IN_PROJECTS_SQL.format("p.slug")}
     AND ({_build_in_environment_sql("f.found_at", tier_until)}
         OR en.id IS NULL AND %(environment)s::text IS NULL AND %(tier)s::text = 'production')

@@ -50,5 +50,10 @@ def recheck_gates(environment_id: int) -> None:
                 place=location,
                 sentence=gate.description,
                 severity=Severity.HIGH if environment.tier == Tier.PRODUCTION else Severity.MEDIUM,
-                facts={"gate": gate.gate, "change_request": gate.number, "says": gate.message},
+                facts={
+                    "gate": gate.gate,
+                    "change_request": gate.number,
+                    "says": gate.message,
+                    "violations": gate.violations,
+                },
             )

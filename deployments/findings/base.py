@@ -18,6 +18,7 @@ class DetectedProblem:
         location: the location as display text. A location has at most one finding of each kind.
         message: the actual state, the expected state and, if known, who changed it.
         facts: canonical JSON that identifies the problem. Different facts mean a new finding.
+        details: stored with the facts of a new finding, without identifying it.
         artifact: the name of the affected bound artifact, if any.
         changes: the changed fields. Their values must stay out of ``message`` and ``facts``.
         grace_period: replaces the grace period of its kind.
@@ -31,6 +32,7 @@ class DetectedProblem:
     changes: Sequence[FieldChange] = field(default=(), repr=False)
     grace_period: timedelta | None = None
     unapproved: frozenset[str] = frozenset()
+    details: Mapping[str, Any] = field(default_factory=dict)
 
 
 class FindingKind:

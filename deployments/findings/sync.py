@@ -181,7 +181,7 @@ def _update_unresolved(
             continue
         if problem is None:
             close_finding(unresolved.pop(key), "The problem is no longer detected.")
-        elif _facts(problem) != finding.facts:
+        elif _facts(problem) != {**finding.facts, **problem.details}:
             supersede_finding(unresolved.pop(key))
         elif finding.accepted_until is not None and finding.accepted_until <= now:
             reopen_finding(finding)
@@ -216,4 +216,8 @@ def _open(context: DetectionContext, kind: FindingKind, problem: DetectedProblem
 
 
 def _facts(problem: DetectedProblem) -> dict[str, Any]:
-    return {**problem.facts, **({"artifact": problem.artifact} if problem.artifact else {})}
+    return {
+        **problem.facts,
+        **problem.details,
+        **({"artifact": problem.artifact} if problem.artifact else {}),
+    }

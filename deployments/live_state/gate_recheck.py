@@ -15,6 +15,7 @@ from catalog.models import Environment
 from deployments.live_state.deployed_versions import get_deployed_state
 from models_registry.models import Finding
 from releases.context.change import ChangeContext
+from releases.gates.violations import fingerprint
 from releases.models import ChangeRequest
 from releases.policy.baselines.effective import get_evaluated_policy
 from releases.rules.gates.policy_gates import evaluate_policy_gates
@@ -34,6 +35,8 @@ class FailingGate:
     number: int
     """The change request that deployed the version."""
     message: str
+    violations: str
+    """A fingerprint of what the gate found."""
     was_waived: bool
     has_failed: bool
     """Whether the gate failed. An inconclusive result neither opens nor resolves a finding."""
@@ -43,12 +46,15 @@ class FailingGate:
         """Return whether the result differs from the one that opened the finding.
 
         An upgrade may reword the message. That alone must not end a risk acceptance, so a different message
-        counts only if it has different numbers or there is a newer report.
+        counts only if the gate found something else or there is a newer report.
         """
         stored = str(finding.facts.get("says", ""))
         if stored == self.message:
             return False
         has_new_report = self.last_report_at is not None and self.last_report_at >= finding.found_at
+        if "violations" in finding.facts:
+            return has_new_report or finding.facts["violations"] != self.violations
+        # Findings from 0.6.0 and earlier have only their message.
         return has_new_report or set(_NUMBER.findall(stored)) != set(_NUMBER.findall(self.message))
 
     @property
@@ -102,6 +108,7 @@ def _recheck_request(
                 version=result.item.artifact_version.reference,
                 number=request.number,
                 message=result.outcome.message,
+                violations=fingerprint(sorted(map(str, result.violations.items()))),
                 was_waived=previous == GateVerdict.WAIVED and not result.exceeds_waiver,
                 has_failed=result.outcome.outcome == GateVerdict.FAIL,
                 last_report_at=max((report.added_at for report in result.sources), default=None),

@@ -15,7 +15,9 @@ from releases.changes.reevaluation import mark_artifact_for_evaluation
 from releases.models import Condition
 from releases.models.validation import MAX_SUMMARY_LENGTH
 from releases.protection.lifted_blocks import build_model_block, record_lifted_block
+from releases.reasons import Risk
 from releases.validation.validators import require_may_close
+from releases.workflow.risks import refresh_requests_with_risk
 
 
 @governed(Safeguard.AUTHOR_RESPONSIBLE)
@@ -49,5 +51,6 @@ def close_condition(condition: Condition, *, comment: str, by: User) -> Conditio
     if (model := condition.inventory_model) is not None:
         record_lifted_block(build_model_block(model, f"closed a condition of {model}"), by=by)
         mark_artifact_for_evaluation(model.artifact_id)
+    refresh_requests_with_risk(condition.project_id, Risk.OPEN_CONDITION)
     enqueue_overdue_check(condition.project_id)
     return condition

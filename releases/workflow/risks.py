@@ -53,3 +53,12 @@ def refresh_related_risks(change_request: ChangeRequest) -> None:
     ).exclude(pk=change_request.pk)
     for number in related.values_list("number", flat=True).distinct():
         enqueue_reevaluation(number)
+
+
+def refresh_requests_with_risk(project_id: int, code: Risk) -> None:
+    """Enqueue the evaluation of the project's open requests that list a risk whose cause has ended."""
+    requests = ChangeRequest.objects.open().filter(
+        project=project_id, risks__contains=[{"code": code}]
+    )
+    for number in requests.values_list("number", flat=True):
+        enqueue_reevaluation(number)

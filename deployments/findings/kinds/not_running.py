@@ -31,6 +31,7 @@ class WorkloadNotRunningFinding(FindingKind):
                 f"{bound.approved_label} should be running in {bound.location}, but {_get_reason(bound)}.",
                 {"approved": bound.approved.digest, "is_there": bound.workload is not None},
                 artifact=bound.approved.artifact,
+                details={"is_stopped": bool(bound.workload and bound.workload.is_stopped)},
             )
 
 

@@ -15,6 +15,7 @@ from deployments.findings.transitions import open_finding
 from models_registry.models import Finding
 from releases.actions.approve import approve
 from releases.actions.close_condition import close_condition
+from releases.actions.reevaluate import reevaluate
 from releases.actions.withdraw import withdraw
 from releases.context.change import ChangeContext
 from releases.errors import SelfApproval
@@ -113,6 +114,7 @@ def test_approval_condition_on_software_becomes_a_finding(cards, skip_days, clie
     following = request_change(cards)
     skip_days(2)
     assert overdue(cards) == [("condition_overdue", "staging", "tom")]
+    reevaluate(following.number, by=cards.sofia)
     client.force_login(cards.sofia)
     page = client.get(reverse("portal:change-request", args=[following.number])).text
     assert "1 open condition, 1 overdue." in page
