@@ -344,7 +344,7 @@ CREATE CONSTRAINT TRIGGER models_registry_finding_needs_an_event
         DEFERRABLE INITIALLY DEFERRED
         FOR EACH ROW EXECUTE FUNCTION audit_require_event('model', 'model_id');
 INSERT INTO "django_migrations" ("app", "name", "applied") VALUES ('models_registry', '0002_no_state_change_without_its_event', now()) RETURNING "django_migrations"."id";
-ALTER TABLE "models_registry_modelversion" ADD COLUMN "intake_due_at" timestamp with time zone DEFAULT '2027-01-02 09:20:38.238971+00:00'::timestamptz NOT NULL;
+ALTER TABLE "models_registry_modelversion" ADD COLUMN "intake_due_at" timestamp with time zone DEFAULT '2027-01-02 09:31:40.160762+00:00'::timestamptz NOT NULL;
 ALTER TABLE "models_registry_modelversion" ALTER COLUMN "intake_due_at" DROP DEFAULT;
 ALTER TABLE "models_registry_modelversion" ADD COLUMN "intake_tries" smallint DEFAULT 0 NOT NULL CHECK ("intake_tries" >= 0);
 ALTER TABLE "models_registry_modelversion" ALTER COLUMN "intake_tries" DROP DEFAULT;
@@ -2724,7 +2724,7 @@ ALTER TABLE "mfa_authenticator" ADD CONSTRAINT "mfa_authenticator_user_id_type_7
 ALTER TABLE "mfa_authenticator" ADD CONSTRAINT "mfa_authenticator_user_id_0c3a50c0_fk_catalog_user_id" FOREIGN KEY ("user_id") REFERENCES "catalog_user" ("id") DEFERRABLE INITIALLY DEFERRED;
 CREATE INDEX "mfa_authenticator_user_id_0c3a50c0" ON "mfa_authenticator" ("user_id");
 INSERT INTO "django_migrations" ("app", "name", "applied") VALUES ('mfa', '0001_initial', now()) RETURNING "django_migrations"."id";
-ALTER TABLE "mfa_authenticator" ADD COLUMN "created_at" timestamp with time zone DEFAULT '2027-01-02 09:21:54.952698+00:00'::timestamptz NOT NULL;
+ALTER TABLE "mfa_authenticator" ADD COLUMN "created_at" timestamp with time zone DEFAULT '2027-01-02 09:32:34.084610+00:00'::timestamptz NOT NULL;
 ALTER TABLE "mfa_authenticator" ALTER COLUMN "created_at" DROP DEFAULT;
 ALTER TABLE "mfa_authenticator" ADD COLUMN "last_used_at" timestamp with time zone NULL;
 INSERT INTO "django_migrations" ("app", "name", "applied") VALUES ('mfa', '0002_authenticator_timestamps', now()) RETURNING "django_migrations"."id";

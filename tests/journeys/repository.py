@@ -4,6 +4,7 @@ import shlex
 import sys
 
 from tests.support.manual_reader import Reader
+from tests.support.scans import COPY_SCAN
 
 SCRIPTS = {
     ".gitignore": "__pycache__/\nreports/\ngatehouse\nimage.json\n*.tar*\n*.log\n",
@@ -16,7 +17,7 @@ printf '{{"image.name": "registry.example.com/orders-api", "containerimage.diges
 # The policy decides what a failed test means, so the build goes on.
 PYTEST_DISABLE_PLUGIN_AUTOLOAD=1 {shlex.quote(sys.executable)} -B -m pytest -q \\
   --junitxml reports/tests.xml || true
-""",
+{COPY_SCAN}""",
     "deploy.sh": """\
 #!/bin/sh
 git log -1 --format=%s >> "${1:-production}.log"

@@ -14,6 +14,7 @@ from tests.journeys.team import (
     read_emailed_link,
 )
 from tests.runners.providers import REPOSITORY
+from tests.support.scans import COPY_SCAN
 from tests.support.wait import wait_for
 
 BUILD = """\
@@ -24,6 +25,7 @@ mkdir -p dist reports
 echo "<testsuite name='unit'><testcase name='total'>${FLAKY:+<failure/>}</testcase></testsuite>" \\
   > reports/tests.xml
 """
+BUILD += COPY_SCAN
 DEPLOY = """\
 #!/bin/sh -e
 echo "$1 ${GATEHOUSE_CHANGE_REQUEST:-none} $GATEHOUSE_RELEASE $(cat VERSION)" \\

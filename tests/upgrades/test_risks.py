@@ -22,10 +22,11 @@ pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 @pytest.mark.parametrize("stored", [PREVIOUS], indirect=True)
 def test_approval_of_previous_release_covers_only_earlier_risks(opened, tmp_path):
     with run_previous_release(opened, tmp_path) as previous:
-        admin, sofia = (
-            ApiClient(previous.url, rolling.issue_token(name)) for name in ("admin", "sofia")
+        admin, priya, sofia = (
+            ApiClient(previous.url, rolling.issue_token(name))
+            for name in ("admin", "priya", "sofia")
         )
-        with admin.http, sofia.http:
+        with admin.http, priya.http, sofia.http:
             rolling.create_project(admin)
             body = rolling.prepare_change(admin, "1")
             evidence = f"releases/{body['release']}/evidence/"
@@ -33,17 +34,21 @@ def test_approval_of_previous_release_covers_only_earlier_risks(opened, tmp_path
             body["not_before"] = (timezone.now() + timedelta(days=1)).isoformat()
             request = admin.post(f"{rolling.PROJECT}change-requests/", body)
             path, digest = f"change-requests/{request['number']}/", request["statement_digest"]
-            sofia.post(f"{path}approve/", {"statement_digest": digest}, status=200)
+            for approver in (priya, sofia):
+                approver.post(f"{path}approve/", {"statement_digest": digest}, status=200)
 
             def check():
                 return evaluate(ChangeContext(ChangeRequest.objects.get(pk=request["number"])))
 
             assert (check().is_approved, check().digest) == (True, digest)
             admin.upload(evidence, "vulnerabilities", json.dumps(trivy(LOG4SHELL)).encode())
-            assert [risk.code for risk in check().unaccepted.risks] == ["vulnerability"]
+            assert {risk.code for risk in check().unaccepted.risks} == {
+                "failed_report",
+                "vulnerability",
+            }
             current = rolling.connect_to_current("sofia")
             accepted = current.post(f"/api/v1/{path}approve/", {"statement_digest": digest}).json()
             assert (accepted["state"], accepted["statement_digest"]) == ("scheduled", digest)
             reviewers = [row["coverage"] for risk in accepted["risks"] for row in risk["reviewers"]]
-            assert reviewers == ["covered", "covered"]
+            assert set(reviewers) == {"covered"}
             assert admin.get(path)["state"] == "scheduled"

@@ -10,6 +10,7 @@ from tests import factories
 from tests.deployments.delivery.scenario import get_risks, get_variables
 from tests.deployments.executors.gitops.scenario import HELM, KUSTOMIZE, PLAIN, use_repository
 from tests.deployments.executors.gitops.test_side_effects import VALUES, needs_helm
+from tests.deployments.rendering.shop import ONE_APPROVAL
 from tests.deployments.targets.watched import read
 from tests.support.git_repository import DEPLOYMENT, FILES, KUSTOMIZATION
 
@@ -160,6 +161,22 @@ def test_challenger_is_a_risk_and_does_not_block(service, forge, repository):
     assert get_risks(request, "model_reference") == [
         "Besides churn 2, api/app/SHADOW names models:/churn/3."
     ]
+
+
+def test_challenger_ends_the_standard_change_of_a_model_but_not_of_an_image(
+    service, forge, repository
+):
+    scenario = service.scenario
+    factories.person("wanda")  # the author of every image
+    repository.replace("plain/api.yaml", "WORKERS, value: '2'", "SHADOW, value: 'models:/churn/3'")
+    use_repository(scenario, forge.url)
+    service.bind()
+    service.deploy(scenario.version(), service.model(1))
+    scenario.policy("standard", approvals=ONE_APPROVAL, standard={"risk_tiers": ["high"]})
+    assert scenario.submit(scenario.version()).state == "queued"
+    request = scenario.submit(service.model(2))
+    assert request.state == "awaiting_approval"
+    assert [row["code"] for row in request.reasons if row.get("findings")] == ["model_reference"]
 
 
 def test_config_map_that_restarts_no_pod_is_a_risk(service, forge, repository):

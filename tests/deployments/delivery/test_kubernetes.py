@@ -22,6 +22,7 @@ from releases.history import DeploymentHistory
 from tests import factories
 from tests.deployments.delivery.scenario import get_risks, get_variables, observe, set_variables
 from tests.deployments.executors.gitops.scenario import pass_deadline, turn
+from tests.deployments.rendering.shop import ONE_APPROVAL
 from tests.deployments.scenario import NAMESPACE, call, run
 from tests.deployments.targets.watched import read, start, submit_import, watch
 from tests.support.api_clients import create_api_client
@@ -169,6 +170,16 @@ def test_unknown_value_is_drift_and_is_not_repeated(service, scenario, api, get_
     assert (
         "hunter2" not in f"{finding.facts}{[*Event.objects.values('facts')]}{get_page(ENVIRONMENT)}"
     )
+
+
+def test_unbound_model_is_no_standard_change(service, scenario):
+    binding = service.bind()
+    service.deploy(image := scenario.version(), service.model(1))
+    remove_binding(scenario.staging, binding.pk, by=scenario.oskar)
+    scenario.policy("standard", approvals=ONE_APPROVAL, standard={"risk_tiers": ["high"]})
+    request = scenario.submit(image, service.model(3))
+    assert request.state == "awaiting_approval"
+    assert "not_applied" in [row["code"] for row in request.reasons if row.get("findings")]
 
 
 @pytest.mark.reasons("not_applied")

@@ -114,6 +114,7 @@ def test_author_does_not_bring_artifact_back_alone(db):
     request = submit(team.last_request.release, team.production, reason="Needed.", by=team.ci)
 
     assert "This brings back api" in team.read(request, team.ann)
+    assert [row["code"] for row in request.reasons if row.get("findings")] == ["retired_artifact"]
     with suppress(NotPermitted):
         assert team.approve(request, team.ben) == "awaiting_approval"
     team.ship(request)

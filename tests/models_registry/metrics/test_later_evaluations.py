@@ -62,6 +62,7 @@ def test_approver_sees_a_failing_value_that_was_replaced_between_two_reads(make_
     request = team.submit(version)
     assert request.state == "awaiting_approval"
     assert "accuracy on holdout (11111111) is 0.9, replacing 0.55" in team.read(request, team.ben)
+    assert [row["code"] for row in request.reasons if row.get("findings")] == ["replaced_metric"]
 
 
 def test_failure_just_before_the_deployment_blocks_it_and_cannot_be_deleted(make_team, fake_mlflow):

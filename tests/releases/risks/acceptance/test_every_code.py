@@ -11,6 +11,7 @@ from releases.actions.remove_quarantine import remove_quarantine
 from releases.actions.withdraw import withdraw
 from releases.reasons import Risk
 from releases.rules.risks.classification import ACCEPTED_BY_REQUESTER
+from tests import factories
 from tests.deployments.inventory.reports import LOG4J, LOG4SHELL, sbom, trivy
 from tests.guarantees.rules.changes import build_junit
 from tests.releases.risks.acceptance.team import DATABASE, HARMLESS, MALWARE, PATCHES, plan
@@ -88,13 +89,18 @@ def downgrade(team, version):
     team.ship(request_emergency(team, team.build("ben")))
 
 
+def built_later(team, version):
+    hotfix = factories.version(team.project, "api", "hotfix", authors=version.authors, by=team.ci)
+    team.ship(request_emergency(team, hotfix))
+
+
 def rejected_model(team, version):
     record = create_record(team.project, version.artifact.name)
     validate(record, by=team.vera, outcome="rejected", expires_on=None)
 
 
 CAUSES = {
-    # The function that causes the risk: the code under which a rebuild shows it.
+    # The function that causes the risk: the code under which a rebuild shows it, if it still applies.
     adverse_fact: "adverse_fact",
     failed_report: "failed_report",
     vulnerability: "failed_report",
@@ -108,14 +114,12 @@ CAUSES = {
     self_service: "refused_commit",
     regrouped_release: "refused_commit",
     downgrade: "downgrade",
+    built_later: None,
     rejected_model: "rejected_model",
 }
-FROM_THE_STATEMENT = {
-    "built_later", "deleted_objects", "helm_values", "model_reference", "not_applied", "replaced_metric",
-    "retired_artifact", "side_effect",
-}  # fmt: skip
-"""These follow from the target, the diff, a gate's input or the deployed versions, so each request finds
-them anew. Their tests are those of the executors and registries that can cause them."""
+FROM_THE_TARGET = {"deleted_objects", "helm_values", "side_effect"}
+"""tests/deployments/rendering/test_serious_risks.py takes these through the routes, with Helm."""
+TESTED_WITH_THEIR_CAUSE = {"model_reference", "not_applied", "replaced_metric", "retired_artifact"}
 ONLY_IN_RECOVERY = {"guarded_paths", "partial_rollback", "rolled_back_state", "undoes_later_change"}
 NEVER_ACCEPTED = {
     "changed_comparison", "claimed_history", "different_data", "dry_run", "gate_warning", "input_schema",
@@ -130,7 +134,12 @@ NEVER_ACCEPTED = {
 
 @pytest.mark.core
 def test_every_risk_code_is_classified():
-    serious = {cause.__name__ for cause in CAUSES} | FROM_THE_STATEMENT | ONLY_IN_RECOVERY
+    serious = (
+        {cause.__name__ for cause in CAUSES}
+        | FROM_THE_TARGET
+        | TESTED_WITH_THEIR_CAUSE
+        | ONLY_IN_RECOVERY
+    )
     assert set(ACCEPTED_BY_REQUESTER) == serious
     assert set(Risk) - serious == NEVER_ACCEPTED
 
@@ -169,7 +178,7 @@ def test_serious_risk_is_not_deployed_until_a_person_has_seen_it(make_team, mirr
 
     assert not team.starts(request)
 
-    if (code, request.state) == ("downgrade", "superseded"):
+    if code is None or (cause in {downgrade, built_later} and request.state == "superseded"):
         return
     assert team.get_risk(request, code)["findings"]
     assert team.review(request, team.ann) == "queued"
