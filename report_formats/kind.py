@@ -77,13 +77,15 @@ class AdverseFact(NamedTuple):
         return [str(name) for name in names], count
 
     def describe(self, facts: Facts) -> str:
-        """Return the label with the value; empty if the report has no such problem."""
+        """Return the label with the value; empty without the problem. A serious one has every name."""
         names, count = self.read(facts)
         if not count:
             return ""
         if count is True:
             return self.label
-        return self.label + (list_names(names, count) or f": {count}")
+        return self.label + (
+            list_names(names, count, len(names) if self.is_serious else _MAX_NAMED) or f": {count}"
+        )
 
 
 class Kind:
@@ -163,6 +165,10 @@ class Kind:
         The check must not match reports of any other kind.
         """
         return False
+
+    def list_serious_aspects(self, facts: Facts) -> Mapping[str, str]:
+        """Return key → label for what makes a serious fact worse without adding a name to its list."""
+        return {}
 
     def compare_files(self, parsed: Parsed, files: Mapping[str, str]) -> Parsed:
         """Return the result after comparing `Parsed.model_files` with the version's files.
@@ -304,9 +310,9 @@ class FallbackKind(Kind):
         return self._parser.parse(stream, limit=limit)
 
 
-def list_names(names: Sequence[str], total: int) -> str:
+def list_names(names: Sequence[str], total: int, limit: int = _MAX_NAMED) -> str:
     """Return `: a, b, c and 2 more` for the first of `total` problems; empty without names."""
-    listed = [name[:_MAX_NAME_LENGTH] for name in names[:_MAX_NAMED]]
+    listed = [name[:_MAX_NAME_LENGTH] for name in names[:limit]]
     more = f" and {total - len(listed)} more" if total > len(listed) else ""
     return f": {', '.join(dict.fromkeys(listed))}{more}" if listed else ""
 

@@ -10,6 +10,7 @@ from catalog.access.account_authority import require_superuser
 from catalog.errors import InvalidInput, InvalidState
 from catalog.models import User
 from catalog.workers.enqueue import enqueue_task
+from common.governance import Exemption, governed
 from common.http.guard import OutboundRequestBlocked, check_url
 from deployments.advisories.audit_events import AdvisoryEvent
 from deployments.advisories.models import DEFAULT_KEV_URL, DEFAULT_OSV_URL, FeedSettings
@@ -23,6 +24,7 @@ def require_feed_administrator(by: User) -> None:
     require_superuser(by, "manage the advisory feeds")
 
 
+@governed(Exemption.ADMINISTRATION)
 @transaction.atomic(durable=True)
 def configure_feeds(
     *, enabled: bool, osv_url: str | None = None, kev_url: str | None = None, by: User
@@ -56,6 +58,7 @@ def configure_feeds(
     enqueue_task(SWEEP_TASK, row.pk)
 
 
+@governed(Exemption.ADMINISTRATION)
 @transaction.atomic(durable=True)
 def request_sync(*, accept_removals: bool = False, by: User) -> None:
     """Have all feeds in use downloaded again, after any synchronization that is running.

@@ -101,17 +101,13 @@ class Assessor:
         yield from ((row, scanned[index]) for index, row in enumerate(matched))
 
 
-def build_short_key(package: str) -> str:
-    """Return a package's key without its namespace, which some tools omit."""
-    return Package.build_key(package).rpartition("/")[2]
-
-
 def _is_same(scanned: IndexedFinding, matched: IndexedFinding) -> bool:
     """An advisory that bundles several CVEs does not make them the same."""
     if scanned.name != matched.name and _is_cve(scanned.name) and _is_cve(matched.name):
         return False
     return scanned.package_id == matched.package_id or (
-        build_short_key(scanned.reported_name) == build_short_key(matched.reported_name)
+        Package.build_short_key(scanned.reported_name)
+        == Package.build_short_key(matched.reported_name)
         and scanned.version == matched.version
     )
 

@@ -14,7 +14,6 @@ from deployments.advisories.ecosystems import list_feeds
 from deployments.advisories.models import Advisory, Feed
 from deployments.advisories.states import GapCode, MatchReason, MatchStatus
 from deployments.inventory.acceptances import FindingIndex
-from deployments.inventory.assessment import build_short_key
 from deployments.inventory.coverage import SBOM, find_gaps
 from deployments.inventory.feed_coverage import TEMPORARY_GAPS
 from deployments.inventory.feed_matches import FeedMatch
@@ -182,7 +181,7 @@ class FindingPlanner:
 
     def _is_checked(self, item: RunningArtifact, finding: Finding) -> bool:
         """Return whether the lack of a match shows that the finding's package is not affected."""
-        key = build_short_key(finding.facts["package"])
+        key = Package.build_short_key(finding.facts["package"])
         return not (
             find_gaps(item, SBOM, self.now)
             or any(doubt.code != "live_state_unknown" for doubt in item.doubts)
@@ -222,9 +221,12 @@ def _load_unidentified(
         is_in("evidence", (row.id for item in items for row in item.reports if row.kind == SBOM)),
         Q(package__ecosystem__in=("", "generic")) | lacks_group,
         is_canonical=True,
-        package__key__in={*map(Package.build_key, names), *map(build_short_key, names)},
+        package__key__in={*map(Package.build_key, names), *map(Package.build_short_key, names)},
     )
-    return {(pk, build_short_key(key)) for pk, key in rows.values_list("evidence", "package__key")}
+    return {
+        (pk, Package.build_short_key(key))
+        for pk, key in rows.values_list("evidence", "package__key")
+    }
 
 
 def _load_withdrawn(findings: Iterable[Finding]) -> set[str]:

@@ -9,7 +9,7 @@ from itertools import chain
 from catalog.models import ArtifactVersion
 from deployments.advisories.models import FeedSettings
 from deployments.inventory.acceptances import FindingIndex, load_acceptances
-from deployments.inventory.assessment import Assessment, Assessor, build_short_key
+from deployments.inventory.assessment import Assessment, Assessor
 from deployments.inventory.feed_matches import load_matches
 from deployments.inventory.findings import (
     IndexedFinding,
@@ -23,6 +23,7 @@ from releases.context.change import ChangeContext
 from releases.context.exposure import KnownVulnerability
 from releases.context.reports import SEVERE
 from releases.models import Evidence
+from releases.models.inventory import Package
 
 _Items = Mapping[ArtifactVersion, RunningArtifact]
 
@@ -137,7 +138,7 @@ def _compare(
     deployed: RunningArtifact | None,
 ) -> Iterator[KnownVulnerability]:
     running = {
-        (row.finding.name, build_short_key(row.finding.reported_name), level)
+        (row.finding.name, Package.build_short_key(row.finding.reported_name), level)
         for row in (assessor.assess(deployed) if deployed else ())
         for level in _get_levels(row.finding)
     }
@@ -145,7 +146,7 @@ def _compare(
     is_changed = version in context.changed
     for row in filter(_is_severe, assessor.assess(item)):
         finding, levels = row.finding, _get_levels(row.finding)
-        key, since = build_short_key(finding.reported_name), uploads[finding.report_id]
+        key, since = Package.build_short_key(finding.reported_name), uploads[finding.report_id]
         new_levels = (level for level in levels if (finding.name, key, level) not in running)
         yield KnownVulnerability(
             version=version,

@@ -13,6 +13,7 @@ from releases.context.fact import FactGroup, fact
 from releases.hooks import RELEASE_VULNERABILITIES
 from releases.models import ChangeRequest, Evidence
 from releases.models.evidence import is_about_content
+from releases.models.inventory import Package
 from releases.reasons.findings import RiskFinding
 
 
@@ -42,9 +43,13 @@ class KnownVulnerability(NamedTuple):
     since: datetime
 
     def identify(self, level: str) -> RiskFinding:
-        """Each level is a finding, so that a higher rating is a new risk, and a lower one is not."""
-        label = f"{self.name} in {self.package}"
-        return RiskFinding.of(self.name, self.package_key, level, label=label, since=self.since)
+        return identify_vulnerability(self.name, self.package, level, self.since)
+
+
+def identify_vulnerability(name: str, package: str, level: str, since: datetime) -> RiskFinding:
+    """Each level is a finding, so that a higher rating is a new risk, and a lower one is not."""
+    key = Package.build_short_key(package)
+    return RiskFinding.of(name, key, level, label=f"{name} in {package}", since=since)
 
 
 class ExposureFacts(FactGroup):
@@ -112,11 +117,13 @@ class ExposureFacts(FactGroup):
     def select_from_involved(self, reports: Collection[Evidence]) -> set[Evidence]:
         """Return those that a person who is involved in the change uploaded."""
         people = self._change.people
-        uploaders = people.get_uploaders(reports)
+        if not (uploaders := people.get_uploaders(reports)):
+            return set()
+        involvement = people.with_rebuilt_authors(people.involvement)
         return {
             row
             for row in reports
-            if any(people.involvement.reason(pk, row.added_at) for pk in uploaders.get(row.pk, ()))
+            if any(involvement.reason(pk, row.added_at) for pk in uploaders.get(row.pk, ()))
         }
 
     @fact

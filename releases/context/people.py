@@ -17,7 +17,7 @@ from releases.approvals.duties.involvement import (
 )
 from releases.approvals.members import EnvironmentMembers, load_members
 from releases.contents.authorship import ReleaseAuthors, match_authors
-from releases.contents.change_history import find_change_history
+from releases.contents.change_history import find_change_history, get_credits
 from releases.contents.claims import Claim, get_new_versions
 from releases.contents.version_changes import VersionChange
 from releases.context.fact import FactGroup, fact
@@ -151,6 +151,27 @@ class PeopleFacts(FactGroup):
             self.legacy_approvers or set(),
             get_issuers=self.get_issuers,
             cross_review=bool(change.policy and change.policy.cross_review),
+        )
+
+    @fact
+    def rebuilt_authors(self) -> set[int]:
+        """The authors of deployed commits that the change builds again. Its history has no such commit."""
+        change = self._change
+        rebuilt = [
+            build
+            for step in (() if change.restored else change.steps)
+            if any(row.version.commit == step.to.commit for row in step.present)
+            for build in change.past.other_builds.get(step.to, ())
+        ]
+        return set(match_authors(get_credits(rebuilt)).known) if rebuilt else set()
+
+    def with_rebuilt_authors(self, involvement: ChangeInvolvement) -> ChangeInvolvement:
+        """Return who cannot decide alone about the change's serious risks."""
+        policy = self._change.policy
+        return involvement.with_authors(
+            self.rebuilt_authors,
+            "wrote the commit that this release rebuilds",
+            cross_review=bool(policy and policy.cross_review),
         )
 
     @fact

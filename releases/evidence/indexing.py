@@ -20,7 +20,7 @@ from releases.models.inventory import (
     ReportFinding,
     Vulnerability,
 )
-from report_formats.inventory import Inventory, ListedFinding
+from report_formats.inventory import Inventory
 
 
 def index_report(evidence: Evidence, inventory: Inventory, *, is_complete: bool = True) -> None:
@@ -40,7 +40,7 @@ def index_report(evidence: Evidence, inventory: Inventory, *, is_complete: bool 
     vulnerabilities, findings = {}, []
     for finding in dict.fromkeys(inventory.findings):
         vulnerability, version = (
-            _build_vulnerability(finding),
+            build_vulnerability(finding.id, finding.aliases),
             identities[finding.package].installed,
         )
         pk = hash_to_id(vulnerability["reported_id"], *vulnerability["identifiers"])
@@ -98,11 +98,9 @@ def _iter_components(
         }
 
 
-def _build_vulnerability(finding: ListedFinding) -> dict[str, Any]:
-    reported_id = clean_text(finding.id)
-    identifiers = sorted(
-        {clean_text(name).upper() for name in (finding.id, *finding.aliases)} - {""}
-    )
+def build_vulnerability(identifier: str, aliases: Iterable[str]) -> dict[str, Any]:
+    reported_id = clean_text(identifier)
+    identifiers = sorted({clean_text(name).upper() for name in (identifier, *aliases)} - {""})
     cves = [identifier for identifier in identifiers if identifier.startswith("CVE-")]
     name = cves[0] if len(cves) == 1 else reported_id.upper()
     return {"name": name, "reported_id": reported_id, "identifiers": identifiers}

@@ -283,7 +283,11 @@ class CommentForm(forms.Form):
         required=False, label="Ask", help_text="The user or role that should answer the question."
     )
     answers = forms.TypedChoiceField(
-        coerce=int, required=False, empty_value=None, label="In reply to"
+        coerce=int,
+        required=False,
+        empty_value=None,
+        label="In reply to",
+        help_text="Replying to your own request for changes resolves it, and the change may then deploy.",
     )
 
     def __init__(

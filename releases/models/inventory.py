@@ -61,6 +61,11 @@ class Package(models.Model):
     def __str__(self) -> str:
         return self.name
 
+    @classmethod
+    def build_short_key(cls, name: str) -> str:
+        """Return the key without the namespace, which some tools omit."""
+        return cls.build_key(name).rpartition("/")[2]
+
     @staticmethod
     def build_key(name: str) -> str:
         """Normalize a name. Tools disagree on case, on ``-``, ``_`` and ``.``, and on ``:`` and ``/``."""

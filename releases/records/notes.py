@@ -42,7 +42,7 @@ _CROSS_REVIEW: Final = (
 _COVERAGE: Final = {
     Coverage.SEEN: "Seen and accepted by {names}.",
     Coverage.PARTLY_SEEN: "{names} saw only some of its findings.",
-    Coverage.COVERED: "Covered by the approval of {names}, with no record that it was shown.",
+    Coverage.COVERED: "Covered by the decision of {names}, with no record that it was shown.",
 }
 
 

@@ -15,7 +15,6 @@ from releases.evaluation.would_block import find_would_block
 from releases.models import ChangeRequest, GateResult, Statement
 from releases.reasons import Effect, Reason
 from releases.reasons.stored import WORDING_VERSION, get_reasons, set_reasons
-from releases.rules.approvals.risk_acceptance import add_reviewers
 from releases.states import ChangeRequestState
 from releases.workflow.contributors import sync_contributors
 
@@ -45,10 +44,7 @@ def store_evaluation(
     _store_dry_run(change_request, evaluation)
     if finds_risks or change_request.state == ChangeRequestState.QUEUED:  # it may be about to start
         change_request.tests = get_test_status(evaluation)
-    if finds_risks:
-        risks = evaluation.find_risks()
-    else:
-        risks = add_reviewers(context, get_reasons(change_request, Effect.RISK), evaluation.count)
+    risks = evaluation.find_risks() if finds_risks else get_reasons(change_request, Effect.RISK)
     _store_reasons(change_request, evaluation, risks)
     change_request.check_again_at = min(
         filter(None, [evaluation.next_check_at, change_request.expires_at])

@@ -22,7 +22,8 @@ def has_outdated_risks(evaluation: ChangeRequestEvaluation) -> bool:
     if is_due or request.blocking_wording != WORDING_VERSION:
         return True
     stored = list_findings(get_reasons(request, Effect.RISK))
-    return bool(evaluation.review.rules) and set(stored) != set(evaluation.findings)
+    # Each decision changes the reviewers of a risk with findings.
+    return bool(stored or (evaluation.review.rules and evaluation.findings))
 
 
 def store_overtaking(change_request: ChangeRequest) -> None:

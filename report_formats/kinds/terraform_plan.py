@@ -6,7 +6,7 @@ counts are read, and the file is not stored.
 
 import re
 from collections import Counter, defaultdict
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import BinaryIO, Final
 
 from common.canonical import Json
@@ -137,6 +137,21 @@ class InfrastructurePlan(Kind):
         return [
             Row(str(address), "destroyed or replaced") for address in as_list(facts["destroyed"])
         ]
+
+    def list_serious_aspects(self, facts: Facts) -> Mapping[str, str]:
+        """Deleting is worse than replacing. Beyond the listed addresses, only the types are known."""
+        addresses = list(map(str, as_list(facts["destroyed"])))
+        actions = ("delete",) if facts["destroys"] == len(addresses) else ("delete", "replace")
+        aspects = {}
+        for name, counts in as_mapping(facts["by_type"]).items():
+            of_type = [address for address in addresses if f".{name}." in f".{address}"]
+            label = (
+                of_type[0] if len(of_type) == 1 else f"resources of the type {name or 'unknown'}"
+            )
+            for action in actions:
+                count = min(int(str(as_mapping(counts)[action])), _MAX_LISTED_ADDRESSES)
+                aspects |= {f"{action} {name} {number}": label for number in range(count)}
+        return aspects
 
     def together(self, reports: Sequence[Parsed]) -> Sequence[Parsed]:
         """Add up the plans, for example those of several root modules."""

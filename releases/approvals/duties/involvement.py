@@ -77,9 +77,13 @@ class ChangeInvolvement(Involvement):
 
     def with_pull_request_authors(self, people: AbstractSet[int], *, cross_review: bool) -> Self:
         """Add authors whom only the Git provider knows, for example because a squash dropped them."""
+        return self.with_authors(
+            people, "worked on a pull request in this release", cross_review=cross_review
+        )
+
+    def with_authors(self, people: AbstractSet[int], how: str, *, cross_review: bool) -> Self:
         added = dict.fromkeys(
-            people - self.direct.keys(),
-            InvolvementDetail("worked on a pull request in this release", Ineligibility.AUTHOR),
+            people - self.direct.keys(), InvolvementDetail(how, Ineligibility.AUTHOR)
         )
         reviewers = self.cross_reviewers.union(added if cross_review else ())
         return replace(self, direct={**self.direct, **added}, cross_reviewers=reviewers)

@@ -70,6 +70,8 @@ def determine_requirement(context: ChangeContext, gates: GateCheck) -> ApprovalR
     if (needs_anyone or _needs_approver_to_return(context)) and not policy.approvals:
         policy = replace(policy, approvals=(_INDEPENDENT_REVIEW,))
     involvement = gates.involvement.including(lifters, _LIFTED_BLOCK)
+    if policy.approvals and context.change_request.state in OPEN_STATES and risks.introduced:
+        involvement = context.people.with_rebuilt_authors(involvement)
     if gates.needs_two_people and _has_one_candidate(context, policy, involvement):
         second = replace(_INDEPENDENT_REVIEW, name="second person")
         policy = replace(policy, approvals=(*policy.approvals, second))

@@ -4,6 +4,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
+from catalog.models import UserKind
 from common.text_lists import join_first
 from releases.approvals.accepted_risks import RiskAcceptance, get_acceptances
 from releases.context.change import ChangeContext
@@ -119,7 +120,8 @@ def add_reviewers(
     acceptances = _get_acceptances(count.valid, risks)
     return [
         replace(
-            risk, reviewers=(*_find_requester(context, risk), *_find_reviewers(risk, acceptances))
+            risk,
+            reviewers=(*_find_requester(context, risk, count), *_find_reviewers(risk, acceptances)),
         )
         if risk.findings
         else risk
@@ -141,8 +143,15 @@ def _find_reviewers(
             yield RiskReviewer(person, Coverage.PARTLY_SEEN)
 
 
-def _find_requester(context: ChangeContext, risk: Reason) -> Iterator[RiskReviewer]:
+def _find_requester(
+    context: ChangeContext, risk: Reason, count: ApprovalCount
+) -> Iterator[RiskReviewer]:
+    """Without approvers, a request from the API covers the risks that were known when it was made."""
     request = context.change_request
-    was_shown = get_ids(risk.findings).issubset(request.shown_findings or ())
-    if was_shown and not needs_approver(risk, context.kind):
+    if needs_approver(risk, context.kind) or request.requested_by.kind == UserKind.SYSTEM:
+        return
+    was_known = all(row.since is None or row.since <= request.requested_at for row in risk.findings)
+    if get_ids(risk.findings).issubset(request.shown_findings or ()):
         yield RiskReviewer(request.requested_by_id, Coverage.SEEN)
+    elif was_known and not count.review.rules:
+        yield RiskReviewer(request.requested_by_id, Coverage.COVERED)

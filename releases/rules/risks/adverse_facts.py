@@ -11,7 +11,6 @@ from releases.gates.limits import EXPLOITED, reads_any
 from releases.models import Evidence
 from releases.reasons import Reason, Risk
 from releases.reasons.findings import RiskFinding
-from releases.reasons.reason import list_findings
 from releases.rules.failed_reports import Replacement, check_successors
 from releases.rules.gates.gate_finding import GateFinding
 from releases.rules.risks.report_findings import identify_adverse_fact
@@ -32,13 +31,13 @@ def find_adverse_facts(context: ChangeContext, gates: Sequence[GateFinding]) -> 
     risks = [
         risk for row in context.reports.adverse for risk in _find_in_subject(context, gates, row)
     ]
-    risks.sort(key=lambda risk: (not risk.is_serious, not risk.findings))
-    yield from risks[:MAX_LISTED]
-    if others := risks[MAX_LISTED:]:
-        more = Risk.ADVERSE_FACT(
+    risks.sort(key=lambda risk: not risk.is_serious)
+    listed = max(MAX_LISTED, sum(risk.is_serious for risk in risks))
+    yield from risks[:listed]
+    if others := risks[listed:]:
+        yield Risk.ADVERSE_FACT(
             "{count} more {count:plural report has,reports have} problems.", count=len(others)
         ).with_link("#cr-reports", "View reports")
-        yield more.serious(list_findings(others), when=others[0].is_serious)
 
 
 def _find_in_subject(

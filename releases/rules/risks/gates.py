@@ -7,6 +7,7 @@ from itertools import islice
 from typing import Final
 
 from catalog.models import ArtifactKind, ArtifactVersion
+from common.text_lists import join_first
 from releases.context.change import ChangeContext
 from releases.context.reports import FAILED_OUTCOMES
 from releases.gates.comparison import format_decimal
@@ -18,7 +19,7 @@ from releases.reasons.reason import list_findings
 from releases.rules.failed_reports import FailedReport, find_failed_reports
 from releases.rules.gates.gate_finding import KNOWN_AUTHORS_GATE, GateFinding
 from releases.rules.gates.manifest_gates import reads_manifest_diff
-from releases.rules.risks.report_findings import identify_failures
+from releases.rules.risks.report_findings import get_scope, identify_failures, identify_flaws
 from releases.rules.risks.tolerance import find_tolerating_gates
 from releases.states import GateVerdict
 from report_formats.discovery import get_evidence_kind
@@ -43,7 +44,7 @@ def find_unblocked_failures(
         is_deployed = report.artifact_version_id in context.applied_ids.values()
         risk = Risk.FAILED_REPORT(
             "{detail}",
-            detail=failure.message,
+            detail=failure.message if failure.is_own else failure.message + _name_flaws(report),
             report=report.pk,
             is_deployed=is_deployed,
             is_summary=is_named,
@@ -59,6 +60,12 @@ def find_unblocked_failures(
         yield more.with_link("#cr-reports", "View reports").serious(findings, when=bool(findings))
 
 
+def _name_flaws(report: Evidence) -> str:
+    """No other risk names those of an earlier build or a replaced scan."""
+    names = list(dict.fromkeys(finding.label for _, finding in identify_flaws(report)))
+    return f" Findings: {join_first(names, 5)}." if names else ""
+
+
 def _find_undecided(context: ChangeContext, failure: FailedReport) -> list[RiskFinding]:
     """Return the failures that no gate has decided, and that the deployed content does not have."""
     if not (context.changed and failure.still_counts(unless=())) or _is_decided(context, failure):
@@ -66,7 +73,7 @@ def _find_undecided(context: ChangeContext, failure: FailedReport) -> list[RiskF
     running = {
         finding
         for report in context.exposure.deployed_reports
-        if report.kind == failure.report.kind and report.outcome in FAILED_OUTCOMES
+        if get_scope(report) == get_scope(failure.report) and report.outcome in FAILED_OUTCOMES
         for finding in identify_failures(report)
     }
     # An item's own scan names its vulnerabilities in other risks.

@@ -8,21 +8,18 @@ from common.text_lists import join_first
 from releases.context.change import ChangeContext
 from releases.context.exposure import KnownVulnerability
 from releases.context.reports import SEVERE
-from releases.evidence.current_reports import get_effective_results
 from releases.gates.limits import tolerates_vulnerability
-from releases.models import Evidence
 from releases.reasons import Reason, Risk
 from releases.reasons.findings import RiskFinding
 from releases.rules.gates.gate_finding import GateFinding
+from releases.rules.risks.report_findings import get_scope, identify_flaws
 from releases.rules.risks.tolerance import (
     find_readers,
     find_tolerated_findings,
     find_tolerating_gates,
     find_undecided,
 )
-from releases.rules.vulnerabilities import VulnerabilityRow, VulnerabilitySummary, get_match_key
-from report_formats.discovery import get_evidence_kind
-from report_formats.kind import ScanFinding
+from releases.rules.vulnerabilities import VulnerabilityRow, VulnerabilitySummary
 
 _MAX_NAMED: Final = 5
 
@@ -105,7 +102,9 @@ def _find_in_reports(
 ) -> dict[tuple[str, str], list[RiskFinding]]:
     """Return the new findings that no gate tolerates, by artifact name and ID."""
     running = {
-        finding for row in context.exposure.deployed_reports for _, finding in _identify(row)
+        (get_scope(row), finding)
+        for row in context.exposure.deployed_reports
+        for _, finding in identify_flaws(row)
     }
     found = defaultdict(list)
     for version, _, reports in context.reports.adverse:
@@ -113,23 +112,10 @@ def _find_in_reports(
             continue
         for report in (row for row in reports if not row.replaced_by_id):
             readers = find_tolerating_gates(context, find_readers(gates, report.pk))
-            for flaw, finding in _identify(report):
+            for flaw, finding in identify_flaws(report):
                 if not (
-                    finding in running or tolerates_vulnerability(readers, flaw.id, flaw.severity)
+                    (get_scope(report), finding) in running
+                    or tolerates_vulnerability(readers, flaw.id, flaw.severity)
                 ):
                     found[version.artifact.name, flaw.id].append(finding)
     return found
-
-
-def _identify(report: Evidence) -> Iterator[tuple[ScanFinding, RiskFinding]]:
-    """Line numbers shift, so a rule's hits in one file are counted."""
-    kind, facts = get_evidence_kind(report.kind), get_effective_results(report).facts
-    if not (kind.names_flaws and report.artifact_version and "findings" in facts):
-        return
-    counts = Counter[tuple[str, str]]()
-    for flaw in (row for row in kind.flaws(facts) if row.severity in SEVERE):
-        key = get_match_key(flaw)
-        counts[key] += 1
-        for level in sorted({flaw.severity, "high"}):
-            identity = (report.artifact_version.artifact_id, key, counts[key], level)
-            yield flaw, RiskFinding.of(*identity, label=" in ".join(key), since=report.added_at)

@@ -88,14 +88,14 @@ def test_only_a_rerun_in_ci_ends_the_failure(project):
 
 @pytest.mark.parametrize("is_protected", [True, False])
 @pytest.mark.parametrize("fields", [{}, {"kind": "emergency", "incident": "INC-1"}])
-def test_unread_failure_ends_approval_free_paths_if_protected(project, fields, is_protected):
+def test_unread_failure_ends_approval_free_paths(project, fields, is_protected):
     project.world.deployed(project.request(project.build()))
     project.activate(**APPROVAL_FREE)
     if is_protected:
         project.protect()
     assert project.request(project.build(), **fields).state == "queued"
-    expected = "awaiting_approval" if is_protected else "queued"
-    assert project.request(project.build(report=FAILED), **fields).state == expected
+    assert project.request(project.build(report=FAILED), **fields).state == "awaiting_approval"
+    expected = "queued" if fields and not is_protected else "awaiting_approval"
     later = project.request(project.build(), **fields)
     project.upload(later.release, FAILED)
     assert project.get(later)["state"] == expected

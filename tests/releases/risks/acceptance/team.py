@@ -21,7 +21,11 @@ HARMLESS = "pkg:maven/org.example/harmless@1.0.0"
 
 def plan(*deleted, actions=("delete",)):
     changes = [
-        {"address": address, "change": {"actions": actions if address in deleted else ["no-op"]}}
+        {
+            "address": address,
+            "type": address.partition(".")[0],
+            "change": {"actions": actions if address in deleted else ["no-op"]},
+        }
         for address in dict.fromkeys([DATABASE, CACHE, *deleted])
     ]
     return {"format_version": "1.2", "resource_changes": changes}

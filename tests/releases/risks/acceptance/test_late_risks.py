@@ -1,9 +1,12 @@
 """A serious risk that no approval covers waits for one approver to accept it."""
 
+from contextlib import suppress
+
 import pytest
 from django.core import mail
 
 from catalog.errors import NotPermitted
+from releases.actions.add_quarantine import add_quarantine
 from releases.actions.comment import add_comment
 from releases.clearance import check_clearance
 from releases.errors import AlreadyDecided, NotAnApprover, SelfApproval
@@ -14,6 +17,7 @@ from tests.releases.approvals.duties.helpers import delegate
 from tests.releases.risks.acceptance.team import CACHE, DATABASE, MALWARE, plan
 from tests.support.api_clients import create_api_client
 
+ALARMS = [f"aws_cloudwatch_metric_alarm.a{number}" for number in range(100)]
 TWO = [{"name": "engineering", "roles": ["developer"], "required": 2}]
 
 
@@ -59,6 +63,9 @@ def test_late_plan_waits_for_one_approver_and_keeps_the_approvals(make_team, acc
         (plan(DATABASE, CACHE), plan(CACHE), False),
         (plan(CACHE), plan(DATABASE), True),
         (plan(*map(str, range(101))), plan(*map(str, range(102))), True),
+        (plan(*ALARMS, "aws_sqs_queue.old"), plan(*ALARMS, "aws_s3_bucket.data"), True),
+        (plan(DATABASE, actions=["delete", "create"]), plan(DATABASE), True),
+        (plan(DATABASE), plan(DATABASE, actions=["delete", "create"]), False),
         (trivy("CVE-2026-1", "CVE-2026-2"), trivy("CVE-2026-2", "CVE-2026-1"), False),
         (trivy("CVE-2026-1"), trivy("CVE-2026-1", severity="HIGH"), False),
         (trivy("CVE-2026-1", severity="HIGH"), trivy("CVE-2026-1"), True),
@@ -207,3 +214,30 @@ def test_new_advisory_stops_an_approved_request(team, mirror):
     team.publish_advisories(mirror, LOG4SHELL)
     assert not team.starts(request)
     assert LOG4SHELL in team.get_risk(request, "known_exploited")["message"]
+
+
+def test_page_names_every_resource_that_an_approval_accepts(team):
+    request = team.submit(plan(*ALARMS[:9], "aws_s3_bucket.data"))
+    assert "aws_s3_bucket.data" in team.read(request, team.ann)
+
+
+def test_inherited_scan_and_its_rerun_are_one_risk(team):
+    team.submit(trivy(LOG4SHELL))
+    request = team.request(team.rebuild(team.version))
+    assert LOG4SHELL in team.get_risk(request, "failed_report")["message"]
+    team.review(request, team.ann)
+    team.report(trivy(LOG4SHELL))
+    assert team.starts(request)
+
+
+@pytest.mark.parametrize("is_late", [False, True])
+def test_author_does_not_accept_the_risk_of_a_rebuilt_running_commit_alone(make_team, is_late):
+    team = make_team(2)
+    request = team.request(team.rebuild(team.running))
+    if is_late:
+        team.approve(request, team.ben)
+    add_quarantine(team.first.release, reason="A backdoor.", by=team.ann)
+    with suppress(AlreadyDecided):
+        team.approve(team.refresh(request), team.ben)
+    assert not team.starts(request)
+    assert team.review(request, team.ann) == "queued"

@@ -88,3 +88,11 @@ def test_running_deployment_is_not_interrupted(make_team, options):
     team.report(plan(DATABASE))
     team.report(trivy(LOG4SHELL))
     assert check_clearance(team.refresh(request)).granted
+
+
+def test_rollback_from_the_api_names_its_requester(make_team):
+    team = make_team(rollback=FREE, deployed=[trivy(LOG4SHELL)])
+    request = team.ship(request_recovery(team, "rollback"))
+    assert team.get_risk(request, "vulnerability")["reviewers"] == [
+        {"username": "ben", "coverage": "covered"}
+    ]
