@@ -1,6 +1,7 @@
 """Roll an environment back to a state that ran there. The current policy applies."""
 
 from collections.abc import Collection, Sequence
+from typing import Final
 
 from catalog.errors import AlreadyExists, InvalidInput, InvalidState
 from catalog.models import Artifact, Environment, User
@@ -13,8 +14,13 @@ from releases.history.rollback_planner import find_next_to_undo, plan_rollback
 from releases.history.rollback_plans import RollbackPlan, is_state_quarantined
 from releases.history.timeline import State
 from releases.models import ChangeKind, ChangeRequest, Pin, Release
+from releases.reasons import Risk
 from releases.reasons.reason import list_finding_ids
-from releases.simulation.dry_run import find_rollback_risks
+from releases.rules.risks.classification import EXPECTED_IN_ROLLBACK
+from releases.simulation.dry_run import simulate_rollback
+
+SHOWN_WITH_PLAN: Final = (*EXPECTED_IN_ROLLBACK, Risk.GUARDED_PATHS, Risk.ROLLED_BACK_STATE)
+"""The risks that the dialog's description of a plan includes."""
 
 
 def get_active_pin(environment: Environment) -> Pin | None:
@@ -161,11 +167,17 @@ def roll_back(
 def _check_risks_were_shown(
     plan: RollbackPlan, environment: Environment, shown: Collection[str], *, by: User
 ) -> list[str]:
-    """Return the IDs of the plan's findings."""
-    ids = list_finding_ids(find_rollback_risks(plan, environment, by=by))
-    if not set(ids).issubset(shown):
-        raise InvalidState("The rollback has a new serious risk. Select Roll back to review it.")
-    return ids
+    """Return the IDs of the findings that the user saw. An approver, if there is one, sees the others."""
+    evaluation = simulate_rollback(plan, environment, by=by)
+    risks = evaluation.requirement.risks.introduced
+    ids = set(list_finding_ids(risks))
+    seen = ids & {*shown, *list_finding_ids(row for row in risks if row.code in SHOWN_WITH_PLAN)}
+    policy = evaluation.context.effective.policy
+    if seen != ids and policy and policy.approvals and not evaluation.review.rules:
+        raise InvalidInput.for_field(
+            "risks", "The rollback has a new serious risk. Review it, and select Roll back again."
+        )
+    return sorted(seen)
 
 
 def _check_not_restored(plan: RollbackPlan) -> None:

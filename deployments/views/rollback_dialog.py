@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 from catalog.errors import DomainError
 from catalog.models import Environment, User
 from common.text_lists import join_first
-from deployments.live_state.rollback import plan_named_rollback
+from deployments.live_state.rollback import SHOWN_WITH_PLAN, plan_named_rollback
 from releases.forms.shown_risks import format_shown_findings
 from releases.history import DeployedChange, DeploymentHistory
 from releases.history.restorations import Restoration
@@ -19,13 +19,12 @@ from releases.history.timeline import VALUES, State
 from releases.models import AttemptOutcome, ChangeKind
 from releases.policy.baselines.effective import EffectivePolicy
 from releases.policy.guarded_paths import find_rollback_warnings
-from releases.reasons import Reason, Risk
+from releases.reasons import Reason
 from releases.reasons.reason import list_finding_ids
-from releases.rules.risks.classification import EXPECTED_IN_ROLLBACK, needs_approver
-from releases.simulation.dry_run import find_rollback_risks
+from releases.rules.risks.classification import needs_approver
+from releases.simulation.dry_run import simulate_rollback
 
 MAX_CHOICES: Final = 10
-_SHOWN_WITH_PLAN: Final = (*EXPECTED_IN_ROLLBACK, Risk.GUARDED_PATHS, Risk.ROLLED_BACK_STATE)
 
 
 class StateChoice(NamedTuple):
@@ -82,11 +81,13 @@ def build_rollback_dialog(
 
 def build_dialog_risks(plan: RollbackPlan, environment: Environment, user: User) -> DialogRisks:
     """This evaluates the rollback, so the page does it only when the dialog is open."""
-    risks = find_rollback_risks(plan, environment, by=user)
+    risks = [
+        row for row in simulate_rollback(plan, environment, by=user).find_risks() if row.findings
+    ]
     rows = [
         (risk, needs_approver(risk, ChangeKind.ROLLBACK))
         for risk in risks
-        if risk.code not in _SHOWN_WITH_PLAN
+        if risk.code not in SHOWN_WITH_PLAN
     ]
     return DialogRisks(rows, format_shown_findings(list_finding_ids(risks)))
 

@@ -16,7 +16,6 @@ from releases.history.model_additions import find_additions
 from releases.history.rollback_planner import plan_rollback
 from releases.history.rollback_plans import RollbackPlan
 from releases.models import ChangeKind, ChangeRequest, HelmValues, Release, ReleaseItem
-from releases.reasons import Reason
 from releases.states import ChangeRequestState
 
 _UNSAVED_PK = 0
@@ -68,12 +67,14 @@ def simulate_change_request(
     return evaluate(context)
 
 
-def find_rollback_risks(plan: RollbackPlan, environment: Environment, *, by: User) -> list[Reason]:
-    """Return the serious risks that a request for the plan would introduce, before its dry run."""
+def simulate_rollback(
+    plan: RollbackPlan, environment: Environment, *, by: User
+) -> ChangeRequestEvaluation:
+    """Evaluate a request for the plan, without the target's dry run."""
     release, items = _build_rollback_release(plan, environment, by=by)
     context = _build_context(release, items, environment, kind=ChangeKind.ROLLBACK, by=by)
     _apply_plan(context, plan)
-    return [risk for risk in evaluate(context).find_risks() if risk.findings]
+    return evaluate(context)
 
 
 def _build_rollback_release(

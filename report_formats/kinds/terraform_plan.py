@@ -142,7 +142,7 @@ class InfrastructurePlan(Kind):
         """Deleting is worse than replacing. Beyond the listed addresses, only the types are known."""
         addresses = list(map(str, as_list(facts["destroyed"])))
         actions = ("delete",) if facts["destroys"] == len(addresses) else ("delete", "replace")
-        aspects = {}
+        aspects: dict[str, str] = {}
         for name, counts in as_mapping(facts["by_type"]).items():
             of_type = [address for address in addresses if f".{name}." in f".{address}"]
             label = (

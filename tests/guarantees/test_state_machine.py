@@ -17,7 +17,7 @@ from tests.guarantees.run import run_machine
 
 RUNS = int(os.environ.get("SOAK_RUNS", "4"))
 """By default, the fewest runs that exercise all features with the default seed."""
-SEED = int(os.environ.get("SOAK_SEED", "1"))
+SEED = int(os.environ.get("SOAK_SEED", "3"))
 FEATURES = {
     "promotion", "emergency", "rollback", "standard", "waived", "overridden", "delegated", "automatic",
     "baseline", "protected", "query_ci_gate", "start_worker", "second approver", "auto-promoted",

@@ -109,7 +109,7 @@ class Risk(ReasonCode):
         "open_objection",
         "Someone requested changes, here or in an earlier request.",
         Actor.REQUESTER,
-        "Address the comment, and ask its author to reply.",
+        "Address the comment, and ask its author to answer it with “In reply to”.",
     )
     OPEN_QUESTION = (
         "open_question",

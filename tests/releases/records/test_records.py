@@ -8,6 +8,7 @@ from catalog.actions.confirm_erasure import confirm_erasure
 from catalog.actions.erase_user import erase_user
 from catalog.actions.request_erasure import request_erasure
 from catalog.actions.set_global_permissions import set_global_permissions
+from deployments.runner.deploy import run_deployment
 from releases.actions.reject import reject
 from releases.actions.withdraw import withdraw
 from releases.models import ChangeRecord, ChangeRequest, GateResult, RecordCorrection
@@ -57,6 +58,8 @@ def test_report_that_arrives_just_before_the_start_is_recorded():
     request = team.request(version)
     team.approve(request, team.cai)
     team.upload(version, FAILED)
+    run_deployment(request.number, worker="celery@one")
+    assert team.approve(request, team.cai) == "queued"
 
     record = team.ship(request).record
 

@@ -96,3 +96,21 @@ def test_rollback_from_the_api_names_its_requester(make_team):
     assert team.get_risk(request, "vulnerability")["reviewers"] == [
         {"username": "ben", "coverage": "covered"}
     ]
+
+
+@pytest.mark.parametrize(
+    ("options", "is_submitted"),
+    [
+        ({"rollback": FREE, "deployed": [trivy(LOG4SHELL)]}, False),
+        ({"rollback": FREE}, True),
+        ({"deployed": [trivy(LOG4SHELL)]}, True),
+    ],
+)
+def test_dialog_that_has_not_loaded_its_risks_accepts_none(make_team, options, is_submitted):
+    team = make_team(**options)
+    team.ship(team.submit())
+    browser = team.browser(team.ann)
+    form = read_hidden_fields(browser.get(ENVIRONMENT).text) | {"reason": "Errors."}
+    response = browser.post(f"{ENVIRONMENT}rollback/", form)
+    assert team.production.change_requests.filter(kind="rollback").exists() == is_submitted
+    assert is_submitted or (LOG4SHELL in response.text and "Errors." in response.text)
