@@ -6,8 +6,11 @@ Only stored advisories are read, so an unavailable feed delays nothing.
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import chain
 
+from django.db.models import Q
+
 from catalog.models import ArtifactVersion
-from deployments.advisories.models import FeedSettings
+from deployments.advisories.ecosystems import find_scope
+from deployments.advisories.models import Feed, FeedSettings
 from deployments.inventory.acceptances import FindingIndex, load_acceptances
 from deployments.inventory.assessment import Assessment, Assessor
 from deployments.inventory.feed_matches import load_matches
@@ -17,12 +20,13 @@ from deployments.inventory.findings import (
     load_statements,
     load_waivers,
 )
-from deployments.inventory.running import Location, RunningArtifact, attach_reports
+from deployments.inventory.running import Location, Report, RunningArtifact, attach_reports
 from deployments.inventory.unmatched_reports import preview_matches
 from releases.context.change import ChangeContext
 from releases.context.exposure import KnownVulnerability
 from releases.context.reports import SEVERE
-from releases.models import Evidence
+from releases.models import Evidence, ReportComponent
+from releases.models.evidence import is_about_content
 from releases.models.inventory import Package
 
 _Items = Mapping[ArtifactVersion, RunningArtifact]
@@ -30,6 +34,17 @@ _Items = Mapping[ArtifactVersion, RunningArtifact]
 
 def uses_feeds() -> bool:
     return FeedSettings.load().enabled
+
+
+def find_missing_feeds(context: ChangeContext) -> list[str]:
+    about = Q(is_about_content([row.pk for row in context.changed])) | Q(release=context.release.pk)
+    sboms = list(Evidence.objects.current().filter(about, kind="sbom").values_list("pk", flat=True))
+    components = ReportComponent.objects.filter(evidence__in=sboms, is_canonical=True)
+    kinds = components.order_by().values_list("package__ecosystem", "distribution").distinct()
+    needed = {scope.feed for row in kinds if (scope := find_scope(*row))}
+    return sorted(
+        needed.difference(Feed.objects.exclude(synced_at=None).values_list("name", flat=True))
+    )
 
 
 def find(context: ChangeContext) -> list[KnownVulnerability]:
@@ -66,7 +81,27 @@ def _load_items(context: ChangeContext) -> tuple[_Items, _Items]:
         claims = _find_claims(context, chain(requested.values(), *rebuilt.values()), "sbom")
         for version, item in requested.items():
             _inherit_sboms(item, rebuilt[version], claims)
+    for report in context.exposure.replaced_sboms:
+        _restore_sbom(requested, report)
     return requested, deployed
+
+
+def _restore_sbom(items: _Items, sbom: Evidence) -> None:
+    """A person's upload does not end what CI has reported."""
+    subject = sbom.artifact_version
+    fields = (
+        sbom.pk,
+        sbom.kind,
+        sbom.name,
+        sbom.named_by,
+        sbom.added_at,
+        sbom.valid_until,
+        sbom.outcome,
+    )
+    report = Report(*fields, is_complete=True, is_about_release=subject is None)
+    for version, item in items.items():
+        if subject is None or subject.artifact_id == version.artifact_id:
+            item.reports = [*item.reports, report]
 
 
 def _build_item(

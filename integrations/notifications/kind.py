@@ -219,7 +219,8 @@ def explain_reasons(reasons: Sequence[Reason]) -> str:
 def _list_unexpected_risks(request: ChangeRequest) -> list[Reason]:
     is_rollback = request.kind == ChangeKind.ROLLBACK
     expected = EXPECTED_IN_ROLLBACK if is_rollback else ()
-    return [risk for risk in get_reasons(request, Effect.RISK) if risk.code not in expected]
+    risks = [risk for risk in get_reasons(request, Effect.RISK) if risk.code not in expected]
+    return sorted(risks, key=lambda risk: (not risk.findings, bool(risk.reviewers)))
 
 
 def _list_review_facts(request: ChangeRequest) -> Iterator[tuple[str, str]]:

@@ -67,8 +67,15 @@ class ExposureFacts(FactGroup):
         return RELEASE_VULNERABILITIES.load().uses_feeds()
 
     @fact
+    def missing_feeds(self) -> list[str]:
+        """The feeds that the SBOMs need, and that were never downloaded."""
+        if not (self._change.reports.count("sbom") and self.uses_feeds):
+            return []
+        return RELEASE_VULNERABILITIES.load().find_missing_feeds(self._change)
+
+    @fact
     def replaced_sboms(self) -> list[Evidence]:
-        """The manual SBOMs of changed content that have taken the place of one from CI."""
+        """The SBOMs from CI about changed content in whose place there is a manual one."""
         change = self._change
         count = change.reports.count("sbom")
         inherited = [] if count else list(chain(*change.past.other_builds.values()))
@@ -76,11 +83,18 @@ class ExposureFacts(FactGroup):
             return []
         ids = [row.pk for row in (*change.changed, *inherited)]
         about = Q(is_about_content(ids)) | Q(release=change.release.pk)
-        rows = Evidence.objects.filter(about, kind="sbom").select_related("artifact_version")
+        rows = Evidence.objects.filter(about, kind="sbom").select_related(
+            "artifact_version", "replaced_by"
+        )
         by_id = {row.pk: row for row in rows}
         manual = change.people.get_uploaders(by_id.values())
-        successors = {_get_current(row, by_id) for row in by_id.values() if row.pk not in manual}
-        return sorted((row for row in successors if row.pk in manual), key=lambda row: row.pk)
+        return [
+            row
+            for pk, row in sorted(by_id.items())
+            if pk not in manual
+            and row.replaced_by_id in manual
+            and _get_current(row, by_id).pk in manual
+        ]
 
     @fact
     def deployed_release_ids(self) -> dict[int, int]:

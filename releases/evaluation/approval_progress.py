@@ -24,7 +24,9 @@ def serialize_rule_progress(evaluation: ChangeRequestEvaluation) -> list[dict[st
     }
     approver_ids = {approval.person_id for approval in evaluation.approvals}
     people = evaluation.approvers.people
-    excluded = get_exclusions(evaluation.approvers, evaluation.review)
+    excluded = get_exclusions(
+        evaluation.approvers, evaluation.review, evaluation.unaccepted.needed_people
+    )
     rules, unreviewed = [], evaluation.review.get_unreviewed_authors()
     for progress in evaluation.quorum.rules:
         holders = sorted(

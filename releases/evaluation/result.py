@@ -146,7 +146,11 @@ class ChangeRequestEvaluation:
             *(find_missing_approvals(approvers, self.review) if approvers else ()),
             *explain_unaccepted_risks(self.unaccepted, self.count),
             *self.requirement.reasons,
-            *(find_ineligible_users(approvers, self.review) if approvers else ()),
+            *(
+                find_ineligible_users(approvers, self.review, self.unaccepted.needed_people)
+                if approvers
+                else ()
+            ),
             *self.start.waits,
             *find_notices(self.context, self.policy, self.count),
         ]

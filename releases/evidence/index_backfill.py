@@ -11,7 +11,7 @@ from django.db import transaction
 from django.db.models import Exists, OuterRef, Q
 
 from releases.errors import EvidenceLost
-from releases.evidence.indexing import index_report, remove_from_index
+from releases.evidence.indexing import find_obsolete_reports, index_report, remove_from_index
 from releases.evidence.package_identity import DISTRIBUTION_TYPES, SOURCE_TYPES
 from releases.evidence.stored_reports import parse_stored_report
 from releases.models import Evidence, IndexedReport, ReportComponent
@@ -29,11 +29,8 @@ _FORMAT_WITH_SOURCES: Final = 2
 def backfill_index(*, seconds: float = 10) -> int:
     """Index current reports, newest first, for about this long. Return how many were indexed."""
     deadline = time.monotonic() + seconds
-    replaced = IndexedReport.objects.exclude(evidence__replaced_by=None).values_list(
-        "pk", flat=True
-    )
     with transaction.atomic():
-        remove_from_index(list(replaced[:100]))
+        remove_from_index(list(find_obsolete_reports()[:100]))
     is_indexed = Exists(
         IndexedReport.objects.filter(evidence=OuterRef("pk"), format__gte=INDEX_FORMAT)
     )

@@ -4,6 +4,9 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Any
 
+from django.db.models import QuerySet
+
+from catalog.models import UserKind
 from common.db.bulk import hash_to_id, insert_rows
 from releases.evidence.package_identity import (
     PackageIdentity,
@@ -67,6 +70,16 @@ def index_report(evidence: Evidence, inventory: Inventory, *, is_complete: bool 
     insert_rows(ReportComponent, _iter_components(evidence, identities.values(), ids))
     insert_rows(ReportFinding, findings)
     IndexedReport.objects.create(evidence=evidence, is_complete=is_complete, format=INDEX_FORMAT)
+
+
+def find_obsolete_reports() -> QuerySet[IndexedReport, int]:
+    """Select the IDs of replaced reports. An SBOM from CI that a person replaced still shows its risks."""
+    replaced = IndexedReport.objects.exclude(evidence__replaced_by=None).exclude(
+        evidence__kind="sbom",
+        evidence__added_by__kind=UserKind.SERVICE,
+        evidence__replaced_by__added_by__kind=UserKind.PERSON,
+    )
+    return replaced.values_list("pk", flat=True)
 
 
 def remove_from_index(evidence_ids: Collection[int]) -> None:

@@ -14,7 +14,7 @@ from releases.audit_events import ReleaseEvent
 from releases.changes.queue import enqueue_version_recheck
 from releases.changes.reevaluation import mark_for_evaluation
 from releases.contents.same_releases import find_same_releases
-from releases.evidence.indexing import index_report, remove_from_index
+from releases.evidence.indexing import find_obsolete_reports, index_report, remove_from_index
 from releases.evidence.monitoring import is_monitoring_report
 from releases.evidence.replacement import SINGLE_UPLOAD, UploadMetadata, replace_earlier_reports
 from releases.models import Evidence, Release, ReleaseItem, ReportNameSource
@@ -44,7 +44,7 @@ def record_evidence(
     replaced = [report.pk for report in replace_earlier_reports(evidence, parsed, upload)]
     if evidence.kind in INDEXED_KINDS:
         index_report(evidence, parsed.inventory)
-        remove_from_index(replaced)
+        remove_from_index(list(find_obsolete_reports().filter(pk__in=replaced)))
     signers = [signature["trust"] for signature in evidence.signatures]
     signed: dict[str, Any] = {"signed_by": signers} if signers else {}
     record(

@@ -7,6 +7,7 @@ counts are read, and the file is not stored.
 import re
 from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence
+from hashlib import sha256
 from typing import BinaryIO, Final
 
 from common.canonical import Json
@@ -66,6 +67,7 @@ class InfrastructurePlan(Kind):
         "destroys": "sum of delete and replace",
         "by_type": "the same counts by resource type",
         "destroyed": "addresses of the first 100 resources to destroy or replace",
+        "destroyed_digest": "if there are more, a digest of all their addresses",
         "drift": "number of resources changed outside Terraform",
         "checks_failed": "number of failed checks",
         "actions": "number of actions to invoke",
@@ -89,7 +91,7 @@ class InfrastructurePlan(Kind):
     )
     added_later = {"actions": 0}
     first_facts = ("destroys", *_ACTIONS)
-    facts_for_rules = ("by_type",)
+    facts_for_rules = ("by_type", "destroyed_digest")
     columns = ("Resource", "Change")
     adverse_facts = (
         AdverseFact(
@@ -139,18 +141,18 @@ class InfrastructurePlan(Kind):
         ]
 
     def list_serious_aspects(self, facts: Facts) -> Mapping[str, str]:
-        """Deleting is worse than replacing. Beyond the listed addresses, only the types are known."""
+        """Deleting is worse than replacing, and a long plan can change beyond its listed addresses."""
         addresses = list(map(str, as_list(facts["destroyed"])))
-        actions = ("delete",) if facts["destroys"] == len(addresses) else ("delete", "replace")
         aspects: dict[str, str] = {}
         for name, counts in as_mapping(facts["by_type"]).items():
             of_type = [address for address in addresses if f".{name}." in f".{address}"]
             label = (
                 of_type[0] if len(of_type) == 1 else f"resources of the type {name or 'unknown'}"
             )
-            for action in actions:
-                count = min(int(str(as_mapping(counts)[action])), _MAX_LISTED_ADDRESSES)
-                aspects |= {f"{action} {name} {number}": label for number in range(count)}
+            count = min(int(str(as_mapping(counts)["delete"])), _MAX_LISTED_ADDRESSES)
+            aspects |= {f"delete {name} {number}": label for number in range(count)}
+        if digest := facts.get("destroyed_digest"):
+            aspects[str(digest)] = f"resources beyond the first {_MAX_LISTED_ADDRESSES}"
         return aspects
 
     def together(self, reports: Sequence[Parsed]) -> Sequence[Parsed]:
@@ -168,9 +170,14 @@ class InfrastructurePlan(Kind):
             ]
             by_type[name] = sum_facts(type_reports, _ACTIONS)
         facts["by_type"] = by_type
-        facts["destroyed"] = [
-            address for report in reports for address in as_list(report.facts["destroyed"])
-        ][:_MAX_LISTED_ADDRESSES]
+        destroyed = [
+            str(address) for report in reports for address in as_list(report.facts["destroyed"])
+        ]
+        digests = [
+            str(digest) for report in reports if (digest := report.facts.get("destroyed_digest"))
+        ]
+        facts["destroyed"] = [*destroyed[:_MAX_LISTED_ADDRESSES]]
+        facts |= _digest_long_list([*destroyed, *digests])
         facts["changes"] = any(report.facts["changes"] for report in reports)
         return [
             Parsed(
@@ -207,11 +214,18 @@ def _build_facts(plan: Facts, changes: Sequence[Facts]) -> dict[str, Json]:
             name: {action: by_type[name][action] for action in _ACTIONS} for name in top_types
         },
         "destroyed": [truncate_line(entry, 300) for entry in destroyed[:_MAX_LISTED_ADDRESSES]],
+        **_digest_long_list(destroyed),
         "drift": len(as_list(plan.get("resource_drift"))),
         "checks_failed": sum(check in {"fail", "error"} for check in checks),
         "actions": actions,
         "changes": counts.total() + actions > 0,
     }
+
+
+def _digest_long_list(entries: Sequence[str]) -> dict[str, Json]:
+    if len(entries) <= _MAX_LISTED_ADDRESSES:
+        return {}
+    return {"destroyed_digest": sha256(ascii(sorted(entries)).encode()).hexdigest()}
 
 
 def _classify_actions(actions: tuple[str, ...]) -> tuple[str, ...]:

@@ -68,6 +68,12 @@ class Risk(ReasonCode):
         "An advisory feed lists a vulnerability in a package as known exploited.",
         *_READ_SCANS,
     )
+    MISSING_FEED = (
+        "missing_feed",
+        "An SBOM needs an advisory feed that has not been downloaded yet.",
+        Actor.ADMINISTRATOR,
+        "If this lasts, check the advisory feeds for an error.",
+    )
     REPLACED_SBOM = (
         "replaced_sbom",
         "A person replaced an SBOM from CI, so the advisory feeds may miss packages.",
@@ -109,7 +115,7 @@ class Risk(ReasonCode):
         "open_objection",
         "Someone requested changes, here or in an earlier request.",
         Actor.REQUESTER,
-        "Address the comment, and ask its author to answer it with “In reply to”.",
+        "Address the comment, and ask its author to resolve it.",
     )
     OPEN_QUESTION = (
         "open_question",

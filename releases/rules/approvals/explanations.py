@@ -1,6 +1,7 @@
 """The approvals that a change request still lacks, and who cannot give them."""
 
 from collections.abc import Iterator
+from collections.abc import Set as AbstractSet
 from typing import Final
 
 from catalog.access.involvement import InvolvementDetail
@@ -15,9 +16,18 @@ COUNTED_ONCE: Final = InvolvementDetail(
 )
 
 
-def get_exclusions(approvers: EligibleApprovers, review: ReviewProgress) -> dict[int, str]:
-    """Return user ID → why they cannot approve, as a phrase that completes "you …"."""
-    return {**dict.fromkeys(review.get_counted_once(), COUNTED_ONCE), **approvers.excluded}
+def get_exclusions(
+    approvers: EligibleApprovers, review: ReviewProgress, acceptors: AbstractSet[int]
+) -> dict[int, str]:
+    """Return user ID → why they cannot approve, as a phrase that completes "you …".
+
+    Args:
+        acceptors: those who can accept a risk, as an approver's delegate can.
+    """
+    return {
+        **dict.fromkeys(review.get_counted_once() - acceptors, COUNTED_ONCE),
+        **approvers.excluded,
+    }
 
 
 def find_missing_approvals(
@@ -43,10 +53,12 @@ def find_missing_approvals(
             ).with_users(approvers.get_names(needed & rule.eligible))
 
 
-def find_ineligible_users(approvers: EligibleApprovers, review: ReviewProgress) -> Iterator[Reason]:
+def find_ineligible_users(
+    approvers: EligibleApprovers, review: ReviewProgress, acceptors: AbstractSet[int]
+) -> Iterator[Reason]:
     """Yield the users whom a rule includes, but who cannot approve."""
     members = {pk for rule in review.rules for pk in approvers.holders[rule.name]}
-    for pk, why in sorted(get_exclusions(approvers, review).items()):
+    for pk, why in sorted(get_exclusions(approvers, review, acceptors).items()):
         if pk in members and isinstance(why, InvolvementDetail):
             code = CODES[why.code]
             reason = code("{users} cannot approve. {cause}", cause=code.meaning)

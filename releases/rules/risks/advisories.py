@@ -75,5 +75,13 @@ def find_replaced_sboms(context: ChangeContext) -> Iterator[Reason]:
     for report in context.exposure.replaced_sboms:
         risk = Risk.REPLACED_SBOM(report=report.pk)
         yield risk.with_link(report.get_absolute_url(), "View report").serious(
-            since=report.added_at
+            since=(report.replaced_by or report).added_at
+        )
+
+
+def find_missing_feeds(context: ChangeContext) -> Iterator[Reason]:
+    for name in context.exposure.missing_feeds:
+        yield Risk.MISSING_FEED(
+            "Its {name} packages were not checked for advisories, because that feed is not downloaded yet.",
+            name=name,
         )

@@ -15,7 +15,7 @@ from releases.rules.returning_content import (
     find_regrouped_releases,
 )
 from releases.rules.risks.adverse_facts import find_adverse_facts
-from releases.rules.risks.advisories import find_advisories, find_replaced_sboms
+from releases.rules.risks.advisories import find_advisories, find_missing_feeds, find_replaced_sboms
 from releases.rules.risks.authors import find_claimed_history, find_claimed_versions, find_only_bots
 from releases.rules.risks.discussion import find_open_comments, find_unmet_conditions
 from releases.rules.risks.earlier_requests import find_in_earlier_requests
@@ -123,6 +123,7 @@ class ChangeRisks(FactGroup):
             *find_gate_warnings(context, gates),
             *find_manual_evidence(context, gates),
             *find_scan_warnings(self._scans),
+            *find_missing_feeds(context),
             *find_model_risks(context),
             *find_removed_commits(context),
             *find_unmet_conditions(context),

@@ -127,7 +127,7 @@ NEVER_ACCEPTED = {
     "only_bots", "open_condition", "open_question", "overtaken", "release_branches_not_set",
     "removed_commits", "retrained", "skipped_versions", "suppressed_vulnerability", "uncertain_state",
     "unchecked_item", "uncommitted_code", "unconfirmed_credential", "unfair_model", "unknown_metrics",
-    "unproven_location", "removed_quarantine", "waived_gate", "worse_model",
+    "unproven_location", "missing_feed", "removed_quarantine", "waived_gate", "worse_model",
 }  # fmt: skip
 """Warnings, and decisions that were already made. ``reason_codes`` checks that none has findings."""
 

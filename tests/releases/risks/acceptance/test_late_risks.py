@@ -4,6 +4,7 @@ from contextlib import suppress
 
 import pytest
 from django.core import mail
+from django.urls import reverse
 
 from catalog.errors import NotPermitted
 from releases.actions.add_quarantine import add_quarantine
@@ -14,7 +15,7 @@ from tests import factories
 from tests.deployments.inventory.reports import LOG4J, LOG4SHELL, sbom, trivy
 from tests.integrations.notifications.helpers import queue_and_send
 from tests.releases.approvals.duties.helpers import delegate
-from tests.releases.risks.acceptance.team import CACHE, DATABASE, MALWARE, plan
+from tests.releases.risks.acceptance.team import CACHE, DATABASE, MALWARE, plan, read_hidden_fields
 from tests.support.api_clients import create_api_client
 
 ALARMS = [f"aws_cloudwatch_metric_alarm.a{number}" for number in range(100)]
@@ -63,7 +64,8 @@ def test_late_plan_waits_for_one_approver_and_keeps_the_approvals(make_team, acc
         (plan(DATABASE, CACHE), plan(CACHE), False),
         (plan(CACHE), plan(DATABASE), True),
         (plan(*map(str, range(101))), plan(*map(str, range(102))), True),
-        (plan(*ALARMS, "aws_sqs_queue.old"), plan(*ALARMS, "aws_s3_bucket.data"), True),
+        (plan(*ALARMS, "aws_s3_bucket.old"), plan(*ALARMS, "aws_s3_bucket.data"), True),
+        (plan(*ALARMS, "aws_s3_bucket.old"), plan(*ALARMS, "aws_s3_bucket.old"), False),
         (plan(DATABASE, actions=["delete", "create"]), plan(DATABASE), True),
         (plan(DATABASE), plan(DATABASE, actions=["delete", "create"]), False),
         (trivy("CVE-2026-1", "CVE-2026-2"), trivy("CVE-2026-2", "CVE-2026-1"), False),
@@ -83,9 +85,13 @@ def test_rerun_asks_again_only_for_a_new_or_worse_finding(team, first, second, i
 def test_risk_that_ends_needs_no_acceptance(team):
     request = team.submit()
     team.approve(request, team.ann)
-    comment = add_comment(request.number, text="Wait.", kind="changes_asked", by=team.cai)
+    add_comment(request.number, text="Wait.", kind="changes_asked", by=team.cai)
     assert team.get(request)["state"] == "awaiting_approval"
-    add_comment(request.number, text="Fine.", answers=comment.pk, by=team.cai)
+    assert ">Resolve<" not in team.read(request, team.ben)
+    form = team.read(request, team.cai).partition(">Resolve<")[0].rpartition("<form")[2]
+    team.browser(team.cai).post(
+        reverse("portal:comment", args=[request.pk]), read_hidden_fields(form)
+    )
     assert team.starts(request)
 
 
@@ -177,7 +183,8 @@ def test_delegate_accepts_for_an_approver_who_has_left(make_team):
     team.approve(request, team.ann)
     delegate(team, team.ann, "release-manager", team.cai)
     team.report(plan(DATABASE))
-    assert team.review(team.refresh(request), team.cai) == "queued"
+    assert "counted_once" not in str(team.refresh(request).reasons)
+    assert team.review(request, team.cai) == "queued"
 
 
 def test_approver_who_now_acts_for_the_author_does_not_accept(make_team):

@@ -7,6 +7,7 @@ import pytest
 from catalog.models import ConfigChange
 from catalog.protection.errors import ApprovalRequired
 from releases.actions.activate_policy import activate_policy
+from releases.evidence.index_backfill import backfill_index
 from tests import factories
 from tests.deployments.inventory.reports import LOG4J, LOG4SHELL, sbom, trivy, vex
 from tests.releases.risks.acceptance.team import DATABASE, HARMLESS, MALWARE, PATCHES, gate, plan
@@ -142,9 +143,22 @@ def test_advisory_about_a_package_that_already_runs_is_listed_and_stops_nothing(
     assert team.starts(request)
 
 
-def test_feed_that_was_never_read_delays_nothing(exempt, mirror):
+@pytest.mark.reasons("missing_feed")
+def test_feed_that_was_never_read_delays_nothing_and_is_named(exempt, mirror):
     mirror.enable()
-    assert exempt.starts(exempt.submit(sbom(MALWARE)))
+    assert exempt.starts(request := exempt.submit(sbom(MALWARE)))
+    assert "Maven packages were not checked" in exempt.get_risk(request, "missing_feed")["message"]
+
+
+def test_malware_stays_named_until_ci_replaces_its_sbom(exempt, mirror):
+    exempt.publish_advisories(mirror)
+    request = exempt.submit(sbom(HARMLESS, MALWARE))
+    for _ in range(2):
+        exempt.report(sbom(HARMLESS), by=exempt.ben)
+    backfill_index()
+    assert exempt.get_risk(exempt.refresh(request), "malware")["findings"]
+    exempt.report(sbom(HARMLESS))
+    assert exempt.starts(exempt.refresh(request))
 
 
 @pytest.mark.parametrize("uploader", ["ben", "ci"])
