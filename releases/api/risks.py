@@ -1,10 +1,11 @@
 """The risks of a change request, and the field in which an approval names those that it saw."""
 
+import re
 from typing import Any, Final
 
 from rest_framework import serializers
 
-from catalog.api.strict import BoundedListField
+from catalog.api.strict import BoundedListField, StrictCharField
 from releases.reasons.findings import FINDING_ID_PATTERN
 
 MAX_SHOWN_FINDINGS: Final = 100_000
@@ -33,14 +34,17 @@ class RiskSerializer(serializers.Serializer[Any]):
 
 
 def build_shown_risks_field() -> BoundedListField:
-    finding = serializers.RegexField(
-        f"^{FINDING_ID_PATTERN}$",
-        error_messages={"invalid": "Enter an ID from the `findings` of the request's `risks`."},
-    )
     return BoundedListField(
-        child=finding,
+        child=StrictCharField(validators=[_validate_finding]),
         max_length=MAX_SHOWN_FINDINGS,
         required=False,
         help_text="The `findings` of the `risks` that you reviewed. If omitted, the decision covers the "
         "risks known now, and is not recorded as having seen them.",
     )
+
+
+def _validate_finding(value: str) -> None:
+    if not re.fullmatch(FINDING_ID_PATTERN, value):
+        raise serializers.ValidationError(
+            "Enter an ID from the `findings` of the request's `risks`."
+        )
