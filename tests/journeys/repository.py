@@ -3,8 +3,8 @@
 import shlex
 import sys
 
+from tests.journeys.scans import COPY_SCAN
 from tests.support.manual_reader import Reader
-from tests.support.scans import COPY_SCAN
 
 SCRIPTS = {
     ".gitignore": "__pycache__/\nreports/\ngatehouse\nimage.json\n*.tar*\n*.log\n",

@@ -6,6 +6,7 @@ from contextlib import contextmanager
 from playwright.sync_api import expect
 
 from tests.journeys.repository import Repository
+from tests.journeys.scans import COPY_SCAN
 from tests.journeys.team import (
     accept_invitation,
     copy,
@@ -14,7 +15,6 @@ from tests.journeys.team import (
     read_emailed_link,
 )
 from tests.runners.providers import REPOSITORY
-from tests.support.scans import COPY_SCAN
 from tests.support.wait import wait_for
 
 BUILD = """\
