@@ -108,14 +108,20 @@ def test_stale_evidence_keeps_finding_and_new_failure_replaces_it(world):
     assert [current.pk for current in open_findings(world.staging)] > [finding.pk]
 
 
+@pytest.mark.parametrize("is_legacy", [False, True])
 @pytest.mark.parametrize(("extra_text", "is_kept"), [("", True), (" 4711", False)])
-def test_reworded_gate_message_keeps_finding_unless_numbers_differ(world, extra_text, is_kept):
+def test_reworded_gate_message_keeps_finding_unless_numbers_differ(
+    world, extra_text, is_kept, is_legacy
+):
     version = world.version()
     world.deployed(world.request(world.release(version)))
     world.evidence(version, FAILED)
     recheck_version_gates(version.pk)
     [finding] = open_findings(world.staging)
     finding.facts["says"] = re.sub(r"[A-Za-z]+", "old", finding.facts["says"]) + extra_text
+    finding.facts["violations"] += extra_text
+    if is_legacy:
+        del finding.facts["violations"]
     finding.save()
     recheck_version_gates(version.pk)
     [current] = open_findings(world.staging)
