@@ -10,9 +10,9 @@ from catalog.protection.overlaps import DESTINATION_SOURCE, DestinationSource
 from models_registry.display.sections import VERSION_SECTIONS, SectionProvider
 from models_registry.sync.hooks import VERSION_ENVIRONMENTS, EnvironmentFinder
 from releases.contents.own_commits import RECORDED_COMMITS, RecordedCommitFinder
+from releases.context.exposure import RELEASE_VULNERABILITIES, VulnerabilityFinder
 from releases.hooks import (
     RECORD_HISTORY,
-    RELEASE_VULNERABILITIES,
     STATEMENT_TARGET,
     TARGET_NOT_APPLIED,
     TARGET_OBSTACLES,
@@ -22,7 +22,6 @@ from releases.hooks import (
     NotAppliedFinder,
     ObstacleFinder,
     TargetDescriber,
-    VulnerabilityFinder,
 )
 
 DERIVED_TABLES.append("deployments.inventory.table:INVENTORY")

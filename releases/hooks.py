@@ -1,17 +1,13 @@
-"""What ``releases`` needs from higher apps: deployment targets, monitoring rules and advisories."""
+"""What ``releases`` needs from higher apps: deployment targets and monitoring rules."""
 
 from collections.abc import Callable, Collection, Mapping, Sequence
 from datetime import datetime
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol
+from typing import Any, Final, NamedTuple
 
 from django.db.models import Exists
 
 from catalog.models import ArtifactVersion, Environment
 from common.hooks import Hook
-
-if TYPE_CHECKING:
-    from releases.context.change import ChangeContext
-    from releases.context.exposure import KnownVulnerability
 
 TargetDescriber = Callable[[Environment], dict[str, Any]]
 ObstacleFinder = Callable[[Sequence[ArtifactVersion], Environment], tuple[Sequence[str], bool]]
@@ -65,16 +61,3 @@ RetrainingCauseFinder = Callable[[Collection[int]], Mapping[int, tuple[str, str]
 
 RETRAINING_CAUSES: Final = Hook[RetrainingCauseFinder]("retraining causes")
 """Returns artifact version ID → the message and URL of the finding that led to its training."""
-
-
-class VulnerabilityFinder(Protocol):
-    """The inventory's view of a request's content."""
-
-    def uses_feeds(self) -> bool: ...
-
-    def find_missing_feeds(self, context: "ChangeContext") -> list[str]: ...
-
-    def find(self, context: "ChangeContext") -> list["KnownVulnerability"]: ...
-
-
-RELEASE_VULNERABILITIES: Final = Hook[VulnerabilityFinder]("release vulnerabilities")

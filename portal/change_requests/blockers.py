@@ -10,7 +10,7 @@ from releases.approvals.duties.manual_evidence import CONFIRM_OR_UPLOAD_HINT
 from releases.contents.code_reviews import ReviewProblem
 from releases.models import ChangeRequest, GateResult
 from releases.reasons import Effect, Reason
-from releases.reasons.stored import get_reasons
+from releases.reasons.stored import get_gate_params, get_reasons
 from releases.rules.gates.gate_finding import KNOWN_AUTHORS_GATE
 from releases.states import GateVerdict
 
@@ -44,7 +44,7 @@ def _without_url_in_text(reason: Reason) -> Reason:
 
 def link_gate(gate: GateResult, detail: ChangeRequestDetail) -> BlockerLink:
     """Return the next step for a blocking gate, with the page where it is taken."""
-    if confirmation := gate.get_params().get("confirmation"):
+    if confirmation := get_gate_params(gate).get("confirmation"):
         url = reverse("catalog:config-change", args=[confirmation])
         return BlockerLink(
             f"{CONFIRM_OR_UPLOAD_HINT} A second person can confirm it.", url, "View confirmation"
@@ -64,7 +64,7 @@ def is_code_review(result: GateResult, detail: ChangeRequestDetail) -> bool:
 
 
 def _get_review_link(gate: GateResult, slug: str) -> tuple[str, str]:
-    problem = gate.get_params().get("review_problem")
+    problem = get_gate_params(gate).get("review_problem")
     if problem in {ReviewProblem.UNKNOWN_REVIEWER, ReviewProblem.UNKNOWN_AUTHOR}:
         return reverse("catalog:unmatched-authors", args=[slug]), "Match usernames"
     if problem in {

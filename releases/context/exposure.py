@@ -3,18 +3,21 @@
 from collections.abc import Collection
 from datetime import datetime
 from itertools import chain
-from typing import NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple, Protocol
 
 from django.db.models import Q, QuerySet
 
 from catalog.models import ArtifactVersion
 from common.db.compiled_query import compiled_query
+from common.hooks import Hook
 from releases.context.fact import FactGroup, fact
-from releases.hooks import RELEASE_VULNERABILITIES
 from releases.models import ChangeRequest, Evidence
 from releases.models.evidence import is_about_content
 from releases.models.inventory import Package
 from releases.reasons.findings import RiskFinding
+
+if TYPE_CHECKING:
+    from releases.context.change import ChangeContext
 
 
 class KnownVulnerability(NamedTuple):
@@ -50,6 +53,19 @@ def identify_vulnerability(name: str, package: str, level: str, since: datetime)
     """Each level is a finding, so that a higher rating is a new risk, and a lower one is not."""
     key = Package.build_short_key(package)
     return RiskFinding.of(name, key, level, label=f"{name} in {package}", since=since)
+
+
+class VulnerabilityFinder(Protocol):
+    """The inventory's view of a request's content."""
+
+    def uses_feeds(self) -> bool: ...
+
+    def find_missing_feeds(self, context: "ChangeContext") -> list[str]: ...
+
+    def find(self, context: "ChangeContext") -> list[KnownVulnerability]: ...
+
+
+RELEASE_VULNERABILITIES: Final = Hook[VulnerabilityFinder]("release vulnerabilities")
 
 
 class ExposureFacts(FactGroup):

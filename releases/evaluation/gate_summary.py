@@ -5,6 +5,7 @@ from collections.abc import Iterable
 from typing import Final
 
 from releases.models import GateResult
+from releases.reasons.stored import get_gate_params
 from releases.rules.gates.imported_content import EXEMPT_PREFIX
 from releases.states import NOT_APPLICABLE, GateVerdict
 
@@ -36,4 +37,4 @@ def summarize_gates(results: Iterable[GateResult]) -> str:
 def _is_exempt(result: GateResult) -> bool:
     if result.params is None:  # stored by 0.5.0 or earlier
         return result.detail.startswith(EXEMPT_PREFIX)
-    return result.get_params().get("is_exempt", False)
+    return get_gate_params(result).get("is_exempt", False)

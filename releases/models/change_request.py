@@ -1,6 +1,6 @@
 """Change requests, with their approval statements, gate results and approvals."""
 
-from typing import TYPE_CHECKING, Any, ClassVar, Final, cast
+from typing import TYPE_CHECKING, Any, ClassVar, Final
 
 from django.conf import settings
 from django.contrib.postgres.fields import ArrayField
@@ -30,7 +30,6 @@ from releases.states import (
 
 if TYPE_CHECKING:
     from catalog.models import User
-    from releases.reasons.params import GateParams
 
 
 class ChangeKind(models.TextChoices):
@@ -467,7 +466,7 @@ class GateResult(models.Model):
     )
     """Ids of the people who manually uploaded its evidence."""
     params = models.JSONField(null=True, blank=True)
-    """Use ``get_params``. Null before 0.6.0."""
+    """Use ``releases.reasons.stored.get_gate_params``. Null before 0.6.0."""
     evaluated_at = models.DateTimeField()
 
     uploader_names: "tuple[str, ...] | list[str]" = ()
@@ -488,9 +487,6 @@ class GateResult(models.Model):
 
     def __str__(self) -> str:
         return f"{self.name}: {self.outcome}"
-
-    def get_params(self) -> "GateParams":
-        return cast("GateParams", self.params or {})
 
     @property
     def status(self) -> str:

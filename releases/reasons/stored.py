@@ -2,13 +2,14 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import fields
-from typing import Any, Final
+from typing import Any, Final, cast
 
-from releases.models import ChangeRequest
+from releases.models import ChangeRequest, GateResult
 from releases.reasons import ApprovalNeed, Effect, Reason, Risk
 from releases.reasons.codes.approval_needs import AWAITED_DECISIONS
 from releases.reasons.findings import RiskFinding, RiskReviewer
 from releases.reasons.legacy import read_legacy_reasons
+from releases.reasons.params import GateParams
 from releases.states import ChangeRequestState
 
 REASON_FIELDS: Final = ("reasons", "blocking", "held_by", "risks", "notices")
@@ -51,6 +52,10 @@ def get_unaccepted_risk(request: ChangeRequest) -> Reason | None:
     is_waiting = request.state == ChangeRequestState.AWAITING_APPROVAL
     reasons = get_reasons(request, Effect.APPROVAL) if is_waiting else ()
     return next((row for row in reasons if row.code == ApprovalNeed.UNACCEPTED_RISK), None)
+
+
+def get_gate_params(result: GateResult) -> GateParams:
+    return cast("GateParams", result.params or {})
 
 
 def set_reasons(request: ChangeRequest, reasons: Sequence[Reason]) -> None:

@@ -20,6 +20,7 @@ from releases.gates.gate import Gate
 from releases.gates.vex import find_suppressing_statement
 from releases.gates.violations import UNLISTED_FINDINGS_MARKER, describe_flaw
 from releases.models import GateResult, ReleaseItem, Waiver
+from releases.reasons.stored import get_gate_params
 from report_formats.discovery import get_evidence_kind, get_scanner_kinds
 from report_formats.facts.severity import SEVERITIES
 from report_formats.inventory import VULNERABILITY_ID
@@ -230,7 +231,7 @@ def _find_suppressions(
 def _has_ignored_vex(result: GateResult) -> bool:
     if result.params is None:  # stored by 0.5.0 or earlier
         return IGNORED_VEX_MESSAGE in result.detail
-    return result.get_params().get("has_ignored_vex", False)
+    return get_gate_params(result).get("has_ignored_vex", False)
 
 
 def _describe_suppression(suppression: Facts) -> str:
