@@ -22,7 +22,7 @@ class RiskAcceptance(TypedDict):
 def build_acceptance(
     known: Sequence[RiskFinding], shown: Collection[str] | None, at: datetime
 ) -> RiskAcceptance:
-    """Nobody can accept a finding in advance, so unknown IDs are dropped."""
+    """A finding cannot be accepted in advance, so unknown IDs are dropped."""
     ids = get_ids(known)
     accepted = ids if shown is None else ids.intersection(shown)
     return {

@@ -1,4 +1,4 @@
-"""Whether anyone has disputed a change or its commits. Usually nobody has, which takes one query to learn."""
+"""Check in one query whether a change or its commits have comments, objections or rejections."""
 
 from typing import TYPE_CHECKING, Any, NamedTuple
 

@@ -25,7 +25,7 @@ class UnacceptedRisks:
     Attributes:
         risks: each with only the findings that lack an acceptance.
         needed_people: the users whose acceptance would count.
-        sufficient_people: those of them who need nobody else. An author cannot accept alone.
+        sufficient_people: those whose acceptance is enough. An author cannot accept alone.
     """
 
     risks: Sequence[Reason] = ()

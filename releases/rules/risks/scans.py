@@ -53,7 +53,7 @@ def find_scan_warnings(scans: VulnerabilitySummary) -> Iterator[Reason]:
 def find_severe_vulnerabilities(
     context: ChangeContext, gates: Sequence[GateFinding], scans: VulnerabilitySummary
 ) -> Iterator[Reason]:
-    """A critical one that already runs stays serious, but nobody has to accept it again."""
+    """A critical one that already runs stays serious, but needs no new acceptance."""
     unsuppressed = (*scans.unsuppressed, *scans.unsuppressed_others)
     severe = [row for row in unsuppressed if row.flaw.severity in SEVERE]
     undecided = _find_undecided(context, gates, severe) if severe else {}
