@@ -12,7 +12,7 @@ from catalog.artifacts.identity import shares_digest
 from catalog.artifacts.rebuilds import find_earlier_builds
 from catalog.models import ArtifactVersion
 from releases.contents.rebuilds import find_earlier_releases, find_releases_of_builds
-from releases.evidence.replacement import adapt_to_rebuild
+from releases.evidence.report_runs import adapt_to_rebuild
 from releases.models import Evidence, Release
 from releases.models.evidence import is_about_content
 from report_formats.discovery import get_evidence_kind

@@ -14,7 +14,7 @@ from catalog.artifacts.identity import find_same_content, shares_digest
 from releases.contents.same_releases import find_same_releases
 from releases.evidence.current_reports import CurrentReports, build_current_reports
 from releases.evidence.earlier_builds import EarlierReports, carries_over, is_about_earlier_build
-from releases.evidence.replacement import is_rerun_by
+from releases.evidence.reruns import is_rerun_by
 from releases.models import Evidence, ReleaseItem
 from releases.quarantine.lookup import load_release_versions
 from report_formats.discovery import get_evidence_kind

@@ -10,7 +10,7 @@ from releases.context.reports import FAILED_OUTCOMES
 from releases.evidence.current_reports import get_effective_results
 from releases.evidence.earlier_builds import is_about_earlier_build
 from releases.evidence.related_reports import exclude_rerun_reports, is_later_report
-from releases.evidence.replacement import is_rerun_by, may_come_from_different_jobs
+from releases.evidence.reruns import is_rerun_by, may_come_from_different_jobs
 from releases.gates.explanations import describe_by_kind
 from releases.models import Evidence
 from releases.rules.gates.gate_finding import GateFinding

@@ -9,7 +9,7 @@ import pytest
 from catalog.models import ArtifactVersion
 from releases.actions.add_evidence import add_evidence
 from releases.evidence.multi_file import ReportFile
-from releases.evidence.replacement import is_rerun_by
+from releases.evidence.reruns import is_rerun_by
 from releases.models import Evidence, ReportRun
 from report_formats.facts.platforms import covers_platform, parse_platform
 

@@ -9,8 +9,9 @@ import pytest
 from releases.actions.add_evidence import add_evidence
 from releases.evidence.current_reports import get_effective_results
 from releases.evidence.multi_file import ReportFile
-from releases.evidence.replacement import UploadMetadata, may_come_from_different_jobs
+from releases.evidence.replacement import UploadMetadata
 from releases.evidence.report_paths import get_path_key
+from releases.evidence.reruns import may_come_from_different_jobs
 from releases.models import Evidence
 from tests import factories
 
