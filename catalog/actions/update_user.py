@@ -63,6 +63,7 @@ def update_user(
         private={"person": personal_name(person)},
         # Field names only: the values are personal data.
         what=", ".join(name.replace("_", " ") for name in changed),
+        fields=list(changed),
     )
     if "email" in changed:
         reevaluate_authorship(person)

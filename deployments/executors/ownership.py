@@ -10,8 +10,6 @@ from typing import Any, Final
 
 from django.utils.text import Truncator
 
-from releases.context.dry_run import WARNING_MARKER
-
 # Flux and Argo CD come first, because their workloads can carry Helm's marks too.
 _MARKS: Final = (
     ("kustomize.toolkit.fluxcd.io/name", "Flux", "Kustomization", "gitops"),
@@ -66,4 +64,4 @@ def warn_about_owners(workloads: Iterable[Mapping[str, Any]], executor: str) -> 
 
 
 def append_warnings(message: str, warnings: Iterable[str]) -> str:
-    return WARNING_MARKER.join([message, *warnings])
+    return " Warning: ".join([message, *warnings])

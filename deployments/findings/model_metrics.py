@@ -3,12 +3,15 @@
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
+from django.db.models import Q
+
 from catalog.models import Tier, get_system_user
 from deployments.models import Deployment, DeploymentState
 from models_registry.models import FindingKind, ModelVersion, Severity
 from models_registry.sync.findings import open_model_finding, resolve_model_findings
 from releases.contents.deployed_versions import present_in
 from releases.context.change import ChangeContext
+from releases.gates.violations import fingerprint
 from releases.policy.baselines.effective import get_evaluated_policy
 from releases.rules.gates.gate_finding import GateFinding
 from releases.rules.gates.policy_gates import evaluate_policy_gates
@@ -31,31 +34,37 @@ def find_current_deployments(version: ModelVersion) -> list[Deployment]:
 def update_metric_findings(version: ModelVersion) -> None:
     """Open or resolve one finding per environment. Call from inside an action."""
     for deployment in find_current_deployments(version):
-        environment = deployment.environment
-        existing = version.findings.filter(kind=FindingKind.FAILS_GATES, environment=environment)
-        results = list(_find_failures(deployment, version))
-        failures = " ".join(f"Gate {row.gate}: {row.outcome.description}" for row in results)
-        message = (
-            f"{version} runs in {environment.name}, but {deployment.change_request.label} would not have "
-            f"passed with the metrics that MLflow has for this model. {failures}"
-        )[:2000]
-        reason = (
-            "The metrics changed again." if failures else "The gates pass with the latest metrics."
+        _update_finding(deployment, version)
+
+
+def _update_finding(deployment: Deployment, version: ModelVersion) -> None:
+    environment, request = deployment.environment, deployment.change_request
+    results = list(_find_failures(deployment, version))
+    failures = " ".join(f"Gate {row.gate}: {row.outcome.description}" for row in results)
+    message = (
+        f"{version} runs in {environment.name}, but {request.label} would not have "
+        f"passed with the metrics that MLflow has for this model. {failures}"
+    )[:2000]
+    key = fingerprint([request.pk, *(row.statement_entry for row in results)])
+    existing = version.findings.filter(kind=FindingKind.FAILS_GATES, environment=environment)
+    is_same_legacy = Q(facts__gate_results__isnull=True, sentence=message)
+    same = existing.filter(Q(facts__gate_results=key) | is_same_legacy)
+    reason = "The metrics changed again." if results else "The gates pass with the latest metrics."
+    resolve_model_findings(version.model, existing.exclude(pk__in=same), reason)
+    last = existing.order_by("pk").last()
+    is_known = last and same.contains(last) and last.settled_by != get_system_user()
+    if results and not is_known:
+        open_model_finding(
+            version.model,
+            FindingKind.FAILS_GATES,
+            message,
+            by=get_system_user(),
+            version=version,
+            environment=environment,
+            severity=_get_severity(results, environment.tier),
+            change_request=request.pk,
+            gate_results=key,
         )
-        resolve_model_findings(version.model, existing.exclude(sentence=message), reason)
-        last = existing.order_by("pk").last()
-        is_known = last and last.sentence == message and last.settled_by != get_system_user()
-        if failures and not is_known:
-            open_model_finding(
-                version.model,
-                FindingKind.FAILS_GATES,
-                message,
-                by=get_system_user(),
-                version=version,
-                environment=environment,
-                severity=_get_severity(results, environment.tier),
-                change_request=deployment.change_request_id,
-            )
 
 
 def _get_severity(results: Sequence[GateFinding], tier: str) -> Severity:

@@ -21,10 +21,11 @@ from models_registry.models.registry_kind import DEFAULT_KIND
 
 _MODEL_ID: Final = r"m-[A-Za-z0-9_-]{1,98}"
 _LOGGED_MODEL_SOURCE: Final = re.compile(rf"models:/({_MODEL_ID})")
-_NO_RUN: Final = (
+_LEGACY_NO_RUN: Final = (
     "This version was registered without a run, so parameters, metrics and datasets "
     "are unavailable."
 )
+"""Up to 0.6.0, this was also stored for a logged model, which has its own metrics."""
 MAX_ENTRIES: Final = 2000
 """Limit on a version's parameters, tags or metrics. The rest are dropped with a warning."""
 MAX_VALUE_LENGTH: Final = 5000
@@ -68,10 +69,10 @@ def snapshot_run(row: ModelVersion, run: RemoteRun | None) -> None:
     """Copy the run data to a version that is unsaved or not yet fully imported."""
     remarks: list[str] = []
     registry = row.model.registry
-    if run is None:
-        remarks.append(_describe_missing_run(row.run_id, registry.product.label))
-    else:
+    if run is not None:
         _copy_run_fields(row, run, remarks)
+    elif row.run_id or not row.mlflow_model_id:
+        remarks.append(_describe_missing_run(row.run_id, registry.product.label))
     if not row.registered_by and registry.kind == DEFAULT_KIND:
         remarks.append(
             "MLflow does not record who registered a version. The run's user, as the client reported "
@@ -110,7 +111,7 @@ def apply_measurements(row: ModelVersion, found: RemoteMeasurements) -> None:
         ]
     row.parameters = _truncate_mapping(row.parameters | found.parameters, "parameters", [])
     if row.mlflow_model_id:
-        row.remarks = [remark for remark in row.remarks if remark != _NO_RUN]
+        row.remarks = [remark for remark in row.remarks if remark != _LEGACY_NO_RUN]
 
 
 def compute_snapshot_digest(row: ModelVersion) -> str:
@@ -166,7 +167,7 @@ def _describe_missing_run(run_id: str, product: str) -> str:
             f"Run {run_id} was deleted in {product}, or the registry's account cannot read its "
             "experiment. Parameters, metrics and datasets are unavailable."
         )
-    return _NO_RUN
+    return "This version was registered without a run, so no run supplies parameters, metrics or datasets."
 
 
 def _parse_bool(value: str) -> bool | None:

@@ -25,10 +25,11 @@ def may_reset_password(user: User) -> bool:
 
 def _is_email_trusted(user: User) -> bool:
     """Only superusers can set passwords. A user manager must not get there by changing the address."""
+    is_legacy_change = Q(facts__data__fields__isnull=True, facts__data__what__icontains="email")
     changes = Event.objects.filter(
+        Q(facts__data__fields__contains="email") | is_legacy_change,
         stream=user.audit_stream,
         type=str(CatalogEvent.PERSON_CHANGED),
-        facts__data__what__icontains="email",
     )
     editor = changes.order_by("-pk").values_list("facts__actor__id", flat=True).first()
     administrators = User.objects.filter(Q(is_superuser=True) | Q(kind=UserKind.SYSTEM))

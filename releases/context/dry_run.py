@@ -11,16 +11,13 @@ run before it changes anything. If the target renders manifests, every request w
 
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field
-from typing import Any, Final
+from typing import Any
 
 from django.db.models import TextChoices
 
 from common.canonical import canonical_digest
 from releases.models import ChangeRequest
 from releases.state_history.reader import find_last_success
-
-WARNING_MARKER: Final = " Warning: "
-"""Starts each part of a dry run's message that approvers see as a warning."""
 
 
 class DryRunResult(TextChoices):
