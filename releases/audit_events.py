@@ -51,6 +51,11 @@ class ReleaseEvent(EventName):
         "{object} has new eligible approvers.",
         "awaiting_approval",
     )
+    RISKS_UNACCEPTED = (
+        "releases.risks_unaccepted",
+        "The deployment of {object} waits until an approver accepts a new serious risk.",
+        "awaiting_approval",
+    )
     COMMENTED = "releases.commented", "{actor} commented on {object}: {text}", "commented"
     ASKED = "releases.asked", "{actor} asked {whom} about {object}: {text}", "asked"
     CHANGES_ASKED = (

@@ -27,7 +27,6 @@ from releases.evaluation.result import MAX_EVALUATION_INTERVAL
 from releases.evidence.index_backfill import backfill_index
 from releases.model_review import status_tags
 from releases.models import AutoPromotion, ChangeRequest, Evidence, ModelCard, ModelSubscription
-from releases.models.change_request import AWAITS_DEPLOYER, ChangeRequestQuerySet
 from releases.models.evidence import UNCLASSIFIED
 from releases.states import APPROVED_STATES, OPEN_STATES
 from releases.workflow.apply_evaluation import PREPARE_CARD_TASK
@@ -52,7 +51,7 @@ def reevaluate(number: int) -> None:
 def reevaluate_environment(environment_id: int) -> None:
     """Evaluate an environment's open change requests after its policy, target or approvers changed."""
     numbers = (
-        _get_tracked_requests()
+        ChangeRequest.objects.before_deployment()
         .filter(environment_id=environment_id)
         .values_list("number", flat=True)
     )
@@ -99,7 +98,7 @@ def sweep() -> None:
     now = timezone.now()
     # A due time beyond the maximum interval means that the system clock was set back.
     is_due = Q(check_again_at__lte=now) | Q(check_again_at__gt=now + MAX_EVALUATION_INTERVAL)
-    due = _get_tracked_requests().filter(is_due)
+    due = ChangeRequest.objects.before_deployment().filter(is_due)
     is_approved = Q(state__in=APPROVED_STATES)
     approved_first = Case(When(is_approved, then=0), default=1)
     in_order = due.order_by(approved_first, "check_again_at", "number")
@@ -154,7 +153,3 @@ def _run_logging_errors(task: Callable[[int], None], key: int, event: str, **fie
         raise  # the other requests would fail the same way
     except Exception:  # one failing request must not stop the others; it becomes due again
         log.exception(event, **fields)
-
-
-def _get_tracked_requests() -> ChangeRequestQuerySet:
-    return ChangeRequest.objects.filter(Q(state__in=OPEN_STATES) | AWAITS_DEPLOYER)

@@ -132,7 +132,8 @@ def _describe_risks(record: Record, people: People) -> Iterator[str]:
     for risk in map(parse_reason, record["risks"] or ()):
         if risk.findings and risk.code not in expected:
             names = {pk: people[pk].name for pk, _ in risk.reviewers if pk in people}
-            yield f"Serious risk: {risk.message} {describe_reviewers(risk, names)}".rstrip()
+            reviewers = describe_reviewers(risk, names) or "No approval covers it."
+            yield f"Serious risk: {risk.message} {reviewers}"
 
 
 def _get_kind(record: Record) -> str:

@@ -10,6 +10,7 @@ from deployments.lifecycle.queue import find_unreported_pipeline_run
 from deployments.models import Deployment, Target
 from deployments.models.target import find_target
 from releases.clearance.queue_order import PIPELINE_EXECUTOR, RUN_WAITING_WINDOW
+from releases.clearance.tracking import refresh_clearance
 from releases.models import ChangeRequest
 from releases.reasons import Effect
 from releases.reasons.stored import replace_reasons
@@ -38,8 +39,10 @@ def record_waiting_run(change_request: ChangeRequest) -> None:
 
 def assign_to_pipeline_run(change_request: ChangeRequest, account: User | None) -> None:
     """Record on a locked, started request that a run used its approval and is expected to report."""
-    if not is_deployed_manually(change_request):
+    if not (change_request.awaits_deployer or is_deployed_manually(change_request)):
         return
+    if change_request.held_by:  # no worker has stored yet that the cause has ended
+        refresh_clearance(change_request)
     change_request.run_cleared_at = timezone.now()
     change_request.run_account = change_request.run_account or account
     replace_reasons(change_request, Effect.WAIT, ())

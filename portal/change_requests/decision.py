@@ -24,12 +24,12 @@ from releases.forms.changes import DecisionForm, RejectForm
 from releases.forms.shown_risks import format_shown_findings
 from releases.forms.validations import ApprovalForm
 from releases.models import ApprovalDecision, ChangeRequest, Statement
-from releases.reasons import Effect, Ineligibility, Reason
+from releases.reasons import ApprovalNeed, Effect, Ineligibility, Reason
 from releases.reasons.reason import list_finding_ids
-from releases.reasons.stored import get_reasons, get_unaccepted_risk
+from releases.reasons.stored import awaits_review, get_reasons, get_unaccepted_risk
 from releases.states import (
     APPROVED_STATES,
-    FINAL_STATES,
+    OPEN_STATES,
     TRANSITIONS,
     ChangeRequestState,
     ChangeRequestTransition,
@@ -61,6 +61,7 @@ class DecisionPanel:
     may_decide: bool = False
     may_reject: bool = False
     may_report_result: bool = False
+    has_started: bool = False
     statement_digest: str = ""
     approve_url: str = ""
     confirm_url: str = ""
@@ -111,6 +112,7 @@ def build_decision_panel(detail: ChangeRequestDetail) -> DecisionPanel:
         may_decide=_can_approve(detail),
         may_reject=not request.report_only and _can_reject(detail),
         may_report_result=can_submit_result(detail),
+        has_started=request.awaits_deployer,
         statement_digest=digest,
         approve_url=reverse("portal:approve", args=[request.number]),
         reject_url=reverse("portal:reject", args=[request.number]),
@@ -145,7 +147,7 @@ def build_decision_panel(detail: ChangeRequestDetail) -> DecisionPanel:
 def _can_approve(detail: ChangeRequestDetail) -> bool:
     request = detail.change_request
     return (
-        request.state == _State.AWAITING_APPROVAL
+        awaits_review(request)
         and request.statement is not None
         and (
             detail.viewer.pk in request.waiting_for
@@ -167,7 +169,7 @@ def describe_deployment_start(request: ChangeRequest) -> str:
             action = f"the pipeline can deploy to {request.environment.name}"
     elif request.statement and _is_manual(request.statement):
         action = f"manual deployment to {request.environment.name} can start"
-    if not request.held_by:
+    if all(row.code == ApprovalNeed.UNACCEPTED_RISK for row in get_reasons(request, Effect.WAIT)):
         return f"{action} immediately"
     until = request.held_until
     return (
@@ -248,11 +250,8 @@ def _describe_waiver_decision(detail: ChangeRequestDetail) -> tuple[str, str] | 
 def _explain_cannot_approve(detail: ChangeRequestDetail) -> tuple[str, str]:
     """Return a title and the main reason why the viewer cannot approve."""
     request, state = detail.change_request, ChangeRequestState(detail.change_request.state)
-    if state in FINAL_STATES or state in {_State.DEPLOYING, _State.VERIFYING}:
-        return (
-            "Review closed",
-            f"{request.label} {_CLOSED_PHRASES.get(state) or f'is {state.label.lower()}'}.",
-        )
+    if state not in OPEN_STATES:
+        return _explain_closed_review(request)
     if detail.own_approval and detail.own_approval.decision != ApprovalDecision.REJECTED:
         is_approval = detail.own_approval.decision == ApprovalDecision.APPROVED
         noun = "approval" if is_approval else "endorsement"
@@ -274,6 +273,17 @@ def _explain_cannot_approve(detail: ChangeRequestDetail) -> tuple[str, str]:
     if not _is_listed_in_rules(detail) or not _has_approve_permission(detail):
         return "Your approval is not required", _explain_missing_role(detail)
     return _explain_state(state, detail)
+
+
+def _explain_closed_review(request: ChangeRequest) -> tuple[str, str]:
+    if get_unaccepted_risk(request):
+        return (
+            "Waiting for an approver",
+            "Someone who approved this request must accept the new risks.",
+        )
+    state = ChangeRequestState(request.state)
+    phrase = _CLOSED_PHRASES.get(state) or f"is {state.label.lower()}"
+    return "Review closed", f"{request.label} {phrase}."
 
 
 def _explain_state(state: ChangeRequestState, detail: ChangeRequestDetail) -> tuple[str, str]:

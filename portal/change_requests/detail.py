@@ -87,7 +87,7 @@ class ChangeRequestDetail:
 
     @cached_property
     def risks(self) -> list[Reason]:
-        """The risks, worst first. Once the request starts, they no longer change."""
+        """The risks, worst first. Once the deployment runs, they no longer change."""
         request = self.change_request
         if request.is_final and self.record:
             return [parse_reason(row) for row in self.record.risks]

@@ -16,6 +16,7 @@ from releases.approvals.accepted_risks import RiskAcceptance, build_acceptance, 
 from releases.approvals.duties.token_issuers import has_issued_build_token
 from releases.audit_events import ReleaseEvent
 from releases.changes.locking import lock_change_request
+from releases.clearance.tracking import refresh_clearance
 from releases.context.change import ChangeContext
 from releases.errors import (
     AlreadyDecided,
@@ -133,13 +134,16 @@ def _decide(number: int, review: _Review, *, by: User) -> ChangeRequest:
     if by.pk in evaluation.review.get_counted_once() - evaluation.unaccepted.needed_people:
         raise AlreadyDecided(f"You {COUNTED_ONCE}. {change_request.label} needs another approver.")
     check_statement_is_current(change_request, review.statement_digest, evaluation)
-    statement = _get_pending_statement(change_request)
+    statement = _get_pending_statement(change_request, has_approved=bool(approval))
     _check_reauthentication(change_request, evaluation, review.reauthentication)
     if approval:
         _accept_risks(evaluation, approval, review, acceptance, by=by)
     else:
         approval = _create_approval(evaluation, statement, review, acceptance, by=by)
     add_conditions(change_request, review.conditions, by=by)
+    if change_request.awaits_deployer:
+        refresh_clearance(change_request)
+        return change_request
     # If the request still shows an earlier statement, or has new conditions, it must be evaluated again.
     is_current = statement.digest == evaluation.digest and not review.conditions
     updated = evaluation.with_approval(approval) if is_current else None
@@ -303,9 +307,10 @@ def _check_not_already_decided(context: ChangeContext, *, by: User) -> None:
             )
 
 
-def _get_pending_statement(change_request: ChangeRequest) -> Statement:
+def _get_pending_statement(change_request: ChangeRequest, *, has_approved: bool) -> Statement:
     statement = change_request.statement
-    if change_request.state == ChangeRequestState.AWAITING_APPROVAL and statement is not None:
+    may_accept = has_approved and change_request.awaits_deployer
+    if statement and (may_accept or change_request.state == ChangeRequestState.AWAITING_APPROVAL):
         return statement
     label = ChangeRequestState(change_request.state).label.lower()
     raise IllegalTransition(

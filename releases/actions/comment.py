@@ -12,6 +12,7 @@ from catalog.permissions import Permission, has_permission, require_permission
 from common.governance import Safeguard, governed
 from releases.audit_events import ReleaseEvent
 from releases.changes.locking import lock_change_request
+from releases.clearance.tracking import refresh_clearance
 from releases.models import ChangeRequest, Comment, CommentKind
 from releases.states import REEVALUATED_STATES
 from releases.workflow.apply_evaluation import apply_evaluation
@@ -87,6 +88,7 @@ def add_comment(
     if new_comment.is_unresolved or parent is not None:
         if change_request.state in REEVALUATED_STATES:
             apply_evaluation(change_request, by=by, why="its discussion changed")
+        refresh_clearance(change_request)
         refresh_related_risks(change_request)
     return new_comment
 

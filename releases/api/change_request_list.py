@@ -19,6 +19,7 @@ from catalog.models.project import environment_name_matches_sql
 from catalog.models.visibility import build_visible_project_ids_sql, get_visibility_parameters
 from releases.forms.change_criteria import UNFINISHED_STATES, ChangeCriteriaForm
 from releases.models import ChangeKind, ChangeRequest
+from releases.models.change_request import WAITS_FOR_CALLER_SQL
 from releases.states import ChangeRequestState
 
 
@@ -87,10 +88,7 @@ CHANGE_REQUEST_LIST_QUERY: Final = JsonListQuery(
         "requested_by": (
             "cr.requested_by_id = (SELECT id FROM catalog_user WHERE username = %(requested_by)s)"
         ),
-        "waiting_for_me": (
-            "(cr.state = 'awaiting_approval' AND cr.waiting_for @> ARRAY[%(caller)s]::bigint[])"
-            " = %(waiting_for_me)s"
-        ),
+        "waiting_for_me": f"{WAITS_FOR_CALLER_SQL} = %(waiting_for_me)s",
     },
 )
 

@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import datetime
+from typing import Final
 
 from django.utils import timezone
 
@@ -20,6 +21,10 @@ from releases.reasons import ApprovalNeed, Reason, Wait
 from releases.rules.approvals.risk_acceptance import explain_unaccepted_risks
 from releases.state_history.reader import find_last_success
 from releases.states import FINAL_STATES, OPEN_STATES, STARTED_STATES, ChangeRequestState
+
+_ADVICE_AFTER_START: Final = (
+    "Ask one of its approvers to accept the risks, or mark the deployment as failed."
+)
 
 
 @dataclass(frozen=True)
@@ -85,17 +90,15 @@ def _check_enforced(change_request: ChangeRequest, now: datetime) -> Clearance:
     evaluation = evaluate(ChangeContext(change_request, at=now))
     reasons = [*evaluation.blockers, *evaluation.start.waits]
     if state in STARTED_STATES and not evaluation.quorum.met:
-        lost = Wait.APPROVALS_LOST(
-            "The approvals of {request} are no longer valid, and it cannot be approved again because its "
-            "deployment has started.",
-            request=label,
-        ).with_advice()
+        lost = _explain_lost_approvals(change_request)
         return Clearance((*reasons, lost), is_final=True, evaluation=evaluation)
+    unaccepted = explain_unaccepted_risks(evaluation.unaccepted, evaluation.count)
     if state in OPEN_STATES:
-        reasons += _describe_missing_approvals(evaluation)
-        reasons += explain_unaccepted_risks(evaluation.unaccepted, evaluation.count)
+        reasons += [*_describe_missing_approvals(evaluation), *unaccepted]
         if not reasons and state != ChangeRequestState.QUEUED:
             reasons.append(Wait.EVALUATING("{request} is being evaluated.", request=label))
+    else:
+        reasons += (reason.with_advice(_ADVICE_AFTER_START) for reason in unaccepted)
     blocker = find_request_ahead_in_queue(change_request, at=now)
     if blocker is not None:
         reasons.append(describe_request_ahead_in_queue(blocker))
@@ -119,6 +122,16 @@ def _check_report_only(change_request: ChangeRequest, now: datetime) -> Clearanc
         evaluation=evaluate(ChangeContext(change_request, at=now)),
         report_only=True,
     )
+
+
+def _explain_lost_approvals(change_request: ChangeRequest) -> Reason:
+    template = (
+        "The approvals of {request} are no longer valid, and it cannot be approved again because its "
+        "deployment has started."
+        if change_request.rules
+        else "{request} now needs approval, but cannot be approved because its deployment has started."
+    )
+    return Wait.APPROVALS_LOST(template, request=change_request.label).with_advice()
 
 
 def _deny_superseded(label: str, newer: str) -> Clearance:

@@ -4,11 +4,14 @@ Such a request keeps ``held_by`` and ``check_again_at`` up to date, like an open
 request's page read them; nothing is ever deployed because of them.
 """
 
+from audit.recording.record import record
+from catalog.models import get_system_user
+from releases.audit_events import ReleaseEvent
 from releases.clearance.check import Clearance, check_clearance
-from releases.models import ChangeRequest
+from releases.clearance.late_risks import store_late_risks
+from releases.models import ChangeKind, ChangeRequest
 from releases.reasons import Effect
-from releases.reasons.stored import replace_reasons
-from releases.states import ChangeRequestState
+from releases.reasons.stored import get_unaccepted_risk, replace_reasons
 
 
 def store_clearance(change_request: ChangeRequest, clearance: Clearance) -> None:
@@ -21,5 +24,12 @@ def store_clearance(change_request: ChangeRequest, clearance: Clearance) -> None
 
 def refresh_clearance(change_request: ChangeRequest) -> None:
     """Check a locked request again if it waits for its deployer; do nothing for any other."""
-    if change_request.state == ChangeRequestState.DEPLOYING and change_request.check_again_at:
-        store_clearance(change_request, check_clearance(change_request))
+    if not change_request.awaits_deployer:
+        return
+    clearance, before = check_clearance(change_request), get_unaccepted_risk(change_request)
+    is_promotion = change_request.kind == ChangeKind.PROMOTION
+    if clearance.evaluation and is_promotion and not clearance.report_only:
+        store_late_risks(change_request, clearance.evaluation)
+    store_clearance(change_request, clearance)
+    if (reason := get_unaccepted_risk(change_request)) and reason != before:
+        record(ReleaseEvent.RISKS_UNACCEPTED, subject=change_request, by=get_system_user())

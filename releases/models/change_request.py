@@ -46,6 +46,11 @@ QUEUE_RANK: Final = "({kind} = 'promotion')"
 AWAITS_DEPLOYER: Final = models.Q(state=ChangeRequestState.DEPLOYING, check_again_at__isnull=False)
 """Started on a manual target, approval not yet used by a run; see ``releases.clearance.tracking``."""
 
+WAITS_FOR_CALLER_SQL: Final = """(
+    (cr.state = 'awaiting_approval' OR cr.state = 'deploying' AND cr.check_again_at IS NOT NULL)
+    AND cr.waiting_for @> ARRAY[%(caller)s]::bigint[]
+)"""
+"""``ChangeRequestQuerySet.waiting_for``, as SQL."""
 
 IS_FULLY_DEPLOYED: Final = models.Q(
     state=ChangeRequestState.DEPLOYED, partly_rolled_back=False, notices=[]
@@ -63,11 +68,14 @@ class ChangeRequestQuerySet(models.QuerySet["ChangeRequest"]):
         """Return the requests that have neither started nor ended."""
         return self.filter(state__in=OPEN_STATES)
 
+    def before_deployment(self) -> "ChangeRequestQuerySet":
+        """Return the requests that are open, or that wait for their deployer."""
+        return self.filter(models.Q(state__in=OPEN_STATES) | AWAITS_DEPLOYER)
+
     def waiting_for(self, user: "User") -> "ChangeRequestQuerySet":
         """Return the requests that need this user's approval, for the inbox."""
-        return self.filter(
-            state=ChangeRequestState.AWAITING_APPROVAL, waiting_for__contains=[user.pk]
-        )
+        can_wait = models.Q(state=ChangeRequestState.AWAITING_APPROVAL) | AWAITS_DEPLOYER
+        return self.filter(can_wait, waiting_for__contains=[user.pk])
 
     def queued(self) -> "ChangeRequestQuerySet":
         """Return the queued requests: rollbacks and emergencies first, then the oldest."""
@@ -384,6 +392,16 @@ class ChangeRequest(Confirmable):
     def target_warnings(self) -> TargetWarnings:
         at, message = self.dry_run.get("at", ""), self.dry_run.get("sentence", "")
         return parse_warnings(self.dry_run_warnings, at, message)
+
+    @property
+    def awaits_deployer(self) -> bool:
+        """See ``AWAITS_DEPLOYER``."""
+        return self.state == ChangeRequestState.DEPLOYING and self.check_again_at is not None
+
+    @property
+    def is_before_deployment(self) -> bool:
+        """A request for a manual target starts before anyone deploys it."""
+        return self.state in OPEN_STATES or self.awaits_deployer
 
     @property
     def is_final(self) -> bool:

@@ -24,7 +24,10 @@ class Assessment(models.Model):
 
 
 class ChangeRecord(Assessment):
-    """The last evaluation of a request that has started or closed. Only erasure updates it."""
+    """The last evaluation of a request that has started or closed.
+
+    Only erasure updates it, and the serious risks that arrive while it waits for a manual deployment.
+    """
 
     change_request = models.OneToOneField(
         ChangeRequest, models.CASCADE, primary_key=True, related_name="record"

@@ -47,10 +47,17 @@ def get_reasons(request: ChangeRequest, *effects: Effect) -> list[Reason]:
     return [parse_reason(row) for row in rows]
 
 
+def awaits_review(request: ChangeRequest) -> bool:
+    """Return whether it waits for an approval or for the acceptance of a risk."""
+    return request.state == ChangeRequestState.AWAITING_APPROVAL or bool(
+        get_unaccepted_risk(request)
+    )
+
+
 def get_unaccepted_risk(request: ChangeRequest) -> Reason | None:
     """Return the reason of a request whose rules are met, but that waits for a risk's acceptance."""
-    is_waiting = request.state == ChangeRequestState.AWAITING_APPROVAL
-    reasons = get_reasons(request, Effect.APPROVAL) if is_waiting else ()
+    is_waiting = request.state == ChangeRequestState.AWAITING_APPROVAL or request.awaits_deployer
+    reasons = get_reasons(request, Effect.APPROVAL, Effect.WAIT) if is_waiting else ()
     return next((row for row in reasons if row.code == ApprovalNeed.UNACCEPTED_RISK), None)
 
 

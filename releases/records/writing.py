@@ -60,6 +60,15 @@ def write_record(request: ChangeRequest) -> None:
     _save(*_build([copy(request)], details))
 
 
+def update_recorded_risks(request: ChangeRequest) -> None:
+    """Record the risks of a locked request that still waits for its deployer."""
+    ChangeRecord.objects.filter(pk=request.pk).update(risks=_serialize_risks(request))
+
+
+def _serialize_risks(request: ChangeRequest) -> list[dict[str, Any]]:
+    return [serialize_recorded_risk(risk) for risk in get_reasons(request, Effect.RISK)]
+
+
 def reconstruct_records(numbers: Sequence[int]) -> None:
     """Record requests that an earlier version started or closed."""
     _save(*_build(list(ChangeRequest.objects.filter(pk__in=numbers).order_by("pk"))))
@@ -121,7 +130,7 @@ def _build(
             else None,
             tests=request.tests,
             code_review=review and review | {"is_waived": other.is_review_waived},
-            risks=[serialize_recorded_risk(risk) for risk in get_reasons(request, Effect.RISK)],
+            risks=_serialize_risks(request),
             commits={
                 "ids": summary.commits,
                 "count": summary.commit_count,

@@ -13,7 +13,6 @@ from releases.reasons import Effect, Reason, Risk
 from releases.reasons.reason import list_findings
 from releases.reasons.stored import WORDING_VERSION, get_reasons, replace_reasons
 from releases.rules.risks.versions import explain_overtaking
-from releases.states import OPEN_STATES
 
 
 def has_outdated_risks(evaluation: ChangeRequestEvaluation) -> bool:
@@ -44,13 +43,13 @@ def refresh_related_risks(change_request: ChangeRequest) -> None:
     items = ReleaseItem.objects.filter(release=change_request.release_id)
     built = items.exclude(artifact_version__commit="").values("artifact_version__commit")
     added = change_request.rejected_commits or get_added_commits(change_request)
-    related = ChangeRequest.objects.filter(
+    requests = ChangeRequest.objects.before_deployment()
+    related = requests.filter(
         Q(release__artifact_versions__digest__in=items.values("artifact_version__digest"))
         | Q(release__artifact_versions__commit__in=built)
         | find_requests_that_may_include(added)
         | Q(helm_values__in=[change_request.helm_values_id]),
         environment=change_request.environment_id,
-        state__in=OPEN_STATES,
     ).exclude(pk=change_request.pk)
     for number in related.values_list("number", flat=True).distinct():
         enqueue_reevaluation(number)
@@ -58,7 +57,7 @@ def refresh_related_risks(change_request: ChangeRequest) -> None:
 
 def refresh_requests_with_risk(project_id: int, code: Risk) -> None:
     """Enqueue the evaluation of the project's open requests that list a risk whose cause has ended."""
-    requests = ChangeRequest.objects.open().filter(
+    requests = ChangeRequest.objects.before_deployment().filter(
         project=project_id, risks__contains=[{"code": code}]
     )
     for number in requests.values_list("number", flat=True):

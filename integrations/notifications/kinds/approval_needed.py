@@ -12,8 +12,7 @@ from releases.changes.list_rows import summarize_blockers
 from releases.models import ChangeKind, ChangeRequest
 from releases.reasons import Effect
 from releases.reasons.explanation import select_stops
-from releases.reasons.stored import get_reasons, get_unaccepted_risk, render_notices
-from releases.states import ChangeRequestState
+from releases.reasons.stored import awaits_review, get_reasons, get_unaccepted_risk, render_notices
 
 
 class ApprovalNeededNotification(ChangeRequestNotification):
@@ -22,7 +21,11 @@ class ApprovalNeededNotification(ChangeRequestNotification):
     name = "signature_missing"
     title = "Approval needed"
     position = 10
-    events = (ReleaseEvent.AWAITING_APPROVAL, ReleaseEvent.APPROVERS_ADDED)
+    events = (
+        ReleaseEvent.AWAITING_APPROVAL,
+        ReleaseEvent.APPROVERS_ADDED,
+        ReleaseEvent.RISKS_UNACCEPTED,
+    )
     needs_action = True
     shows_risks = True
     verb = "signaturemissing"
@@ -45,7 +48,7 @@ class ApprovalNeededNotification(ChangeRequestNotification):
     def is_still_relevant(self, context: EventContext, user_id: int | None) -> bool:
         """Relevant while the request awaits this user's approval."""
         request = context.request
-        if request is None or request.state != ChangeRequestState.AWAITING_APPROVAL:
+        if request is None or not awaits_review(request):
             return False
         return user_id is None or user_id in request.waiting_for
 
@@ -60,7 +63,7 @@ class ApprovalNeededNotification(ChangeRequestNotification):
         causes = list(render_notices(reasons))
         if request.kind == ChangeKind.ROLLBACK:
             causes.insert(0, f"This rolls {request.environment.name} back to {request.release}.")
-        stops = explain_reasons(select_stops(request.state, reasons))
+        stops = explain_reasons(select_stops(request.state, get_reasons(request)))
         return " ".join([*causes, stops or summarize_blockers(request) or "Waiting for approval."])
 
 

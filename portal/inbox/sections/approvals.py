@@ -3,6 +3,7 @@
 from typing import Final
 
 from portal.inbox.section import InboxSection
+from releases.models.change_request import WAITS_FOR_CALLER_SQL
 
 
 class ApprovalsSection(InboxSection):
@@ -11,8 +12,7 @@ class ApprovalsSection(InboxSection):
     name = "to_sign"
     title = "Needs your approval"
     position = 20
-    source = """releases_changerequest cr
-        WHERE cr.state = 'awaiting_approval' AND cr.waiting_for @> ARRAY[%(caller)s]::bigint[]"""
+    source = f"releases_changerequest cr WHERE {WAITS_FOR_CALLER_SQL}"
     order = """cr.kind <> 'emergency',
         (SELECT array_position(ARRAY['critical', 'high', 'medium'], p.risk_tier::text)
          FROM catalog_project p WHERE p.id = cr.project_id) NULLS LAST,

@@ -7,6 +7,7 @@ from catalog.models import User
 from portal.inbox.explanation import explain_row
 from portal.inbox.section import InboxSection
 from releases.changes.list_rows import RequestSummary
+from releases.models.change_request import WAITS_FOR_CALLER_SQL
 from releases.states import OPEN_STATES, ChangeRequestState
 
 
@@ -16,9 +17,8 @@ class InProgressSection(InboxSection):
     name = "on_its_way"
     title = "In progress"
     position = 40
-    source = """mine JOIN releases_changerequest cr USING (number)
-        WHERE cr.state = ANY(%(on_its_way)s)
-          AND NOT (cr.state = 'awaiting_approval' AND cr.waiting_for @> ARRAY[%(caller)s]::bigint[])"""
+    source = f"""mine JOIN releases_changerequest cr USING (number)
+        WHERE cr.state = ANY(%(on_its_way)s) AND NOT {WAITS_FOR_CALLER_SQL}"""
     note_sql = "CASE WHEN mine.signed THEN 'You approved this request.' ELSE '' END"
 
     def get_parameters(self) -> Mapping[str, Any]:

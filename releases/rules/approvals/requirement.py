@@ -24,7 +24,7 @@ from releases.rules.returning_content import find_location_problems
 from releases.rules.risks.classification import needs_approver
 from releases.rules.risks.stage import ChangeRisks
 from releases.rules.rollback_effects import find_rolled_back_state
-from releases.states import APPROVED_STATES, OPEN_STATES, ChangeRequestState
+from releases.states import APPROVED_STATES, OPEN_STATES
 
 _INDEPENDENT_REVIEW: Final = ApprovalRule(
     "independent-review", 1, title="Independent review", matches_anyone=True
@@ -70,7 +70,7 @@ def determine_requirement(context: ChangeContext, gates: GateCheck) -> ApprovalR
     if (needs_anyone or _needs_approver_to_return(context)) and not policy.approvals:
         policy = replace(policy, approvals=(_INDEPENDENT_REVIEW,))
     involvement = gates.involvement.including(lifters, _LIFTED_BLOCK)
-    if policy.approvals and context.change_request.state in OPEN_STATES and risks.introduced:
+    if policy.approvals and context.change_request.is_before_deployment and risks.introduced:
         involvement = context.people.with_rebuilt_authors(involvement)
     if gates.needs_two_people and _has_one_candidate(context, policy, involvement):
         second = replace(_INDEPENDENT_REVIEW, name="second person")
@@ -95,7 +95,7 @@ def _select_rules(
     objections = list(_find_objections(context, gates, lifters))
     if not has_approval_free_path(context.effective, request.kind):
         return select(*objections)
-    if _is_running(request) and _has_stored_rules(request, select(*objections)[0]):
+    if not request.is_before_deployment and _has_stored_rules(request, select(*objections)[0]):
         return select(*objections)
     serious = [risk for risk in risks.introduced if needs_approver(risk, context.kind)]
     objections = [
@@ -117,21 +117,17 @@ def _restores_all_rules(risk: Reason) -> bool:
     return needs_approver(risk, ChangeKind.ROLLBACK) and risk.code != Risk.SELF_SERVICE
 
 
-def _is_running(request: ChangeRequest) -> bool:
-    """A request for a manual target starts before anyone deploys it."""
-    awaits_deployer = request.state == ChangeRequestState.DEPLOYING and request.check_again_at
-    return request.state not in OPEN_STATES and not awaits_deployer
-
-
 def _has_stored_rules(request: ChangeRequest, policy: Policy) -> bool:
     return {rule["name"] for rule in request.rules} == {rule.name for rule in policy.approvals}
 
 
 def _is_cleared_without_approval(request: ChangeRequest) -> bool:
-    """Later risks stop neither a started deployment nor approved recovery."""
-    is_approved_recovery = request.kind != ChangeKind.PROMOTION and request.state in APPROVED_STATES
-    has_started = request.state not in OPEN_STATES
-    return (has_started or is_approved_recovery) and not (request.rules or request.report_only)
+    """Later risks stop neither a running deployment nor approved recovery."""
+    if request.rules or request.report_only:
+        return False
+    if request.kind == ChangeKind.PROMOTION:
+        return not request.is_before_deployment
+    return request.state in APPROVED_STATES or request.state not in OPEN_STATES
 
 
 def _needs_approver_to_return(context: ChangeContext) -> bool:

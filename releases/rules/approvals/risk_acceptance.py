@@ -15,7 +15,6 @@ from releases.reasons.reason import list_finding_ids, list_findings
 from releases.rules.approvals.counting import ApprovalCount
 from releases.rules.risks.classification import needs_approver
 from releases.rules.risks.stage import ChangeRisks
-from releases.states import OPEN_STATES
 
 
 @dataclass(frozen=True)
@@ -37,21 +36,22 @@ def find_unaccepted_risks(
     context: ChangeContext, risks: ChangeRisks, count: ApprovalCount
 ) -> UnacceptedRisks:
     """Until the rules are met, the remaining approvers see every risk."""
-    is_open = context.change_request.state in OPEN_STATES
-    if not (is_open and count.review.rules and count.review.quorum.met):
+    request = context.change_request
+    if not (request.is_before_deployment and count.review.rules and count.review.quorum.met):
         return UnacceptedRisks()
     acceptances = _get_acceptances(count.valid, risks.introduced)
     required = get_ids(list_findings(risks.introduced))
     if context.kind != ChangeKind.PROMOTION:  # recovery does not wait for what arrives later
         required &= {pk for rows in acceptances.values() for row in rows for pk in row["missed"]}
+    # The approvals of a started request are on record, so nobody can add one.
+    candidates = count.review.reviewers if request.awaits_deployer else None
     unaccepted, reviews = set[str](), []
     for people, ids in _group_by_acceptors(required, acceptances).items():
-        if not (review := count.review.for_one_approval(people)).quorum.met:
+        if not (review := count.review.for_one_approval(people, among=candidates)).quorum.met:
             unaccepted |= ids
             reviews.append(review)
-    needed = {
-        pk for review in reviews for pk in review.get_needed_people()
-    } - count.former_approvers
+    needed = {pk for review in reviews for pk in review.get_needed_people()}
+    needed -= count.former_approvers
     sufficient = (
         pk for pk in needed if all(row.with_reviewers({pk}).quorum.met for row in reviews)
     )

@@ -9,6 +9,7 @@ from releases.actions.create_release import create_release
 from releases.actions.reject import reject
 from releases.actions.remove_quarantine import remove_quarantine
 from releases.actions.withdraw import withdraw
+from releases.clearance import check_clearance
 from releases.reasons import Risk
 from releases.rules.risks.classification import ACCEPTED_BY_REQUESTER
 from tests import factories
@@ -183,4 +184,5 @@ def test_serious_risk_is_not_deployed_until_a_person_has_seen_it(make_team, mirr
     assert team.get_risk(request, code)["findings"]
     assert team.review(request, team.ann) == "queued"
     assert team.starts(request)
+    assert check_clearance(team.refresh(request)).granted
     assert team.get_risk(request, code)["reviewers"] == [{"username": "ann", "coverage": "seen"}]

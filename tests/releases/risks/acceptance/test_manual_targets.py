@@ -1,0 +1,145 @@
+"""A request for a manual target starts at once, but a risk still stops it until someone deploys it."""
+
+import pytest
+from django.core import mail
+
+from deployments.actions.submit_manual_result import submit_manual_result
+from integrations.ci_gates.actions.check_gate import check_gate
+from releases.actions.comment import add_comment
+from releases.clearance import check_clearance
+from releases.errors import IllegalTransition
+from tests.deployments.inventory.reports import LOG4SHELL, trivy
+from tests.integrations.notifications.helpers import queue_and_send
+from tests.releases.risks.acceptance.team import CACHE, DATABASE, PATCHES, plan
+from tests.support.api_clients import create_api_client
+
+
+def start(team, *reports, **fields):
+    request = team.submit(*reports, **fields)
+    if request.state == "awaiting_approval":
+        team.review(request, team.ann)
+    assert team.starts(request)
+    return request
+
+
+def call_gate(team, request):
+    job = {"run": "1", "commit": team.version.commit, "change_request": request.label}
+    return check_gate(team.production, **job, by=team.ci).decision
+
+
+def finish(team, request, result="succeeded"):
+    """Return the notes in the change report."""
+    submit_manual_result(request.deployments.get().pk, result=result, comment="Done.", by=team.ann)
+    rows = create_api_client(team.admin).get("/api/v1/audit/change-report/").json()["results"]
+    [row] = (row for row in rows if row["change_request"] == request.number)
+    assert row["exceptions"] == []
+    return " ".join(row["notes"])
+
+
+def test_late_plan_waits_for_one_of_the_approvers(team):
+    request = start(team)
+    queue_and_send()
+    mail.outbox.clear()
+
+    team.report(plan(DATABASE))
+
+    assert not team.get(request, "verdict/")["may_deploy"]
+    assert call_gate(team, request) == "pending"
+    page = team.read(team.refresh(team.refresh(request)), team.ann)
+    assert "Do not deploy now" in page and DATABASE in page and "/reject/" not in page
+    queue_and_send()
+    [message] = mail.outbox
+    assert team.ann.email in message.to[0] and DATABASE in message.body
+    for user in (team.ben, team.cai):
+        with pytest.raises(IllegalTransition):
+            team.approve(request, user)
+
+    team.review(request, team.ann)
+
+    assert (request.waiting_for, team.get(request, "verdict/")["may_deploy"]) == ([], True)
+    assert call_gate(team, request) == "approved"
+    assert f"Seen and accepted by {team.ann.display_name}" in finish(team, request)
+
+
+def test_request_returns_to_its_approvers_inbox(team):
+    request = team.submit()
+    team.approve(request, team.cai)
+    assert team.starts(request)
+    team.report(plan(DATABASE))
+    team.refresh(request)
+    inbox = team.browser(team.cai).get("/", follow=True).text
+    assert "Needs your approval" in inbox and DATABASE in inbox
+
+
+def test_deployment_despite_the_risk_is_recorded_with_it(team):
+    request = start(team)
+    team.report(plan(DATABASE))
+    notes = finish(team, team.refresh(request))
+    assert DATABASE in notes and "No approval covers it." in notes
+
+
+@pytest.mark.parametrize("options", [{}, {"standard": PATCHES}])
+def test_corrected_plan_restores_the_clearance(make_team, options):
+    team = make_team(**options)
+    request = start(team)
+    team.report(plan(DATABASE))
+    assert team.refresh(request).held_by
+    team.report(plan())
+    assert call_gate(team, request) == "approved"
+    assert DATABASE not in finish(team, request)
+
+
+def test_standard_change_needs_a_new_request(exempt):
+    request = start(exempt)
+    exempt.report(plan(DATABASE))
+    page = exempt.read(exempt.refresh(request), exempt.ann)
+    assert "now needs approval" in page and DATABASE in page
+    assert call_gate(exempt, request) == "rejected"
+    finish(exempt, request, "failed")
+    exempt.ship(exempt.request(exempt.version))
+
+
+@pytest.mark.parametrize("options", [{}, {"standard": PATCHES, "protected": False}])
+def test_known_findings_do_not_stop_it(make_team, options):
+    team = make_team(deployed=[trivy(LOG4SHELL)], **options)
+    request = start(team)
+    team.report(trivy(LOG4SHELL))
+    assert call_gate(team, team.refresh(request)) == "approved"
+
+
+@pytest.mark.parametrize("options", [{}, {"emergency": {"approvals": []}}])
+def test_emergency_change_is_not_stopped(make_team, options):
+    team = make_team(**options)
+    request = start(team, kind="emergency", incident="INC-1")
+    team.report(plan(DATABASE))
+    assert call_gate(team, team.refresh(request)) == "approved"
+
+
+def test_request_for_changes_stops_it_until_it_is_resolved(team):
+    request = start(team)
+    comment = add_comment(request.number, text="Wait.", kind="changes_asked", by=team.cai)
+    assert not team.get(request, "verdict/")["may_deploy"]
+    add_comment(request.number, text="Resolved.", answers=comment.pk, by=team.cai)
+    assert team.get(request, "verdict/")["may_deploy"]
+
+
+@pytest.mark.parametrize("is_requester", [False, True])
+def test_author_does_not_accept_alone(team, is_requester):
+    request = team.submit(by=team.ann) if is_requester else team.submit(authors=("ann", "ben"))
+    team.approve(request, team.ben)
+    team.review(request, team.ann)
+    assert team.starts(request)
+    team.report(plan(DATABASE))
+
+    team.review(team.refresh(request), team.ben)
+
+    assert (check_clearance(request).granted, request.waiting_for) == (False, [team.ann.pk])
+    team.review(request, team.ann)
+    assert check_clearance(request).granted
+
+
+def test_record_keeps_who_accepted_a_risk_after_the_approval_has_become_invalid(team):
+    request = start(team, plan(CACHE))
+    team.upload(team.version, name="integration")
+    assert team.refresh(team.refresh(request)).held_by
+    assert finish(team, request, "failed").count("Seen and accepted") == 1
