@@ -3,6 +3,7 @@
 import pytest
 import yaml
 
+from catalog.actions.add_identity import add_identity
 from deployments.live_state.rollback import roll_back
 from deployments.rendering import render_kustomization
 from releases.policy_presets import get_policy_presets
@@ -168,6 +169,7 @@ def test_challenger_ends_the_standard_change_of_a_model_but_not_of_an_image(
 ):
     scenario = service.scenario
     factories.person("wanda")  # the author of every image
+    add_identity(factories.person("anna"), kind="mlflow", value="anna", by=factories.admin())
     repository.replace("plain/api.yaml", "WORKERS, value: '2'", "SHADOW, value: 'models:/churn/3'")
     use_repository(scenario, forge.url)
     service.bind()

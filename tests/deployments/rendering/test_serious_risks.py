@@ -6,20 +6,19 @@ from releases.reasons.stored import get_reasons
 from tests import factories
 from tests.deployments.rendering.shop import ONE_APPROVAL, TEMPLATE
 from tests.deployments.scenario import run
+from tests.releases.risks.acceptance.team import ROUTES
 
-ROUTES = ["standard change", "late arrival", "rebuild"]
+CODES = ["side_effect", "deleted_objects", "helm_values"]
 FIXED_AT_SUBMISSION = ["helm_values"]
 
 
 @pytest.mark.parametrize(
     ("code", "route"),
     [
-        *((code, route) for code in ("side_effect", "deleted_objects") for route in ROUTES),
-        *(
-            (code, route)
-            for code in FIXED_AT_SUBMISSION
-            for route in ("standard change", "rebuild")
-        ),
+        (code, route)
+        for code in CODES
+        for route in ROUTES
+        if route != "late arrival" or code not in FIXED_AT_SUBMISSION
     ],
 )
 def test_risk_is_not_deployed_without_an_approver(shop, code, route):

@@ -14,6 +14,7 @@ from tests.releases.team import Team
 from tests.support.api_clients import create_api_client
 
 DATABASE, CACHE = "aws_db_instance.main", "aws_elasticache_cluster.main"
+ROUTES = ["standard change", "late arrival", "rebuild"]
 PATCHES = {"largest_jump": "patch"}
 MALWARE = "pkg:maven/org.example/stealer@1.0.0"
 HARMLESS = "pkg:maven/org.example/harmless@1.0.0"

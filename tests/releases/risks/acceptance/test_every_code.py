@@ -2,6 +2,7 @@
 
 import pytest
 
+from deployments.actions.retire_artifact import retire_artifact
 from deployments.actions.submit_manual_result import submit_manual_result
 from releases.actions.add_quarantine import add_quarantine
 from releases.actions.comment import add_comment
@@ -13,9 +14,12 @@ from releases.clearance import check_clearance
 from releases.reasons import Risk
 from releases.rules.risks.classification import ACCEPTED_BY_REQUESTER
 from tests import factories
+from tests.deployments.delivery import test_model_risks
 from tests.deployments.inventory.reports import LOG4J, LOG4SHELL, sbom, trivy
+from tests.deployments.rendering import test_serious_risks
 from tests.guarantees.rules.changes import build_junit
-from tests.releases.risks.acceptance.team import DATABASE, HARMLESS, MALWARE, PATCHES, plan
+from tests.releases.risks.acceptance import test_rollback_codes
+from tests.releases.risks.acceptance.team import DATABASE, HARMLESS, MALWARE, PATCHES, ROUTES, plan
 from tests.releases.validation.helpers import create_record, validate
 
 
@@ -100,6 +104,10 @@ def rejected_model(team, version):
     validate(record, by=team.vera, outcome="rejected", expires_on=None)
 
 
+def retired_artifact(team, version):
+    retire_artifact(team.production, artifact="worker", reason="Merged into api.", by=team.admin)
+
+
 CAUSES = {
     # The function that causes the risk: the code under which a rebuild shows it, if it still applies.
     adverse_fact: "adverse_fact",
@@ -117,11 +125,10 @@ CAUSES = {
     downgrade: "downgrade",
     built_later: None,
     rejected_model: "rejected_model",
+    retired_artifact: "retired_artifact",
 }
-FROM_THE_TARGET = {"deleted_objects", "helm_values", "side_effect"}
-"""tests/deployments/rendering/test_serious_risks.py takes these through the routes, with Helm."""
-TESTED_WITH_THEIR_CAUSE = {"model_reference", "not_applied", "replaced_metric", "retired_artifact"}
-ONLY_IN_RECOVERY = {"guarded_paths", "partial_rollback", "rolled_back_state", "undoes_later_change"}
+IN_OTHER_MODULES = {*test_serious_risks.CODES, *test_model_risks.CODES, *test_rollback_codes.CODES}
+"""These need a cluster, a model registry or a rollback."""
 NEVER_ACCEPTED = {
     "changed_comparison", "claimed_history", "different_data", "dry_run", "gate_warning", "input_schema",
     "lowered_tier", "manifests", "manual_evidence", "manual_version", "metric_warning", "missing_scan",
@@ -135,12 +142,7 @@ NEVER_ACCEPTED = {
 
 @pytest.mark.core
 def test_every_risk_code_is_classified():
-    serious = (
-        {cause.__name__ for cause in CAUSES}
-        | FROM_THE_TARGET
-        | TESTED_WITH_THEIR_CAUSE
-        | ONLY_IN_RECOVERY
-    )
+    serious = {cause.__name__ for cause in CAUSES} | IN_OTHER_MODULES
     assert set(ACCEPTED_BY_REQUESTER) == serious
     assert set(Risk) - serious == NEVER_ACCEPTED
 
@@ -156,7 +158,7 @@ def test_feed_matches_are_risks_of_the_closed_request(team, mirror):
         assert team.get_risk(request, code)["message"] in page
 
 
-@pytest.mark.parametrize("route", ["standard change", "late arrival", "rebuild"])
+@pytest.mark.parametrize("route", ROUTES)
 @pytest.mark.parametrize("cause", CAUSES)
 def test_serious_risk_is_not_deployed_until_a_person_has_seen_it(make_team, mirror, cause, route):
     options = {} if route == "late arrival" else {"standard": PATCHES}
@@ -167,15 +169,18 @@ def test_serious_risk_is_not_deployed_until_a_person_has_seen_it(make_team, mirr
     if cause is rejected_model:
         content = {"artifact": "churn", "kind": "model"}
         team.ship(team.request(team.build("ben", **content)))
+    unchanged = [team.build("ben", artifact="worker")] if cause is retired_artifact else []
+    if unchanged:
+        team.ship(team.request(*unchanged))
     version, code = team.build("ben", **content), cause.__name__
     if route == "late arrival":
-        request = team.request(version)
+        request = team.request(version, *unchanged)
         assert team.review(request, team.ann) == "queued"
     cause(team, version)
     if route == "rebuild":
         version, code = team.rebuild(version), CAUSES[cause]
     if route != "late arrival":
-        request = team.request(version)
+        request = team.request(version, *unchanged)
 
     assert not team.starts(request)
 
