@@ -134,6 +134,8 @@ def build_decision_panel(detail: ChangeRequestDetail) -> DecisionPanel:
                 f"You cannot approve: you {_get_exclusion_reason(detail)}."
             )
             decision.form = DecisionForm(initial=initial)
+        if decision.may_report_result:  # that form has a comment too
+            decision.form.auto_id = "id_review_%s"
         if detail.policy and detail.policy.reauthentication:
             decision.reauthentication = detail.policy.reauthentication.description
     else:

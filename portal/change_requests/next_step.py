@@ -184,10 +184,13 @@ def _describe_restriction_or_pipeline_run(detail: ChangeRequestDetail) -> NextSt
     request, can_attest = detail.change_request, can_submit_result(detail)
     if request.held_by:
         advice = "This request blocks the environment's queue until it is deployed or reported as failed."
+        can_accept = detail.viewer.pk in request.waiting_for
         return NextStep(
             tone="bad",
             title="Do not deploy now",
             text=advice,
+            action_url="#decision" if can_accept else "",
+            action_label="Review" if can_accept else "",
             reasons=get_reasons(request, Effect.WAIT),
         )
     if request.run_cleared_at is None:
@@ -270,6 +273,15 @@ def _describe_later_state(detail: ChangeRequestDetail) -> NextStep | None:
     )
 
 
+def _was_deployed_despite_risk(detail: ChangeRequestDetail) -> bool:
+    """A person can report a manual deployment that had no clearance."""
+    request = detail.change_request
+    if request.kind != ChangeKind.PROMOTION or request.report_only:
+        return False
+    is_uncovered = any(risk.findings and not risk.reviewers for risk in detail.risks)
+    return is_uncovered and bool(detail.policy and detail.policy.approvals)
+
+
 def _describe_deployed(detail: ChangeRequestDetail) -> NextStep:
     if warning := _describe_quarantine(detail):
         return warning
@@ -283,6 +295,8 @@ def _describe_deployed(detail: ChangeRequestDetail) -> NextStep:
     step = _suggest_promotion(detail, title) or NextStep(
         tone="good", title=title, text="" if detail.data.review else "No further action is needed."
     )
+    if _was_deployed_despite_risk(detail):
+        step = replace(step, tone="warn", text="It has a serious risk that no approval covers.")
     if not any(row.verb == StepType.VERIFY for row in detail.steps):
         step = replace(step, text=f"Gatehouse has not verified the live state. {step.text}".strip())
     if orders := detail.pending_aliases:

@@ -29,6 +29,7 @@ from releases.evaluation.evaluator import evaluate
 from releases.evaluation.result import ChangeRequestEvaluation
 from releases.models import Approval, ApprovalDecision, ChangeRequest, Statement
 from releases.reasons.findings import get_ids
+from releases.reasons.stored import get_unaccepted_risk
 from releases.rules.approvals.explanations import COUNTED_ONCE
 from releases.states import APPROVED_STATES, ChangeRequestState
 from releases.validation.conditions import NewCondition, add_conditions
@@ -312,6 +313,10 @@ def _get_pending_statement(change_request: ChangeRequest, *, has_approved: bool)
     may_accept = has_approved and change_request.awaits_deployer
     if statement and (may_accept or change_request.state == ChangeRequestState.AWAITING_APPROVAL):
         return statement
+    if get_unaccepted_risk(change_request):
+        raise IllegalTransition(
+            f"{change_request.label} has started, so only someone who approved it can accept its risks."
+        )
     label = ChangeRequestState(change_request.state).label.lower()
     raise IllegalTransition(
         f"Cannot approve {change_request.label} because it is {label}. Only requests awaiting "

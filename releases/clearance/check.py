@@ -22,9 +22,7 @@ from releases.rules.approvals.risk_acceptance import explain_unaccepted_risks
 from releases.state_history.reader import find_last_success
 from releases.states import FINAL_STATES, OPEN_STATES, STARTED_STATES, ChangeRequestState
 
-_ADVICE_AFTER_START: Final = (
-    "Ask one of its approvers to accept the risks, or mark the deployment as failed."
-)
+_ADVICE_AFTER_START: Final = "Accept the risks, or have the deployment marked as failed."
 
 
 @dataclass(frozen=True)

@@ -51,7 +51,7 @@ def test_late_plan_waits_for_one_of_the_approvers(team):
     [message] = mail.outbox
     assert team.ann.email in message.to[0] and DATABASE in message.body
     for user in (team.ben, team.cai):
-        with pytest.raises(IllegalTransition):
+        with pytest.raises(IllegalTransition, match="only someone who approved it"):
             team.approve(request, user)
 
     team.review(request, team.ann)
@@ -76,6 +76,7 @@ def test_deployment_despite_the_risk_is_recorded_with_it(team):
     team.report(plan(DATABASE))
     notes = finish(team, team.refresh(request))
     assert DATABASE in notes and "No approval covers it." in notes
+    assert "a serious risk that no approval covers" in team.read(request, team.ben)
 
 
 @pytest.mark.parametrize("options", [{}, {"standard": PATCHES}])
