@@ -9,6 +9,7 @@ from assurance.rules import no_self_approval, production_approved, tested_and_re
 from assurance.rules.exceptions_used import EXCEPTIONS_USED_SQL
 from assurance.rules.outside_changes import OUTSIDE_CHANGES_SQL
 from deployments.lifecycle.job_inputs import FILE_WARNINGS_KEY
+from deployments.lifecycle.results import HOLDS_KEY
 from releases.contents.not_applied import NOT_APPLIED_SQL
 from releases.records.corrections import MAY_BE_OUTDATED_SQL
 
@@ -83,6 +84,8 @@ SELECT to_json(row)::text FROM (
                 {NOT_APPLIED_SQL} AS not_applied,
                 ARRAY(SELECT jsonb_array_elements_text(s.record -> '{FILE_WARNINGS_KEY}')
                     FROM deployments_deploymentstep s WHERE s.deployment_id = c.deployment) AS file_warnings,
+                ARRAY(SELECT jsonb_array_elements_text(s.record -> '{HOLDS_KEY}')
+                    FROM deployments_deploymentstep s WHERE s.deployment_id = c.deployment) AS holds,
                 ARRAY(SELECT (
                         SELECT (SELECT coalesce(nullif(registry_name, ''), name)
                             FROM catalog_artifact WHERE id = v.artifact_id)

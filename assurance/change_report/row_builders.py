@@ -18,6 +18,7 @@ from assurance.rules.tested_and_reviewed import TESTS_FAILED_EXCEPTION
 from common.ticket_keys import find_ticket_keys
 from models_registry.models import FindingState
 from releases.models import ChangeKind
+from releases.reasons.reason import CODES
 from releases.reasons.stored import parse_reason
 from releases.records.independence import Doubt, IndependenceResult
 from releases.records.notes import (
@@ -80,7 +81,9 @@ def _build_deployment(key: int, at: datetime, record: Record, people: People) ->
     corrections = [
         (datetime.fromisoformat(time), cause, after) for time, cause, after in record["corrections"]
     ]
+    holds = " ".join(CODES[code].meaning for code in record["holds"])
     notes = {
+        f"Success was reported while the request had no clearance. {holds}": holds,
         **dict.fromkeys(_describe_risks(record, people), True),
         **dict.fromkeys(record["file_warnings"], True),
         f"Not applied: {record['not_applied']}.": record["not_applied"],

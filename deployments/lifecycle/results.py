@@ -1,6 +1,7 @@
 """Validate and record a deployment result reported by a user or an external system."""
 
 from datetime import timedelta
+from typing import Final
 
 from django.utils import timezone
 
@@ -13,15 +14,26 @@ from deployments.checks.base import CHECK_KEY
 from deployments.errors import NotAwaitingResult
 from deployments.lifecycle import transitions
 from deployments.lifecycle.queue import enqueue_deployment
-from deployments.models import OPEN_STEPS, Deployment, DeploymentState, StepState, StepType
+from deployments.models import (
+    OPEN_STEPS,
+    Deployment,
+    DeploymentState,
+    DeploymentStep,
+    StepState,
+    StepType,
+)
 from deployments.models.deployment import load_steps
 from deployments.states import ReportedDeploymentResult
+from releases.reasons import Effect
+from releases.reasons.stored import get_reasons
 from releases.states import ChangeRequestState
 from releases.workflow.transitions import mark_verifying
 
 MAX_COMMENT_LENGTH = 2000
 VERIFICATION_TIMEOUT = timedelta(minutes=15)
 """How long after a reported success the release may take to run, in addition to the post-deploy checks."""
+HOLDS_KEY: Final = "holds"
+"""In a step's record: the codes of the reasons that denied clearance when success was reported."""
 
 
 def validate_result(result: object, comment: object) -> tuple[ReportedDeploymentResult, str]:
@@ -81,9 +93,7 @@ def record_result(
     if succeeded:
         for step in steps:
             if step.verb == StepType.ATTEST:
-                step.state, step.finished_at = StepState.DONE, timezone.now()
-                step.sentence = f"{reporter} reported success. {comment}".strip()
-                step.save(update_fields=["state", "finished_at", "sentence"])
+                _complete_report_step(deployment, step, f"{reporter} reported success. {comment}")
         if any(step.verb == StepType.VERIFY for step in steps):
             _start_verification(deployment)
         else:
@@ -96,6 +106,14 @@ def record_result(
 def is_being_verified(deployment: Deployment) -> bool:
     """Return whether a locked deployment with a reported result now waits for its verification."""
     return deployment.change_request.state == ChangeRequestState.VERIFYING
+
+
+def _complete_report_step(deployment: Deployment, step: DeploymentStep, message: str) -> None:
+    step.state, step.finished_at, step.sentence = StepState.DONE, timezone.now(), message.strip()
+    request = deployment.change_request
+    if request.awaits_deployer and (holds := get_reasons(request, Effect.WAIT)):
+        step.record = {**step.record, HOLDS_KEY: list(dict.fromkeys(row.code for row in holds))}
+    step.save(update_fields=["state", "finished_at", "sentence", "record"])
 
 
 def _start_verification(deployment: Deployment) -> None:

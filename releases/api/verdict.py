@@ -17,7 +17,7 @@ from common.long_polls.hold import Hold
 from releases.api.change_request_queries import RequestStatusRow, fetch_request_status
 from releases.api.reasons import decode_json, explain_status, serialize_reasons
 from releases.changes.list_rows import describe_second_person
-from releases.reasons import ApprovalNeed, Reason
+from releases.reasons import ApprovalNeed, Reason, Wait
 from releases.reasons.codes.blockers import RETRIED_BLOCKERS
 from releases.reasons.explanation import count_reviews, get_reason_urls, select_causes
 from releases.states import FINAL_STATES, ChangeRequestState
@@ -177,9 +177,13 @@ def wait_while_checking(number: int, *, caller: User) -> bool:
 
 def _get_decision(state: ChangeRequestState, reasons: Sequence[Reason]) -> str:
     """A gate that cannot read its source blocks, so that it can be waived. For a pipeline it is pending."""
-    blockers = {reason.code for reason in reasons} if state == _State.BLOCKED else set()
-    if blockers and blockers <= RETRIED_BLOCKERS:
+    codes = {reason.code for reason in reasons}
+    if state == _State.BLOCKED and codes and codes <= RETRIED_BLOCKERS:
         return "pending"
+    if ApprovalNeed.UNACCEPTED_RISK in codes:  # also after a manual deployment has started
+        return "pending"
+    if Wait.APPROVALS_LOST in codes:
+        return "blocked"
     return DECISION_BY_STATE[state]
 
 

@@ -9,6 +9,7 @@ from releases.actions.comment import add_comment
 from releases.clearance import check_clearance
 from releases.errors import IllegalTransition
 from tests.deployments.inventory.reports import LOG4SHELL, trivy
+from tests.guarantees.rules.changes import build_junit
 from tests.integrations.notifications.helpers import queue_and_send
 from tests.releases.risks.acceptance.team import CACHE, DATABASE, PATCHES, plan
 from tests.support.api_clients import create_api_client
@@ -46,6 +47,7 @@ def test_late_plan_waits_for_one_of_the_approvers(team):
     assert not team.get(request, "verdict/")["may_deploy"]
     assert call_gate(team, request) == "pending"
     page = team.read(team.refresh(team.refresh(request)), team.ann)
+    assert team.get(request, "verdict/")["decision"] == "pending"
     assert "Do not deploy now" in page and DATABASE in page and "/reject/" not in page
     queue_and_send()
     [message] = mail.outbox
@@ -87,13 +89,14 @@ def test_corrected_plan_restores_the_clearance(make_team, options):
     assert team.refresh(request).held_by
     team.report(plan())
     assert call_gate(team, request) == "approved"
-    assert DATABASE not in finish(team, request)
+    assert finish(team, request) == ""
 
 
 def test_standard_change_needs_a_new_request(exempt):
     request = start(exempt)
     exempt.report(plan(DATABASE))
     page = exempt.read(exempt.refresh(request), exempt.ann)
+    assert exempt.get(request, "verdict/")["decision"] == "blocked"
     assert "now needs approval" in page and DATABASE in page
     assert call_gate(exempt, request) == "rejected"
     finish(exempt, request, "failed")
@@ -137,6 +140,13 @@ def test_author_does_not_accept_alone(team, is_requester):
     assert (check_clearance(request).granted, request.waiting_for) == (False, [team.ann.pk])
     team.review(request, team.ann)
     assert check_clearance(request).granted
+
+
+def test_report_says_that_success_was_reported_despite_a_failed_gate(team):
+    request = start(team)
+    team.upload(team.version, build_junit(["refund"]))
+    notes = finish(team, team.refresh(request))
+    assert "had no clearance" in notes and "The approvals became invalid" in notes
 
 
 def test_record_keeps_who_accepted_a_risk_after_the_approval_has_become_invalid(team):
