@@ -81,13 +81,14 @@ def _load_items(context: ChangeContext) -> tuple[_Items, _Items]:
         claims = _find_claims(context, chain(requested.values(), *rebuilt.values()), "sbom")
         for version, item in requested.items():
             _inherit_sboms(item, rebuilt[version], claims)
-    for report in context.exposure.replaced_sboms:
+    unrepeated = [row for row in context.reports.unrepeated if row.kind == "sbom"]
+    for report in (*context.exposure.replaced_sboms, *unrepeated):
         _restore_sbom(requested, report)
     return requested, deployed
 
 
 def _restore_sbom(items: _Items, sbom: Evidence) -> None:
-    """A person's upload does not end what CI has reported."""
+    """Neither a person's upload nor a commit without the SBOM job ends what CI has reported."""
     subject = sbom.artifact_version
     fields = (
         sbom.pk,
@@ -100,7 +101,8 @@ def _restore_sbom(items: _Items, sbom: Evidence) -> None:
     )
     report = Report(*fields, is_complete=True, is_about_release=subject is None)
     for version, item in items.items():
-        if subject is None or subject.artifact_id == version.artifact_id:
+        is_listed = any(row.id == sbom.pk for row in item.reports)
+        if not is_listed and (subject is None or subject.artifact_id == version.artifact_id):
             item.reports = [*item.reports, report]
 
 

@@ -74,7 +74,9 @@ class ExposureFacts(FactGroup):
     @fact
     def vulnerabilities(self) -> list[KnownVulnerability]:
         change = self._change
-        if not (change.reports.has_inventory or change.past.other_builds):
+        if not (
+            change.reports.has_inventory or change.past.other_builds or change.reports.unrepeated
+        ):
             return []
         return RELEASE_VULNERABILITIES.load().find(change)
 

@@ -5,13 +5,14 @@ from itertools import chain
 from typing import Any, Final, NamedTuple
 
 import orjson
-from django.db.models import Case, Exists, OuterRef, Q, QuerySet, TextField, When
-from django.db.models.functions import Cast
+from django.db.models import Case, Exists, OuterRef, Q, QuerySet, When
 
 from catalog.artifacts.identity import shares_digest
 from catalog.models import ArtifactVersion
 from common.db.compiled_query import compiled_query, compiled_values
+from releases.contents.included_versions import NON_CUMULATIVE_KINDS
 from releases.context.fact import FactGroup, fact
+from releases.context.loaders.report_summaries import ReportSummaries, load_report_summaries
 from releases.evidence.current_reports import get_merged_reports
 from releases.evidence.earlier_builds import (
     EarlierReports,
@@ -19,10 +20,10 @@ from releases.evidence.earlier_builds import (
     load_release_reports,
     load_version_reports,
 )
-from releases.models import ChangeRequest, Evidence
+from releases.models import ChangeKind, ChangeRequest, Evidence
 from releases.models.evidence import is_about_content
 from releases.models.inventory import INDEXED_KINDS, ReportFinding
-from report_formats.discovery import get_evidence_kind, get_scanner_kinds, get_uploadable_kinds
+from report_formats.discovery import get_evidence_kind, get_scanner_kinds
 from report_formats.kind import ScanFinding
 from report_formats.outcomes import EvidenceOutcome
 from report_formats.port import Parsed
@@ -59,10 +60,10 @@ class ReportFacts(FactGroup):
     def adverse(self) -> list[SubjectReports]:
         """The reports of each kind with a failure or an adverse fact, of any label, name or earlier build."""
         kinds = {
-            kind
-            for kind, outcome, facts in self._summaries
-            if outcome in FAILED_OUTCOMES
-            or (facts and _has_adverse_fact(kind, orjson.loads(facts)))
+            row.kind
+            for row in self._summaries.own
+            if row.outcome in FAILED_OUTCOMES
+            or (row.facts and _has_adverse_fact(row.kind, orjson.loads(row.facts)))
         }
         earlier = self.of_earlier_builds
         inherited = chain(earlier.of_release, *earlier.by_version.values())
@@ -93,6 +94,16 @@ class ReportFacts(FactGroup):
                 for own in (of_release, *by_source.values())
             ),
         ]
+
+    @fact
+    def unrepeated(self) -> list[Evidence]:
+        """The reports of included versions, of a kind that no later one has."""
+        if not (ids := list(self._summaries.find_unrepeated())):
+            return []
+        reports = Evidence.objects.filter(pk__in=ids).select_related(
+            "added_by", "replaced_by__added_by", "release__project", "artifact_version__artifact"
+        )
+        return [row for row in reports.order_by("pk") if not _was_rerun(row)]
 
     @fact
     def of_earlier_builds(self) -> EarlierReports:
@@ -138,7 +149,7 @@ class ReportFacts(FactGroup):
 
     def count(self, kind: str) -> int:
         """Return the number of current and replaced reports of a kind."""
-        return sum(row[0] == kind for row in self._summaries)
+        return sum(row.kind == kind for row in self._summaries.own)
 
     def get_upload_circumstances(self, report_ids: Collection[int]) -> list[UploadCircumstances]:
         digests = [version.digest for version in self._change.versions]
@@ -159,10 +170,23 @@ class ReportFacts(FactGroup):
         return list(chain(*self._labels.values())), releases
 
     @fact
-    def _summaries(self) -> list[tuple[Any, ...]]:
-        """The kind and outcome of every report, and its facts as JSON if they can be adverse."""
-        kinds = [kind.kind for kind in get_uploadable_kinds() if kind.adverse_facts]
-        return _load_summaries(*self._subjects, kinds)
+    def _summaries(self) -> ReportSummaries:
+        change = self._change
+        included = [] if change.kind == ChangeKind.ROLLBACK else change.release_history.versions
+        known = {*change.versions, *(row.version for row in change.deployed)}
+        earlier = [
+            row.pk
+            for row in included
+            if row not in known and row.artifact.kind not in NON_CUMULATIVE_KINDS
+        ]
+        return load_report_summaries(*self._subjects, earlier)
+
+
+def _was_rerun(report: Evidence) -> bool:
+    later = report.replaced_by
+    if later is None:
+        return False
+    return not later.is_manual or (report.is_manual and later.added_by_id == report.added_by_id)
 
 
 def _select_tests(reports: Sequence[Evidence]) -> list[Evidence]:
@@ -176,17 +200,6 @@ def _has_adverse_fact(kind: str, facts: Mapping[str, Any]) -> bool:
 def _select_reports(versions: list[int], releases: list[int]) -> QuerySet[Evidence]:
     reports = Evidence.objects.without_monitoring()
     return reports.filter(Q(artifact_version__in=versions) | Q(release__in=releases))
-
-
-@compiled_values
-def _load_summaries(
-    versions: list[int], releases: list[int], kinds: list[str]
-) -> QuerySet[Any, Any]:
-    facts = Case(When(has_facts=True, then=Cast("facts", TextField())))
-    reports = (
-        _select_reports(versions, releases).alias(has_facts=Q(kind__in=kinds)).annotate(text=facts)
-    )
-    return reports.order_by().values_list("kind", "outcome", "text")
 
 
 @compiled_query(

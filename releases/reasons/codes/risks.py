@@ -79,6 +79,11 @@ class Risk(ReasonCode):
         "A person replaced an SBOM from CI, so the advisory feeds may miss packages.",
         *_READ_REPORT,
     )
+    UNREPEATED_CHECK = (
+        "unrepeated_check",
+        "An included earlier version has a serious finding, and that check did not run again.",
+        *_READ_REPORT,
+    )
     SUPPRESSED_VULNERABILITY = (
         "suppressed_vulnerability",
         "A VEX statement or waiver covers a critical or high vulnerability.",

@@ -79,6 +79,15 @@ def find_replaced_sboms(context: ChangeContext) -> Iterator[Reason]:
         )
 
 
+def find_suppressed_advisories(context: ChangeContext) -> Iterator[Reason]:
+    rows = context.exposure.vulnerabilities
+    if names := sorted({_describe(row) for row in rows if row.is_from_feed and row.has_exception}):
+        yield Risk.SUPPRESSED_VULNERABILITY(
+            "Suppressed, waived or accepted advisories: {findings}.",
+            findings=join_first(names, _MAX_NAMED),
+        )
+
+
 def find_missing_feeds(context: ChangeContext) -> Iterator[Reason]:
     for name in context.exposure.missing_feeds:
         yield Risk.MISSING_FEED(

@@ -42,6 +42,7 @@ ACCEPTED_BY_REQUESTER: Final[Mapping[str, frozenset[str]]] = {
     Risk.REPLACED_METRIC: _ROLLBACK,
     Risk.REPLACED_SBOM: _ROLLBACK,
     Risk.RETIRED_ARTIFACT: _ROLLBACK,
+    Risk.UNREPEATED_CHECK: _ROLLBACK,
     Risk.VULNERABILITY: _ROLLBACK,
 }
 """Each code that can have findings → the kinds of change whose requester accepts it."""

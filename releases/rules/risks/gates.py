@@ -9,7 +9,6 @@ from typing import Final
 from catalog.models import ArtifactKind, ArtifactVersion
 from common.text_lists import join_first
 from releases.context.change import ChangeContext
-from releases.context.reports import FAILED_OUTCOMES
 from releases.gates.comparison import format_decimal
 from releases.gates.limits import reads_any
 from releases.models import Evidence
@@ -19,7 +18,11 @@ from releases.reasons.reason import list_findings
 from releases.rules.failed_reports import FailedReport, find_failed_reports
 from releases.rules.gates.gate_finding import KNOWN_AUTHORS_GATE, GateFinding
 from releases.rules.gates.manifest_gates import reads_manifest_diff
-from releases.rules.risks.report_findings import get_scope, identify_failures, identify_flaws
+from releases.rules.risks.report_findings import (
+    find_deployed_failures,
+    identify_failures,
+    identify_flaws,
+)
 from releases.rules.risks.tolerance import find_tolerating_gates
 from releases.states import GateVerdict
 from report_formats.discovery import get_evidence_kind
@@ -70,12 +73,7 @@ def _find_undecided(context: ChangeContext, failure: FailedReport) -> list[RiskF
     """Return the failures that no gate has decided, and that the deployed content does not have."""
     if not (context.changed and failure.still_counts(unless=())) or _is_decided(context, failure):
         return []
-    running = {
-        finding
-        for report in context.exposure.deployed_reports
-        if get_scope(report) == get_scope(failure.report) and report.outcome in FAILED_OUTCOMES
-        for finding in identify_failures(report)
-    }
+    running = find_deployed_failures(context, failure.report)
     # An item's own scan names its vulnerabilities in other risks.
     findings = identify_failures(failure.report, with_flaws=not failure.is_own)
     return [finding for finding in findings if finding not in running]

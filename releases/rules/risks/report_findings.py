@@ -4,8 +4,9 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
+from releases.context.change import ChangeContext
 from releases.context.exposure import identify_vulnerability
-from releases.context.reports import SEVERE
+from releases.context.reports import FAILED_OUTCOMES, SEVERE
 from releases.evidence.current_reports import get_effective_results
 from releases.evidence.indexing import build_vulnerability
 from releases.models import Evidence
@@ -71,6 +72,16 @@ def identify_failures(report: Evidence, *, with_flaws: bool = True) -> list[Risk
         others = [RiskFinding.of(get_scope(report), results.summary)]
     label = f"a failed {kind.report}"  # text from a report can name people
     return flaws + _since_upload(report, [replace(finding, label=label) for finding in others])
+
+
+def find_deployed_failures(context: ChangeContext, report: Evidence) -> set[RiskFinding]:
+    """Return what the same kind of check found in the deployed content."""
+    return {
+        finding
+        for row in context.exposure.deployed_reports
+        if get_scope(row) == get_scope(report) and row.outcome in FAILED_OUTCOMES
+        for finding in identify_failures(row)
+    }
 
 
 def _name_failures(kind: Kind, facts: Facts) -> list[str]:

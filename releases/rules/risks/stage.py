@@ -15,7 +15,12 @@ from releases.rules.returning_content import (
     find_regrouped_releases,
 )
 from releases.rules.risks.adverse_facts import find_adverse_facts
-from releases.rules.risks.advisories import find_advisories, find_missing_feeds, find_replaced_sboms
+from releases.rules.risks.advisories import (
+    find_advisories,
+    find_missing_feeds,
+    find_replaced_sboms,
+    find_suppressed_advisories,
+)
 from releases.rules.risks.authors import find_claimed_history, find_claimed_versions, find_only_bots
 from releases.rules.risks.discussion import find_open_comments, find_unmet_conditions
 from releases.rules.risks.earlier_requests import find_in_earlier_requests
@@ -41,6 +46,7 @@ from releases.rules.risks.target import (
     find_not_applied,
     find_side_effects,
 )
+from releases.rules.risks.unrepeated_checks import find_unrepeated_checks
 from releases.rules.risks.versions import (
     find_downgrades,
     find_partial_rollback,
@@ -92,6 +98,7 @@ class ChangeRisks(FactGroup):
             *find_refused_commits(context),
             *find_unblocked_failures(context, gates),
             *find_adverse_facts(context, gates),
+            *find_unrepeated_checks(context),
             *find_replaced_sboms(context),
             *find_rejected_models(context),
             *find_replaced_metrics(context, gates),
@@ -123,6 +130,7 @@ class ChangeRisks(FactGroup):
             *find_gate_warnings(context, gates),
             *find_manual_evidence(context, gates),
             *find_scan_warnings(self._scans),
+            *find_suppressed_advisories(context),
             *find_missing_feeds(context),
             *find_model_risks(context),
             *find_removed_commits(context),

@@ -108,6 +108,26 @@ def retired_artifact(team, version):
     retire_artifact(team.production, artifact="worker", reason="Merged into api.", by=team.admin)
 
 
+def unrepeated_check(team, version):
+    team.report(plan(DATABASE), team.skipped)
+
+
+def prepare(team, mirror, cause):
+    """Return the versions to request, the new one first."""
+    content = {}
+    if cause in {malware, known_exploited, replaced_sbom}:
+        team.publish_advisories(mirror, LOG4SHELL)
+    if cause is rejected_model:
+        content = {"artifact": "churn", "kind": "model"}
+        team.ship(team.request(team.build("ben", **content)))
+    unchanged = [team.build("ben", artifact="worker")] if cause is retired_artifact else []
+    if unchanged:
+        team.ship(team.request(*unchanged))
+    if cause is unrepeated_check:
+        team.skipped = team.build("ben")
+    return [team.build("ben", **content), *unchanged]
+
+
 CAUSES = {
     # The function that causes the risk: the code under which a rebuild shows it, if it still applies.
     adverse_fact: "adverse_fact",
@@ -126,6 +146,7 @@ CAUSES = {
     built_later: None,
     rejected_model: "rejected_model",
     retired_artifact: "retired_artifact",
+    unrepeated_check: "unrepeated_check",
 }
 IN_OTHER_MODULES = {*test_serious_risks.CODES, *test_model_risks.CODES, *test_rollback_codes.CODES}
 """These need a cluster, a model registry or a rollback."""
@@ -163,16 +184,9 @@ def test_feed_matches_are_risks_of_the_closed_request(team, mirror):
 def test_serious_risk_is_not_deployed_until_a_person_has_seen_it(make_team, mirror, cause, route):
     options = {} if route == "late arrival" else {"standard": PATCHES}
     roles = [("ben", "release-manager"), ("vera", "validator")]
-    team, content = make_team(protected=False, gates=[], roles=roles, **options), {}
-    if cause in {malware, known_exploited, replaced_sbom}:
-        team.publish_advisories(mirror, LOG4SHELL)
-    if cause is rejected_model:
-        content = {"artifact": "churn", "kind": "model"}
-        team.ship(team.request(team.build("ben", **content)))
-    unchanged = [team.build("ben", artifact="worker")] if cause is retired_artifact else []
-    if unchanged:
-        team.ship(team.request(*unchanged))
-    version, code = team.build("ben", **content), cause.__name__
+    team = make_team(protected=False, gates=[], roles=roles, **options)
+    version, *unchanged = prepare(team, mirror, cause)
+    code = cause.__name__
     if route == "late arrival":
         request = team.request(version, *unchanged)
         assert team.review(request, team.ann) == "queued"

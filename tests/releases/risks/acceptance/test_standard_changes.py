@@ -133,6 +133,10 @@ def test_independent_vex_statement_needs_no_second_decision(make_team, mirror, r
     assert request.state == "awaiting_approval"
     team.report(vex(team.version), by=getattr(team, uploader))
     assert team.starts(team.refresh(request)) == (uploader == "cai")
+    assert (
+        uploader != "cai"
+        or LOG4SHELL in team.get_risk(request, "suppressed_vulnerability")["message"]
+    )
 
 
 def test_advisory_about_a_package_that_already_runs_is_listed_and_stops_nothing(make_team, mirror):

@@ -1,0 +1,46 @@
+"""A later commit does not end a finding by leaving out the job that reported it."""
+
+import pytest
+
+from tests.deployments.inventory.reports import LOG4SHELL, sbom, trivy
+from tests.releases.risks.acceptance.team import DATABASE, HARMLESS, MALWARE, PATCHES, plan
+
+CHECKS = {
+    "plan": (plan(DATABASE), plan(), DATABASE),
+    "scan": (trivy(LOG4SHELL), trivy(), LOG4SHELL),
+    "sbom": (sbom(MALWARE), sbom(HARMLESS), "MAL-2026-1"),
+}
+
+
+@pytest.mark.parametrize("check", CHECKS)
+def test_finding_counts_until_ci_repeats_the_check(exempt, mirror, check):
+    adverse, clean, name = CHECKS[check]
+    if check == "sbom":
+        exempt.publish_advisories(mirror)
+    exempt.submit(adverse)
+    request = exempt.submit()
+    assert request.state == "awaiting_approval"
+    assert name in exempt.read(request, exempt.ann)
+
+    exempt.report(clean, by=exempt.ben)
+    assert exempt.refresh(request).state == "awaiting_approval"
+
+    assert exempt.submit(clean).state == "queued"
+    assert exempt.submit().state == "queued"
+
+
+@pytest.mark.reasons("unrepeated_check")
+def test_plan_of_a_release_is_accepted_once(exempt):
+    first = exempt.submit()
+    exempt.report(plan(DATABASE), first.release)
+    assert exempt.refresh(first).state == "awaiting_approval"
+    request = exempt.submit()
+    assert DATABASE in exempt.get_risk(request, "unrepeated_check")["message"]
+    exempt.ship(request)
+    assert exempt.submit().state == "queued"
+
+
+def test_finding_that_already_runs_needs_no_approver(make_team):
+    team = make_team(standard=PATCHES, deployed=[trivy(LOG4SHELL)])
+    team.report(trivy(LOG4SHELL), team.build("ben"))
+    assert team.submit().state == "queued"
