@@ -9,7 +9,7 @@ from assurance.rules import no_self_approval, production_approved, tested_and_re
 from assurance.rules.exceptions_used import EXCEPTIONS_USED_SQL
 from assurance.rules.outside_changes import OUTSIDE_CHANGES_SQL
 from deployments.lifecycle.job_inputs import FILE_WARNINGS_KEY
-from deployments.lifecycle.results import HOLDS_KEY
+from deployments.models.deployment import HOLDS_KEY
 from releases.contents.not_applied import NOT_APPLIED_SQL
 from releases.records.corrections import MAY_BE_OUTDATED_SQL
 

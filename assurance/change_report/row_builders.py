@@ -18,7 +18,6 @@ from assurance.rules.tested_and_reviewed import TESTS_FAILED_EXCEPTION
 from common.ticket_keys import find_ticket_keys
 from models_registry.models import FindingState
 from releases.models import ChangeKind
-from releases.reasons.reason import CODES
 from releases.reasons.stored import parse_reason
 from releases.records.independence import Doubt, IndependenceResult
 from releases.records.notes import (
@@ -26,6 +25,7 @@ from releases.records.notes import (
     RECONSTRUCTED,
     SELF_APPROVED,
     describe_corrections,
+    describe_holds,
     describe_reviewers,
     explain_independence,
 )
@@ -52,6 +52,7 @@ def get_user_ids(record: Record) -> Iterator[int | None]:
         yield from (*result["authors"], *result["merged_by"])
         yield from (record["code_review"] or {}).get("reviewers", ())
         yield from (pk for row in record["decisions"] for pk in (row["user"], *row["principals"]))
+        yield from (pk for risk in record["risks"] or () for pk, _ in risk.get("reviewers", ()))
         yield from (pk for _, _, pk, _ in record["remarks"] or ())
 
 
@@ -81,9 +82,8 @@ def _build_deployment(key: int, at: datetime, record: Record, people: People) ->
     corrections = [
         (datetime.fromisoformat(time), cause, after) for time, cause, after in record["corrections"]
     ]
-    holds = " ".join(CODES[code].meaning for code in record["holds"])
     notes = {
-        f"Success was reported while the request had no clearance. {holds}": holds,
+        describe_holds(record["holds"]): record["holds"],
         **dict.fromkeys(_describe_risks(record, people), True),
         **dict.fromkeys(record["file_warnings"], True),
         f"Not applied: {record['not_applied']}.": record["not_applied"],

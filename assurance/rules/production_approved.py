@@ -9,6 +9,8 @@ from typing import Final
 from assurance.rules.approved_before_deployment import REPORT_ONLY_EXCEPTION
 from assurance.rules.check import CHANGE_COLUMNS_SQL, ControlCheck
 from assurance.rules.no_self_approval import VALID_APPROVAL_SQL
+from deployments.models.deployment import HOLDS_KEY, StepType
+from releases.reasons import ApprovalNeed, Blocker
 
 _TABLES: Final = ("deployments_deployment", "releases_changerequest", "releases_statement")
 
@@ -40,6 +42,12 @@ _RESTORES_APPROVED_CONTENT_SQL: Final = f"""c.kind = 'rollback' AND NOT c.report
             AND (st.document #> '{{standard,result}}' = 'true' OR EXISTS (SELECT FROM releases_approval a
                 WHERE a.change_request_id = earlier.number AND {VALID_APPROVAL_SQL.format("a")}))))"""
 
+# Only holds about the content count. Others, such as a freeze, may have begun after the deployment.
+_IGNORES_HOLD_SQL: Final = f"""EXISTS (
+    SELECT FROM deployments_deployment d JOIN deployments_deploymentstep s ON s.deployment_id = d.id
+    WHERE d.change_request_id = c.number AND s.verb = '{StepType.ATTEST}' AND s.record -> '{HOLDS_KEY}'
+        ?| ARRAY['{Blocker.GATE_FAILED}', '{ApprovalNeed.UNACCEPTED_RISK}', '{ApprovalNeed.SERIOUS_RISK}'])"""
+
 SHARED_CTES: Final = {"production_changes": _PRODUCTION_CHANGES}
 _NEEDS: Final = ("carried", "changes", "standing", *SHARED_CTES)
 
@@ -47,14 +55,16 @@ PRODUCTION_APPROVED_CHECK: Final = ControlCheck(
     name="production-changes-approved",
     title="Every production change was approved, was a standard change or restored an approved one",
     cases="production changes",
-    source=(*_TABLES, "releases_approval"),
+    source=(*_TABLES, "releases_approval", "deployments_deploymentstep"),
     needs=_NEEDS,
     sql=f"""
-SELECT {CHANGE_COLUMNS_SQL}, at, approved OR standard OR ({_RESTORES_APPROVED_CONTENT_SQL}) AS holds,
+SELECT {CHANGE_COLUMNS_SQL}, at,
+    NOT ignores_hold AND (approved OR standard OR ({_RESTORES_APPROVED_CONTENT_SQL})) AS holds,
     CASE WHEN report_only THEN '{REPORT_ONLY_EXCEPTION}'
+    WHEN ignores_hold THEN 'This change was deployed manually despite a failed gate or an unaccepted risk.'
     ELSE 'This ' || kind || ' was deployed without approval under the policy ' || policy
         || ' and was not a standard change.' END AS why, 1::bigint AS cases
-FROM production_changes c
+FROM (SELECT *, {_IGNORES_HOLD_SQL} AS ignores_hold FROM production_changes c OFFSET 0) c
 """,
 )
 

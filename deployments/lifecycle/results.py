@@ -1,7 +1,6 @@
 """Validate and record a deployment result reported by a user or an external system."""
 
 from datetime import timedelta
-from typing import Final
 
 from django.utils import timezone
 
@@ -22,7 +21,7 @@ from deployments.models import (
     StepState,
     StepType,
 )
-from deployments.models.deployment import load_steps
+from deployments.models.deployment import HOLDS_KEY, load_steps
 from deployments.states import ReportedDeploymentResult
 from releases.reasons import Effect
 from releases.reasons.stored import get_reasons
@@ -32,8 +31,6 @@ from releases.workflow.transitions import mark_verifying
 MAX_COMMENT_LENGTH = 2000
 VERIFICATION_TIMEOUT = timedelta(minutes=15)
 """How long after a reported success the release may take to run, in addition to the post-deploy checks."""
-HOLDS_KEY: Final = "holds"
-"""In a step's record: the codes of the reasons that denied clearance when success was reported."""
 
 
 def validate_result(result: object, comment: object) -> tuple[ReportedDeploymentResult, str]:

@@ -1,7 +1,7 @@
 """Deployments and their steps."""
 
 from datetime import timedelta
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
 from django.conf import settings
 from django.db import models
@@ -14,6 +14,9 @@ from releases.models import ChangeRequest
 
 if TYPE_CHECKING:
     from catalog.models import User
+
+HOLDS_KEY: Final = "holds"
+"""In a step's record: the codes of the reasons that denied clearance when success was reported."""
 
 
 class DeploymentState(models.TextChoices):

@@ -280,8 +280,8 @@ def _explain_cannot_approve(detail: ChangeRequestDetail) -> tuple[str, str]:
 def _explain_closed_review(request: ChangeRequest) -> tuple[str, str]:
     if get_unaccepted_risk(request):
         return (
-            "Waiting for an approver",
-            "Someone who approved this request must accept the new risks.",
+            "Another approver is required",
+            "Someone else must accept the new risks.",
         )
     state = ChangeRequestState(request.state)
     phrase = _CLOSED_PHRASES.get(state) or f"is {state.label.lower()}"

@@ -15,6 +15,7 @@ from deployments.checks.base import CHECK_KEY
 from deployments.checks.registry import get_check_title
 from deployments.lifecycle.pipeline_runs import has_pipeline_target, is_deployed_manually
 from deployments.models import DeploymentState, StepType
+from deployments.models.deployment import HOLDS_KEY
 from portal.change_requests.blockers import get_blocker_links
 from portal.change_requests.decision import can_submit_result
 from portal.change_requests.detail import ChangeRequestDetail
@@ -26,11 +27,13 @@ from releases.context.dry_run import DryRunResult
 from releases.history.rollback_links import get_rollback_url
 from releases.history.superseding import get_superseded_by
 from releases.models import ChangeKind
-from releases.reasons import Effect
+from releases.reasons import Effect, Wait
 from releases.reasons.stored import get_reasons, get_unaccepted_risk
+from releases.records.notes import describe_holds
 from releases.states import RETRY_HINT, ChangeRequestState
 
 _State = ChangeRequestState
+_AS_AT_START: Final = "The gates below show their results from before the deployment."
 _COPYABLE_STATES: Final = frozenset(
     {
         _State.REJECTED,
@@ -184,11 +187,12 @@ def _describe_restriction_or_pipeline_run(detail: ChangeRequestDetail) -> NextSt
     request, can_attest = detail.change_request, can_submit_result(detail)
     if request.held_by:
         advice = "This request blocks the environment's queue until it is deployed or reported as failed."
+        has_lost_approvals = any(row.code == Wait.APPROVALS_LOST for row in get_reasons(request))
         can_accept = detail.viewer.pk in request.waiting_for
         return NextStep(
             tone="bad",
             title="Do not deploy now",
-            text=advice,
+            text=f"{advice} {_AS_AT_START}" if has_lost_approvals else advice,
             action_url="#decision" if can_accept else "",
             action_label="Review" if can_accept else "",
             reasons=get_reasons(request, Effect.WAIT),
@@ -273,15 +277,6 @@ def _describe_later_state(detail: ChangeRequestDetail) -> NextStep | None:
     )
 
 
-def _was_deployed_despite_risk(detail: ChangeRequestDetail) -> bool:
-    """A person can report a manual deployment that had no clearance."""
-    request = detail.change_request
-    if request.kind != ChangeKind.PROMOTION or request.report_only:
-        return False
-    is_uncovered = any(risk.findings and not risk.reviewers for risk in detail.risks)
-    return is_uncovered and bool(detail.policy and detail.policy.approvals)
-
-
 def _describe_deployed(detail: ChangeRequestDetail) -> NextStep:
     if warning := _describe_quarantine(detail):
         return warning
@@ -295,8 +290,8 @@ def _describe_deployed(detail: ChangeRequestDetail) -> NextStep:
     step = _suggest_promotion(detail, title) or NextStep(
         tone="good", title=title, text="" if detail.data.review else "No further action is needed."
     )
-    if _was_deployed_despite_risk(detail):
-        step = replace(step, tone="warn", text="It has a serious risk that no approval covers.")
+    if holds := [code for row in detail.steps for code in row.record.get(HOLDS_KEY, ())]:
+        step = replace(step, tone="warn", text=f"{describe_holds(holds)} {_AS_AT_START}")
     if not any(row.verb == StepType.VERIFY for row in detail.steps):
         step = replace(step, text=f"Gatehouse has not verified the live state. {step.text}".strip())
     if orders := detail.pending_aliases:

@@ -29,7 +29,6 @@ from releases.evaluation.evaluator import evaluate
 from releases.evaluation.result import ChangeRequestEvaluation
 from releases.models import Approval, ApprovalDecision, ChangeRequest, Statement
 from releases.reasons.findings import get_ids
-from releases.reasons.stored import get_unaccepted_risk
 from releases.rules.approvals.explanations import COUNTED_ONCE
 from releases.states import APPROVED_STATES, ChangeRequestState
 from releases.validation.conditions import NewCondition, add_conditions
@@ -135,7 +134,9 @@ def _decide(number: int, review: _Review, *, by: User) -> ChangeRequest:
     if by.pk in evaluation.review.get_counted_once() - evaluation.unaccepted.needed_people:
         raise AlreadyDecided(f"You {COUNTED_ONCE}. {change_request.label} needs another approver.")
     check_statement_is_current(change_request, review.statement_digest, evaluation)
-    statement = _get_pending_statement(change_request, has_approved=bool(approval))
+    statement = _get_pending_statement(
+        change_request, is_needed=by.pk in evaluation.unaccepted.needed_people
+    )
     _check_reauthentication(change_request, evaluation, review.reauthentication)
     if approval:
         _accept_risks(evaluation, approval, review, acceptance, by=by)
@@ -308,15 +309,11 @@ def _check_not_already_decided(context: ChangeContext, *, by: User) -> None:
             )
 
 
-def _get_pending_statement(change_request: ChangeRequest, *, has_approved: bool) -> Statement:
+def _get_pending_statement(change_request: ChangeRequest, *, is_needed: bool) -> Statement:
     statement = change_request.statement
-    may_accept = has_approved and change_request.awaits_deployer
+    may_accept = is_needed and change_request.awaits_deployer
     if statement and (may_accept or change_request.state == ChangeRequestState.AWAITING_APPROVAL):
         return statement
-    if get_unaccepted_risk(change_request):
-        raise IllegalTransition(
-            f"{change_request.label} has started, so only someone who approved it can accept its risks."
-        )
     label = ChangeRequestState(change_request.state).label.lower()
     raise IllegalTransition(
         f"Cannot approve {change_request.label} because it is {label}. Only requests awaiting "

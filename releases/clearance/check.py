@@ -1,7 +1,7 @@
 """The clearance check. Workers, CI gates and the CLI get "deploy now" from here and nowhere else."""
 
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Final
 
@@ -16,9 +16,9 @@ from releases.context.change import ChangeContext
 from releases.evaluation.evaluator import evaluate
 from releases.evaluation.result import ChangeRequestEvaluation
 from releases.history.superseding import find_superseding_request, get_superseded_by
-from releases.models import ChangeRequest, StateCause
-from releases.reasons import ApprovalNeed, Reason, Wait
-from releases.rules.approvals.risk_acceptance import explain_unaccepted_risks
+from releases.models import ChangeKind, ChangeRequest, StateCause
+from releases.reasons import Actor, ApprovalNeed, Reason, Wait
+from releases.rules.approvals.risk_acceptance import explain_unaccepted_risks, name_findings
 from releases.state_history.reader import find_last_success
 from releases.states import FINAL_STATES, OPEN_STATES, STARTED_STATES, ChangeRequestState
 
@@ -88,6 +88,8 @@ def _check_enforced(change_request: ChangeRequest, now: datetime) -> Clearance:
     evaluation = evaluate(ChangeContext(change_request, at=now))
     reasons = [*evaluation.blockers, *evaluation.start.waits]
     if state in STARTED_STATES and not evaluation.quorum.met:
+        if _has_lost_exemption_to_risk(evaluation):
+            reasons.append(_explain_late_risks(evaluation))
         lost = _explain_lost_approvals(change_request)
         return Clearance((*reasons, lost), is_final=True, evaluation=evaluation)
     unaccepted = explain_unaccepted_risks(evaluation.unaccepted, evaluation.count)
@@ -120,6 +122,19 @@ def _check_report_only(change_request: ChangeRequest, now: datetime) -> Clearanc
         evaluation=evaluate(ChangeContext(change_request, at=now)),
         report_only=True,
     )
+
+
+def _has_lost_exemption_to_risk(evaluation: ChangeRequestEvaluation) -> bool:
+    request = evaluation.context.change_request
+    return request.kind == ChangeKind.PROMOTION and not request.rules and bool(evaluation.findings)
+
+
+def _explain_late_risks(evaluation: ChangeRequestEvaluation) -> Reason:
+    reason = ApprovalNeed.SERIOUS_RISK(
+        "It introduces a serious risk: {findings}.",
+        findings=name_findings(evaluation.requirement.risks.introduced),
+    )
+    return replace(reason, actor=Actor.REQUESTER).with_advice("Correct the cause if you can.")
 
 
 def _explain_lost_approvals(change_request: ChangeRequest) -> Reason:

@@ -80,12 +80,9 @@ class ReviewProgress:
     def with_reviewers(self, people: AbstractSet[int]) -> "ReviewProgress":
         return replace(self, reviewers=self.reviewers | people)
 
-    def for_one_approval(
-        self, reviewers: frozenset[int], *, among: frozenset[int] | None = None
-    ) -> "ReviewProgress":
+    def for_one_approval(self, reviewers: frozenset[int]) -> "ReviewProgress":
         """Return the progress of a decision that one approver of any rule can make."""
-        eligible = self._everyone if among is None else among
-        rules = [replace(rule, required=1, eligible=eligible) for rule in self.rules[:1]]
+        rules = [replace(rule, required=1, eligible=self._everyone) for rule in self.rules[:1]]
         return replace(self, rules=rules, reviewers=reviewers)
 
     def get_unreviewed_authors(self) -> dict[str, list[int]]:

@@ -8,6 +8,7 @@ from common.text_lists import join_with_and
 from releases.models import CorrectionCause
 from releases.reasons import Reason
 from releases.reasons.findings import Coverage
+from releases.reasons.reason import CODES
 from releases.records.independence import Doubt, IndependenceResult
 from releases.states import Independence
 
@@ -53,6 +54,11 @@ def describe_reviewers(risk: Reason, names: Mapping[int, str]) -> str:
         if people := [names[pk] for pk in ids if pk in names]:
             sentences.append(template.format(names=join_with_and(people)))
     return " ".join(sentences)
+
+
+def describe_holds(codes: Sequence[str]) -> str:
+    meanings = " ".join(CODES[code].meaning for code in codes)
+    return f"Success was reported while the request had no clearance. {meanings}"
 
 
 def explain_independence(result: IndependenceResult) -> Iterator[str]:

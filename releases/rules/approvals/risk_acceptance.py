@@ -43,11 +43,9 @@ def find_unaccepted_risks(
     required = get_ids(list_findings(risks.introduced))
     if context.kind != ChangeKind.PROMOTION:  # recovery does not wait for what arrives later
         required &= {pk for rows in acceptances.values() for row in rows for pk in row["missed"]}
-    # The approvals of a started request are on record, so nobody can add one.
-    candidates = count.review.reviewers if request.awaits_deployer else None
     unaccepted, reviews = set[str](), []
     for people, ids in _group_by_acceptors(required, acceptances).items():
-        if not (review := count.review.for_one_approval(people, among=candidates)).quorum.met:
+        if not (review := count.review.for_one_approval(people)).quorum.met:
             unaccepted |= ids
             reviews.append(review)
     needed = {pk for review in reviews for pk in review.get_needed_people()}

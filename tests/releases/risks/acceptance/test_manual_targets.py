@@ -11,6 +11,7 @@ from releases.errors import IllegalTransition
 from tests.deployments.inventory.reports import LOG4SHELL, trivy
 from tests.guarantees.rules.changes import build_junit
 from tests.integrations.notifications.helpers import queue_and_send
+from tests.releases.approvals.duties.helpers import delegate
 from tests.releases.risks.acceptance.team import CACHE, DATABASE, PATCHES, plan
 from tests.support.api_clients import create_api_client
 
@@ -28,12 +29,12 @@ def call_gate(team, request):
     return check_gate(team.production, **job, by=team.ci).decision
 
 
-def finish(team, request, result="succeeded"):
+def finish(team, request, result="succeeded", exceptions=()):
     """Return the notes in the change report."""
     submit_manual_result(request.deployments.get().pk, result=result, comment="Done.", by=team.ann)
     rows = create_api_client(team.admin).get("/api/v1/audit/change-report/").json()["results"]
     [row] = (row for row in rows if row["change_request"] == request.number)
-    assert row["exceptions"] == []
+    assert [entry["code"] for entry in row["exceptions"]] == list(exceptions)
     return " ".join(row["notes"])
 
 
@@ -50,11 +51,10 @@ def test_late_plan_waits_for_one_of_the_approvers(team):
     assert team.get(request, "verdict/")["decision"] == "pending"
     assert "Do not deploy now" in page and DATABASE in page and "/reject/" not in page
     queue_and_send()
-    [message] = mail.outbox
-    assert team.ann.email in message.to[0] and DATABASE in message.body
-    for user in (team.ben, team.cai):
-        with pytest.raises(IllegalTransition, match="only someone who approved it"):
-            team.approve(request, user)
+    [message] = (row for row in mail.outbox if team.ann.email in row.to[0])
+    assert DATABASE in message.body
+    with pytest.raises(IllegalTransition):
+        team.approve(request, team.ben)
 
     team.review(request, team.ann)
 
@@ -73,12 +73,28 @@ def test_request_returns_to_its_approvers_inbox(team):
     assert "Needs your approval" in inbox and DATABASE in inbox
 
 
-def test_deployment_despite_the_risk_is_recorded_with_it(team):
+@pytest.mark.parametrize("is_delegate", [False, True])
+def test_another_approver_accepts(make_team, is_delegate):
+    team = make_team(protected=False)
+    request = start(team)
+    with pytest.raises(IllegalTransition):
+        team.approve(request, team.cai)
+    if is_delegate:
+        delegate(team, team.ann, "release-manager", team.cai)
+    team.report(plan(DATABASE))
+    team.review(team.refresh(request), team.cai)
+    assert call_gate(team, request) == "approved"
+    assert f"Seen and accepted by {team.cai.display_name}" in finish(team, request)
+
+
+@pytest.mark.parametrize("options", [{}, {"standard": PATCHES}])
+def test_deployment_despite_the_risk_is_an_exception(make_team, options):
+    team = make_team(**options)
     request = start(team)
     team.report(plan(DATABASE))
-    notes = finish(team, team.refresh(request))
+    notes = finish(team, team.refresh(request), exceptions=["not_approved"])
     assert DATABASE in notes and "No approval covers it." in notes
-    assert "a serious risk that no approval covers" in team.read(request, team.ben)
+    assert "had no clearance" in team.read(request, team.ben)
 
 
 @pytest.mark.parametrize("options", [{}, {"standard": PATCHES}])
@@ -137,7 +153,7 @@ def test_author_does_not_accept_alone(team, is_requester):
 
     team.review(team.refresh(request), team.ben)
 
-    assert (check_clearance(request).granted, request.waiting_for) == (False, [team.ann.pk])
+    assert not check_clearance(request).granted
     team.review(request, team.ann)
     assert check_clearance(request).granted
 
@@ -145,7 +161,7 @@ def test_author_does_not_accept_alone(team, is_requester):
 def test_report_says_that_success_was_reported_despite_a_failed_gate(team):
     request = start(team)
     team.upload(team.version, build_junit(["refund"]))
-    notes = finish(team, team.refresh(request))
+    notes = finish(team, team.refresh(request), exceptions=["not_approved"])
     assert "had no clearance" in notes and "The approvals became invalid" in notes
 
 
