@@ -4,13 +4,13 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 
-from django.db.models import Case, Q, QuerySet, TextField, When
+from django.db.models import Case, F, Q, QuerySet, TextField, When
 from django.db.models.functions import Cast
 
-from catalog.models import UserKind
+from catalog.models import ArtifactVersion, UserKind
 from common.db.arrays import is_in_subquery
 from common.db.compiled_query import compiled_values
-from releases.models import Evidence, ReleaseItem
+from releases.models import Evidence
 from report_formats.discovery import get_uploadable_kinds
 
 
@@ -86,8 +86,14 @@ def _load(
     versions: list[int], releases: list[int], included: list[int], kinds: list[str]
 ) -> QuerySet[Any, Any]:
     is_own = Q(artifact_version__in=versions) | Q(release__in=releases)
-    earlier = ReleaseItem.objects.filter(artifact_version__in=included).order_by().values("release")
-    is_included = Q(artifact_version__in=included) | Q(is_in_subquery("release", earlier))
+    # The history names only one build of each commit.
+    builds = ArtifactVersion.objects.filter(pk__in=included).exclude(commit="").order_by()
+    builds = builds.filter(artifact__versions__commit=F("commit"))
+    is_included = (
+        Q(artifact_version__in=included)
+        | Q(is_in_subquery("artifact_version", builds.values("artifact__versions")))
+        | Q(is_in_subquery("release", builds.values("artifact__versions__releases")))
+    )
     reports = Evidence.objects.without_monitoring().filter(is_own | is_included)
     facts = Case(When(has_facts=True, then=Cast("facts", TextField())))
     reports = reports.alias(has_facts=is_own & Q(kind__in=kinds)).annotate(text=facts)

@@ -18,6 +18,7 @@ def test_finding_counts_until_ci_repeats_the_check(exempt, mirror, check):
     if check == "sbom":
         exempt.publish_advisories(mirror)
     exempt.submit(adverse)
+    exempt.rebuild(exempt.version)
     request = exempt.submit()
     assert request.state == "awaiting_approval"
     assert name in exempt.read(request, exempt.ann)
@@ -34,6 +35,7 @@ def test_plan_of_a_release_is_accepted_once(exempt):
     first = exempt.submit()
     exempt.report(plan(DATABASE), first.release)
     assert exempt.refresh(first).state == "awaiting_approval"
+    exempt.rebuild(exempt.version)
     request = exempt.submit()
     assert DATABASE in exempt.get_risk(request, "unrepeated_check")["message"]
     exempt.ship(request)
