@@ -52,7 +52,7 @@ class ReportSummaries(NamedTuple):
 
     def find_unrepeated(self) -> Iterator[int]:
         """Yield the included reports whose kind neither the change nor a later included version has."""
-        later = defaultdict(list)
+        later: dict[tuple[str, int | None], list[ReportSummary]] = defaultdict(list)
         for row in sorted(self.included, key=lambda row: -row.subject_id):
             of_artifact = later[row.kind, row.artifact_id]
             newer = (other for other in of_artifact if other.subject_id > row.subject_id)
@@ -96,8 +96,8 @@ def _load(
     )
     reports = Evidence.objects.without_monitoring().filter(is_own | is_included)
     facts = Case(When(has_facts=True, then=Cast("facts", TextField())))
-    reports = reports.alias(has_facts=is_own & Q(kind__in=kinds)).annotate(text=facts)
-    return reports.order_by().values_list(
+    rows = reports.alias(has_facts=is_own & Q(kind__in=kinds)).annotate(text=facts)
+    return rows.order_by().values_list(
         "pk", "kind", "outcome", "text", "artifact_version", "release", "artifact_version__artifact",
         "added_by", "added_by__kind", "confirmation_ids",
     )  # fmt: skip
