@@ -120,7 +120,7 @@ def test_client_that_names_no_risks_covers_the_known_ones_without_having_seen_th
 
 def test_api_takes_the_findings_but_none_in_advance(team):
     findings = team.get_risk(team.submit(plan(DATABASE)), "adverse_fact")["findings"]
-    request, api = team.submit(), create_api_client(team.ann)
+    request, api = team.submit(plan()), create_api_client(team.ann)
     url = f"/api/v1/change-requests/{request.number}/approve/"
     body = {"statement_digest": request.statement.digest, "risks": findings}
     assert api.post(url, body | {"risks": ["adverse_fact"]}).status_code in {400, 422}
