@@ -95,7 +95,8 @@ def test_broken_image_keeps_old_pods_running(harness):
 
 
 def test_stalled_rollout_exceeds_progress_deadline(harness):
-    harness.apply(deployment(image="registry.example/broken-image:1", progressDeadlineSeconds=1))
+    """The deadline is measured with the real clock, from the condition's timestamp."""
+    harness.apply(deployment(image="registry.example/broken-image:1", progressDeadlineSeconds=300))
     harness.settle(1)
     assert harness.condition()["status"] == "True"
     stored = copy.deepcopy(harness.deployment())
