@@ -4,9 +4,10 @@ from collections.abc import Collection, Iterable
 
 from django.db.models import Q
 
-from catalog.models import Project, StaleMark
+from catalog.models import ArtifactVersion, Project, StaleMark
 from common.db.arrays import is_in
 from releases.changes.reevaluation import mark_for_evaluation
+from releases.evidence.later_versions import find_later_items
 from releases.models import Evidence, ReleaseItem
 
 
@@ -22,12 +23,17 @@ def mark_reports_stale(report_ids: Collection[int]) -> None:
 
 
 def mark_requests_stale(report_ids: Collection[int]) -> None:
-    """Have the open requests for the content of these reports evaluated again."""
+    """Have the open requests that include the content of these reports evaluated again."""
     reports = Evidence.objects.filter(is_in("pk", report_ids)).order_by()
     digests = reports.values("artifact_version__digest")
     items = ReleaseItem.objects.filter(artifact_version__digest__in=digests)
+    in_releases = ReleaseItem.objects.filter(release__in=reports.values("release")).order_by()
+    subjects = reports.values("artifact_version").union(in_releases.values("artifact_version"))
+    later = find_later_items(ArtifactVersion.objects.filter(pk__in=subjects))
     mark_for_evaluation(
-        Q(release__in=items.values("release")) | Q(release__in=reports.values("release"))
+        Q(release__in=items.values("release"))
+        | Q(release__in=reports.values("release"))
+        | Q(release__in=later.values("release"))
     )
 
 

@@ -3,7 +3,7 @@
 from collections.abc import Collection
 from typing import Any
 
-from django.db.models import F, Min, Q, QuerySet, Subquery
+from django.db.models import F, Min, Q, QuerySet, Subquery, Value
 from django.utils import timezone
 
 from audit.recording.record import record
@@ -15,6 +15,7 @@ from releases.changes.queue import enqueue_version_recheck
 from releases.changes.reevaluation import mark_for_evaluation
 from releases.contents.same_releases import find_same_releases
 from releases.evidence.indexing import find_obsolete_reports, index_report, remove_from_index
+from releases.evidence.later_versions import find_later_items
 from releases.evidence.monitoring import is_monitoring_report
 from releases.evidence.replacement import SINGLE_UPLOAD, UploadMetadata, replace_earlier_reports
 from releases.models import Evidence, Release, ReleaseItem, ReportNameSource
@@ -62,24 +63,25 @@ def record_evidence(
     )
     subject = evidence.about
     if isinstance(subject, Release):
-        rebuilds = _get_later_builds(subject.artifact_versions.all())
-        items = ReleaseItem.objects.filter(artifact_version__in=rebuilds)
+        items = find_later_items(subject.artifact_versions.all())
         mark_for_evaluation(
             find_requests_affected_by_evidence(subject) | Q(release__in=items.values("release"))
         )
     elif released := _load_released(list(subject.digests), subject.artifact.project_id):
         mark_for_evaluation(Q(release__in={release for release, _ in released}))
-        for version in {version for _, version in released}:
+        for version in {version for _, version in released if version}:
             enqueue_version_recheck(version)  # it may be deployed, and the report may fail a gate
     return evidence
 
 
 @compiled_values
 def _load_released(digests: list[str], project_id: int) -> QuerySet[ReleaseItem, Any]:
+    """Select the affected releases, each with its version unless that is a later commit."""
     aliases = _get_aliases(digests, project_id)
     versions = aliases.order_by().values("pk").union(_get_later_builds(aliases))
     items = ReleaseItem.objects.filter(artifact_version__in=versions)
-    return items.values_list("release", "artifact_version").order_by()
+    later = find_later_items(aliases).values_list("release", Value(0))
+    return items.values_list("release", "artifact_version").order_by().union(later)
 
 
 def _get_later_builds(versions: QuerySet[ArtifactVersion]) -> QuerySet[ArtifactVersion, Any]:

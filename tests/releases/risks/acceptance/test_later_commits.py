@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests.deployments.advisories.mirror import record
 from tests.deployments.inventory.reports import LOG4SHELL, sbom, trivy
 from tests.releases.risks.acceptance.team import DATABASE, HARMLESS, MALWARE, PATCHES, plan
 
@@ -46,3 +47,32 @@ def test_finding_that_already_runs_needs_no_approver(make_team):
     team = make_team(standard=PATCHES, deployed=[trivy(LOG4SHELL)])
     team.report(trivy(LOG4SHELL), team.build("ben"))
     assert team.submit().state == "queued"
+
+
+@pytest.mark.parametrize("has_started", [False, True])
+@pytest.mark.parametrize("subject", ["version", "release", "rebuild"])
+def test_late_report_on_an_included_commit_shows_at_once(team, subject, has_started):
+    subjects = {"release": team.submit().release, "version": team.version}
+    request = team.submit()
+    subjects["rebuild"] = team.rebuild(subjects["version"])
+    team.review(team.refresh(request), team.ann)
+    if has_started:
+        assert team.starts(request)
+    assert team.get(request, "verdict/")["decision"] == "approved"
+
+    team.report(plan(DATABASE), subjects[subject])
+
+    assert not team.get(request, "verdict/")["may_deploy"]
+    assert DATABASE in team.get_risk(team.refresh(request), "unrepeated_check")["message"]
+
+
+def test_new_advisory_for_an_included_commit_shows_at_once(team, mirror):
+    team.submit(sbom(MALWARE))
+    request = team.submit()
+    team.review(request, team.ann)
+    assert team.starts(request) and team.get(request, "verdict/")["may_deploy"]
+
+    mirror.publish(record("MAL-2026-1", "Maven", "org.example:stealer"))
+    mirror.sync()
+
+    assert not team.get(request, "verdict/")["may_deploy"]
