@@ -7,6 +7,7 @@ from django.urls import NoReverseMatch, reverse
 
 from assurance.log.subject_urls import get_event_object_url
 from audit.parts import get_facts_section
+from audit.reading.descriptions import describe_event, get_description_templates
 from audit.status.event_status import SealStatus
 from catalog.templatetags.status_styles import StatusStyle
 from catalog.templatetags.ui import shorten_digests
@@ -65,9 +66,11 @@ def _get_actor_url(event: Any) -> str:
 
 
 def _describe_action(event: Any) -> str:
-    sentence = shorten_digests(event.sentence)
-    action = sentence.removeprefix(f"{event.actor_name} ")
-    return sentence if action == sentence else action[:1].upper() + action[1:]
+    template = get_description_templates().get(str(event.facts.get("type")), "")
+    if not template.startswith("{actor} "):
+        return shorten_digests(event.sentence)
+    action = shorten_digests(describe_event(event, {**event.disclosed, "actor": ""}))
+    return action[:1].upper() + action[1:]
 
 
 def _get_object_label(event: Any) -> str:

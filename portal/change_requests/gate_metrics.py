@@ -25,9 +25,9 @@ def get_gate_layout(result: GateResult, expression: str) -> GateLayout:
     params = result.params or {}
     if stored := params.get(LAYOUT_PARAM):
         return GateLayout.parse(stored)
-    text = result.detail.removeprefix(f"{result.item}: ")  # the row's title names the item
     if LAYOUT_PARAM in params:
-        return GateLayout(text)
+        return GateLayout(result.detail)
+    text = result.detail.removeprefix(f"{result.item}: ")  # the row's title names the item
     return _parse_legacy_message(text, expression, has_passed=result.outcome == GateVerdict.PASS)
 
 

@@ -236,30 +236,26 @@ def _evaluate_expression(gate: Gate, item: GateItem, variables: Mapping[str, Jso
     try:
         rule = compile_rule(gate.expression)
         if rule.evaluate(variables):
-            sentence = f"{item}: {messages.describe_values(gate.expression, variables)}."
+            text = f"{messages.describe_values(gate.expression, variables)}."
             values = messages.list_values(gate.expression, variables)
-            layout = GateLayout(f"{values}.", lists_values=True) if values else None
-            return GateOutcome(GateVerdict.PASS, sentence, layout=layout)
+            layout = GateLayout(f"{values}.", lists_values=True) if values else GateLayout(text)
+            return GateOutcome(GateVerdict.PASS, f"{item}: {text}", layout=layout)
     except RuleCompileError as error:
-        verdict = GateVerdict.ERROR
-        sentence = f"The expression of the gate {gate.name} is invalid. {error.message}"
+        text = f"The expression of the gate {gate.name} is invalid. {error.message}"
+        return GateOutcome(GateVerdict.ERROR, text, messages.suggest_fix(gate, item))
     except RuleEvaluationError as error:
-        verdict = GateVerdict.ERROR
-        sentence = (
-            f"{item}: {messages.describe_evaluation_error(error, gate.expression, variables)}"
-        )
-    else:
-        failed = _failed_conditions(rule, variables)
-        explanation, layout = explain_failure(failed, variables, gate.evidence)
-        return GateOutcome(
-            gate.failure_verdict,
-            f"{item}: {'; '.join(messages.describe_values(part, variables) for part in failed)}.",
-            suggest_next_step(gate, item),
-            find_violations(failed, variables, gate.evidence),
-            f"{item}: {explanation}".rstrip(),
-            layout=layout if layout.metrics else None,
-        )
-    return GateOutcome(verdict, sentence, messages.suggest_fix(gate, item))
+        text = messages.describe_evaluation_error(error, gate.expression, variables)
+        return GateOutcome.for_item(item, GateVerdict.ERROR, text, messages.suggest_fix(gate, item))
+    failed = _failed_conditions(rule, variables)
+    explanation, layout = explain_failure(failed, variables, gate.evidence)
+    return GateOutcome(
+        gate.failure_verdict,
+        f"{item}: {'; '.join(messages.describe_values(part, variables) for part in failed)}.",
+        suggest_next_step(gate, item),
+        find_violations(failed, variables, gate.evidence),
+        f"{item}: {explanation}".rstrip(),
+        layout=layout,
+    )
 
 
 def _failed_conditions(rule: CompiledCelRule, variables: Mapping[str, Json]) -> list[str]:

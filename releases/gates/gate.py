@@ -223,7 +223,7 @@ class GateOutcome:
     applicable: bool = field(default=True, compare=False)
     """False if the gate checked nothing."""
     layout: GateLayout | None = field(default=None, compare=False)
-    """The description in parts, unless it is plain text."""
+    """The description in parts, unless pages show it as it is."""
 
     @classmethod
     def not_applicable(
@@ -231,6 +231,13 @@ class GateOutcome:
     ) -> "GateOutcome":
         """Return a result that does not block. Statements and API clients know it as ``pass``."""
         return cls(GateVerdict.PASS, message, applicable=False)
+
+    @classmethod
+    def for_item(
+        cls, item: object, verdict: GateVerdict, text: str, satisfied_by: str = ""
+    ) -> "GateOutcome":
+        """Start the message with the item. Pages name it in the row's title instead."""
+        return cls(verdict, f"{item}: {text}", satisfied_by, layout=GateLayout(text))
 
     @property
     def description(self) -> str:

@@ -2,10 +2,12 @@
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from typing import Final
 
 from releases.gates.checks import LicenseCheck, UnknownLicenseAction
 from releases.gates.gate import Gate, GateItem, GateOutcome
+from releases.gates.layout import GateLayout
 from releases.gates.violations import UNLISTED_FINDINGS_MARKER
 from releases.states import GateVerdict
 from report_formats.facts.licenses import (
@@ -28,9 +30,8 @@ def evaluate_licenses(gate: Gate, rule: LicenseCheck, item: GateItem, facts: Fac
     counts = _count_components(rule, facts)
     if not problems:
         has_checked = counts[LicenseVerdict.UNKNOWN] < counts.total()
-        return GateOutcome(
-            GateVerdict.PASS, f"{item}: {_describe_pass(counts)}", applicable=has_checked
-        )
+        outcome = GateOutcome.for_item(item, GateVerdict.PASS, _describe_pass(counts))
+        return replace(outcome, applicable=has_checked)
     verdict = gate.failure_verdict if denied else GateVerdict.INCONCLUSIVE
     if unknown and verdict == GateVerdict.WARN:
         # A warning about one license must not pass another that is unknown.
@@ -40,13 +41,15 @@ def evaluate_licenses(gate: Gate, rule: LicenseCheck, item: GateItem, facts: Fac
         f" And {len(messages) - _MAX_LISTED} more licenses." if len(messages) > _MAX_LISTED else ""
     )
     remedy = "Replace these components, or ask a policy editor to allow the license or exempt the package."
-    message = f"{item}: {' '.join(messages[:_MAX_LISTED])}{more}"
+    text = " ".join(messages[:_MAX_LISTED]) + more
+    explanation = text + _describe_unknown(counts)
     return GateOutcome(
         verdict,
-        message,
+        f"{item}: {text}",
         gate.satisfied_by or remedy,
         {violation: 1 for *_, violations in problems for violation in violations},
-        explanation=message + _describe_unknown(counts),
+        explanation=f"{item}: {explanation}",
+        layout=GateLayout(explanation),
     )
 
 

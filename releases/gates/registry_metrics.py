@@ -47,10 +47,10 @@ class RegistryMetricCheck:
     def evaluate(self, evaluate: Evaluate) -> GateOutcome:
         """Return the worst result of the reports and of each dataset."""
         if invalid := next((row for row in self.measurements if row.value is None), None):
-            message = (
-                f"{self.item}: {invalid.label} is {invalid.raw_value} in the {invalid.source}."
+            message = f"{invalid.label} is {invalid.raw_value} in the {invalid.source}."
+            return GateOutcome.for_item(
+                self.item, GateVerdict.INCONCLUSIVE, message, suggest_logging(invalid.name)
             )
-            return GateOutcome(GateVerdict.INCONCLUSIVE, message, suggest_logging(invalid.name))
         outcomes = [evaluate(self._build_reports({}))] if self.reports else []
         for values in self._by_dataset:
             outcome = evaluate(self._build_reports(values))

@@ -92,15 +92,16 @@ def evaluate_reproducibility(
     not_passed = [check for check in checks if check.outcome != GateVerdict.PASS]
     if not not_passed:
         message = f"{len(checks)} of {len(checks)} checks passed."
-        return GateOutcome(GateVerdict.PASS, f"{item}: {message}")
+        return GateOutcome.for_item(item, GateVerdict.PASS, message)
     has_failure = any(check.outcome == GateVerdict.FAIL for check in not_passed)
     is_inconclusive = any(check.outcome == GateVerdict.INCONCLUSIVE for check in not_passed)
     verdict = gate.failure_verdict if has_failure else GateVerdict.INCONCLUSIVE
     if is_inconclusive and verdict == GateVerdict.WARN:
         verdict = GateVerdict.INCONCLUSIVE
-    return GateOutcome(
+    return GateOutcome.for_item(
+        item,
         verdict,
-        f"{item}: {' '.join(check.sentence for check in not_passed)}",
+        " ".join(check.sentence for check in not_passed),
         gate.satisfied_by or " ".join(check.satisfied_by for check in not_passed),
     )
 

@@ -17,7 +17,7 @@ from catalog.models import Environment
 from catalog.views.page import FormPage
 from models_registry.models import ModelVersion
 from releases.actions.create_policy import create_policy
-from releases.actions.save_policy_version import find_policy_errors, save_policy_version
+from releases.actions.save_policy_version import find_policy_problems, save_policy_version
 from releases.calendar.environment_calendar import load_environment_calendar
 from releases.calendar.permissions import get_calendar_access
 from releases.evidence.custom_kinds import get_all_kinds
@@ -47,6 +47,7 @@ from releases.policy.document.descriptions import (
     describe_separation_of_duties,
     describe_standard_changes,
 )
+from releases.policy.document.problems import PolicyProblem
 from releases.policy.editors import require_policy_editor
 from releases.policy.unmatched_gates import describe_unmatched_gates
 from releases.policy_presets import get_policy_presets
@@ -147,7 +148,7 @@ class EditPolicyPage(FormPage, PolicyPage):
 
     def _edit_rule(self, document: Any, key: str) -> HttpResponse:
         """Show or apply the form of one rule. It carries the unsaved document in a hidden field."""
-        if find_policy_errors(document):
+        if find_policy_problems(document):
             raise InvalidInput("Fix these errors before you edit a rule.")
         button = self.request.POST.get("then")
         if button == "cancel":
@@ -177,7 +178,7 @@ class EditPolicyPage(FormPage, PolicyPage):
         if form is None:
             return super().render_page(status, **instead)
         document = _parse_document(form)
-        errors = form.errors.get("document") or (find_policy_errors(document) if document else [])
+        errors = _find_problems(form, document)
         policy = None if errors or not document else Document.from_document(document)
         preview_form = self.get_preview_form()
         environment = preview_form.cleaned_data["environment"] if preview_form.is_valid() else None
@@ -185,7 +186,7 @@ class EditPolicyPage(FormPage, PolicyPage):
             summarize_approval_rules(policy, environment) if policy else ([], [])
         )
         draft = {
-            "problems": [_split_error(message) for message in errors],
+            "problems": errors,
             "asked": list_requirements(document, policy),
             "reads_code_reviews": policy is not None and policy.reads_code_reviews,
             "signers": approval_rules,
@@ -260,7 +261,8 @@ def _parse_document(form: forms.Form) -> Any:
         return None
 
 
-def _split_error(message: str) -> tuple[str, str]:
-    """Split a validation error into its JSON path and message. The path may be empty."""
-    path, _, detail = message.partition(": ")
-    return (path, detail) if path.startswith("$") and detail else ("", message)
+def _find_problems(form: forms.Form, document: Any) -> list[PolicyProblem]:
+    """Return the errors in the document, or else those of its field, such as invalid JSON."""
+    if document and (problems := find_policy_problems(document)):
+        return problems
+    return [PolicyProblem("$", str(message)) for message in form.errors.get("document", ())]

@@ -18,6 +18,7 @@ from releases.contents.code_reviews import (
 from releases.contents.version_changes import VersionChange
 from releases.context.change import ChangeContext
 from releases.gates import Gate, GateOutcome
+from releases.gates.layout import GateLayout
 from releases.models import ReleaseItem, Statement
 from releases.reasons import Blocker
 from releases.reasons.reason import Actor
@@ -166,9 +167,10 @@ def _get_outcome(gate: Gate, review: _ItemReview) -> GateOutcome:
         bots = (
             " or from an allowed bot" if any(row.pushed_by for row in review.source.merges) else ""
         )
-        return GateOutcome(
+        return GateOutcome.for_item(
+            version,
             GateVerdict.PASS,
-            f"{version}: Every commit came through an independently approved pull request{bots}.",
+            f"Every commit came through an independently approved pull request{bots}.",
         )
     verdict, default_remedy = gate.failure_verdict, ""
     if verdict != GateVerdict.WARN:
@@ -185,12 +187,14 @@ def _get_outcome(gate: Gate, review: _ItemReview) -> GateOutcome:
         place = f"pull request #{pull.number}, {commit[:8]}" if pull else commit[:8]
         recorded.append(_locate(RECORDED_LABELS.get(problem, problem.label), commit[:8]))
         shown.append(_locate(problem.label, place))
+    explanation = " ".join([*shown, *notes])
     return GateOutcome(
         verdict,
         f"{version}: {' '.join([*recorded, *notes])}",
         REMEDIES.get(review.main_problem) or gate.satisfied_by or default_remedy,
         details={f"{problem.value} {commit or version.commit}": 1 for commit, problem in problems},
-        explanation=f"{version}: {' '.join([*shown, *notes])}",
+        explanation=f"{version}: {explanation}",
+        layout=GateLayout(explanation),
     )
 
 
