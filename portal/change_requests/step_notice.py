@@ -1,8 +1,11 @@
 """The notice at the top of a change request's page."""
 
 from dataclasses import dataclass, field
+from typing import Final
 
 from releases.reasons.reason import Reason
+
+EARLIER_RESULTS_NOTE: Final = "The gates below show their results from before the deployment."
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -22,7 +22,7 @@ from deployments.live_state.deployed_versions import get_deployed_states
 from deployments.live_state.quarantined_environments import get_quarantines_by_environment
 from deployments.status.health import Condition, Health, assess_health, find_restrictions
 from deployments.status.live_status import with_live_status
-from portal.change_requests.next_step import get_next_environment, is_newer_release
+from portal.change_requests.final_step import get_next_environment, is_newer_release
 from releases.calendar.environment_calendar import load_environment_calendars
 from releases.changes.list_rows import (
     build_request_row,

@@ -3,7 +3,6 @@
 from collections.abc import Collection, Sequence
 from typing import Any, NamedTuple
 
-from django.conf import settings
 from django.db import transaction
 
 from audit.recording.record import record
@@ -20,19 +19,22 @@ from releases.clearance.tracking import refresh_clearance
 from releases.context.change import ChangeContext
 from releases.errors import (
     AlreadyDecided,
-    IllegalTransition,
-    NotAnApprover,
-    ReauthenticationRequired,
-    SelfApproval,
 )
 from releases.evaluation.evaluator import evaluate
 from releases.evaluation.result import ChangeRequestEvaluation
 from releases.models import Approval, ApprovalDecision, ChangeRequest, Statement
 from releases.reasons.findings import get_ids
 from releases.rules.approvals.explanations import COUNTED_ONCE
-from releases.states import APPROVED_STATES, ChangeRequestState
+from releases.states import APPROVED_STATES
 from releases.validation.conditions import NewCondition, add_conditions
 from releases.workflow.apply_evaluation import apply_evaluation
+from releases.workflow.approval_checks import (
+    check_can_approve,
+    check_can_endorse,
+    check_not_already_decided,
+    check_reauthentication,
+    get_pending_statement,
+)
 from releases.workflow.decisions import (
     check_statement_is_current,
     clean_comment,
@@ -126,18 +128,18 @@ def _decide(number: int, review: _Review, *, by: User) -> ChangeRequest:
         apply_evaluation(change_request, by=by, why="a risk was found", evaluation=evaluation)
         evaluation = evaluate(ChangeContext(change_request))
     is_approval = review.decision == ApprovalDecision.APPROVED
-    (check_can_approve if is_approval else _check_can_endorse)(change_request, evaluation, by=by)
+    (check_can_approve if is_approval else check_can_endorse)(change_request, evaluation, by=by)
     acceptance = build_acceptance(evaluation.findings, review.risks, evaluation.at)
     approval = next((row for row in evaluation.approvals if row.person_id == by.pk), None)
     if not (approval and _accepts_more(evaluation, approval, acceptance)):
-        _check_not_already_decided(evaluation.context, by=by)
+        check_not_already_decided(evaluation.context, by=by)
     if by.pk in evaluation.review.get_counted_once() - evaluation.unaccepted.needed_people:
         raise AlreadyDecided(f"You {COUNTED_ONCE}. {change_request.label} needs another approver.")
     check_statement_is_current(change_request, review.statement_digest, evaluation)
-    statement = _get_pending_statement(
+    statement = get_pending_statement(
         change_request, is_needed=by.pk in evaluation.unaccepted.needed_people
     )
-    _check_reauthentication(change_request, evaluation, review.reauthentication)
+    check_reauthentication(change_request, evaluation, review.reauthentication)
     if approval:
         _accept_risks(evaluation, approval, review, acceptance, by=by)
     else:
@@ -238,84 +240,6 @@ def _get_optional_fields(
     return {name: value for name, value in fields.items() if value}
 
 
-def check_can_approve(
-    change_request: ChangeRequest, evaluation: ChangeRequestEvaluation, *, by: User
-) -> None:
-    """Reject a user who matches no approval rule or is involved in the change."""
-    if not by.is_person:
-        raise NotAnApprover("Service accounts cannot approve change requests.")
-    approvers = evaluation.approvers
-    if approvers is None or evaluation.policy is None:
-        raise IllegalTransition(
-            f"Cannot approve because {change_request.environment.name} has no active policy."
-        )
-    if by.pk in approvers.excluded:
-        can_endorse = by.pk in evaluation.review.get_useful_endorsers()
-        raise SelfApproval(
-            f"You cannot approve your own change: you {approvers.excluded[by.pk]}. Another user "
-            "with the required role must approve it."
-            + (" You can endorse the work of others in it." if can_endorse else "")
-        )
-    if not any(by.pk in user_ids for user_ids in approvers.holders.values()):
-        names = ", ".join(rule.title or rule.name for rule in evaluation.policy.approvals)
-        raise NotAnApprover(
-            f"You are not an approver for this change request. Required approvals: {names or 'none'}."
-        )
-
-
-def _check_can_endorse(
-    change_request: ChangeRequest, evaluation: ChangeRequestEvaluation, *, by: User
-) -> None:
-    is_offered = evaluation.policy and evaluation.policy.accepts_endorsements
-    if not (is_offered or evaluation.review.needs_two_people):
-        raise NotAnApprover(
-            f"The policy of {change_request.environment.name} accepts no endorsements: it has neither "
-            "cross review nor a second approver."
-        )
-    if by.pk not in evaluation.review.endorsers:
-        raise NotAnApprover(
-            "Only a user whom an approval rule includes, and who cannot approve because of their own part "
-            "in the change, can endorse it."
-        )
-
-
-def _check_reauthentication(
-    change_request: ChangeRequest, evaluation: ChangeRequestEvaluation, method: str
-) -> None:
-    requirement = evaluation.policy.reauthentication if evaluation.policy else None
-    if requirement is None or requirement.accepts(method):
-        return
-    url = f"{settings.PUBLIC_URL.rstrip('/')}/change-requests/{change_request.label}/"
-    raise ReauthenticationRequired(
-        f"The policy of {change_request.environment.name} requires approvers to "
-        f"{requirement.description}, which an API token cannot do. Approve "
-        f"{change_request.label} in a browser: {url}",
-        requirement,
-    )
-
-
 def _describe_approver(roles: list[str], method: str) -> str:
     as_roles = f" as {', '.join(roles)}" if roles else ""
     return as_roles + (f" after re-authenticating with {describe_method(method)}" if method else "")
-
-
-def _check_not_already_decided(context: ChangeContext, *, by: User) -> None:
-    request = context.change_request
-    is_rejected = request.state == ChangeRequestState.REJECTED
-    for row in request.approvals.filter(voided_at=None) if is_rejected else context.decisions:
-        if row.person_id == by.pk:
-            raise AlreadyDecided(
-                f"You have already {row.get_decision_display().lower()} {request.label}."
-            )
-
-
-def _get_pending_statement(change_request: ChangeRequest, *, is_needed: bool) -> Statement:
-    statement = change_request.statement
-    may_accept = is_needed and change_request.awaits_deployer
-    if statement and (may_accept or change_request.state == ChangeRequestState.AWAITING_APPROVAL):
-        return statement
-    label = ChangeRequestState(change_request.state).label.lower()
-    raise IllegalTransition(
-        f"Cannot approve {change_request.label} because it is {label}. Only requests awaiting "
-        "approval can be approved."
-    )
