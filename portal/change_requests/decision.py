@@ -62,6 +62,7 @@ class DecisionPanel:
     may_reject: bool = False
     may_report_result: bool = False
     has_started: bool = False
+    lacks_clearance: bool = False
     statement_digest: str = ""
     approve_url: str = ""
     confirm_url: str = ""
@@ -96,6 +97,7 @@ class DecisionPanel:
         """A fingerprint of the panel. Polling renders the panel again when it changes."""
         flags = f"{self.may_decide:d}{self.may_reject:d}{self.may_report_result:d}{bool(self.own_approval):d}"
         text = f"{self.unavailable_reason}{self.has_risks}{self.confirm_url}{self.reviewed}"
+        text += str(self.lacks_clearance)
         text += self.unaccepted_risk.message if self.unaccepted_risk else ""
         return f"{flags}-{self.statement_digest[-12:]}-{compute_checksum(text)}"
 
@@ -113,6 +115,7 @@ def build_decision_panel(detail: ChangeRequestDetail) -> DecisionPanel:
         may_reject=not request.report_only and _can_reject(detail),
         may_report_result=can_submit_result(detail),
         has_started=request.awaits_deployer,
+        lacks_clearance=request.awaits_deployer and bool(request.held_by),
         statement_digest=digest,
         approve_url=reverse("portal:approve", args=[request.number]),
         reject_url=reverse("portal:reject", args=[request.number]),

@@ -87,7 +87,7 @@ class Wait(ReasonCode):
     )
     APPROVALS_LOST = (
         "approvals_lost",
-        "The approvals became invalid after the deployment had started.",
+        "The approvals became invalid or insufficient after the deployment had started.",
         Actor.DEPLOYER,
         "Mark the deployment as failed and submit a new change request.",
     )

@@ -35,7 +35,7 @@ def read(team, finding, user):
     return team.browser(user).get(f"/findings/{finding.pk}/").text
 
 
-def test_requester_is_denied_and_told_who_can_accept(mirror):
+def test_error_for_the_requester_names_who_can_accept(mirror):
     team = Team(roles=SECURITY)
     finding = deploy(team, mirror, "ben", by=team.ann)
 

@@ -114,6 +114,7 @@ def test_standard_change_needs_a_new_request(exempt):
     page = exempt.read(exempt.refresh(request), exempt.ann)
     assert exempt.get(request, "verdict/")["decision"] == "blocked"
     assert "now needs approval" in page and DATABASE in page
+    assert "Deploy the release to this environment" not in page
     assert call_gate(exempt, request) == "rejected"
     finish(exempt, request, "failed")
     exempt.ship(exempt.request(exempt.version))
