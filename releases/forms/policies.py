@@ -84,9 +84,7 @@ class PolicyDocumentForm(forms.Form):
         try:
             return read_json(io.BytesIO(raw), limit=4 * MAX_DOCUMENT_LENGTH)
         except EvidenceRejected as error:
-            raise forms.ValidationError(
-                "$: " + str(error).replace("The report", "The document")
-            ) from None
+            raise forms.ValidationError(str(error).replace("The report", "The document")) from None
 
 
 def add_preset_gate(document: Any, preset_key: str, data: Mapping[str, str]) -> tuple[Any, str]:

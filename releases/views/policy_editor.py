@@ -262,7 +262,13 @@ def _parse_document(form: forms.Form) -> Any:
 
 
 def _find_problems(form: forms.Form, document: Any) -> list[PolicyProblem]:
-    """Return the errors in the document, or else those of its field, such as invalid JSON."""
-    if document and (problems := find_policy_problems(document)):
-        return problems
-    return [PolicyProblem("$", str(message)) for message in form.errors.get("document", ())]
+    """Return the errors in the document, or those of its field if the text cannot be read."""
+    errors = [PolicyProblem("$", str(message)) for message in form.errors.get("document", ())]
+    if not (document or errors):
+        return []
+    if errors:
+        submitted = PolicyDocumentForm(form.data)  # without the errors from saving
+        if not submitted.is_valid():
+            return errors
+        document = submitted.cleaned_data["document"]
+    return find_policy_problems(document) or errors
