@@ -42,7 +42,7 @@ _RESTORES_APPROVED_CONTENT_SQL: Final = f"""c.kind = 'rollback' AND NOT c.report
             AND (st.document #> '{{standard,result}}' = 'true' OR EXISTS (SELECT FROM releases_approval a
                 WHERE a.change_request_id = earlier.number AND {VALID_APPROVAL_SQL.format("a")}))))"""
 
-# Only a failed gate or a risk counts. A freeze, for example, may have begun after the deployment.
+# Only a failed gate or a risk counts. A freeze, for example, can start after the deployment.
 _IGNORES_HOLD_SQL: Final = f"""EXISTS (
     SELECT FROM deployments_deployment d JOIN deployments_deploymentstep s ON s.deployment_id = d.id
     WHERE d.change_request_id = c.number AND s.verb = '{StepType.ATTEST}' AND s.record -> '{HOLDS_KEY}'

@@ -4,7 +4,6 @@ Only stored advisories are read, so an unavailable feed delays nothing.
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from itertools import chain
 
 from django.db.models import Q
 
@@ -73,22 +72,17 @@ def _load_items(context: ChangeContext) -> tuple[_Items, _Items]:
         for row in step.present
         if row.is_certain
     }
-    rebuilt = {version: _build_earlier_items(context, version) for version in requested}
-    attach_reports([*requested.values(), *deployed.values(), *chain(*rebuilt.values())])
+    attach_reports([*requested.values(), *deployed.values()])
     _drop_reports(deployed, {row.pk for row in context.exposure.claims_about_deployed})
-    _drop_reports(requested, _find_claims(context, requested.values(), "vex"))
-    if any(rebuilt.values()):
-        claims = _find_claims(context, chain(requested.values(), *rebuilt.values()), "sbom")
-        for version, item in requested.items():
-            _inherit_sboms(item, rebuilt[version], claims)
-    unrepeated = [row for row in context.reports.unrepeated if row.kind == "sbom"]
-    for report in (*context.exposure.replaced_sboms, *unrepeated):
-        _restore_sbom(requested, report)
+    _drop_reports(requested, _find_vex_claims(context, requested.values()))
+    if context.exposure.uses_feeds:
+        for report in (*context.exposure.replaced_sboms, *context.reports.unrepeated_sboms):
+            _restore_sbom(requested, report)
     return requested, deployed
 
 
 def _restore_sbom(items: _Items, sbom: Evidence) -> None:
-    """Neither a person's upload nor a commit without the SBOM job ends what CI has reported."""
+    """Neither a person's upload nor a build without the SBOM job ends what CI has reported."""
     subject = sbom.artifact_version
     fields = (
         sbom.pk,
@@ -107,7 +101,7 @@ def _restore_sbom(items: _Items, sbom: Evidence) -> None:
 
 
 def _build_item(
-    context: ChangeContext, version: ArtifactVersion, release_id: int | None = None
+    context: ChangeContext, version: ArtifactVersion, release_id: int
 ) -> RunningArtifact:
     project, environment = context.project, context.environment
     return RunningArtifact(
@@ -121,27 +115,11 @@ def _build_item(
     )
 
 
-def _build_earlier_items(context: ChangeContext, version: ArtifactVersion) -> list[RunningArtifact]:
-    """Return the earlier builds of the version's commit, newest first."""
-    builds = [row for row in context.past.other_builds.get(version, ()) if row.pk < version.pk]
-    return [_build_item(context, row) for row in sorted(builds, key=lambda row: -row.pk)]
-
-
-def _find_claims(context: ChangeContext, items: Iterable[RunningArtifact], kind: str) -> set[int]:
-    """Return the IDs of the reports of this kind that someone involved in the change uploaded."""
-    ids = [row.id for item in items for row in item.reports if row.kind == kind]
+def _find_vex_claims(context: ChangeContext, items: Iterable[RunningArtifact]) -> set[int]:
+    """Return the IDs of the VEX documents that someone involved in the change uploaded."""
+    ids = [row.id for item in items for row in item.reports if row.kind == "vex"]
     reports = list(Evidence.objects.filter(pk__in=ids).defer("facts"))
     return {row.pk for row in context.exposure.select_from_involved(reports)}
-
-
-def _inherit_sboms(
-    item: RunningArtifact, earlier: Sequence[RunningArtifact], claims: set[int]
-) -> None:
-    """A rebuild without the SBOM job has the packages of the last build that had it."""
-    for build in (item, *earlier):
-        if sboms := [row for row in build.reports if row.kind == "sbom" and row.id not in claims]:
-            item.reports = list(dict.fromkeys([*item.reports, *sboms]))
-            return
 
 
 def _drop_reports(items: _Items, ids: set[int]) -> None:

@@ -74,9 +74,7 @@ class ExposureFacts(FactGroup):
     @fact
     def vulnerabilities(self) -> list[KnownVulnerability]:
         change = self._change
-        if not (
-            change.reports.has_inventory or change.past.other_builds or change.reports.unrepeated
-        ):
+        if not (change.reports.has_inventory or change.reports.may_inherit_sboms):
             return []
         return RELEASE_VULNERABILITIES.load().find(change)
 

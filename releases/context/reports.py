@@ -11,8 +11,13 @@ from catalog.artifacts.identity import shares_digest
 from catalog.models import ArtifactVersion
 from common.db.compiled_query import compiled_query, compiled_values
 from releases.contents.included_versions import NON_CUMULATIVE_KINDS
+from releases.contents.rebuilds import find_releases_of_builds
 from releases.context.fact import FactGroup, fact
-from releases.context.loaders.report_summaries import ReportSummaries, load_report_summaries
+from releases.context.loaders.report_summaries import (
+    ReportSummaries,
+    ReportSummary,
+    load_report_summaries,
+)
 from releases.evidence.current_reports import get_merged_reports
 from releases.evidence.earlier_builds import (
     EarlierReports,
@@ -20,6 +25,7 @@ from releases.evidence.earlier_builds import (
     load_release_reports,
     load_version_reports,
 )
+from releases.evidence.repeated_checks import find_unrepeated, load_comparable_reports
 from releases.models import ChangeKind, ChangeRequest, Evidence
 from releases.models.evidence import is_about_content
 from releases.models.inventory import INDEXED_KINDS, ReportFinding
@@ -59,12 +65,7 @@ class ReportFacts(FactGroup):
     @fact
     def adverse(self) -> list[SubjectReports]:
         """The reports of each kind with a failure or an adverse fact, of any label, name or earlier build."""
-        kinds = {
-            row.kind
-            for row in self._summaries.own
-            if row.outcome in FAILED_OUTCOMES
-            or (row.facts and _has_adverse_fact(row.kind, orjson.loads(row.facts)))
-        }
+        kinds = _find_adverse_kinds(self._summaries.own)
         earlier = self.of_earlier_builds
         inherited = chain(earlier.of_release, *earlier.by_version.values())
         kinds |= {row.kind for row in inherited if is_adverse(row)}
@@ -97,13 +98,24 @@ class ReportFacts(FactGroup):
 
     @fact
     def unrepeated(self) -> list[Evidence]:
-        """The reports of included versions, of a kind that no later one has."""
-        if not (ids := list(self._summaries.find_unrepeated())):
+        """The reports of included versions whose job did not run again, of each kind with an adverse one."""
+        kinds = _find_adverse_kinds(self._summaries.included)
+        return self._find_unrepeated(kinds, Q()) if kinds else []
+
+    @fact
+    def unrepeated_sboms(self) -> list[Evidence]:
+        """The SBOMs of included versions and earlier builds whose job did not run again."""
+        if not self.may_inherit_sboms:
             return []
-        reports = Evidence.objects.filter(pk__in=ids).select_related(
-            "added_by", "replaced_by__added_by", "release__project", "artifact_version__artifact"
-        )
-        return [row for row in reports.order_by("pk") if not _was_rerun(row)]
+        builds = self._earlier_builds
+        releases = find_releases_of_builds(self._change.release, builds)
+        of_builds = Q(is_about_content([row.pk for row in builds])) | Q(release__in=releases)
+        return self._find_unrepeated({"sbom"}, of_builds)
+
+    @property
+    def may_inherit_sboms(self) -> bool:
+        included = self._summaries.included
+        return bool(self._earlier_builds) or any(row.kind == "sbom" for row in included)
 
     @fact
     def of_earlier_builds(self) -> EarlierReports:
@@ -116,8 +128,7 @@ class ReportFacts(FactGroup):
         for row in change.versions:
             reports = load_version_reports(row, builds.get(row, ()))
             by_version[row.pk] = reports if row in new else _select_tests(reports)
-        earlier = [row for version, rows in builds.items() for row in rows if row.pk < version.pk]
-        of_release = load_release_reports(change.release, earlier)
+        of_release = load_release_reports(change.release, self._earlier_builds if new else ())
         return EarlierReports(by_version, of_release if new else _select_tests(of_release))
 
     @fact
@@ -156,6 +167,23 @@ class ReportFacts(FactGroup):
         rows = _load_circumstances(list(report_ids), self._change.environment.pk, digests)
         return [UploadCircumstances(*row) for row in rows]
 
+    def _find_unrepeated(self, kinds: set[str], also: Q) -> list[Evidence]:
+        change = self._change
+        own, included = ({row.pk for row in rows if row.kind in kinds} for rows in self._summaries)
+        condition = Q(kind__in=kinds) & (Q(pk__in=own | included) | also)
+        reports = load_comparable_reports(condition, change.release, change.versions)
+        unrepeated = find_unrepeated(
+            [row for row in reports if row.pk not in own],
+            [row for row in reports if row.pk in own],
+            [*self._included_versions, *change.versions],
+        )
+        return sorted(unrepeated, key=lambda row: row.pk)
+
+    @property
+    def _earlier_builds(self) -> list[ArtifactVersion]:
+        builds = self._change.past.other_builds
+        return [row for version, rows in builds.items() for row in rows if row.pk < version.pk]
+
     @fact
     def _labels(self) -> dict[ArtifactVersion, set[int]]:
         same = self._change.same_content
@@ -171,22 +199,27 @@ class ReportFacts(FactGroup):
 
     @fact
     def _summaries(self) -> ReportSummaries:
+        return load_report_summaries(*self._subjects, [row.pk for row in self._included_versions])
+
+    @fact
+    def _included_versions(self) -> list[ArtifactVersion]:
         change = self._change
         included = [] if change.kind == ChangeKind.ROLLBACK else change.release_history.versions
         known = {*change.versions, *(row.version for row in change.deployed)}
-        earlier = [
-            row.pk
+        return [
+            row
             for row in included
             if row not in known and row.artifact.kind not in NON_CUMULATIVE_KINDS
         ]
-        return load_report_summaries(*self._subjects, earlier)
 
 
-def _was_rerun(report: Evidence) -> bool:
-    later = report.replaced_by
-    if later is None:
-        return False
-    return not later.is_manual or (report.is_manual and later.added_by_id == report.added_by_id)
+def _find_adverse_kinds(reports: Sequence[ReportSummary]) -> set[str]:
+    return {
+        row.kind
+        for row in reports
+        if row.outcome in FAILED_OUTCOMES
+        or (row.facts and _has_adverse_fact(row.kind, orjson.loads(row.facts)))
+    }
 
 
 def _select_tests(reports: Sequence[Evidence]) -> list[Evidence]:

@@ -14,7 +14,7 @@ from catalog.artifacts.identity import find_same_content, shares_digest
 from releases.contents.same_releases import find_same_releases
 from releases.evidence.current_reports import CurrentReports, build_current_reports
 from releases.evidence.earlier_builds import EarlierReports, carries_over, is_about_earlier_build
-from releases.evidence.reruns import is_rerun_by
+from releases.evidence.reruns import is_rerun_by, may_repeat
 from releases.models import Evidence, ReleaseItem
 from releases.quarantine.lookup import load_release_versions
 from report_formats.discovery import get_evidence_kind
@@ -105,7 +105,7 @@ def exclude_rerun_reports(rows: Sequence[Evidence], own: Sequence[Evidence]) -> 
             other
             for other in candidates
             if is_later_report(other, row)
-            and (not other.is_manual or (row.is_manual and other.added_by_id == row.added_by_id))
+            and may_repeat(row, other)
             # Reports of one subject have replaced each other when they were uploaded.
             and _get_subject_id(other) != _get_subject_id(row)
         )

@@ -49,6 +49,27 @@ def is_rerun_by(report: Evidence, later_reports: Iterable[Evidence]) -> bool:
     return False
 
 
+def is_same_job(earlier: Evidence, later: Evidence) -> bool:
+    """Compare the reports of different content, whose titles and lists of tests may differ."""
+    kind = get_evidence_kind(earlier.kind)
+    if not earlier.named_by:
+        return True
+    if not may_be_rerun(earlier, later, kind):
+        return False
+    if ReportNameSource.SENDER in {earlier.named_by, later.named_by}:
+        return is_named_rerun(earlier, later, kind)
+    if not kind.tracks_cases:
+        return is_unnamed_rerun(earlier, later, kind)
+    results = get_results_with_run(earlier)
+    [left] = kind.what_stays([results], get_results_with_run(later))
+    return left != results or not results.ran
+
+
+def may_repeat(earlier: Evidence, later: Evidence) -> bool:
+    """A person's upload does not end what CI or another person has reported."""
+    return not later.is_manual or (earlier.is_manual and later.added_by_id == earlier.added_by_id)
+
+
 def may_be_rerun(earlier: Evidence, later: Evidence, kind: Kind) -> bool:
     before, now = (get_platform(report, get_stored_run(report)) for report in (earlier, later))
     # A VEX revision must end the statements that it omits. No gate reads monitoring reports.

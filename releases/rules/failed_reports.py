@@ -10,7 +10,7 @@ from releases.context.reports import FAILED_OUTCOMES
 from releases.evidence.current_reports import get_effective_results
 from releases.evidence.earlier_builds import is_about_earlier_build
 from releases.evidence.related_reports import exclude_rerun_reports, is_later_report
-from releases.evidence.reruns import is_rerun_by, may_come_from_different_jobs
+from releases.evidence.reruns import is_rerun_by, may_come_from_different_jobs, may_repeat
 from releases.gates.explanations import describe_by_kind
 from releases.models import Evidence
 from releases.rules.gates.gate_finding import GateFinding
@@ -105,7 +105,7 @@ def _find_failures(reports: Sequence[Evidence]) -> Iterator[tuple[Evidence, Repl
             yield row, None
         elif row.outcome in FAILED_OUTCOMES:  # the tests that failed ran again
             later = [other for other in current if is_later_report(other, row)]
-            manual = [other for other in later if _overrides(other, row)]
+            manual = [other for other in later if not may_repeat(row, other)]
             yield from _check_replacement(row, manual or later)
     for row in reports:
         if row.replaced_by_id and get_effective_results(row).outcome in FAILED_OUTCOMES:
@@ -135,13 +135,8 @@ def _is_rerun_by_rebuild(report: Evidence, others: Collection[Evidence]) -> bool
 def _check_replacement(
     report: Evidence, later: Sequence[Evidence]
 ) -> Iterator[tuple[Evidence, Replacement]]:
-    reruns = [row for row in later if not _overrides(row, report)]
+    reruns = [row for row in later if may_repeat(report, row)]
     if later and not reruns:
         yield report, Replacement.MANUAL
     elif reruns and all(may_come_from_different_jobs(report, row) for row in reruns):
         yield report, Replacement.OTHER_PATH
-
-
-def _overrides(later: Evidence, report: Evidence) -> bool:
-    is_own_rerun = report.is_manual and later.added_by_id == report.added_by_id
-    return later.is_manual and not is_own_rerun

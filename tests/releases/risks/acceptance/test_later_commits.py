@@ -1,6 +1,7 @@
 """A later commit does not end a finding by leaving out the job that reported it."""
 
 import pytest
+from django.utils import timezone
 
 from tests.deployments.advisories.mirror import record
 from tests.deployments.inventory.reports import LOG4SHELL, sbom, trivy
@@ -11,6 +12,11 @@ CHECKS = {
     "scan": (trivy(LOG4SHELL), trivy(), LOG4SHELL),
     "sbom": (sbom(MALWARE), sbom(HARMLESS), "MAL-2026-1"),
 }
+
+
+def is_due(request):
+    request.refresh_from_db()
+    return bool(request.check_again_at and request.check_again_at <= timezone.now())
 
 
 @pytest.mark.parametrize("check", CHECKS)
@@ -59,9 +65,11 @@ def test_late_report_on_an_included_commit_shows_at_once(team, subject, has_star
     if has_started:
         assert team.starts(request)
     assert team.get(request, "verdict/")["decision"] == "approved"
+    assert not is_due(request)
 
     team.report(plan(DATABASE), subjects[subject])
 
+    assert is_due(request)
     assert not team.get(request, "verdict/")["may_deploy"]
     assert DATABASE in team.get_risk(team.refresh(request), "unrepeated_check")["message"]
 

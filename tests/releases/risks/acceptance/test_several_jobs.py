@@ -1,0 +1,121 @@
+"""Only the job that reported a finding can end it."""
+
+import io
+import json
+
+import pytest
+
+from releases.actions.add_evidence import add_evidence
+from releases.evidence.replacement import UploadMetadata
+from tests.deployments.inventory.reports import sbom
+from tests.releases.risks.acceptance.team import DATABASE, HARMLESS, MALWARE, plan
+from tests.releases.risks.acceptance.test_later_commits import CHECKS
+from tests.releases.risks.test_earlier_builds import trivy as image_scan
+
+NETWORK = {
+    "format_version": "1.2",
+    "resource_changes": [{"address": "aws_vpc.main", "change": {"actions": ["update"]}}],
+}
+
+
+def upload(team, document, path, name=""):
+    text = document if isinstance(document, str) else json.dumps(document)
+    stream = io.BytesIO(text.encode() + b" " * next(team.numbers))
+    details = {"file_name": path.rpartition("/")[2], "upload": UploadMetadata(path)}
+    add_evidence(team.version, stream=stream, name=name, by=team.ci, **details)
+
+
+def commit(team):
+    team.version = team.build("ben")
+    return team.version
+
+
+def needs_approver(team):
+    return {"awaiting_approval": True, "queued": False}[team.request(team.version).state]
+
+
+def junit(*passed, failed=""):
+    cases = "".join(f'<testcase classname="e2e" name="{name}"/>' for name in passed)
+    if failed:
+        cases += f'<testcase classname="e2e" name="{failed}"><failure/></testcase>'
+    return f'<testsuite name="pytest">{cases}</testsuite>'
+
+
+def named_sbom(name, package):
+    return sbom(package) | {"metadata": {"component": {"name": name}}}
+
+
+@pytest.mark.parametrize("is_rebuild", [False, True])
+@pytest.mark.parametrize("is_named", [False, True])
+@pytest.mark.parametrize("check", CHECKS)
+def test_another_job_does_not_repeat_the_check(exempt, mirror, check, is_named, is_rebuild):
+    adverse, clean, _ = CHECKS[check]
+    if check == "sbom":
+        exempt.publish_advisories(mirror)
+
+    def run_pipeline(*, again, **jobs):
+        exempt.rebuild(exempt.version) if again else commit(exempt)
+        for job, document in jobs.items():
+            upload(exempt, document, f"{job}/report.json", job if is_named else "")
+        return needs_approver(exempt)
+
+    assert run_pipeline(again=False, backend=adverse, frontend=clean)
+    assert run_pipeline(again=is_rebuild, frontend=clean)
+    assert not run_pipeline(again=is_rebuild, backend=clean)
+    assert not run_pipeline(again=is_rebuild, frontend=clean)
+
+
+def test_plans_with_one_path_differ_by_their_resources(exempt):
+    for document, is_held in ((plan(DATABASE), True), (NETWORK, True), (plan(), False)):
+        commit(exempt)
+        upload(exempt, document, "plan.json")
+        assert needs_approver(exempt) == is_held
+
+
+@pytest.mark.parametrize("name", ["", "sbom"])
+def test_sboms_with_one_path_differ_by_their_subject(exempt, mirror, name):
+    exempt.publish_advisories(mirror)
+    commit(exempt)
+    upload(exempt, named_sbom("backend", MALWARE), "sbom.json", name)
+    if name:
+        upload(exempt, named_sbom("frontend", HARMLESS), "sbom.json", name)
+    for subject, is_held in (("frontend", True), ("backend", False)):
+        commit(exempt)
+        upload(exempt, named_sbom(subject, HARMLESS), "sbom.json", name)
+        assert needs_approver(exempt) == is_held
+
+
+def test_rebuild_of_an_older_commit_repeats_nothing(exempt):
+    older = commit(exempt)
+    exempt.submit(plan(DATABASE))
+    exempt.report(plan(), exempt.rebuild(older))
+    assert exempt.submit().state == "awaiting_approval"
+
+
+@pytest.mark.parametrize("name", ["", "security"])
+def test_fix_needs_no_approver_although_reports_name_their_build(exempt, mirror, name):
+    exempt.publish_advisories(mirror)
+    for is_bad in (True, False):
+        version = commit(exempt)
+        jar = f"orders-{version.version}.jar"
+        upload(exempt, image_scan(version, is_bad=is_bad), f"{version.version}/scan.json", name)
+        upload(exempt, named_sbom(jar, MALWARE if is_bad else HARMLESS), f"{jar}.json", name)
+        assert needs_approver(exempt) == is_bad
+
+
+def test_scan_of_another_platform_repeats_nothing(exempt):
+    upload(exempt, image_scan(commit(exempt), is_bad=True, architecture="arm64"), "scan.json")
+    upload(exempt, image_scan(commit(exempt), is_bad=False), "scan.json")
+    assert needs_approver(exempt)
+
+
+@pytest.mark.parametrize(
+    ("tests", "is_held"),
+    [(["login", "pay"], False), (["login", "checkout"], False), (["pay"], False), (["lint"], True)],
+)
+def test_later_commit_may_fix_rename_or_remove_a_test(exempt, tests, is_held):
+    commit(exempt)
+    upload(exempt, junit("login", failed="pay"), "e2e.xml")
+    commit(exempt)
+    upload(exempt, junit(*tests), "e2e.xml")
+    assert needs_approver(exempt) == is_held
