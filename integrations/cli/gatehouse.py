@@ -3625,7 +3625,7 @@ def upload_reports(
     for paths in groups:
         contents = [(get_report_path(path), read_bytes(path)) for path in paths]
         reports = find_identical_reports(existing, contents, args)
-        if not reports:
+        if not reports or confirms_manual_upload(client, reports):
             try:
                 report = upload_report(client, endpoint, contents, sent_with, args)
             except CommandError as error:
@@ -3642,6 +3642,15 @@ def upload_reports(
     if errors:
         skip_or_raise(client, endpoint, existing, errors)
     return uploaded
+
+
+def confirms_manual_upload(client: ApiClient, reports: Sequence[Mapping[str, Any]]) -> bool:
+    """A person's copy of a report does not count as CI's."""
+    uploaders = {report["added_by"] for report in reports if report.get("manual")}
+    if not uploaders:
+        return False
+    me = client.get("me/")
+    return me["kind"] == "service" and me["username"] not in uploaders
 
 
 def print_report(client: ApiClient, label: str, report: Mapping[str, Any]) -> None:

@@ -1,10 +1,14 @@
 """Files that the client sends in one call never replace each other."""
 
+import io
 import json
 
 import pytest
 
+from catalog.models import ArtifactVersion
+from releases.actions.add_evidence import add_evidence
 from releases.models import Evidence
+from tests import factories
 from tests.integrations.cli.test_client import API, checkout, run
 from tests.releases.evidence.test_report_paths import count, scan
 
@@ -92,3 +96,14 @@ def test_run_number_of_the_job_is_ignored_in_paths(run, checkout, first, second,
         result = run("register", API, "--report", f"{folder}/scan.json", **job)
         assert result.returncode == 0, result.stderr
     assert count("critical") == critical
+
+
+def test_ci_uploads_a_report_that_a_person_has_sent_already(run, checkout):
+    (checkout / "scan.json").write_text(scan())
+    run("register", API)
+    person = factories.admin()
+    stream = io.BytesIO(scan().encode())
+    add_evidence(ArtifactVersion.objects.get(), stream=stream, file_name="scan.json", by=person)
+    for _ in range(2):
+        assert run("report", "scan.json").returncode == 0
+    assert [row.is_manual for row in Evidence.objects.order_by("pk")] == [True, False]
