@@ -114,8 +114,9 @@ class ReportFacts(FactGroup):
 
     @property
     def may_inherit_sboms(self) -> bool:
-        included = self._summaries.included
-        return bool(self._earlier_builds) or any(row.kind == "sbom" for row in included)
+        own, included = self._summaries
+        empty = [row for row in own if row.outcome == EvidenceOutcome.INCONCLUSIVE]
+        return bool(self._earlier_builds) or any(row.kind == "sbom" for row in (*included, *empty))
 
     @fact
     def of_earlier_builds(self) -> EarlierReports:
@@ -173,7 +174,7 @@ class ReportFacts(FactGroup):
         condition = Q(kind__in=kinds) & (Q(pk__in=own | included) | also)
         reports = load_comparable_reports(condition, change.release, change.versions)
         unrepeated = find_unrepeated(
-            [row for row in reports if row.pk not in own],
+            [row for row in reports if row.pk not in own or row.replaced_by_id],
             [row for row in reports if row.pk in own],
             [*self._included_versions, *change.versions],
         )

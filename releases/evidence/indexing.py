@@ -4,7 +4,7 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Any
 
-from django.db.models import QuerySet
+from django.db.models import Q, QuerySet
 
 from catalog.models import UserKind
 from common.db.bulk import hash_to_id, insert_rows
@@ -24,6 +24,7 @@ from releases.models.inventory import (
     Vulnerability,
 )
 from report_formats.inventory import Inventory
+from report_formats.outcomes import EvidenceOutcome
 
 
 def index_report(evidence: Evidence, inventory: Inventory, *, is_complete: bool = True) -> None:
@@ -73,11 +74,12 @@ def index_report(evidence: Evidence, inventory: Inventory, *, is_complete: bool 
 
 
 def find_obsolete_reports() -> QuerySet[IndexedReport, int]:
-    """Select the IDs of replaced reports. An SBOM from CI that a person replaced still shows its risks."""
+    """Select the IDs of replaced reports. CI's SBOM still shows its risks after a manual or empty one."""
     replaced = IndexedReport.objects.exclude(evidence__replaced_by=None).exclude(
+        Q(evidence__replaced_by__added_by__kind=UserKind.PERSON)
+        | Q(evidence__replaced_by__outcome=EvidenceOutcome.INCONCLUSIVE),
         evidence__kind="sbom",
         evidence__added_by__kind=UserKind.SERVICE,
-        evidence__replaced_by__added_by__kind=UserKind.PERSON,
     )
     return replaced.values_list("pk", flat=True)
 

@@ -1,20 +1,17 @@
 """Find the reports of earlier commits and builds whose job did not run again."""
 
-from collections import Counter, defaultdict
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
-from itertools import chain, islice
 from typing import Final
 
 from django.db.models import Q, prefetch_related_objects
 
-from catalog.artifacts.rebuild_labels import parse_build_label
 from catalog.models import ArtifactVersion
-from releases.evidence.report_paths import get_path_key
-from releases.evidence.report_runs import adapt_to_rebuild, get_stored_run, hash_names
-from releases.evidence.reruns import is_rerun_by, is_same_job, may_repeat
-from releases.models import Evidence, Release, ReportNameSource
+from releases.evidence.report_names import parse_shard_name
+from releases.evidence.report_runs import adapt_to_rebuild, get_stored_run
+from releases.evidence.reruns import is_incomplete_rerun, is_rerun_by, is_same_job, may_repeat
+from releases.models import Evidence, Release
 from report_formats.discovery import get_evidence_kind
-from report_formats.facts.image_digests import strip_tag_and_digest
 
 _MAX_COMPARED: Final = 100
 """A report is compared with the change's own reports, and with this many of the next ones."""
@@ -27,8 +24,9 @@ def load_comparable_reports(
     reports = list(Evidence.objects.for_rerun_check().filter(condition).order_by("pk"))
     prefetch_related_objects(reports, "release__artifact_versions", "replaced_by__added_by")
     labels: dict[int | None, str] = {row.artifact_id: row.version for row in versions}
-    _adapt_sbom_subjects([row for row in reports if row.kind == "sbom"])
     for report in reports:
+        run = get_stored_run(report)
+        run.subjects = run.stable_subjects or run.subjects
         adapt_to_rebuild(report, labels.get(_get_artifact_id(report), release.version))
     return reports
 
@@ -50,41 +48,46 @@ def find_unrepeated(
     later: dict[tuple[str, int | None], list[Evidence]] = defaultdict(list)
     for report in sorted(earlier, key=get_position, reverse=True):
         between = later[report.kind, _get_artifact_id(report)]
-        others = chain(own, islice(reversed(between), _MAX_COMPARED))
-        was_rerun = report.replaced_by and may_repeat(report, report.replaced_by)
-        if not (was_rerun or any(_is_repeated_by(report, other) for other in others)):
+        others = [*own, *between[-_MAX_COMPARED:][::-1]]
+        was_rerun = report.replaced_by and _can_end(report, report.replaced_by)
+        if not (was_rerun or _is_repeated(report, others)):
             yield report
         between.append(report)
 
 
-def _is_repeated_by(report: Evidence, later: Evidence) -> bool:
-    if later.kind != report.kind or later.replaced_by_id or not may_repeat(report, later):
+def _is_repeated(report: Evidence, others: Sequence[Evidence]) -> bool:
+    tracks_cases = get_evidence_kind(report.kind).tracks_cases
+    for later in others:
+        if not _is_candidate(report, later):
+            continue
+        if later.name != report.name and _lacks_shards(later, others):
+            continue  # the run is split differently, so any shard may have the failure
+        if tracks_cases and _get_commits(report) == _get_commits(later):
+            if is_rerun_by(report, [later]):  # only another commit can remove a test
+                return True
+        elif is_same_job(report, later):
+            return True
+    return False
+
+
+def _is_candidate(report: Evidence, later: Evidence) -> bool:
+    if later.kind != report.kind or later.replaced_by_id or not _can_end(report, later):
         return False
-    if len({_get_artifact_id(report), _get_artifact_id(later)} - {None}) > 1:
+    if later.about == report.about:
+        return bool(report.replaced_by_id)  # otherwise, a rerun would have replaced it
+    return len({_get_artifact_id(report), _get_artifact_id(later)} - {None}) <= 1
+
+
+def _lacks_shards(report: Evidence, others: Sequence[Evidence]) -> bool:
+    if not (shard := parse_shard_name(report.name)):
         return False
-    if later.about == report.about and not report.replaced_by_id:
-        return False  # a rerun would have replaced it
-    if get_evidence_kind(report.kind).tracks_cases and _get_commits(report) == _get_commits(later):
-        return is_rerun_by(report, [later])  # only another commit can remove a test
-    return is_same_job(report, later)
+    siblings = (row for row in others if (row.kind, row.about) == (report.kind, report.about))
+    shards = filter(None, (parse_shard_name(row.name) for row in siblings))
+    return len({row for row in shards if (row.check, row.of) == (shard.check, shard.of)}) < shard.of
 
 
-def _adapt_sbom_subjects(sboms: Sequence[Evidence]) -> None:
-    """An SBOM's subject, such as ``shop-1.4.2.jar``, can change with each build.
-
-    If the sender named the SBOM, only the subject's hash is stored. That name then decides, unless one
-    build has several SBOMs with it.
-    """
-    counts = Counter((row.about, row.name) for row in sboms if not row.replaced_by_id)
-    shared = {name for (_, name), count in counts.items() if count > 1}
-    for sbom in sboms:
-        run = get_stored_run(sbom)
-        if sbom.named_by == ReportNameSource.REPORT and sbom.name:
-            label = parse_build_label(sbom.about.version).base.removeprefix("v")
-            subject = strip_tag_and_digest(sbom.name).replace(label, "")
-            run.subjects = hash_names([" ".join(get_path_key(subject))])
-        elif sbom.name not in shared:
-            run.subjects = []
+def _can_end(report: Evidence, later: Evidence) -> bool:
+    return may_repeat(report, later) and not is_incomplete_rerun(report, later)
 
 
 def _get_artifact_id(report: Evidence) -> int | None:

@@ -1,14 +1,19 @@
 """The run behind a report: its tools, subjects, platform and path."""
 
+import re
 from collections.abc import Iterable
 from dataclasses import replace
 from hashlib import blake2b
+from typing import Final
 
 from catalog.artifacts.rebuild_labels import parse_build_label
 from releases.evidence.current_reports import get_effective_results
 from releases.models import Evidence, Release, ReportNameSource, ReportRun
+from releases.models.inventory import INDEXED_KINDS
 from report_formats.discovery import get_evidence_kind
 from report_formats.port import Parsed
+
+_COMMIT: Final = re.compile(r"(?<![^\W_])(?=[a-f]*[0-9])[0-9a-f]{7,40}(?![^\W_])")
 
 
 def build_run(evidence: Evidence, parsed: Parsed, path: str = "") -> ReportRun:
@@ -22,9 +27,20 @@ def build_run(evidence: Evidence, parsed: Parsed, path: str = "") -> ReportRun:
         ran=parsed.ran if keeps_run else b"",
         tools=hash_names(tools),
         subjects=hash_names(parsed.subjects),
+        stable_subjects=_hash_stable_subjects(evidence, parsed),
         platform=sorted(parsed.platform),
         path=path,
     )
+
+
+def _hash_stable_subjects(evidence: Evidence, parsed: Parsed) -> list[int] | None:
+    """A scan or an SBOM often names a file of its build, such as ``shop-1.4.2.jar``."""
+    if evidence.kind not in INDEXED_KINDS:
+        return None
+    label = parse_build_label(evidence.about.version).base.removeprefix("v")
+    pattern = re.compile(rf"(?<![0-9a-f.]){re.escape(label)}(?![0-9a-f])")
+    subjects = {_COMMIT.sub("", pattern.sub("", subject)) for subject in parsed.subjects}
+    return None if subjects == set(parsed.subjects) else hash_names(subjects)
 
 
 def hash_names(names: Iterable[str]) -> list[int]:

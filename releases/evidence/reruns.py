@@ -33,7 +33,8 @@ def is_rerun_by(report: Evidence, later_reports: Iterable[Evidence]) -> bool:
     """Return whether the later reports would have replaced this one, had they the same subject."""
     kind = get_evidence_kind(report.kind)
     remainder = get_results_with_run(report)
-    for later in later_reports:
+    complete = (row for row in later_reports if not is_incomplete_rerun(report, row))
+    for later in complete:
         if not report.named_by:
             return True
         if not may_be_rerun(report, later, kind):
@@ -60,9 +61,20 @@ def is_same_job(earlier: Evidence, later: Evidence) -> bool:
         return is_named_rerun(earlier, later, kind)
     if not kind.tracks_cases:
         return is_unnamed_rerun(earlier, later, kind)
-    results = get_results_with_run(earlier)
+    results = kind.without_times(get_results_with_run(earlier))  # pipelines can overlap
     [left] = kind.what_stays([results], get_results_with_run(later))
-    return left != results or not results.ran
+    if left is None or left.outcome != results.outcome:
+        return True
+    # The failed tests were removed, unless this is another shard.
+    shares_tests = left != results or not get_stored_run(earlier).ran
+    return shares_tests and _have_same_paths(earlier, later, kind)
+
+
+def is_incomplete_rerun(earlier: Evidence, later: Evidence) -> bool:
+    """A run without tests or a partial plan ends nothing. Some scanners write an empty report if clean."""
+    if get_evidence_kind(later.kind).names_flaws:
+        return False
+    return later.outcome == EvidenceOutcome.INCONCLUSIVE != earlier.outcome
 
 
 def may_repeat(earlier: Evidence, later: Evidence) -> bool:

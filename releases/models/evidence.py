@@ -259,6 +259,8 @@ class ReportRun(models.Model):
     """Hashes of ``Parsed.tools``; null until they are read from a report that was stored without them."""
     subjects = ArrayField(models.BigIntegerField(), default=list, db_default=models.Value([], _IDS))
     """Hashes of ``Parsed.subjects``."""
+    stable_subjects = ArrayField(models.BigIntegerField(), null=True)
+    """The same without the build's label and commit; null if the subjects contain neither."""
     platform = ArrayField(models.TextField(), null=True)
     """``Parsed.platform``; null until it is read from a report that was stored without it."""
     path = models.CharField(max_length=MAX_PATH_LENGTH, blank=True, default="", db_default="")

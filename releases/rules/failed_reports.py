@@ -10,7 +10,12 @@ from releases.context.reports import FAILED_OUTCOMES
 from releases.evidence.current_reports import get_effective_results
 from releases.evidence.earlier_builds import is_about_earlier_build
 from releases.evidence.related_reports import exclude_rerun_reports, is_later_report
-from releases.evidence.reruns import is_rerun_by, may_come_from_different_jobs, may_repeat
+from releases.evidence.reruns import (
+    is_incomplete_rerun,
+    is_rerun_by,
+    may_come_from_different_jobs,
+    may_repeat,
+)
 from releases.gates.explanations import describe_by_kind
 from releases.models import Evidence
 from releases.rules.gates.gate_finding import GateFinding
@@ -22,6 +27,7 @@ class Replacement(StrEnum):
     """What replaced a failed report, if that does not prove that the failure was fixed."""
 
     MANUAL = "a manual upload"
+    INCOMPLETE = "an inconclusive report"
     OTHER_PATH = "a file from another path"
 
 
@@ -73,12 +79,17 @@ class FailedReport:
     def message(self) -> str:
         if self.replacement:
             return f"{self.title}, replaced by {self.replacement}: {self.report.summary}"
-        kind, results = self.report.kind, get_effective_results(self.report)
-        failures = (
-            describe_by_kind(kind, results.facts, "failed") if results.facts.get("failed") else ""
-        )
         unread = "" if self.gates else ", which no gate reads"
-        return f"{self.title}{unread}: {(failures or results.summary).rstrip('.')}."
+        return f"{self.title}{unread}: {describe_results(self.report)}"
+
+
+def describe_results(report: Evidence) -> str:
+    """Name the failures, if the report lists any."""
+    results = get_effective_results(report)
+    failures = results.facts.get("failed") and describe_by_kind(
+        report.kind, results.facts, "failed"
+    )
+    return f"{str(failures or results.summary).rstrip('.')}."
 
 
 def find_failed_reports(
@@ -119,7 +130,8 @@ def check_successors(
     chain = [report]
     while successor := by_id.get(chain[-1].replaced_by_id or 0):
         chain.append(successor)
-    if not (chain[-1].is_manual and _is_rerun_by_rebuild(chain[-1], by_id.values())):
+    is_open = chain[-1].is_manual or is_incomplete_rerun(report, chain[-1])
+    if not (is_open and _is_rerun_by_rebuild(chain[-1], by_id.values())):
         yield from _check_replacement(report, chain[1:])
 
 
@@ -138,5 +150,7 @@ def _check_replacement(
     reruns = [row for row in later if may_repeat(report, row)]
     if later and not reruns:
         yield report, Replacement.MANUAL
+    elif reruns and all(is_incomplete_rerun(report, row) for row in reruns):
+        yield report, Replacement.INCOMPLETE
     elif reruns and all(may_come_from_different_jobs(report, row) for row in reruns):
         yield report, Replacement.OTHER_PATH

@@ -13,7 +13,7 @@ from releases.context.change import ChangeContext
 from releases.models import ChangeKind
 from releases.policy.baselines.effective import EffectivePolicy
 from releases.reasons import ApprovalNeed, Reason
-from releases.rules.failed_reports import find_failed_reports
+from releases.rules.failed_reports import Replacement, find_failed_reports
 from releases.rules.gates.gate_finding import GateFinding
 from releases.states import ChangeRequestState, GateVerdict
 
@@ -67,6 +67,7 @@ def _find_unread_failures(context: ChangeContext, gates: Sequence[GateFinding]) 
         if failure.still_counts(
             unless=strict if failure.report.kind == "junit" else set(GateVerdict)
         )
+        and failure.replacement != Replacement.INCOMPLETE  # a risk, but not part of the statement
         and (since is None or failure.report.added_at > since)
     }
     return (ApprovalNeed.UNRESOLVED_FAILURE("{report}.", report=title) for title in sorted(titles))

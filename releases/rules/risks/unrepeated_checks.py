@@ -6,10 +6,11 @@ from typing import Final
 from common.text_lists import join_first
 from releases.context.change import ChangeContext
 from releases.context.reports import FAILED_OUTCOMES
-from releases.evidence.current_reports import get_effective_results
-from releases.models import Evidence
+from releases.evidence.current_reports import get_effective_results, get_report_label
+from releases.models import Evidence, ReportNameSource
 from releases.reasons import Reason, Risk
 from releases.reasons.findings import RiskFinding
+from releases.rules.failed_reports import describe_results
 from releases.rules.risks.report_findings import (
     find_deployed_failures,
     identify_adverse_fact,
@@ -28,14 +29,22 @@ def find_unrepeated_checks(context: ChangeContext) -> Iterator[Reason]:
         if report in inherited or not (findings := _identify_findings(context, report)):
             continue
         risk = Risk.UNREPEATED_CHECK(
-            "This change includes {subject}, whose {kind} was not repeated. {detail} Findings: {findings}.",
+            "This change includes {subject}, whose {kind} “{name}” was not repeated. "
+            "{detail} Findings: {findings}.",
             subject=report.artifact_version or f"release {report.release}",
             kind=get_evidence_kind(report.kind).report,
-            detail=report.summary,
+            name=_name_job(report),
+            detail=describe_results(report),
             findings=join_first(list(dict.fromkeys(row.label for row in findings)), _MAX_NAMED),
             report=report.pk,
         )
         yield risk.with_link(report.get_absolute_url(), "View report").serious(findings)
+
+
+def _name_job(report: Evidence) -> str:
+    if report.named_by == ReportNameSource.SENDER:
+        return report.name
+    return report.path or get_report_label(report)
 
 
 def _identify_findings(context: ChangeContext, report: Evidence) -> list[RiskFinding]:

@@ -2,6 +2,7 @@
 
 import io
 import json
+import re
 
 import pytest
 
@@ -77,8 +78,6 @@ def test_sboms_with_one_path_differ_by_their_subject(exempt, mirror, name):
     exempt.publish_advisories(mirror)
     commit(exempt)
     upload(exempt, named_sbom("backend", MALWARE), "sbom.json", name)
-    if name:
-        upload(exempt, named_sbom("frontend", HARMLESS), "sbom.json", name)
     for subject, is_held in (("frontend", True), ("backend", False)):
         commit(exempt)
         upload(exempt, named_sbom(subject, HARMLESS), "sbom.json", name)
@@ -97,7 +96,7 @@ def test_fix_needs_no_approver_although_reports_name_their_build(exempt, mirror,
     exempt.publish_advisories(mirror)
     for is_bad in (True, False):
         version = commit(exempt)
-        jar = f"orders-{version.version}.jar"
+        jar = f"orders-{version.version}-{version.commit[-7:]}.jar"
         upload(exempt, image_scan(version, is_bad=is_bad), f"{version.version}/scan.json", name)
         upload(exempt, named_sbom(jar, MALWARE if is_bad else HARMLESS), f"{jar}.json", name)
         assert needs_approver(exempt) == is_bad
@@ -119,3 +118,52 @@ def test_later_commit_may_fix_rename_or_remove_a_test(exempt, tests, is_held):
     commit(exempt)
     upload(exempt, junit(*tests), "e2e.xml")
     assert needs_approver(exempt) == is_held
+
+
+def test_another_shard_with_a_moved_test_repeats_nothing(exempt):
+    commit(exempt)
+    upload(exempt, junit("login", "search", failed="pay"), "shard-1/e2e.xml")
+    for test, is_held in (("login", True), ("pay", False)):
+        commit(exempt)
+        upload(exempt, junit(test), "shard-2/e2e.xml")
+        assert needs_approver(exempt) == is_held
+
+
+@pytest.mark.parametrize(("shards", "is_held"), [([2], True), ([1, 2, 3], False)])
+def test_run_that_is_split_differently_must_be_complete(exempt, shards, is_held):
+    commit(exempt)
+    upload(exempt, junit(failed="test1"), "e2e.xml", "e2e 1/2")
+    commit(exempt)
+    for shard in shards:
+        upload(exempt, junit(f"test{shard}"), "e2e.xml", f"e2e {shard}/3")
+    commit(exempt)
+    assert needs_approver(exempt) == is_held
+
+
+@pytest.mark.parametrize("route", ["rerun", "rebuild", "commit"])
+@pytest.mark.parametrize(
+    "case",
+    [
+        (plan(DATABASE), plan() | {"complete": False}, plan(), DATABASE),
+        (sbom(MALWARE), sbom(), sbom(HARMLESS), "MAL-2026-1"),
+        (junit(failed="test_pay"), junit(), junit("test_pay"), "test_pay|1 failed"),
+    ],
+    ids=["plan", "sbom", "tests"],
+)
+def test_inconclusive_report_repeats_nothing(exempt, mirror, route, case):
+    adverse, incomplete, clean, finding = case
+    exempt.publish_advisories(mirror)
+    commit(exempt)
+    upload(exempt, adverse, "report", "job")
+    if route != "rerun":
+        commit(exempt) if route == "commit" else exempt.rebuild(exempt.version)
+    upload(exempt, incomplete, "report", "job")
+    request = exempt.request(exempt.version)
+    assert request.state != "queued"
+    assert re.search(finding, exempt.read(request, exempt.ann))
+
+    commit(exempt)
+    assert needs_approver(exempt)
+    commit(exempt)
+    upload(exempt, clean, "report", "job")
+    assert not needs_approver(exempt)
