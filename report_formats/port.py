@@ -34,6 +34,8 @@ class Parsed:
         model_files: the SHA-256 of each model file that the report covers, by path. A digest is
             empty if the report has none.
         platform: the system, architecture or image that was checked; empty if unknown.
+        is_other_shard: set for `Kind.what_stays`, not by parsers. The later report comes from another
+            shard, so a case that it lacks was not removed.
     """
 
     outcome: EvidenceOutcome
@@ -49,6 +51,7 @@ class Parsed:
     inventory: Inventory = field(default_factory=Inventory, repr=False, compare=False)
     model_files: Mapping[str, str] = field(default_factory=dict, repr=False, compare=False)
     platform: Platform = frozenset()
+    is_other_shard: bool = field(default=False, repr=False, compare=False)
 
 
 class Parser(Protocol):

@@ -23,7 +23,13 @@ from releases.evidence.report_runs import (
     hash_names,
     have_paths,
 )
-from releases.evidence.reruns import is_named_rerun, is_unnamed_rerun, may_be_rerun, may_withdraw
+from releases.evidence.reruns import (
+    is_named_rerun,
+    is_unnamed_rerun,
+    mark_other_shard,
+    may_be_rerun,
+    may_withdraw,
+)
 from releases.evidence.stored_reports import parse_stored_report
 from releases.models import Evidence, ReportNameSource, ReportRun
 from releases.models.evidence import (
@@ -257,7 +263,7 @@ def _trim(
 ) -> Iterator[Evidence]:
     """Yield the unnamed reports of which nothing is left; store what is left of the others."""
     hashes = {file["sha256"] for file in later.files}
-    before = [get_results_with_run(report) for report in earlier]
+    before = [mark_other_shard(get_results_with_run(report), report, later) for report in earlier]
     for index, report in enumerate(earlier):
         # A file that both contain makes a repeated call look like a parallel job.
         if have_paths(report, later) and any(file["sha256"] in hashes for file in report.files):

@@ -79,4 +79,5 @@ def adapt_to_rebuild(report: Evidence, label: str) -> None:
     run.subjects = sorted(set(run.subjects) - set(hash_names(digests)))
     old, new = (parse_build_label(row).base.removeprefix("v") for row in (subject.version, label))
     if old.count(".") > 1:  # a shorter label could also be a version in a build matrix
-        run.path = vars(report)["path"] = run.path.replace(old, new)
+        vars(report)["paths"] = tuple(path.replace(old, new) for path in report.paths)
+        run.path = run.path.replace(old, new)

@@ -5,6 +5,7 @@ the same path.
 """
 
 from collections.abc import Iterable
+from dataclasses import replace
 
 from releases.evidence.current_reports import get_report_label
 from releases.evidence.platforms import get_platform
@@ -27,6 +28,7 @@ from report_formats.discovery import get_evidence_kind
 from report_formats.facts.platforms import covers_platform
 from report_formats.kind import Kind
 from report_formats.outcomes import EvidenceOutcome
+from report_formats.port import Parsed
 
 
 def is_rerun_by(report: Evidence, later_reports: Iterable[Evidence]) -> bool:
@@ -43,6 +45,7 @@ def is_rerun_by(report: Evidence, later_reports: Iterable[Evidence]) -> bool:
             if is_named_rerun(report, later, kind):
                 return True
         elif kind.tracks_cases or is_unnamed_rerun(report, later, kind):
+            remainder = mark_other_shard(remainder, report, later)
             [left] = kind.what_stays([remainder], get_results_with_run(later))
             if left is None:
                 return True
@@ -62,19 +65,29 @@ def is_same_job(earlier: Evidence, later: Evidence) -> bool:
     if not kind.tracks_cases:
         return is_unnamed_rerun(earlier, later, kind)
     results = kind.without_times(get_results_with_run(earlier))  # pipelines can overlap
+    results = mark_other_shard(results, earlier, later)
     [left] = kind.what_stays([results], get_results_with_run(later))
     if left is None or left.outcome != results.outcome:
         return True
-    # The failed tests were removed, unless this is another shard.
+    # The failed tests were removed or disabled, unless this is another shard.
     shares_tests = left != results or not get_stored_run(earlier).ran
     return shares_tests and _have_same_paths(earlier, later, kind)
 
 
+def mark_other_shard(results: Parsed, earlier: Evidence, later: Evidence) -> Parsed:
+    """Prepare the earlier report's results for ``Kind.what_stays``."""
+    kind = get_evidence_kind(earlier.kind)
+    is_other_shard = have_paths(earlier, later) and not _have_same_paths(earlier, later, kind)
+    return replace(results, is_other_shard=is_other_shard)
+
+
 def is_incomplete_rerun(earlier: Evidence, later: Evidence) -> bool:
-    """A run without tests or a partial plan ends nothing. Some scanners write an empty report if clean."""
-    if get_evidence_kind(later.kind).names_flaws:
+    """A crash, a run without tests or a partial plan ends nothing, except an earlier one like it."""
+    if later.outcome == earlier.outcome:
         return False
-    return later.outcome == EvidenceOutcome.INCONCLUSIVE != earlier.outcome
+    if later.outcome == EvidenceOutcome.INCONCLUSIVE:
+        return not get_evidence_kind(later.kind).names_flaws  # some clean scans are empty
+    return later.outcome == EvidenceOutcome.ERROR
 
 
 def may_repeat(earlier: Evidence, later: Evidence) -> bool:

@@ -27,7 +27,7 @@ class Replacement(StrEnum):
     """What replaced a failed report, if that does not prove that the failure was fixed."""
 
     MANUAL = "a manual upload"
-    INCOMPLETE = "an inconclusive report"
+    INCOMPLETE = "an incomplete report"
     OTHER_PATH = "a file from another path"
 
 

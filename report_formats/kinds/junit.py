@@ -165,7 +165,10 @@ class JUnitParser(Kind):
 
     def what_stays(self, earlier: Sequence[Parsed], later: Parsed) -> Iterator[Parsed | None]:
         """Yield each earlier report without the tests that the later report ran again."""
-        earlier_runs = [JUnitRunRecord.deserialize(report.ran) for report in earlier]
+        earlier_runs = [
+            replace(JUnitRunRecord.deserialize(report.ran), is_other_shard=report.is_other_shard)
+            for report in earlier
+        ]
         for report, original, runs in zip(
             earlier,
             earlier_runs,

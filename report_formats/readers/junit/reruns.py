@@ -33,6 +33,7 @@ class JUnitRunRecord:
         started_at, ended_at: Unix timestamps, or 0 if the report has none.
         suite: hash of the name of a single suite with a non-default name; otherwise 0.
         location_ids: hashes of the names of the classes and modules that contain tests.
+        is_other_shard: see ``Parsed.is_other_shard``. It is not serialized.
     """
 
     started_at: float = 0
@@ -40,6 +41,7 @@ class JUnitRunRecord:
     suite: int = 0
     tests: Sequence[CaseResult] = ()
     location_ids: Collection[int] = field(default_factory=frozenset)
+    is_other_shard: bool = False
 
     @classmethod
     def deserialize(cls, raw: bytes) -> "JUnitRunRecord":
@@ -111,6 +113,7 @@ def remove_superseded_tests(
     """
     remaining = dict(enumerate(earlier))
     rerun_ids = {test.id for test in later.tests}
+    skipped_ids = rerun_ids - {test.id for test in later.tests if test.verdict != Verdict.SKIPPED}
     # A rerun of a test replaces it in one report only. Prefer reports in which it failed.
     for index in sorted(
         remaining,
@@ -119,7 +122,7 @@ def remove_superseded_tests(
     ):
         previous = earlier[index]
         if not previous.overlaps(later):
-            remaining[index] = _apply_rerun(previous, later, rerun_ids)
+            remaining[index] = _apply_rerun(previous, later, rerun_ids, skipped_ids)
             rerun_ids -= {test.id for test in previous.tests}
     yield from remaining.values()
 
@@ -129,24 +132,29 @@ def _count_failures_among(runs: JUnitRunRecord, ids: Collection[int]) -> int:
 
 
 def _apply_rerun(
-    previous: JUnitRunRecord, later: JUnitRunRecord, rerun_ids: Collection[int]
+    previous: JUnitRunRecord,
+    later: JUnitRunRecord,
+    rerun_ids: Collection[int],
+    skipped_ids: Collection[int],
 ) -> JUnitRunRecord:
-    remaining = [
-        test
-        for test in previous.tests
+    def was_rerun(test: CaseResult) -> bool:
+        if not test.verdict.is_failure:
+            return test.id in rerun_ids
         # A class or module that failed to start is resolved once its tests have run.
-        if test.id not in rerun_ids
-        and not (test.verdict.is_failure and test.id in later.location_ids)
-    ]
+        is_listed = test.id in rerun_ids or test.id in later.location_ids
+        return is_listed and test.id not in skipped_ids
+
+    remaining = [test for test in previous.tests if not was_rerun(test)]
+    keeps_failures = previous.is_other_shard or _count_failures_among(previous, skipped_ids) > 0
     if len(remaining) == len(previous.tests):
         was_renamed = (
             previous.suite and previous.suite == later.suite and len(remaining) <= MAX_RENAMED_TESTS
         )
-        return replace(previous, tests=()) if was_renamed else previous
+        return replace(previous, tests=()) if was_renamed and not keeps_failures else previous
     not_rerun = frozenset(previous.location_ids).difference(later.location_ids)
     # An error may stand for a whole module that failed to load.
     may_omit_failures = any(
-        test.verdict == Verdict.ERROR or (not_rerun and test.verdict.is_failure)
+        test.verdict == Verdict.ERROR or ((keeps_failures or not_rerun) and test.verdict.is_failure)
         for test in remaining
     )
     if _has_passes(previous.tests) and not _has_passes(remaining) and not may_omit_failures:

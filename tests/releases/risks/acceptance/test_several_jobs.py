@@ -31,15 +31,24 @@ def commit(team):
     return team.version
 
 
+def run_again(team, route):
+    if route == "commit":
+        commit(team)
+    elif route == "rebuild":
+        team.rebuild(team.version)
+
+
 def needs_approver(team):
     return {"awaiting_approval": True, "queued": False}[team.request(team.version).state]
 
 
-def junit(*passed, failed=""):
+def junit(*passed, failed="", skipped="", suite="pytest"):
     cases = "".join(f'<testcase classname="e2e" name="{name}"/>' for name in passed)
     if failed:
         cases += f'<testcase classname="e2e" name="{failed}"><failure/></testcase>'
-    return f'<testsuite name="pytest">{cases}</testsuite>'
+    if skipped:
+        cases += f'<testcase classname="e2e" name="{skipped}"><skipped/></testcase>'
+    return f'<testsuite name="{suite}">{cases}</testsuite>'
 
 
 def named_sbom(name, package):
@@ -120,13 +129,57 @@ def test_later_commit_may_fix_rename_or_remove_a_test(exempt, tests, is_held):
     assert needs_approver(exempt) == is_held
 
 
-def test_another_shard_with_a_moved_test_repeats_nothing(exempt):
+@pytest.mark.parametrize("route", ["rerun", "rebuild", "commit"])
+@pytest.mark.parametrize("other_test", ["login", "search"])
+def test_another_shard_must_run_the_failed_test(exempt, route, other_test):
     commit(exempt)
-    upload(exempt, junit("login", "search", failed="pay"), "shard-1/e2e.xml")
-    for test, is_held in (("login", True), ("pay", False)):
-        commit(exempt)
-        upload(exempt, junit(test), "shard-2/e2e.xml")
-        assert needs_approver(exempt) == is_held
+    upload(exempt, junit("login", failed="pay", suite="shop"), "shard-1/e2e.xml")
+    run_again(exempt, route)
+    upload(exempt, junit(other_test, suite="shop"), "shard-2/e2e.xml")
+    request = exempt.request(exempt.version)
+    assert request.state != "queued"
+
+    rest = {"login", "pay", "search"} - {other_test}
+    upload(exempt, junit(*sorted(rest), suite="shop"), "shard-3/e2e.xml")
+    assert exempt.refresh(request).state == "queued"
+
+
+@pytest.mark.parametrize("route", ["rerun", "rebuild"])
+def test_skipping_a_failed_test_repeats_nothing(exempt, route):
+    commit(exempt)
+    upload(exempt, junit("login", failed="pay"), "e2e.xml")
+    run_again(exempt, route)
+    upload(exempt, junit("login", skipped="pay"), "e2e.xml")
+    request = exempt.request(exempt.version)
+    assert request.state == "blocked"
+
+    upload(exempt, junit("login", "pay"), "e2e.xml")
+    assert exempt.refresh(request).state == "queued"
+
+
+def test_later_commit_may_disable_a_test(exempt):
+    commit(exempt)
+    upload(exempt, junit("login", failed="pay"), "e2e.xml")
+    commit(exempt)
+    upload(exempt, junit("login", skipped="pay"), "e2e.xml")
+    assert not needs_approver(exempt)
+
+
+@pytest.mark.parametrize("route", ["rebuild", "commit"])
+def test_high_vulnerability_outlasts_a_missing_scan(exempt, route):
+    scan = json.dumps(CHECKS["scan"][0])
+    assert "CRITICAL" in scan
+    commit(exempt)
+    upload(exempt, scan.replace("CRITICAL", "HIGH"), "scan.json")
+    assert needs_approver(exempt)
+    run_again(exempt, route)
+    assert needs_approver(exempt)
+
+
+def test_risk_shows_the_path_as_it_was_uploaded(exempt):
+    path = f"{commit(exempt).version}/plan.json"
+    upload(exempt, plan(DATABASE), path)
+    assert path in exempt.get_risk(exempt.submit(), "unrepeated_check")["message"]
 
 
 @pytest.mark.parametrize(("shards", "is_held"), [([2], True), ([1, 2, 3], False)])
@@ -145,18 +198,18 @@ def test_run_that_is_split_differently_must_be_complete(exempt, shards, is_held)
     "case",
     [
         (plan(DATABASE), plan() | {"complete": False}, plan(), DATABASE),
+        (plan(DATABASE), plan() | {"errored": True}, plan(), DATABASE),
         (sbom(MALWARE), sbom(), sbom(HARMLESS), "MAL-2026-1"),
         (junit(failed="test_pay"), junit(), junit("test_pay"), "test_pay|1 failed"),
     ],
-    ids=["plan", "sbom", "tests"],
+    ids=["plan", "crash", "sbom", "tests"],
 )
-def test_inconclusive_report_repeats_nothing(exempt, mirror, route, case):
+def test_incomplete_report_repeats_nothing(exempt, mirror, route, case):
     adverse, incomplete, clean, finding = case
     exempt.publish_advisories(mirror)
     commit(exempt)
     upload(exempt, adverse, "report", "job")
-    if route != "rerun":
-        commit(exempt) if route == "commit" else exempt.rebuild(exempt.version)
+    run_again(exempt, route)
     upload(exempt, incomplete, "report", "job")
     request = exempt.request(exempt.version)
     assert request.state != "queued"
