@@ -231,6 +231,11 @@ def get_merged_reports(
     }
 
 
+def is_about_earlier_build(report: Evidence) -> bool:
+    """Return whether ``earlier_builds`` loaded the report for a rebuild."""
+    return "is_earlier_build" in vars(report)
+
+
 def _build_gate_report(row: Evidence, name: str, ran: bytes) -> GateReport:
     results = get_effective_results(row)
     return GateReport(
@@ -245,6 +250,7 @@ def _build_gate_report(row: Evidence, name: str, ran: bytes) -> GateReport:
         ran=ran,
         id=row.pk,
         paths=_get_rerun_paths(row),
+        is_earlier_build=is_about_earlier_build(row),
     )
 
 

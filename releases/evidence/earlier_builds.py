@@ -66,11 +66,6 @@ def _load_reports(about: Q, rebuild: ArtifactVersion | Release) -> list[Evidence
     return reports
 
 
-def is_about_earlier_build(report: Evidence) -> bool:
-    """Return whether this module loaded the report."""
-    return "is_earlier_build" in vars(report)
-
-
 def is_adverse(report: Evidence) -> bool:
     """Return whether the report failed, or has a serious fact such as a deletion."""
     facts = get_evidence_kind(report.kind).adverse_facts

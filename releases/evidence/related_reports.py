@@ -12,8 +12,12 @@ from django.db.models import Q, prefetch_related_objects
 
 from catalog.artifacts.identity import find_same_content, shares_digest
 from releases.contents.same_releases import find_same_releases
-from releases.evidence.current_reports import CurrentReports, build_current_reports
-from releases.evidence.earlier_builds import EarlierReports, carries_over, is_about_earlier_build
+from releases.evidence.current_reports import (
+    CurrentReports,
+    build_current_reports,
+    is_about_earlier_build,
+)
+from releases.evidence.earlier_builds import EarlierReports, carries_over
 from releases.evidence.reruns import is_rerun_by, may_repeat
 from releases.models import Evidence, ReleaseItem
 from releases.quarantine.lookup import load_release_versions

@@ -66,11 +66,13 @@ def is_same_job(earlier: Evidence, later: Evidence) -> bool:
         return is_unnamed_rerun(earlier, later, kind)
     results = kind.without_times(get_results_with_run(earlier))  # pipelines can overlap
     results = mark_other_shard(results, earlier, later)
-    [left] = kind.what_stays([results], get_results_with_run(later))
+    new_results = get_results_with_run(later)
+    [left] = kind.what_stays([results], new_results)
     if left is None or left.outcome != results.outcome:
         return True
     # The failed tests were removed or disabled, unless this is another shard.
-    shares_tests = left != results or not get_stored_run(earlier).ran
+    [added] = kind.what_stays([new_results], results)
+    shares_tests = left != results or added != new_results or not get_stored_run(earlier).ran
     return shares_tests and _have_same_paths(earlier, later, kind)
 
 

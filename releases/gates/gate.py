@@ -103,6 +103,7 @@ class GateReport:
     ran: bytes = b""
     id: int = 0
     paths: Sequence[str] = ()
+    is_earlier_build: bool = False
 
 
 @dataclass(frozen=True, slots=True)

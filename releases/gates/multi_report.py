@@ -138,6 +138,8 @@ def _explain_paths(reports: Sequence[GateReport]) -> str:
     if not earlier:
         return ""
     names = ", ".join(f"report {report.id} ({_describe_paths(report.paths)})" for report in earlier)
+    if any(report.is_earlier_build for report in earlier):  # it cannot be withdrawn from here
+        return f"Only a complete rerun from the same path replaces {names}."
     options = " ".join(f"--replaces {report.id}" for report in earlier)
     return (
         f"Only a rerun from the same path replaces {names}. If the check has moved or was removed, "

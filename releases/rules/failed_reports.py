@@ -7,8 +7,7 @@ from enum import StrEnum
 from catalog.models import ArtifactVersion
 from releases.context.change import ChangeContext
 from releases.context.reports import FAILED_OUTCOMES
-from releases.evidence.current_reports import get_effective_results
-from releases.evidence.earlier_builds import is_about_earlier_build
+from releases.evidence.current_reports import get_effective_results, is_about_earlier_build
 from releases.evidence.related_reports import exclude_rerun_reports, is_later_report
 from releases.evidence.reruns import (
     is_incomplete_rerun,

@@ -19,8 +19,7 @@ from releases.context.gate_inputs import (
     reads_card,
     reads_validation,
 )
-from releases.evidence.current_reports import NO_REPORTS, CurrentReports
-from releases.evidence.earlier_builds import is_about_earlier_build
+from releases.evidence.current_reports import NO_REPORTS, CurrentReports, is_about_earlier_build
 from releases.evidence.related_reports import find_overriding_reports
 from releases.gates import Gate as PolicyGate
 from releases.gates import GateItem, GateOutcome, GateReport, evaluate_on_reports

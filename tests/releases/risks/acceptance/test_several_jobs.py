@@ -157,9 +157,26 @@ def test_skipping_a_failed_test_repeats_nothing(exempt, route):
     assert exempt.refresh(request).state == "queued"
 
 
-def test_later_commit_may_disable_a_test(exempt):
+def test_rebuild_must_repeat_the_whole_report(exempt):
     commit(exempt)
     upload(exempt, junit("login", failed="pay"), "e2e.xml")
+    run_again(exempt, "rebuild")
+    upload(exempt, junit("pay"), "e2e.xml")
+    request = exempt.request(exempt.version)
+    page = exempt.read(request, exempt.ann)
+    assert "Only a complete rerun" in page
+    assert "--replaces" not in page
+
+    upload(exempt, junit("login", "pay"), "e2e.xml")
+    assert exempt.refresh(request).state == "queued"
+
+
+@pytest.mark.parametrize("was_rerun", [False, True])
+def test_later_commit_may_disable_a_test(exempt, was_rerun):
+    commit(exempt)
+    upload(exempt, junit("login", failed="pay"), "e2e.xml")
+    if was_rerun:
+        upload(exempt, junit("login", skipped="pay"), "e2e.xml")
     commit(exempt)
     upload(exempt, junit("login", skipped="pay"), "e2e.xml")
     assert not needs_approver(exempt)
