@@ -71,7 +71,8 @@ def is_same_job(earlier: Evidence, later: Evidence) -> bool:
     if left is None or left.outcome != results.outcome:
         return True
     # The failed tests were removed or disabled, unless this is another shard.
-    [added] = kind.what_stays([new_results], results)
+    as_shard = replace(new_results, is_other_shard=True)  # so that only common tests are removed
+    [added] = kind.what_stays([as_shard], results)
     shares_tests = left != results or added != new_results or not get_stored_run(earlier).ran
     return shares_tests and _have_same_paths(earlier, later, kind)
 

@@ -157,6 +157,15 @@ def test_skipping_a_failed_test_repeats_nothing(exempt, route):
     assert exempt.refresh(request).state == "queued"
 
 
+def test_small_job_with_the_same_suite_name_repeats_nothing(exempt):
+    commit(exempt)
+    passed = [f"test{number}" for number in range(10)]
+    upload(exempt, junit(*passed, failed="pay", suite="shop"), "e2e.xml")
+    commit(exempt)
+    upload(exempt, junit("lint", suite="shop"), "e2e.xml")
+    assert needs_approver(exempt)
+
+
 def test_rebuild_must_repeat_the_whole_report(exempt):
     commit(exempt)
     upload(exempt, junit("login", failed="pay"), "e2e.xml")
