@@ -21,6 +21,7 @@ from catalog.models.project import (
     ProjectUserObjectPermission,
 )
 from catalog.models.user import User, UserKind
+from catalog.roles import get_granting_codenames
 from common.db.compiled_query import compiled_query
 from common.db.raw_sql import fetch_rows
 
@@ -38,11 +39,13 @@ class Permission(StrEnum):
     EDIT_MODEL_CARD = "catalog.edit_model_card"
     CREATE_RELEASE = "catalog.seal_release"
     QUARANTINE_CONTENT = "catalog.bar_content"
+    ADD_QUARANTINE = "catalog.add_quarantine"
     MANAGE_CALENDAR = "catalog.manage_calendar"
     VIEW_AUDIT = "catalog.view_audit"
     SUBMIT_CHANGE = "catalog.submit_change"
     APPROVE_CHANGE = "catalog.approve_change"
     DEPLOY = "catalog.deploy_to_environment"
+    HANDLE_INCIDENTS = "catalog.handle_incidents"
     ACTIVATE_POLICY = "catalog.activate_policy"
     WAIVE_GATE = "catalog.waive_gate"
 
@@ -50,6 +53,11 @@ class Permission(StrEnum):
     def codename(self) -> str:
         """The permission name without the app label."""
         return self.value.partition(".")[2]
+
+    @property
+    def released_codename(self) -> str:
+        """The name in API errors. Released clients know only the wider permission that implies this one."""
+        return get_granting_codenames(self.codename)[-1]
 
 
 class GlobalPermission(StrEnum):
@@ -75,6 +83,7 @@ ENVIRONMENT_PERMISSIONS = frozenset(
         Permission.SUBMIT_CHANGE,
         Permission.APPROVE_CHANGE,
         Permission.DEPLOY,
+        Permission.HANDLE_INCIDENTS,
         Permission.ACTIVATE_POLICY,
         Permission.WAIVE_GATE,
     }
@@ -111,7 +120,7 @@ _HAS_GRANT_SQL = """
 SELECT 1 FROM {table} user_grant
 JOIN auth_permission perm ON perm.id = user_grant.permission_id
 JOIN catalog_user account ON account.id = user_grant.user_id AND account.is_active
-WHERE user_grant.content_object_id = %s AND user_grant.user_id = %s AND perm.codename = %s
+WHERE user_grant.content_object_id = %s AND user_grant.user_id = %s AND perm.codename = ANY(%s)
   AND (user_grant.expires_at IS NULL OR user_grant.expires_at > %s)
 LIMIT 1
 """
@@ -136,7 +145,7 @@ def has_permission(user: User, permission: Permission, on: Project | Environment
         return False
     if is_administrator(user) and permission not in ROLE_ONLY_PERMISSIONS:
         return True
-    params = [on.pk, user.pk, permission.codename, timezone.now()]
+    params = [on.pk, user.pk, get_granting_codenames(permission.codename), timezone.now()]
     return bool(fetch_rows(_HAS_GRANT_SQL_BY_MODEL[type(on)], params))
 
 
@@ -157,7 +166,7 @@ def require_permission(permission: Permission, user: User, on: Project | Environ
         raise NotPermitted(
             f"You do not have permission to {label} in the {scope_type} {on}. Ask a project "
             "administrator for a role that allows it.",
-            extra={"permission": permission.codename},
+            extra={"permission": permission.released_codename},
         )
 
 
@@ -168,7 +177,7 @@ def _require_visible(permission: Permission, user: User, on: Project | Environme
         raise NotPermitted(
             f"You do not have permission to {PERMISSION_LABELS[permission]}, because you have "
             "no role in the project. Ask an administrator for access.",
-            extra={"permission": permission.codename},
+            extra={"permission": permission.released_codename},
         )
 
 
@@ -240,12 +249,14 @@ PERMISSION_LABELS = {
     Permission.SUPPRESS_FINDINGS: "suppress vulnerabilities",
     Permission.EDIT_MODEL_CARD: "edit or review model cards",
     Permission.CREATE_RELEASE: "create releases",
-    Permission.QUARANTINE_CONTENT: "quarantine releases and versions",
+    Permission.QUARANTINE_CONTENT: "add and remove quarantines",
+    Permission.ADD_QUARANTINE: "quarantine releases and versions",
     Permission.MANAGE_CALENDAR: "manage freezes and change windows",
     Permission.VIEW_AUDIT: "view the audit log",
     Permission.SUBMIT_CHANGE: "submit change requests",
     Permission.APPROVE_CHANGE: "approve or reject changes",
-    Permission.DEPLOY: "retry or stop deployments",
+    Permission.DEPLOY: "manage deployments",
+    Permission.HANDLE_INCIDENTS: "handle incidents",
     Permission.ACTIVATE_POLICY: "activate policies",
     Permission.WAIVE_GATE: "waive gates",
 }

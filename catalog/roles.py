@@ -1,6 +1,17 @@
-"""The built-in roles of every installation."""
+"""The built-in roles of every installation, and the permissions that imply others."""
 
 from dataclasses import dataclass
+from typing import Final
+
+ON_CALL_ROLE: Final = "on-call"
+"""A custom role can have this slug instead, because it was free until 0.7.0."""
+
+_IMPLIED_BY: Final = {"handle_incidents": "deploy_to_environment", "add_quarantine": "bar_content"}
+
+
+def get_granting_codenames(codename: str) -> list[str]:
+    """Return the permission, and then the wider one that implies it."""
+    return [codename, _IMPLIED_BY[codename]] if codename in _IMPLIED_BY else [codename]
 
 
 @dataclass(frozen=True)
@@ -131,5 +142,11 @@ BUILT_IN_ROLES = (
         "Continuous integration",
         "Lets pipelines register artifacts, add evidence, create releases and request changes.",
         (*_VIEW, *_BUILD, "edit_model_card"),
+    ),
+    BuiltInRole(
+        ON_CALL_ROLE,
+        "On call",
+        "Ends incidents: rolls back, stops deployments, quarantines, locks and unpins.",
+        (*_VIEW, "add_quarantine", "submit_change", "approve_change", "handle_incidents"),
     ),
 )

@@ -32,6 +32,7 @@ PERMISSION_LABELS: Final[Mapping[str, str]] = {
     Permission.SUBMIT_CHANGE.codename: "request changes",
     Permission.APPROVE_CHANGE.codename: "approve",
     Permission.DEPLOY.codename: "deploy",
+    Permission.HANDLE_INCIDENTS.codename: "handle incidents",
     Permission.ACTIVATE_POLICY.codename: "activate policies",
     EDIT_POLICIES_PERMISSION: "edit policies",
     Permission.MANAGE_PROJECT.codename: "manage project",

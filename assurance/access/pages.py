@@ -59,7 +59,10 @@ _ADMIN_PERMISSIONS: Final = (
 )
 _PERMISSION_GROUPS: Final = (
     ("Request changes", (Permission.SUBMIT_CHANGE.codename,)),
-    ("Retry or stop deployments", (Permission.DEPLOY.codename,)),
+    (
+        "Retry or stop deployments",
+        (Permission.DEPLOY.codename, Permission.HANDLE_INCIDENTS.codename),
+    ),
     ("Activate policies", (Permission.ACTIVATE_POLICY.codename,)),
     ("Edit policies", (EDIT_POLICIES_PERMISSION,)),
     ("Administer", _ADMIN_PERMISSIONS),

@@ -97,6 +97,10 @@ SELECT slug, {_JOIN_PERMISSIONS_SQL.format(JSON_LIST_ITEMS_SQL.format("verbs"))}
 ) AS newest
 UNION ALL SELECT key, {_JOIN_PERMISSIONS_SQL.format("jsonb_array_elements_text(value)")}
     FROM jsonb_each(%(built_in)s::jsonb)
+    WHERE NOT EXISTS (
+        SELECT FROM entries
+        WHERE type = '{CatalogEvent.ROLE_CREATED}' AND facts #>> '{{object,label}}' = key
+    )
 """
 
 _DEACTIVATED_IN_TABLE: Final = """

@@ -11,6 +11,7 @@ from django.db.models.expressions import RawSQL
 
 from catalog.models import Project, User
 from catalog.permissions import ROLE_ONLY_PERMISSIONS, Permission, is_administrator
+from catalog.roles import get_granting_codenames
 from common.db.raw_sql import fetch_rows
 
 
@@ -27,14 +28,18 @@ class ProjectPermissions:
         if self.is_admin and permission not in ROLE_ONLY_PERMISSIONS:
             return True
         if environment_id is None:
-            return permission.codename in self.on_project
-        return permission.codename in self.on_environments.get(environment_id, frozenset())
+            return _grants(self.on_project, permission)
+        return _grants(self.on_environments.get(environment_id, frozenset()), permission)
 
     def has_in_any_environment(self, permission: Permission) -> bool:
         """Return whether the user has the permission on at least one environment."""
         if self.is_admin and permission not in ROLE_ONLY_PERMISSIONS:
             return True
-        return any(permission.codename in codenames for codenames in self.on_environments.values())
+        return any(_grants(codenames, permission) for codenames in self.on_environments.values())
+
+
+def _grants(codenames: frozenset[str], permission: Permission) -> bool:
+    return not codenames.isdisjoint(get_granting_codenames(permission.codename))
 
 
 PROJECT_PERMISSIONS_SQL: Final = """json_build_object(

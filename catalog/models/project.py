@@ -14,6 +14,7 @@ from guardian.managers import UserObjectPermissionManager
 from guardian.models import UserObjectPermissionBase
 
 from catalog.models.visibility import build_visible_project_ids_sql, can_view_all_projects
+from catalog.roles import get_granting_codenames
 from common.db.compiled_query import compiled_query
 
 if TYPE_CHECKING:
@@ -109,7 +110,8 @@ class Project(models.Model):
             ("excuse_findings", "Suppress vulnerabilities (VEX)"),
             ("edit_model_card", "Edit and review model cards"),
             ("seal_release", "Create releases"),
-            ("bar_content", "Quarantine releases and versions"),
+            ("bar_content", "Add and remove quarantines"),
+            ("add_quarantine", "Quarantine releases and versions"),
             ("manage_calendar", "Manage and override freezes and change windows"),
             ("view_audit", "View the project's audit log"),
         ]
@@ -240,7 +242,8 @@ class Environment(models.Model):
         permissions = [
             ("submit_change", "Submit change requests for this environment"),
             ("approve_change", "Approve or reject changes to this environment"),
-            ("deploy_to_environment", "Retry or stop deployments in this environment"),
+            ("deploy_to_environment", "Manage deployments, locks and other users' requests"),
+            ("handle_incidents", "Stop deployments, lock, unpin and withdraw automatic requests"),
             ("activate_policy", "Activate a policy for this environment"),
             ("waive_gate", "Temporarily waive a failed gate"),
         ]
@@ -276,12 +279,12 @@ class GrantQuerySet(models.QuerySet[Any]):
     """Queries for permission grants. Expired grants are ignored even if their rows still exist."""
 
     def with_permission(self, codename: str, at: "datetime | None" = None) -> "GrantQuerySet":
-        """Return the unexpired grants of one permission to active users."""
+        """Return the unexpired grants that give the permission to active users."""
         return self.filter(
             models.Q(expires_at=None)
             | models.Q(expires_at__gt=timezone.now() if at is None else at),
             user__is_active=True,
-            permission__codename=codename,
+            permission__codename__in=get_granting_codenames(codename),
         )
 
     def granted_to(self, user: "User", codename: str) -> "GrantQuerySet":

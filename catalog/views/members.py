@@ -30,6 +30,7 @@ SHORT_PERMISSION_LABELS: Final = {
     Permission.SUBMIT_CHANGE.codename: "Request",
     Permission.APPROVE_CHANGE.codename: "Approve",
     Permission.DEPLOY.codename: "Deploy",
+    Permission.HANDLE_INCIDENTS.codename: "Handle incidents",
     Permission.ACTIVATE_POLICY.codename: "Activate policy",
 }
 """Short labels for environment permissions, in display order."""

@@ -93,7 +93,7 @@ class UnpinView(BaseApiView):
         scope=Scope.CHANGES,
     )
     def post(self, request: Request, slug: str, name: str) -> HttpResponse:
-        """Changes blocked by the pin continue. Requires `deploy_to_environment`."""
+        """Changes blocked by the pin continue. Requires `handle_incidents`."""
         unpin_environment(
             self.get_environment(slug, name), **self.validate_body(LetGoSerializer), by=self.caller
         )

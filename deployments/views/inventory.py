@@ -58,7 +58,7 @@ class InventoryPage(Page):
         page = self._paginate(result.matches, "page")
         unknown = self._paginate(result.unknown, "unknown_page")
         grants = ProjectUserObjectPermission.objects.granted_to(
-            self.caller, Permission.QUARANTINE_CONTENT.codename
+            self.caller, Permission.ADD_QUARANTINE.codename
         )
         projects = {item.location.project_id for item in page["rows"]}
         if not is_administrator(self.caller):

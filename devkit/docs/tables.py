@@ -5,7 +5,7 @@ from importlib.resources import files
 
 from catalog.models import Environment, Project, User
 from catalog.permissions import ENVIRONMENT_PERMISSIONS, GlobalPermission, Permission
-from catalog.roles import BUILT_IN_ROLES
+from catalog.roles import BUILT_IN_ROLES, get_granting_codenames
 from devkit.docs.markdown import format_table
 from integrations.ci_identity import pipelines
 from integrations.cli.gatehouse import COMMANDS, build_common_parser
@@ -26,7 +26,9 @@ def render_permissions() -> str:
             labels[permission.codename],
             "Environment" if permission in ENVIRONMENT_PERMISSIONS else "Project",
             ", ".join(
-                role.title for role in BUILT_IN_ROLES if permission.codename in role.permissions
+                role.title
+                for role in BUILT_IN_ROLES
+                if set(get_granting_codenames(permission.codename)) & set(role.permissions)
             ),
         )
         for permission in Permission

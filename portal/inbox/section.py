@@ -5,6 +5,8 @@ from typing import Any, Final
 
 from catalog.models import User
 from catalog.models.visibility import build_project_is_visible_sql
+from catalog.permissions import Permission
+from catalog.roles import get_granting_codenames
 from portal.inbox.row import InboxRow
 from releases.changes.list_rows import RequestSummary, get_change_request_url
 
@@ -25,13 +27,14 @@ would scan all users' approvals.
 """
 
 
-def build_can_deploy_sql(environment: str) -> str:
-    """Return an SQL condition: the user can deploy to the environment in the given column."""
+def build_can_deploy_sql(environment: str, permission: Permission = Permission.DEPLOY) -> str:
+    """Return an SQL condition: the user has the permission on the environment in the given column."""
+    codenames = ", ".join(f"'{name}'" for name in get_granting_codenames(permission.codename))
     return f"""(%(sees_everything)s OR EXISTS (
         SELECT FROM catalog_environmentuserobjectpermission held
         WHERE held.content_object_id = {environment} AND held.user_id = %(caller)s
           AND held.permission_id = ANY(ARRAY(
-              SELECT id FROM auth_permission WHERE codename = 'deploy_to_environment'
+              SELECT id FROM auth_permission WHERE codename IN ({codenames})
           ))
           AND (held.expires_at IS NULL OR held.expires_at > statement_timestamp())
     ))"""  # noqa: S608 -- composed of constants

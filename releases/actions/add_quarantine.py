@@ -35,12 +35,12 @@ def add_quarantine(
         everywhere: quarantine it in all projects, not only its own.
 
     Raises:
-        NotPermitted: without ``bar_content`` in its project, or the global ``bar_everywhere``.
+        NotPermitted: without ``add_quarantine`` in its project, or the global ``bar_everywhere``.
         InvalidInput: the reason is missing.
         AlreadyQuarantined: the content is already quarantined there.
     """
     project = lock_row(_get_project(thing))
-    require_permission(Permission.QUARANTINE_CONTENT, by, project)
+    require_permission(Permission.ADD_QUARANTINE, by, project)
     if everywhere:
         require_global_permission(GlobalPermission.QUARANTINE_GLOBALLY, by)
     quarantine = Bar(

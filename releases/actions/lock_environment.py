@@ -27,14 +27,14 @@ def lock_environment(
     """Lock the environment until ``until`` or until it is unlocked. A deployment in progress finishes.
 
     Raises:
-        NotPermitted: without ``deploy_to_environment``.
+        NotPermitted: without ``handle_incidents``.
         InvalidInput: the reason is missing, or the end is in the past.
         AlreadyLocked: the environment is already locked.
     """
     environment = lock_row(
         environment
     )  # starting a deployment locks this row too, so the two are serialized
-    require_permission(Permission.DEPLOY, by, environment)
+    require_permission(Permission.HANDLE_INCIDENTS, by, environment)
     clean_reason = check_reason(
         reason,
         required_message="Enter a reason. It is shown to everyone who tries to deploy to this environment.",

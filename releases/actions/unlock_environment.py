@@ -20,19 +20,21 @@ from releases.protection.lifted_blocks import record_lifted_restriction
 @governed(Exemption.CALENDAR)
 @transaction.atomic(durable=True)
 def unlock_environment(environment: Environment, *, reason: str = "", by: User) -> Lock:
-    """Remove the lock, regardless of who created it.
+    """Remove the lock.
 
     Raises:
-        NotPermitted: without ``deploy_to_environment``.
+        NotPermitted: without ``handle_incidents`` or, for another user's lock, ``deploy_to_environment``.
         NotLocked: the environment is not locked.
     """
     environment = lock_row(environment)
-    require_permission(Permission.DEPLOY, by, environment)
+    require_permission(Permission.HANDLE_INCIDENTS, by, environment)
     clean_reason = check_text("reason", reason, max_length=2000).strip()
     now = timezone.now()
     lock = Lock.objects.active(now).filter(environment=environment).first()
     if lock is None:
         raise NotLocked(f"{environment} is not locked.")
+    if lock.locked_by_id != by.pk:
+        require_permission(Permission.DEPLOY, by, environment)
     lock.unlocked_at, lock.unlocked_by = now, by
     lock.save(update_fields=["unlocked_at", "unlocked_by"])
     record(

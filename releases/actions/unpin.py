@@ -26,13 +26,13 @@ def unpin_environment(environment: Environment, *, reason: str, by: User) -> Pin
     """End the pin. Waiting change requests start once nothing else blocks them.
 
     Raises:
-        NotPermitted: without ``deploy_to_environment``.
+        NotPermitted: without ``handle_incidents``.
         InvalidState: the environment is not pinned.
         InvalidInput: the reason is missing.
     """
     environment = lock_row(environment)
     try:
-        require_permission(Permission.DEPLOY, by, environment)
+        require_permission(Permission.HANDLE_INCIDENTS, by, environment)
     except NotPermitted as error:
         if not has_permission(by, Permission.VIEW_PROJECT, environment.project):
             raise

@@ -52,7 +52,7 @@ class LockView(BaseApiView):
         scope=Scope.CHANGES,
     )
     def post(self, request: Request, slug: str, name: str) -> Response:
-        """No deployments start until the environment is unlocked. Requires ``deploy_to_environment``."""
+        """No deployments start until the environment is unlocked. Requires ``handle_incidents``."""
         environment = self.get_environment(slug, name)
         lock = lock_environment(
             environment, **self.validate_body(NewLockSerializer), by=self.caller

@@ -140,7 +140,7 @@ class QuarantineReleaseView(BaseApiView):
         scope=Scope.RELEASES,
     )
     def post(self, request: Request, pk: int) -> Response:
-        """Requires ``bar_content`` in the project.
+        """Requires ``add_quarantine`` in the project.
 
         Stops change requests for the same content under any name.
         """
@@ -167,7 +167,7 @@ class QuarantineVersionView(BaseApiView):
         scope=Scope.RELEASES,
     )
     def post(self, request: Request, pk: int) -> Response:
-        """Requires ``bar_content`` in the project. Applies to every release that contains the same digest."""
+        """Requires ``add_quarantine`` in the project. Applies to every release with the same digest."""
         visible = ArtifactVersion.objects.visible_to(self.caller).select_related(
             "artifact__project"
         )

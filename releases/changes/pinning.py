@@ -27,7 +27,9 @@ def pin_environment(rollback: ChangeRequest, *, by: User) -> Pin:
 
 def describe_who_can_unpin(environment: Environment) -> str:
     """Name the first five users who can deploy there; one query."""
-    grants = EnvironmentUserObjectPermission.objects.with_permission(Permission.DEPLOY.codename)
+    grants = EnvironmentUserObjectPermission.objects.with_permission(
+        Permission.HANDLE_INCIDENTS.codename
+    )
     ids = grants.filter(content_object=environment).values("user")
     users = User.objects.filter(pk__in=ids, is_active=True, kind=UserKind.PERSON)
     names = [user.display_name for user in users.order_by("username")[:5]]

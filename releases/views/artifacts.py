@@ -107,7 +107,7 @@ class ArtifactVersionPage(Page):
             "is_in_registry": is_in_registry,
             "image_check": is_in_registry and ImageCheck.objects.filter(version=version).first(),
             "barred": quarantines,
-            "may_bar": not quarantines and permissions.has(Permission.QUARANTINE_CONTENT),
+            "may_bar": not quarantines and permissions.has(Permission.ADD_QUARANTINE),
             "against": compare_in_environment(version, environment_name)
             if is_comparable(version)
             else None,

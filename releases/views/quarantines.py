@@ -80,7 +80,7 @@ class QuarantineReleasePage(_QuarantineFormPage, ReleasePage):
 
     def get_context(self) -> dict[str, Any]:
         """Check the permission before showing the form."""
-        self.require_permission(Permission.QUARANTINE_CONTENT)
+        self.require_permission(Permission.ADD_QUARANTINE)
         crumbs = [*self.crumbs, (self.release.version, self.subject_url)]
         return {"crumbs": crumbs, **self.get_form_context(f"release {self.release.version}")}
 
@@ -101,7 +101,7 @@ class QuarantineVersionPage(_QuarantineFormPage, ArtifactVersionPage):
     def get_context(self) -> dict[str, Any]:
         """Check the permission before showing the form."""
         project = self.version.artifact.project
-        require_permission(Permission.QUARANTINE_CONTENT, self.caller, project)
+        require_permission(Permission.ADD_QUARANTINE, self.caller, project)
         crumbs = [
             (project.name, reverse("portal:project", args=[project.slug])),
             (str(self.version), self.subject_url),

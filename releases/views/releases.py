@@ -138,7 +138,7 @@ class ReleasePage(ProjectPage):
             "earlier_failures": list_earlier_failures(release),
             **build_evidence_context(release.evidence.all()),
             "barred": quarantines,
-            "may_bar": not quarantines and self.permissions.has(Permission.QUARANTINE_CONTENT),
+            "may_bar": not quarantines and self.permissions.has(Permission.ADD_QUARANTINE),
             "may_submit": not quarantines
             and self.permissions.has_in_any_environment(Permission.SUBMIT_CHANGE),
             "may_add_evidence": self.permissions.has(Permission.ADD_EVIDENCE),

@@ -32,7 +32,7 @@ class SevereFindingNotification(FindingNotification):
 
     def get_recipient_ids(self, context: EventContext) -> Collection[int]:
         """Notify the users who can deploy to the environment."""
-        grants = EnvironmentUserObjectPermission.objects.with_permission("deploy_to_environment")
+        grants = EnvironmentUserObjectPermission.objects.with_permission("handle_incidents")
         operators = grants.filter(content_object_id=self._get_environment_id(context))
         return set(operators.values_list("user_id", flat=True))
 

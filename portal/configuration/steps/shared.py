@@ -4,7 +4,7 @@ from functools import partial
 
 from catalog.access.role_permissions import clean_role_permissions
 from catalog.actions.add_team_member import add_team_member
-from catalog.actions.create_role import create_role
+from catalog.actions.create_role import create_role, find_replaceable_role
 from catalog.actions.create_team import create_team
 from catalog.actions.update_role import update_role
 from catalog.errors import InvalidInput
@@ -25,7 +25,7 @@ UNKNOWN_USER = "No user is named {!r}. Correct the username, or create the accou
 def apply_role(run: Run, entry: Entry) -> None:
     """Create or update a custom role."""
     slug = entry["slug"]
-    role = Role.objects.filter(slug=slug).first()
+    role = None if find_replaceable_role(slug) else Role.objects.filter(slug=slug).first()
     if role is None and not run.can_create(entry):
         return
     try:

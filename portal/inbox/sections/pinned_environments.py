@@ -5,13 +5,14 @@ from typing import Final
 
 from django.urls import reverse
 
+from catalog.permissions import Permission
 from portal.inbox.row import InboxRow
 from portal.inbox.section import InboxSection, build_can_deploy_sql
 from releases.models import Pin
 
 
 class PinnedEnvironmentsSection(InboxSection):
-    """Shown to users who can deploy there."""
+    """Shown to users who can unpin."""
 
     name = "pinned_environments"
     title = "Pinned environments"
@@ -20,7 +21,7 @@ class PinnedEnvironmentsSection(InboxSection):
         SELECT pin.id AS number, pin.environment_id, e.project_id
         FROM releases_pin pin JOIN catalog_environment e ON e.id = pin.environment_id
         WHERE pin.ended_at IS NULL AND e.retired_at IS NULL
-    ) cr WHERE {build_can_deploy_sql("cr.environment_id")}"""  # noqa: S608 -- composed of constants
+    ) cr WHERE {build_can_deploy_sql("cr.environment_id", Permission.HANDLE_INCIDENTS)}"""  # noqa: S608 -- composed of constants
     order = "cr.number"
     needs_action = True
     action_label = "Unpin"

@@ -6,6 +6,7 @@ from django.core.management.commands import migrate
 from django.db import DEFAULT_DB_ALIAS, connections
 from django.template.defaultfilters import pluralize
 
+from catalog.actions.create_role import add_missing_built_in_roles
 from portal.initial_schema import load_initial_schema
 from releases.state_history.catch_up import catch_up_all
 
@@ -21,6 +22,7 @@ class Command(migrate.Command):
                 self.stdout.write("Created the schema in the empty database.")
         super().handle(*args, **options)
         if is_complete and options["database"] == DEFAULT_DB_ALIAS:
+            add_missing_built_in_roles()
             count = catch_up_all()
             if count and options["verbosity"]:
                 self.stdout.write(f"Recorded the history of {count} environment{pluralize(count)}.")
