@@ -84,6 +84,16 @@ class DeploymentEvent(EventName):
         "The target of the {object} did not respond (attempt {tries}): {why}",
         "error",
     )
+    STOP_REQUESTED = (
+        "deployments.stop_requested",
+        "{actor} stopped the {object}. {reason}",
+        "rollback",
+    )
+    DECLARED_LOST = (
+        "deployments.declared_lost",
+        "{actor} declared the {object} lost. {reason}",
+        "errored",
+    )
     ROLLBACK_STARTED = (
         "deployments.putting_back",
         "The {object} is being rolled back: {why}",

@@ -1,11 +1,11 @@
-"""Erase the comments that a user wrote when reporting deployment results."""
+"""Erase the comments that a user wrote when reporting results or stopping deployments."""
 
 from audit.models import Event
 from audit.privacy.erasers import ErasureResult
 from audit.reading.descriptions import ERASED_PLACEHOLDER
 from catalog.models import User
 from deployments.audit_events import DeploymentEvent
-from deployments.models import Deployment, DeploymentStep, StepType
+from deployments.models import Deployment, DeploymentStep, StepType, Stop
 
 
 def erase(user: User) -> ErasureResult:
@@ -20,4 +20,7 @@ def erase(user: User) -> ErasureResult:
     steps = DeploymentStep.objects.filter(deployment__in=deployments, verb=StepType.ATTEST)
     erased_count = steps.exclude(sentence=ERASED_PLACEHOLDER).update(sentence=ERASED_PLACEHOLDER)
     deployments.exclude(reason="").update(reason=ERASED_PLACEHOLDER)
-    return ErasureResult({"attestations": erased_count})
+    stops = Stop.objects.filter(stopped_by=user).exclude(reason=ERASED_PLACEHOLDER)
+    return ErasureResult(
+        {"attestations": erased_count, "reasons for stops": stops.update(reason=ERASED_PLACEHOLDER)}
+    )

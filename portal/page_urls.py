@@ -2,6 +2,7 @@
 
 from django.urls import URLPattern, URLResolver, path, register_converter
 
+from deployments.views.stop import StopDeploymentPage
 from portal.dashboard.views import DashboardLiveFragment, DashboardPage
 from portal.help.views import HelpImage, HelpPage
 from portal.model_inventory.views import InventoryPage
@@ -139,6 +140,7 @@ urlpatterns: list[URLPattern | URLResolver] = [
         "waiver-requests/<int:pk>/decline/", DeclineWaiverRequest.as_view(), name="decline-waiver"
     ),
     path(f"{CHANGE_REQUEST_PREFIX}reschedule/", Reschedule.as_view(), name="reschedule"),
+    path(f"{CHANGE_REQUEST_PREFIX}stop/", StopDeploymentPage.as_view(), name="stop"),
     path(
         f"{CHANGE_REQUEST_PREFIX}override/",
         change_requests.OverrideCalendar.as_view(),

@@ -3,7 +3,7 @@
 from django.db import transaction
 
 from common.governance import Safeguard, governed
-from deployments.executors.work import Work
+from deployments.executors.work import Work, require_not_stopped
 from deployments.lifecycle import transitions
 from deployments.models import Deployment
 
@@ -15,7 +15,9 @@ def finish_deployment_as_succeeded(work: Work, *, what: str) -> None:
 
     Raises:
         LeaseLost: another worker holds the lease.
+        DeploymentBlocked: a user has stopped the deployment.
     """
     deployment = Deployment.objects.lock_with_request(work.deployment.pk)
     work.check_lease(deployment)
+    require_not_stopped(deployment)
     transitions.mark_succeeded(deployment, summary=what)

@@ -26,7 +26,7 @@ class JobStatus(TextChoices):
 
 @dataclass(frozen=True)
 class JobStatusResponse:
-    """The deployment's state, and whether the job has lost the environment to someone else."""
+    """The deployment's state, and whether it was stopped or the job has lost the environment."""
 
     state: str
     should_stop: bool = False
@@ -58,7 +58,8 @@ def report_job_status(
         return JobStatusResponse(deployment.state)
     if status == JobStatus.RUNNING:
         record_heartbeat(deployment)
-    elif status == JobStatus.INTERRUPTED:
+        return JobStatusResponse(deployment.state, should_stop=bool(deployment.stopped_at))
+    if status == JobStatus.INTERRUPTED:
         transitions.mark_errored(
             deployment,
             why="The pipeline job was canceled or its command was killed, so the outcome is unknown.",
@@ -75,6 +76,8 @@ def report_job_status(
 
 
 def _respond_after_end(deployment: Deployment, status: str) -> JobStatusResponse:
+    if status == JobStatus.RUNNING and deployment.stopped_at:
+        return JobStatusResponse(deployment.state, should_stop=True)
     if status == JobStatus.RUNNING:
         # Missed heartbeats alone do not stop the command: Gatehouse itself may have been down.
         later = Deployment.objects.filter(

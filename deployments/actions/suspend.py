@@ -23,6 +23,8 @@ def suspend_deployment(work: Work, at: datetime) -> None:
     """
     rows = Deployment.objects.select_for_update(of=("self",), no_key=True)
     deployment = work.check_lease(rows.get(pk=work.deployment.pk))
+    if deployment.stopped_at != work.deployment.stopped_at:
+        at = timezone.now()  # it was stopped during this turn
     deployment_lease(deployment).release(timezone.now(), try_again_at=at, tries=0)
     enqueue_task_at(DEPLOY_TASK, deployment.change_request_id, at)
 

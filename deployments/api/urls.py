@@ -46,6 +46,7 @@ from deployments.api.retirement import (
 from deployments.api.rollback import RollbackView, UnpinView
 from deployments.api.snapshot_sources import RetireSourceView, SnapshotSourcesView
 from deployments.api.snapshots import SnapshotsView
+from deployments.api.stop import StopView
 from deployments.api.targets import BindingsView, BindingView, TargetView
 from releases.api.urls import CHANGE_REQUEST_PATH
 
@@ -55,6 +56,7 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path(f"{CHANGE_REQUEST_PATH}pipeline-run/", PipelineRunView.as_view()),
     path(f"{CHANGE_REQUEST_PATH}pipeline-run/retry/", RetryPipelineRunView.as_view()),
     path(f"{CHANGE_REQUEST_PATH}pipeline-run/waiting/", WaitingPipelineRunView.as_view()),
+    path(f"{CHANGE_REQUEST_PATH}stop/", StopView.as_view()),
     path("", include(admission_urlpatterns)),
     path("", include(advisory_urlpatterns)),
     path("", include("deployments.trains.api.urls")),

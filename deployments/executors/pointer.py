@@ -41,6 +41,7 @@ class PointerExecutor(Executor):
     longest_seconds = 3600
     deployed_kinds: Sequence[str] = ("image", "model", "prompt")
     undeployable_hint = "Remove it from the release, or change the deployment target."
+    restores_itself = True
     can_move_while_pending = False
 
     # Required

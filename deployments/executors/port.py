@@ -20,7 +20,7 @@ from deployments.delivery.plan import Delivery, plan_delivery
 from deployments.executors.destinations import Destination, get_namespace_destinations
 from deployments.executors.fields import TargetField
 from deployments.executors.work import Work
-from deployments.models import StepType, Target
+from deployments.models import DeploymentStep, StepType, Target
 from deployments.rendering import Manifest, Rendering
 from deployments.target_errors import PermanentError as PermanentError
 from deployments.target_errors import TransientError as TransientError
@@ -151,6 +151,7 @@ class Executor(ABC):
         binds_workloads: whether artifacts are bound to workloads.
         compares_digests: whether it compares running digests with the approved ones.
         is_attested: whether a user reports the result.
+        restores_itself: whether ``put_back`` restores the target. If not, a stop submits a rollback.
         has_dry_run: whether it supports dry runs.
         renders: whether it renders manifests, whose diff is then part of the approval.
         is_testable: whether it supports connection tests.
@@ -168,6 +169,7 @@ class Executor(ABC):
     binds_workloads: bool = False
     compares_digests: bool = False
     is_attested: bool = False
+    restores_itself: bool = False
     has_dry_run: bool = False
     renders: bool = False
     is_testable: bool = False
@@ -314,4 +316,8 @@ class Executor(ABC):
             DeploymentSuspended: a step has to wait.
             LeaseLost: another worker holds the lease.
         """
+        return []
+
+    def describe_stop_limits(self, steps: Sequence[DeploymentStep], target: Target) -> list[str]:
+        """Return what stopping the deployment now cannot stop, and who can. Makes no external calls."""
         return []

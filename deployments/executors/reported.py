@@ -13,13 +13,15 @@ from deployments.executors.watching import (
     watch_statement,
 )
 from deployments.executors.work import Work
-from deployments.models import StepState, StepType, Target
+from deployments.models import DeploymentStep, StepState, StepType, Target
 
 
 class ReportedExecutor(Executor, ABC):
     """Waits for a reported result. On a watched target, a reported success is then verified."""
 
     fields: Sequence[TargetField] = WATCH_FIELDS
+    stop_limit: str = ""
+    """Who can stop the deployment until its result is reported."""
 
     def check(self, target: Target) -> None:
         """Validate the watch settings."""
@@ -36,6 +38,10 @@ class ReportedExecutor(Executor, ABC):
     def advance(self, work: Work) -> Done | Waits:
         """Wait for the result, then verify it."""
         return Done(verify_live_state(work)) if _is_reported(work) else Waits()
+
+    def describe_stop_limits(self, steps: Sequence[DeploymentStep], target: Target) -> list[str]:
+        is_waiting = any(step.verb == StepType.ATTEST and step.is_open for step in steps)
+        return [self.stop_limit] if is_waiting and self.stop_limit else []
 
     def put_back(self, work: Work) -> list[str]:
         """Say that a reported change stays in place."""

@@ -41,6 +41,8 @@ from releases.workflow import transitions
 WAS_NEW_KEY = "was_new"
 """Set in a rollback step's record if there was no previous version to restore."""
 
+STOPPED_MESSAGE = "A user stopped the deployment."
+
 MAX_MESSAGE_LENGTH = 2000
 """Messages from clusters and executors are truncated, so that an event always fits in an audit entry."""
 
@@ -80,6 +82,12 @@ class StoppedByFreeze(DeploymentBlocked):
 
 class OutcomeUnknown(Exception):
     """The deployment must stop, but an earlier call may have reached the target and cannot be undone."""
+
+
+def require_not_stopped(deployment: Deployment) -> None:
+    """Raise ``DeploymentBlocked`` if a user stopped the deployment and it is not rolling back yet."""
+    if deployment.stopped_at and not deployment.reason:
+        raise DeploymentBlocked(STOPPED_MESSAGE)
 
 
 def get_lease_expiry() -> datetime:
@@ -183,13 +191,13 @@ class Work:
         self._renewed_at = time.monotonic()
 
     def confirm(self) -> None:
-        """Check the lease, quarantines and freezes immediately before an external change.
+        """Check the lease, stops, quarantines and freezes immediately before an external change.
 
         Raises:
             DeploymentBlocked: the deployment must stop.
         """
-        with self.leased():
-            self._check_not_blocked()
+        with self.leased() as deployment:
+            self._check_not_blocked(deployment)
 
     def require_clearance(self) -> None:
         """Call before the first change to the target. The clearance of an earlier turn is no longer valid.
@@ -206,12 +214,13 @@ class Work:
                 "Submit a new change request."
             )
 
-    def _check_not_blocked(self, *, max_age: float = 0.0) -> None:
-        """Stop the deployment if its content was quarantined, or a freeze with rollback has started.
+    def _check_not_blocked(self, locked: Deployment, *, max_age: float = 0.0) -> None:
+        """Raise if a user stopped it, its content was quarantined, or a freeze with rollback has started.
 
         Args:
             max_age: reuse a result that is at most this many seconds old.
         """
+        require_not_stopped(locked)
         if self.deployment.reason or time.monotonic() - self._checked_at < max_age:
             return  # already rolling back, or checked recently
         if self.change_request.report_only:
@@ -245,8 +254,8 @@ class Work:
 
     def begin(self, step: DeploymentStep) -> None:
         """Mark a step as running. A resumed step checks for a quarantine or freeze here."""
-        with self.leased():
-            self._check_not_blocked(max_age=STOP_CHECK_INTERVAL_SECONDS)
+        with self.leased() as deployment:
+            self._check_not_blocked(deployment, max_age=STOP_CHECK_INTERVAL_SECONDS)
             step.state = StepState.RUNNING
             step.started_at = step.started_at or timezone.now()
             step.save(update_fields=["state", "started_at"])
@@ -256,8 +265,8 @@ class Work:
         if sanitize_message(sentence) == step.sentence:
             self.keep()
             return
-        with self.leased():
-            self._check_not_blocked(max_age=STOP_CHECK_INTERVAL_SECONDS)
+        with self.leased() as deployment:
+            self._check_not_blocked(deployment, max_age=STOP_CHECK_INTERVAL_SECONDS)
             step.sentence = sanitize_message(sentence)
             step.save(update_fields=["sentence"])
 

@@ -88,16 +88,25 @@ def record_result(
             step.state, step.finished_at = StepState.DONE, timezone.now()
             step.save(update_fields=["state", "finished_at"])
     if succeeded:
-        for step in steps:
-            if step.verb == StepType.ATTEST:
-                _complete_report_step(deployment, step, f"{reporter} reported success. {comment}")
-        if any(step.verb == StepType.VERIFY for step in steps):
-            _start_verification(deployment)
-        else:
-            transitions.mark_succeeded(deployment, summary=f"{reporter.lower()} reported success")
+        _record_success(deployment, steps, comment, reporter)
     else:
         transitions.start_external_step(deployment)
         transitions.mark_failed(deployment, why=f"{reporter} reported a failure.", comment=comment)
+
+
+def _record_success(
+    deployment: Deployment, steps: list[DeploymentStep], comment: str, reporter: str
+) -> None:
+    for step in steps:
+        if step.verb == StepType.ATTEST:
+            _complete_report_step(deployment, step, f"{reporter} reported success. {comment}")
+    if deployment.stopped_at:  # it must not become a good state, or be promoted
+        why = f"{reporter} reported success after the deployment was stopped."
+        transitions.mark_failed(deployment, why=why)
+    elif any(step.verb == StepType.VERIFY for step in steps):
+        _start_verification(deployment)
+    else:
+        transitions.mark_succeeded(deployment, summary=f"{reporter.lower()} reported success")
 
 
 def is_being_verified(deployment: Deployment) -> bool:

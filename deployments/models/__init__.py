@@ -20,6 +20,7 @@ from deployments.models.inventory import (
 from deployments.models.model_binding import ModelBinding, ReferenceForm
 from deployments.models.observation import Snapshot, Watcher
 from deployments.models.snapshot_source import SnapshotSource
+from deployments.models.stop import Stop
 from deployments.models.target import Cluster, ReviewedOverlap, Target, WorkloadBinding
 from deployments.models.target_test import ConnectionTestResult, TargetTest
 
@@ -49,6 +50,7 @@ __all__ = [
     "StepState",
     "StepType",
     "StepVerb",
+    "Stop",
     "Target",
     "TargetTest",
     "Watcher",

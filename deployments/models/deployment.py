@@ -86,6 +86,8 @@ class Deployment(models.Model):
     """Why the deployment failed or errored. If set while it is running, a rollback is in progress."""
     by_freeze = models.BooleanField(default=False, db_default=False)
     """Whether the rollback was caused by a freeze."""
+    stopped_at = models.DateTimeField(null=True, blank=True)
+    """When a user stopped it. It then has a ``Stop``, and cannot succeed."""
     started_at = models.DateTimeField(auto_now_add=True)
     finished_at = models.DateTimeField(null=True, blank=True)
     give_up_at = models.DateTimeField()
@@ -97,7 +99,7 @@ class Deployment(models.Model):
     try_again_at = models.DateTimeField(null=True, blank=True)
     """When a suspended deployment is resumed, or an unavailable target is retried."""
     is_to_take_back = models.BooleanField(default=False, db_default=False)
-    """Whether an automatic rollback request still has to be submitted after failed verification."""
+    """Whether a rollback request still has to be submitted, after failed verification or a stop."""
     replaced_by = models.BigIntegerField(null=True, blank=True)
     """The later deployment after which this one had no effect. Only 0.6.0 and earlier set it."""
     callback_digest = models.CharField(max_length=64, blank=True)

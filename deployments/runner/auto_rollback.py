@@ -9,6 +9,7 @@ from catalog.models import get_system_user
 from deployments.actions.report_rollback_unavailable import report_rollback_unavailable
 from deployments.live_state.rollback import plan_redeployment
 from deployments.models import Deployment
+from deployments.runner.stop import submit_stop_rollback
 from releases.actions.create_release import compute_content_digest
 from releases.actions.submit import submit
 from releases.contents.deploy_commit import get_deploy_commit
@@ -23,6 +24,9 @@ def submit_auto_rollback(deployment_id: int) -> None:
     related = ("change_request__release", "environment__project")
     deployment = due.select_related(*related).filter(pk=deployment_id).first()
     if deployment is None:
+        return
+    if deployment.stopped_at:
+        submit_stop_rollback(deployment_id)
         return
     failed, environment = deployment.change_request, deployment.environment
     try:

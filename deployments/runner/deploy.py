@@ -35,6 +35,7 @@ from deployments.executors.work import (
     OutcomeUnknown,
     StoppedByFreeze,
     Work,
+    require_not_stopped,
 )
 from deployments.lifecycle.queue import get_models_to_deploy
 from deployments.models import Deployment, Target
@@ -124,19 +125,21 @@ def _run_attempt(work: Work) -> datetime | None:
 def _advance(work: Work) -> None:
     try:
         target = _get_target(work)
+        executor = get_request_executor(work.change_request, target)
+        if executor.restores_itself:
+            require_not_stopped(work.deployment)
         require_reviewed_repository(target)
         wait_for_admission(work)
-        outcome = get_request_executor(work.change_request, target).advance(work)
+        outcome = executor.advance(work)
         if isinstance(outcome, Done):
             work.confirm()
+            finish_deployment_as_succeeded(work, what=outcome.what)
     except (PermanentError, RenderError, DeploymentBlocked) as error:
         by_freeze = isinstance(error, StoppedByFreeze)
         start_rollback(work, why=error.sentence, by_freeze=by_freeze)
         _roll_back(work)
         return
     match outcome:
-        case Done(summary):
-            finish_deployment_as_succeeded(work, what=summary)
         case Later(at):
             raise DeploymentSuspended(at)
         case Waits():

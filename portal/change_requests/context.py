@@ -37,6 +37,7 @@ from portal.change_requests.prompts import build_prompt_changes
 from portal.change_requests.request_fields import format_request_fields
 from portal.change_requests.risks import build_risk_rows
 from portal.change_requests.statement import format_statement_fields, format_statement_json
+from portal.change_requests.stopping import get_stop_link
 from portal.change_requests.tabs import OVERVIEW, PageTabs
 from releases.actions.override import get_self_override_error
 from releases.approvals.duties.involvement import admit_authors_if_needed, get_recorded_involvement
@@ -110,6 +111,7 @@ def build_live_context(detail: ChangeRequestDetail, tabs: PageTabs) -> dict[str,
         "withdraw_form": WithdrawForm(auto_id="id_withdraw_%s") if _can_withdraw(detail) else None,
         **_build_override_context(detail),
         "may_read_audit": detail.permissions.has(Permission.VIEW_AUDIT),
+        "stop_link": get_stop_link(detail, detail.deployment),
         "may_reschedule": can_reschedule(detail),
         "poll": _get_poll_trigger(detail),
         "announcement": format_announcement(detail),

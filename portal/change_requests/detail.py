@@ -172,7 +172,7 @@ class ChangeRequestDetail:
     @property
     def pending_manual_check(self) -> DeploymentStep | None:
         """The post-deploy check that is waiting for manual verification, if any."""
-        if self.deployment is None or self.deployment.reason:
+        if self.deployment is None or self.deployment.reason or self.deployment.stopped_at:
             return None
         running_steps = (step for step in self.steps if step.state == StepState.RUNNING)
         return next(

@@ -21,6 +21,7 @@ from portal.change_requests.final_step import (
 )
 from portal.change_requests.pipeline_run import describe_pipeline_run
 from portal.change_requests.step_notice import EARLIER_RESULTS_NOTE, NextStep
+from portal.change_requests.stopping import describe_stopping, describe_wait_for_attempt
 from releases.changes.list_rows import describe_needed_approval, get_change_request_url, is_listed
 from releases.clearance.queue_order import find_request_ahead_in_queue
 from releases.context.dry_run import DryRunResult
@@ -114,8 +115,8 @@ def _describe_queued(detail: ChangeRequestDetail) -> NextStep:
     if blocker := find_request_ahead_in_queue(detail.change_request, at=timezone.now()):
         text = f"{environment_name} runs one deployment at a time. Rollbacks and emergency changes go first."
         if is_deployed_manually(detail.change_request):
-            text += f" If CR-{blocker} has started and will not finish, report it as failed on its page."
-        return NextStep(
+            text += f" If CR-{blocker} has started and will not finish, stop it on its page."
+        return describe_wait_for_attempt(detail) or NextStep(
             tone="active",
             title=f"Queued behind CR-{blocker}",
             text=text,
@@ -195,9 +196,10 @@ def _describe_restriction_or_pipeline_run(detail: ChangeRequestDetail) -> NextSt
 
 def _describe_deploying(detail: ChangeRequestDetail) -> NextStep:
     if (
-        first := _describe_quarantine(detail)
+        first := _describe_pull_request(detail)
+        or describe_stopping(detail)
+        or _describe_quarantine(detail)
         or _describe_manual_check(detail)
-        or _describe_pull_request(detail)
         or _describe_restriction_or_pipeline_run(detail)
     ):
         return first

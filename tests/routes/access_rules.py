@@ -79,6 +79,7 @@ api/v1/change-requests/<api_number:number>/comparisons/
 api/v1/change-requests/<api_number:number>/override/
 api/v1/change-requests/<api_number:number>/reject/
 api/v1/change-requests/<api_number:number>/reschedule/
+api/v1/change-requests/<api_number:number>/stop/
 api/v1/change-requests/<api_number:number>/review/
 api/v1/change-requests/<api_number:number>/diff/
 api/v1/change-requests/<api_number:number>/verdict/
@@ -246,6 +247,7 @@ change-requests/<change_request:number>/override/
 change-requests/<change_request:number>/reject/
 change-requests/<change_request:number>/request-waiver/
 change-requests/<change_request:number>/reschedule/
+change-requests/<change_request:number>/stop/
 change-requests/<change_request:number>/review/
 change-requests/<change_request:number>/retry-pipeline/
 change-requests/<change_request:number>/waive/

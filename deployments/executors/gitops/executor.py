@@ -35,7 +35,7 @@ from deployments.executors.port import (
     Tested,
 )
 from deployments.executors.work import Work
-from deployments.models import StepState, StepType, Target
+from deployments.models import DeploymentStep, StepState, StepType, Target
 from deployments.rendering import RenderError, Rendering
 from deployments.rendering.chart_values import merge_values
 from releases.models import ChangeRequest
@@ -55,6 +55,7 @@ class GitOpsExecutor(Executor):
     fields = (*FIELDS, MODEL_VALUES_FIELD, *watching.WATCH_FIELDS, *RENDER_FIELDS, *INDIRECT_FIELDS)
     longest_seconds = 24 * 3600
     usual_seconds = 1800  # a reconciler polls the repository only every few minutes
+    restores_itself = True
     has_dry_run = True
     is_testable = True
     renders = True
@@ -202,6 +203,16 @@ class GitOpsExecutor(Executor):
         )
         unverified = "No cluster is watched, so the live state was not verified"
         return Done(f"{work.step(StepType.APPLY).sentence} {verified or unverified}")
+
+    def describe_stop_limits(self, steps: Sequence[DeploymentStep], target: Target) -> list[str]:
+        if not any("pull" in step.record and "landed" in step.record for step in steps):
+            return []
+        return [
+            (
+                "The pull request is merged, so its revert is a pull request too. Someone with write "
+                "access to the repository may have to merge it."
+            )
+        ]
 
     def put_back(self, work: Work) -> list[str]:
         """Close the pull request, or revert the commit."""

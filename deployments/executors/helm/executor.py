@@ -24,6 +24,7 @@ from deployments.executors.helm.release import (
 from deployments.executors.helm.version import require_supported_helm
 from deployments.executors.indirect_fields import INDIRECT_FIELDS
 from deployments.executors.kubernetes.cluster_errors import translate_cluster_errors
+from deployments.executors.kubernetes.jobs import JOBS_KEY
 from deployments.executors.kubernetes.plan_step import start_plan
 from deployments.executors.model_values import MODEL_VALUES_FIELD
 from deployments.executors.port import Document, Done, Executor, PermanentError, PlannedStep, Tested
@@ -36,7 +37,7 @@ from deployments.executors.watching import (
     watch_statement,
 )
 from deployments.executors.work import Work
-from deployments.models import StepType, Target
+from deployments.models import DeploymentStep, StepType, Target
 from deployments.rendering import RenderError, Rendering
 from releases.models import ChangeRequest
 
@@ -61,6 +62,7 @@ class HelmExecutor(Executor):
     longest_seconds = 2 * 3600
     usual_seconds = 900
     compares_digests = True
+    restores_itself = True
     has_dry_run = True
     is_testable = True
     renders = True
@@ -163,6 +165,16 @@ class HelmExecutor(Executor):
         return Done(
             f"{release}, revision {work.step(StepType.APPLY).record['revision']}. {verified}"
         )
+
+    def describe_stop_limits(self, steps: Sequence[DeploymentStep], target: Target) -> list[str]:
+        if not any(step.record.get(JOBS_KEY) for step in steps):
+            return []
+        return [
+            (
+                "The chart's hooks are not stopped or undone. Someone with access to the cluster can "
+                f"delete their Jobs in the namespace {target.namespace}."
+            )
+        ]
 
     def put_back(self, work: Work) -> list[str]:
         """Return the release to its previous revision."""

@@ -48,7 +48,7 @@ from deployments.executors.port import (
 )
 from deployments.executors.watching import REQUIRED_WATCH_FIELDS, check_watch
 from deployments.executors.work import Work
-from deployments.models import StepType, Target
+from deployments.models import DeploymentStep, StepType, Target
 from releases.models import ChangeKind, ChangeRequest
 from releases.models.target_warnings import TargetWarnings
 
@@ -65,6 +65,7 @@ class KubernetesExecutor(Executor):
     longest_seconds = 2 * 3600
     binds_workloads = True
     compares_digests = True
+    restores_itself = True
     has_dry_run = True
     is_testable = True
 
@@ -181,6 +182,9 @@ class KubernetesExecutor(Executor):
             verify_step.verify(work, cluster, placements)
             post_deploy_checks.run_checks(work)
         return Done(verify_step.summarize_verification(placements))
+
+    def describe_stop_limits(self, steps: Sequence[DeploymentStep], target: Target) -> list[str]:
+        return migration_step.describe_stop_limits(steps, target)
 
     def put_back(self, work: Work) -> list[str]:
         """Restore the previous version of every changed workload."""

@@ -22,7 +22,7 @@ from deployments.executors.kubernetes.migration_job import build_job
 from deployments.executors.kubernetes.workload_deployer import WorkloadDeployer
 from deployments.executors.port import PermanentError, PlannedStep
 from deployments.executors.work import Work
-from deployments.models import DeploymentStep, StepType, Target
+from deployments.models import DeploymentStep, StepState, StepType, Target
 from releases.models import ChangeKind, ChangeRequest
 
 _NAME_KEY: Final = "name"
@@ -120,6 +120,19 @@ def migrate(work: Work, cluster: Cluster, placements: Sequence[WorkloadDeployer]
             job=name,
             images=placement.images[MIGRATION_FIELD.of(work.target)["container"]],
         )
+
+
+def describe_stop_limits(steps: Sequence[DeploymentStep], target: Target) -> list[str]:
+    """Name the Job that a stop leaves alone, because half a migration can be worse than a whole one."""
+    step = next((step for step in steps if step.verb == StepType.MIGRATE), None)
+    if step is None or not (name := step.record.get(_NAME_KEY)):
+        return []
+    if step.state == StepState.DONE:
+        return [f"The migration Job {name} is not undone."]
+    command = f"kubectl delete job --namespace {target.namespace} {name}"
+    return [
+        f"The migration Job keeps running. Someone with access to the cluster can end it: {command}"
+    ]
 
 
 def _create_job(

@@ -22,6 +22,9 @@ class ManualExecutor(ReportedExecutor):
     longest_seconds = 30 * 24 * 3600  # manual work can take weeks
     usual_seconds = 7 * 24 * 3600
     is_attested = True
+    stop_limit = (
+        "Gatehouse cannot stop a manual deployment. Ask the person who is deploying to stop."
+    )
 
     def in_words(self, target: Target) -> str:
         return f"manual deployment{describe_watch(watch_statement(target))}"

@@ -112,6 +112,14 @@ class SageMakerExecutor(AwsExecutor):
                 raise
             work.suspend(step, error.sentence)
 
+    def describe_stop_limits(self, steps: Sequence[DeploymentStep], target: Target) -> list[str]:
+        return [
+            (
+                "Gatehouse cannot interrupt an endpoint update. It restores the previous configuration "
+                "once SageMaker has finished it."
+            )
+        ]
+
     def move(self, work: Work, pointer: Pointer, value: str, current: PointerState) -> None:
         """Update the endpoint, at most once.
 

@@ -64,6 +64,7 @@ class WebhookExecutor(ReportedExecutor):
     fields = (URL_FIELD, SECRET_FIELD, *WATCH_FIELDS)
     longest_seconds = 7 * 24 * 3600  # external systems can be slow
     has_dry_run = True
+    stop_limit = "Gatehouse cannot stop the system that received the webhook. Its operators can."
 
     def check(self, target: Target) -> None:
         """Require an allowed URL and a secret that belongs to the project."""
@@ -145,13 +146,13 @@ def _call_if_cleared(work: Work, step: DeploymentStep) -> None:
     may_have_arrived = step.record.get("may_have_arrived", step.state == StepState.RUNNING)
     try:
         work.require_clearance()
+        work.begin(step)
     except DeploymentBlocked as error:
         if not may_have_arrived:
             raise
         raise OutcomeUnknown(
             f"{error.sentence} An earlier call may have reached the executor, so check what is deployed."
         ) from error
-    work.begin(step)
     work.remember(step, may_have_arrived=True)
     try:
         send_webhook(work)

@@ -55,9 +55,11 @@ def claim_for_job(
         )
     if deployment.is_finished:
         raise NotAwaitingResult(f"The deployment of {request.label} has already ended.")
-    if is_claimed_with(pk, token):
-        return deployment
+    if deployment.stopped_at:
+        raise NotAwaitingResult(f"{request.label} was stopped.")
     if is_claimed_by_job(pk):
+        if is_claimed_with(pk, token):
+            return deployment
         raise NotAwaitingResult(
             f"Another job has picked up {request.label}. If that job was lost, the deployment ends as "
             f"errored at {deployment.give_up_at:%H:%M} UTC; then submit a new change request."

@@ -145,6 +145,7 @@ PROJECT_WRITES = {
     "change_requests_approve": ("POST", "change-requests/{number}/approve/", DECISION),
     "change_requests_reject": ("POST", "change-requests/{number}/reject/", DECISION),
     "change_requests_withdraw": ("POST", "change-requests/{number}/withdraw/", {}),
+    "change_requests_stop": ("POST", "change-requests/{number}/stop/", {"reason": "It hangs."}),
     "change_requests_pipeline_run_retry": (
         "POST",
         "change-requests/{number}/pipeline-run/retry/",
