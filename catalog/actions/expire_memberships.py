@@ -37,7 +37,7 @@ def end_expired_memberships(project: Project) -> int:
     expired = Membership.objects.filter(
         project=project, ended_at=None, expires_at__lte=timezone.now()
     ).select_related("user", "team", "role")
-    memberships = list(expired)
+    memberships = list(expired.order_by("pk"))
     for membership in memberships:
         membership.ended_at = membership.expires_at
         membership.save(update_fields=["ended_at"])

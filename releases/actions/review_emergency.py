@@ -41,7 +41,8 @@ def review_emergency(number: int, *, outcome: str, notes: str, by: User) -> Revi
     review = Review.objects.filter(change_request=change_request).first()
     if review is None:
         raise InvalidState(
-            f"{change_request.label} needs no review. Only emergency changes are reviewed, after they end."
+            f"{change_request.label} needs no review. Only emergency changes and immediate rollbacks "
+            "are reviewed, after they end."
         )
     if review.reviewed_at is not None:
         raise InvalidState(f"{change_request.label} has already been reviewed.")

@@ -63,6 +63,7 @@ from releases.workflow.inheritance import inherit_ticket_and_start
 from releases.workflow.replaced_requests import (
     supersede_blocked_promotion,
     supersede_earlier_builds,
+    supersede_open_promotion,
     supersede_outdated_additions,
 )
 
@@ -150,19 +151,20 @@ def open_change_request(  # noqa: PLR0913 -- the origins of a request
         change_request.reason = build_default_reason(context)
     if values is not None:
         change_request.helm_values = store_values(locked.pk, values)
+    change_request.confirmation_ids = sorted(set(by.confirmation_ids))
+    predecessors = supersede_open_promotion(change_request, by=by)
     policy = context.active_policies.policy
     _validate_request(context, policy)
     _set_deploy_commit(context, plan, by=by)
     supersede_blocked_promotion(change_request, by=by)
     active = load_active_requests(release.pk, locked.pk)
     check_no_duplicate(change_request, active, takes_back)
-    predecessors = inherit_ticket_and_start(change_request, active, policy)
+    predecessors += inherit_ticket_and_start(change_request, active, policy)
     if values is not None and imported is None and change_request.kind != ChangeKind.ROLLBACK:
         check_values_not_deployed(change_request)
     if not change_request.is_report_only:
         reject_quarantined(context.quarantines)
     change_request.takes_back = takes_back
-    change_request.confirmation_ids = sorted(set(by.confirmation_ids))
     change_request.state_since = timezone.now()
     change_request.expires_at = get_request_expiry(change_request.not_before, policy)
     # Recovery must not depend on the model registry.

@@ -3,10 +3,10 @@
 from django.db import transaction
 
 from catalog.models import User
-from catalog.permissions import Permission, require_permission
 from common.governance import Safeguard, governed
 from releases.audit_events import ReleaseEvent
 from releases.changes.locking import lock_change_request
+from releases.changes.withdrawal import require_may_withdraw
 from releases.models import ChangeRequest
 from releases.states import ChangeRequestTransition
 from releases.workflow.decisions import clean_comment
@@ -19,12 +19,12 @@ def withdraw(number: int, *, comment: str = "", by: User) -> ChangeRequest:
     """Withdraw the change request.
 
     Raises:
-        NotPermitted: ``by`` is not the requester and may not deploy to the environment.
+        NotPermitted: another person's request needs ``deploy_to_environment``, and automation's
+            ``handle_incidents``.
         IllegalTransition: the request has started or ended.
     """
     change_request = lock_change_request(number)
-    if change_request.requested_by_id != by.pk:
-        require_permission(Permission.DEPLOY, by, change_request.environment)
+    require_may_withdraw(change_request, by)
     comment = clean_comment(comment)
     apply_transition(
         change_request,

@@ -16,7 +16,7 @@ from releases.approvals.duties.involvement import (
     get_recorded_involvement,
 )
 from releases.audit_events import ReleaseEvent
-from releases.models import ChangeKind, ChangeRequest, Review
+from releases.models import ChangeRequest, Review
 from releases.policy.baselines.effective import get_evaluated_policy
 
 MANUAL_DEPLOYMENT_EVENT = "deployments.attested"
@@ -24,8 +24,8 @@ MANUAL_DEPLOYMENT_EVENT = "deployments.attested"
 
 
 def open_emergency_review(change_request: ChangeRequest, *, by: User) -> None:
-    """Open the review when an emergency change ends, whatever its result. Other kinds need none."""
-    if change_request.kind != ChangeKind.EMERGENCY or change_request.report_only:
+    """Open the review when an emergency change or an immediate rollback ends, whatever its result."""
+    if not change_request.is_reviewed_afterward or change_request.report_only:
         return
     if Review.objects.filter(change_request=change_request).exists():
         return

@@ -16,10 +16,13 @@ WHERE %(kind)s = 'promotion' AND cr.project_id = %(project)s AND v.reviewed_at I
 
 
 def _build_blockers(review_ids: Sequence[int]) -> Iterator[StartBlocker]:
-    for review in Review.objects.filter(pk__in=review_ids).order_by("due_at"):
+    for review in (
+        Review.objects.filter(pk__in=review_ids).select_related("change_request").order_by("due_at")
+    ):
         reason = Wait.OVERDUE_REVIEW(
-            "The review of the emergency change CR-{change_request} was due by {due}. This request continues "
+            "The review of the {kind} CR-{change_request} was due by {due}. This request continues "
             "once the review is completed.",
+            kind=review.subject_name,
             change_request=review.change_request_id,
             due=f"{review.due_at.astimezone(UTC):%Y-%m-%dT%H:%M:%SZ}",
         )

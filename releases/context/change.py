@@ -43,6 +43,7 @@ from releases.context.loaders.disputes import select_open_comments
 from releases.context.models import ModelFacts
 from releases.context.past import PastFacts
 from releases.context.people import PeopleFacts
+from releases.context.recovery import RecoveryFacts
 from releases.context.reports import ReportFacts
 from releases.context.target import TargetFacts
 from releases.history.earlier_clearance import find_cleared_request
@@ -87,6 +88,7 @@ class ChangeContext:
         self.exposure = ExposureFacts(self)
         self.gates = GateFacts(self)
         self.past = PastFacts(self)
+        self.recovery = RecoveryFacts(self)
         self.models = ModelFacts(self)
         self.target = TargetFacts(self)
         self.differences = DifferenceFacts(self)
@@ -257,7 +259,14 @@ class ChangeContext:
         is_sent = (
             self.changes_values and request.kind != ChangeKind.ROLLBACK and not request.imported
         )
-        is_from_ci = is_sent and request.requested_by.kind == UserKind.SERVICE
+        if not is_sent:
+            return ValuesHistory()
+        senders = [request.requested_by]
+        if (
+            request.kind == ChangeKind.EMERGENCY
+        ):  # it may have the values of the promotion it replaced
+            senders += self.people.get_accounts(request.caused_by).values()
+        is_from_ci = any(sender.kind == UserKind.SERVICE for sender in senders)
         return find_values_history(request) if is_from_ci else ValuesHistory()
 
     @fact

@@ -69,6 +69,7 @@ class DeployedChange:
     composed_after: int | None
     base_id: int | None
     base_name: str | None
+    is_report_only: bool
     deployed_at: datetime
     """When it ended or, if it is still running, started."""
     items: dict[int, DeployedItem] = field(default_factory=dict)
@@ -187,7 +188,7 @@ def _load(environment_id: int) -> QuerySet[Environment, Any]:
         "ran_scripts", "change_request__restores", "change_request__undoes", release,
         f"{release}__version", f"{release}__content_digest", f"{release}__composed_for",
         f"{release}__restores", f"{release}__base", f"{release}__base__version",
-        "started_at", "finished_at",
+        "change_request__report_only", "started_at", "finished_at",
     )  # fmt: skip
     items = _select_json(
         StateItem.objects.filter(environment=environment_id).order_by("pk"),

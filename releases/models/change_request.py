@@ -151,7 +151,7 @@ class ChangeRequest(Confirmable):
         db_default=models.Value([], ArrayField(models.BigIntegerField())),
         blank=True,
     )
-    """If Gatehouse opened it, the IDs of the accounts that caused this. They count as requesters."""
+    """The accounts that made Gatehouse open it, or whose settings it has. They count as requesters."""
     requested_at = models.DateTimeField(auto_now_add=True)
     state = models.CharField(
         max_length=20, choices=ChangeRequestState, default=ChangeRequestState.SUBMITTED
@@ -260,6 +260,8 @@ class ChangeRequest(Confirmable):
         "self", models.PROTECT, null=True, blank=True, related_name="+", db_index=False
     )
     """For a rollback, the latest change or attempt that it undoes. Null for a redeployment."""
+    is_immediate = models.BooleanField(default=False, db_default=False, editable=False)
+    """Whether it is a rollback that skips approval rules under `rollback.immediate`."""
     helm_values = models.ForeignKey(
         HelmValues, models.PROTECT, null=True, blank=True, related_name="+", db_index=False
     )
@@ -375,6 +377,10 @@ class ChangeRequest(Confirmable):
         if self.state in OPEN_STATES:
             return self.environment.report_only and not self.imported
         return self.report_only
+
+    @property
+    def is_reviewed_afterward(self) -> bool:
+        return self.kind == ChangeKind.EMERGENCY or self.is_immediate
 
     @property
     def goes_back(self) -> bool:

@@ -24,6 +24,8 @@ def summarize_for_review(document: Mapping[str, Any]) -> dict[str, Any]:
         or "no approval required"
         for kind in ChangeKind.values
     }
+    if immediate := policy.immediate_rollback:
+        required["immediate rollback"] = f"no approval required for {', '.join(immediate.roles)}"
     if policy.approvals and all(rule.when for rule in policy.approvals):
         covered = sorted(
             {

@@ -2,9 +2,11 @@
 
 import json
 from collections.abc import Mapping
+from copy import deepcopy
 from pathlib import Path
 from typing import Any, Final
 
+from catalog.roles import ON_CALL_ROLE
 from releases.policy_presets import get_policy_presets
 
 _FORMER_SCOPE: Final = {"kinds": ["image"]}
@@ -17,14 +19,11 @@ def get_preset_update(document: Mapping[str, Any]) -> dict[str, Any] | None:
     A policy does not record its preset. An unedited one gets the whole update. In any other, gates are
     recognized one by one, and all edits are kept.
     """
-    order = (
-        {"requires": document["requires"]} if "requires" in document else {}
-    )  # from the setup wizard
     for name, preset in get_policy_presets().items():
-        current = preset["document"] | order
-        if document != current and any(
-            document == row | order for row in list_former_documents(name)
-        ):
+        choices = _get_wizard_choices(document, preset["document"])
+        current = preset["document"] | choices
+        former = [row | choices for row in list_former_documents(name)]
+        if document != current and document in former:
             return dict(current)
     scopes = {
         (gate["name"], gate.get("evidence")): gate["applies_to"]
@@ -41,17 +40,41 @@ def get_preset_update(document: Mapping[str, Any]) -> dict[str, Any] | None:
     return {**document, "gates": gates} if gates != document["gates"] else None
 
 
-def list_former_documents(name: str) -> list[dict[str, Any]]:
-    """Return a preset's document as version 0.5.0 installed it, and as earlier releases did."""
-    file = Path(__file__).parent / "former" / f"{name}.json"
-    document = (
-        json.loads(file.read_bytes()) if file.exists() else get_policy_presets()[name]["document"]
+def _get_wizard_choices(document: Mapping[str, Any], preset: Mapping[str, Any]) -> dict[str, Any]:
+    """Return what the setup wizard changes in a preset: the promotion order and the model metrics."""
+    choices = {"requires": document["requires"]} if "requires" in document else {}
+    ours, theirs = (
+        [gate for gate in row["gates"] if "compare" not in gate] for row in (document, preset)
     )
-    return [document, get_former_document(document)]
+    if ours == theirs != preset["gates"]:
+        choices["gates"] = document["gates"]
+    return choices
+
+
+def list_former_documents(name: str) -> list[dict[str, Any]]:
+    """Return a preset's document as each earlier release installed it, newest first."""
+    documents = [_remove_incident_rules(get_policy_presets()[name]["document"])]
+    file = Path(__file__).parent / "former" / f"{name}.json"
+    if file.exists():
+        documents.append(json.loads(file.read_bytes()))
+    return [*documents, get_former_document(documents[-1])]
+
+
+def _remove_incident_rules(document: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a preset's document as version 0.6.0 installed it."""
+    former = deepcopy(dict(document))
+    if former.get("emergency") == {"skip_prerequisites": True}:
+        del former["emergency"]
+    rollback = former.get("rollback", {})
+    rollback.pop("immediate", None)
+    for rule in rollback.get("approvals", ()):
+        rule["roles"] = [role for role in rule["roles"] if role != ON_CALL_ROLE]
+    return former
 
 
 def get_former_document(document: Mapping[str, Any]) -> dict[str, Any]:
-    """Return a preset's document as earlier releases installed it."""
+    """Return a preset's document as version 0.4.0 and earlier installed it."""
+    document = _remove_incident_rules(document)
     gates = [
         gate | {"applies_to": _FORMER_SCOPE} if _was_widened(gate) else gate
         for gate in document["gates"]

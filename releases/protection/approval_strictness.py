@@ -42,6 +42,14 @@ class _Case(NamedTuple):
             for name, layer in policy.layers.items()
         )
 
+    def get_remaining_rules(self, policy: EffectivePolicy, immediate: Collection[str]) -> Rules:
+        """Return the rules for a rollback that is immediate under these layers."""
+        return combine_rules(
+            self._select(layer.for_change_kind(ChangeKind.ROLLBACK).approvals, is_standard=False)
+            for name, layer in policy.layers.items()
+            if name not in immediate
+        )
+
     def _select(self, rules: Rules, *, is_standard: bool) -> Rules:
         coverage = _get_coverage(rules)
         is_uncovered = coverage is not None and any(coverage <= other for other in self.uncovered)
@@ -112,6 +120,9 @@ def _pair_rules(
             for side in (new, old)
         )
         yield ours, theirs
+    immediate = [name for name, layer in new.layers.items() if layer.immediate_rollback]
+    for exempt in filter(None, _subsets(immediate)):
+        yield case.get_remaining_rules(new, exempt), case.get_remaining_rules(old, exempt)
     for exempt in _subsets([name for name, layer in new.layers.items() if layer.standard]):
         yield (
             case.get_rules(new, promotion, exempt),

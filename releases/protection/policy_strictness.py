@@ -19,7 +19,7 @@ from releases.models import ChangeKind
 from releases.policy.baselines.effective import EffectivePolicy
 from releases.policy.document import SemverBump, UnknownAuthorsAction
 from releases.policy.document.combine import combine_policies
-from releases.policy.document.document import PromotionRequirement
+from releases.policy.document.document import Policy, PromotionRequirement
 from releases.protection.approval_strictness import keeps_approvals
 from releases.rules.approvals.approval_free import has_approval_free_path
 
@@ -32,6 +32,8 @@ def is_at_least_as_strict(new: EffectivePolicy, old: EffectivePolicy) -> bool:
     """Return whether every change that ``old`` blocks is certain to be blocked by ``new``."""
     if new.own is None or old.own is None:  # without a policy of its own, everything is blocked
         return new.own is None
+    if not _keeps_recovery_rules(new, old):
+        return False
     merged = [combine_policies(list(policy.layers.values())) for policy in (new, old)]
     has_exemptions = any(has_approval_free_path(new, kind) for kind in ChangeKind)
     if has_exemptions and _reads_more_reports(merged[0].gates, merged[1].gates):
@@ -44,6 +46,29 @@ def is_at_least_as_strict(new: EffectivePolicy, old: EffectivePolicy) -> bool:
         and _compare(ours, layer.standard, _STANDARD_FIELDS)
     }
     return _compare(merged[0], merged[1], _POLICY_FIELDS) and keeps_approvals(new, old, narrowed)
+
+
+def _keeps_recovery_rules(new: EffectivePolicy, old: EffectivePolicy) -> bool:
+    """Each exemption affects only its own document, so the layers are compared one by one.
+
+    A new baseline exempts only from its own rules, unless it takes the place of another's.
+    """
+    only_adds_layers = all(new.layers.get(name) == layer for name, layer in old.layers.items())
+    return only_adds_layers or not any(
+        _exempts_more(layer, old.layers.get(name, Policy((), ())))
+        for name, layer in new.layers.items()
+    )
+
+
+def _exempts_more(new: Policy, old: Policy) -> bool:
+    if new.emergency.skip_prerequisites and not old.emergency.skip_prerequisites:
+        return True
+    ours, theirs = new.immediate_rollback, old.immediate_rollback
+    if ours is None:
+        return False
+    return theirs is None or not _compare(
+        ours, theirs, {"roles": _narrower, "within_hours": _smaller}
+    )
 
 
 def _compare(new: Any, old: Any, comparators: Mapping[str, StrictnessComparator]) -> bool:

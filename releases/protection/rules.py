@@ -43,14 +43,19 @@ def filter_by_code_review(environments: Sequence[Environment]) -> list[Environme
 def filter_by_approver_group(
     environments: Sequence[Environment], *, role: str = "", team: str = ""
 ) -> list[Environment]:
-    """Return the environments with an approval rule that names the role or the team."""
+    """Return the environments whose policy lets the role or the team approve, or roll back alone."""
     policies = get_effective_policies(environments)
     return [
         environment
         for environment in environments
-        if (policy := policies[environment.pk].policy)
-        and any(role in rule.roles or team in rule.teams for rule in policy.all_approval_rules)
+        if any(_names_group(row, role, team) for row in policies[environment.pk].layers.values())
     ]
+
+
+def _names_group(policy: Policy, role: str, team: str) -> bool:
+    if policy.immediate_rollback and role in policy.immediate_rollback.roles:
+        return True
+    return any(role in rule.roles or team in rule.teams for rule in policy.all_approval_rules)
 
 
 def needs_validator_review(model: InventoryModel, *, by: User) -> bool:

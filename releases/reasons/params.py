@@ -72,6 +72,7 @@ class _MessageValues(TypedDict, total=False):
     report: object
     request: object
     result: object
+    roles: object
     rules: object
     severities: object
     since: object

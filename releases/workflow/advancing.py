@@ -95,12 +95,17 @@ def advance_from_checking(
         )
         return
     rules = ", ".join(f"{rule.required} of {rule.name}" for rule in evaluation.quorum.rules)
+    cause = (
+        "it is an immediate rollback"
+        if change_request.is_immediate
+        else "the policy has no approval rules"
+    )
     _apply_transition(
         change_request,
         ChangeRequestTransition.ASK,
         ReleaseEvent.AWAITING_APPROVAL,
         by=by,
-        rules=rules or "no one (the policy has no approval rules)",
+        rules=rules or f"no one ({cause})",
         statement_digest=digest,
     )
     if evaluation.is_approved:
@@ -168,7 +173,7 @@ def _serialize_assignment(evaluation: ChangeRequestEvaluation) -> list[dict[str,
 
 
 def _serialize_second_person(evaluation: ChangeRequestEvaluation) -> dict[str, Any]:
-    """Return what the verifier needs to judge cross review and unknown authors, where they apply."""
+    """Return the facts about cross review, unknown authors and immediate rollbacks, where they apply."""
     review = evaluation.review
     authors = {person for group in review.authors.values() for person in group} - review.endorsers
     facts = {
@@ -177,5 +182,6 @@ def _serialize_second_person(evaluation: ChangeRequestEvaluation) -> dict[str, A
             row.pk for row in evaluation.approvals if row.person_id in review.endorsers
         ],
         "needs_two_people": review.needs_two_people,
+        "immediate": evaluation.requirement.is_immediate,
     }
     return {name: value for name, value in facts.items() if value}

@@ -35,6 +35,8 @@ def store_evaluation(
         change_request.statement = _get_or_create_statement(change_request, evaluation)
     change_request.policy_version = context.effective.version
     change_request.rules = serialize_rule_progress(evaluation)
+    is_enforced = not change_request.is_report_only
+    change_request.is_immediate = is_enforced and evaluation.requirement.is_immediate
     change_request.unknown_authors = (
         [] if context.restored else list(context.people.authors.unmatched)
     )

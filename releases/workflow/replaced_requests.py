@@ -4,9 +4,11 @@ from collections.abc import Iterator
 
 from django.db.models import Q, QuerySet
 
+from catalog.errors import NotPermitted
 from catalog.models import User
 from releases.audit_events import ReleaseEvent
 from releases.changes.locking import lock_change_request
+from releases.changes.withdrawal import require_may_withdraw
 from releases.contents.rebuilds import find_earlier_releases, get_release_origin
 from releases.history.superseding import has_own_settings
 from releases.models import (
@@ -34,6 +36,62 @@ def supersede_blocked_promotion(rollback: ChangeRequest, *, by: User) -> None:
     for request in _lock(blocked):
         rollback.ticket = rollback.ticket or request.ticket
         _supersede(request, "a rollback to its release", by=by)
+
+
+def supersede_open_promotion(emergency: ChangeRequest, *, by: User) -> list[int]:
+    """Let an unsaved emergency change take the place of its release's promotion. Return that number.
+
+    Objections follow the content, so they stay. Approvals and the start time do not carry over.
+
+    Raises:
+        NotPermitted: it is another person's request or part of a train, and ``by`` may not withdraw it.
+    """
+    if emergency.kind != ChangeKind.EMERGENCY:
+        return []
+    promotions = ChangeRequest.objects.open().filter(
+        release=emergency.release_id,
+        environment=emergency.environment_id,
+        kind=ChangeKind.PROMOTION,
+        imported__isnull=True,
+    )
+    promotion = next(_lock(promotions), None)
+    if promotion is None:
+        return []
+    if promotion.requested_by.is_person or hasattr(promotion, "train_member"):
+        _require_may_replace(promotion, by)
+    emergency.ticket = emergency.ticket or promotion.ticket
+    _inherit_settings(emergency, promotion)
+    _supersede(promotion, "an emergency change for its release", by=by)
+    return [promotion.pk]
+
+
+def _require_may_replace(promotion: ChangeRequest, user: User) -> None:
+    try:
+        require_may_withdraw(promotion, user)
+    except NotPermitted as error:
+        raise NotPermitted(
+            f"{promotion.label} already requests this release, and you do not have permission to withdraw "
+            "it. Ask its requester or a release manager to withdraw it, or to submit the emergency change.",
+            extra=error.extra,
+        ) from None
+
+
+def _inherit_settings(emergency: ChangeRequest, promotion: ChangeRequest) -> None:
+    """The Helm values and the commit are part of the fix. Whoever chose them stays responsible."""
+    takes_values = promotion.helm_values_id and not emergency.helm_values_id
+    takes_commit = promotion.commit and not emergency.commit
+    if takes_values:
+        emergency.helm_values, emergency.values_source = (
+            promotion.helm_values,
+            promotion.values_source,
+        )
+    if takes_commit:
+        emergency.commit = promotion.commit
+    if takes_values or takes_commit:
+        emergency.caused_by = sorted({promotion.requested_by_id, *promotion.caused_by})
+        emergency.confirmation_ids = sorted(
+            {*emergency.confirmation_ids, *promotion.confirmation_ids}
+        )
 
 
 def supersede_earlier_builds(change_request: ChangeRequest, *, by: User) -> None:

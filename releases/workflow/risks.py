@@ -4,6 +4,7 @@ from collections.abc import Sequence
 
 from django.db.models import Q
 
+from catalog.models import Tier
 from releases.changes.overtaking import find_overtaking_request
 from releases.changes.queue import enqueue_reevaluation
 from releases.contents.request_commits import find_requests_that_may_include, get_added_commits
@@ -52,6 +53,18 @@ def refresh_related_risks(change_request: ChangeRequest) -> None:
         environment=change_request.environment_id,
     ).exclude(pk=change_request.pk)
     for number in related.values_list("number", flat=True).distinct():
+        enqueue_reevaluation(number)
+
+
+def refresh_other_production_requests(change_request: ChangeRequest) -> None:
+    """Enqueue the evaluation of the requests that a rollback in this environment may put at risk."""
+    if change_request.environment.tier != Tier.PRODUCTION:
+        return
+    requests = ChangeRequest.objects.before_deployment().filter(
+        project=change_request.project_id, environment__tier=Tier.PRODUCTION
+    )
+    others = requests.exclude(environment=change_request.environment_id)
+    for number in others.values_list("number", flat=True):
         enqueue_reevaluation(number)
 
 

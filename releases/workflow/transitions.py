@@ -22,7 +22,7 @@ from releases.reasons import Effect
 from releases.reasons.stored import REASON_FIELDS, get_reasons, set_reasons
 from releases.records.writing import write_record
 from releases.states import FINAL_STATES, OPEN_STATES, ChangeRequestTransition
-from releases.workflow.risks import refresh_related_risks
+from releases.workflow.risks import refresh_other_production_requests, refresh_related_risks
 
 _CLEARED_FIELDS: Final = (*REASON_FIELDS, "waiting_for", "held_until", "check_again_at")
 
@@ -54,7 +54,7 @@ def apply_transition(
         write_record(change_request)
     change_request.state, change_request.state_since = after, timezone.now()
     if change_request.state in FINAL_STATES:
-        is_reviewed_later = change_request.kind == ChangeKind.EMERGENCY
+        is_reviewed_later = change_request.is_reviewed_afterward
         set_reasons(
             change_request, get_reasons(change_request, Effect.RISK) if is_reviewed_later else ()
         )
@@ -64,6 +64,8 @@ def apply_transition(
         change_request.check_again_at = None
     if change_request.state in ADVERSE_OUTCOME_STATES:
         refresh_related_risks(change_request)
+    if _may_undo_content(change_request, transition):
+        refresh_other_production_requests(change_request)
     if save and changed is None:
         change_request.save()
     elif save and changed is not None:
@@ -81,6 +83,12 @@ def apply_transition(
         after=str(change_request.state),
         **data,
     )
+
+
+def _may_undo_content(change_request: ChangeRequest, transition: ChangeRequestTransition) -> bool:
+    if change_request.kind == ChangeKind.ROLLBACK:
+        return transition == ChangeRequestTransition.APPROVE or change_request.is_final
+    return transition in {ChangeRequestTransition.FAIL, ChangeRequestTransition.GIVE_UP}
 
 
 def mark_deploying(change_request: ChangeRequest, *, by: User) -> None:

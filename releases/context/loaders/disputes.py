@@ -2,12 +2,14 @@
 
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from django.db.models import Exists, QuerySet
+from django.contrib.postgres.expressions import ArraySubquery
+from django.db.models import Exists, Q, QuerySet
 
-from catalog.models import Environment
+from catalog.models import Environment, Tier
 from common.db.compiled_query import compiled_values
 from releases.context.loaders.objections import find_disputable_commits, select_objections
 from releases.context.loaders.refusals import select_refused_requests
+from releases.history.rollbacks_elsewhere import select_disputed_requests
 from releases.models import Comment, CommentKind
 
 if TYPE_CHECKING:
@@ -18,11 +20,22 @@ class Disputes(NamedTuple):
     has_open_comments: bool
     has_objections: bool
     has_refused_requests: bool
+    other_environment_ids: list[int]
+    """The other production environments in which the content may have been rolled back."""
 
 
 def load_disputes(context: "ChangeContext") -> Disputes:
     commits = sorted(find_disputable_commits(context))
-    [row] = _load(context.environment.pk, context.change_request.pk, commits)
+    is_production = context.environment.tier == Tier.PRODUCTION
+    incoming = [row.to for row in context.steps if is_production and row.changes_content_or_commit]
+    [row] = _load(
+        environment_id=context.environment.pk,
+        project_id=context.project.pk,
+        number=context.change_request.pk,
+        commits=commits,
+        digests=[version.digest for version in incoming],
+        built=[version.commit for version in incoming if version.commit],
+    )
     return Disputes(*row)
 
 
@@ -32,7 +45,19 @@ def select_open_comments(number: int) -> QuerySet[Comment]:
 
 
 @compiled_values
-def _load(environment_id: int, number: int, commits: list[str]) -> QuerySet[Any, Any]:
+def _load(
+    *,
+    environment_id: int,
+    project_id: int,
+    number: int,
+    commits: list[str],
+    digests: list[str],
+    built: list[str],
+) -> QuerySet[Any, Any]:
+    elsewhere = select_disputed_requests(project_id, environment_id).filter(
+        Q(release__artifact_versions__digest__in=digests)
+        | Q(release__artifact_versions__commit__in=built)
+    )
     return (
         Environment.objects.filter(pk=environment_id)
         .order_by()
@@ -40,5 +65,6 @@ def _load(environment_id: int, number: int, commits: list[str]) -> QuerySet[Any,
             Exists(select_open_comments(number)),
             Exists(select_objections(environment_id, commits)),
             Exists(select_refused_requests(environment_id, commits)),
+            ArraySubquery(elsewhere.order_by().values("environment")),
         )
     )

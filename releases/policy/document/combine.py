@@ -22,6 +22,11 @@ def is_baseline_name(name: str) -> bool:
     return BASELINE_NAME_SEPARATOR in name
 
 
+def get_layer_name(gate: str) -> str:
+    """Return the baseline that a gate comes from, or an empty string for the environment's own policy."""
+    return gate.rpartition(BASELINE_NAME_SEPARATOR)[0]
+
+
 def prefix_with_baseline_name(name: str, policy: Policy) -> Policy:
     """Return the policy with its gates and rules named `<name>/<gate or rule>`."""
     prefix = f"{name}{BASELINE_NAME_SEPARATOR}"
@@ -64,7 +69,7 @@ def prefix_with_baseline_name(name: str, policy: Policy) -> Policy:
 def combine_policies(policies: Sequence[Policy]) -> Policy:
     """Return one policy with the gates and rules of all, and the shortest of each time limit.
 
-    The result has no `standard` section: a standard change is exempt from one policy's rules only.
+    The result has no `standard`, `immediate` or `skip_prerequisites`: each exempts from one policy only.
     """
     return Policy(
         gates=tuple(gate for policy in policies for gate in policy.gates),

@@ -59,7 +59,7 @@ _FIELD_ORDER: Final = (
     "separation_of_duties", "reauthentication",
     "approval_ttl_hours", "request_ttl_hours", "review_within_hours",
     "missed_start_hours", "newer_supersedes", "risk_tiers", "touches", "max_artifacts", "largest_jump",
-    "checked_by",
+    "checked_by", "immediate", "skip_prerequisites",
     "name", "title", "applies_to", "kinds", "artifacts", "model_risk_tiers",
     "evidence", "per_release", "require_ci",
     "excused_by", "expression", "code_review", "bots", "login", "paths", "compare",
@@ -68,7 +68,7 @@ _FIELD_ORDER: Final = (
     "threshold", "min_absolute_change", "min_relative_change", "checks", "dataset_strength", "preset",
     "min_ratio", "max_difference", "min_n", "attributes", "small_slices",
     "licenses", "allow", "deny", "unknown", "except", "on_fail", "on_inconclusive",
-    "satisfied_by", "max_age_hours", "required", "roles", "teams", "users", "when",
+    "satisfied_by", "max_age_hours", "required", "roles", "teams", "users", "when", "within_hours",
     "verified_in", "soak_hours", "unknown_authors", "second_approver", "authors",
 )  # fmt: skip
 
@@ -214,6 +214,12 @@ def describe_rollback_rules(policy: Policy) -> list[str]:
     rules = policy.rollback or ()
     lines = [f"{rule.title or rule.name}: {describe_approvers(rule)}" for rule in rules]
     lines = lines or ["No approval is required."]
+    if immediate := policy.immediate_rollback:
+        lines.append(
+            f"A person with the role {' or '.join(immediate.roles)} can restore a good state that ran in "
+            f"the last {_format_hours(immediate.within_hours)} without approval. Another person reviews "
+            "it afterward."
+        )
     if policy.rolls_back_automatically:
         lines.append("Gatehouse submits a rollback automatically when a change fails verification.")
     return lines
@@ -227,6 +233,8 @@ def describe_emergency_rules(policy: Policy) -> list[str]:
             f"{rule.title or rule.name}: {describe_approvers(rule)}" for rule in emergency.approvals
         ]
         sentences = sentences or ["No approval is required."]
+    if emergency.skip_prerequisites:
+        sentences.append("It can skip earlier environments if an approver accepts that risk.")
     if emergency.needs_incident:
         sentences.append("An incident must be specified.")
     return [
@@ -260,7 +268,7 @@ def describe_policy_sections(policy: Policy) -> list[PolicySection]:
     if policy.rollback is not None:
         lines = tuple(describe_rollback_rules(policy))
         sections.append(PolicySection("Rollbacks", "rollback", "Rollbacks", lines))
-    if policy.emergency.needs_incident:
+    if policy.emergency.needs_incident or policy.emergency.skip_prerequisites:
         lines = tuple(describe_emergency_rules(policy))
         sections.append(PolicySection("Emergencies", "emergency", "Emergency changes", lines))
     if policy.description:

@@ -36,6 +36,9 @@ POLICY_SCHEMA_ID: Final = "gatehouse.policy/v1"
 DEFAULT_MIN_GROUP_SIZE: Final = 30
 """The default minimum number of cases per group in a fairness gate."""
 
+DEFAULT_RECOVERY_HOURS: Final = 72
+"""For this long after it was replaced, a good state can be restored with fewer checks."""
+
 IMPLIED_EVIDENCE_KINDS: Final = {"fairness": "fairness", "licenses": "sbom"}
 """Gate types with a fixed evidence kind."""
 
@@ -120,12 +123,22 @@ class EmergencyRules:
         approvals: separate approval rules; None to use the regular ones.
         review_within_hours: the deadline for the post-implementation review.
         needs_incident: whether an incident is required. False for policies without an emergency
-            section.
+            section, or with only `skip_prerequisites` in it.
+        skip_prerequisites: whether the `requires` section of the same document only warns.
     """
 
     approvals: tuple[ApprovalRule, ...] | None = None
     review_within_hours: int = 72
     needs_incident: bool = False
+    skip_prerequisites: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class ImmediateRollbackRules:
+    """Who may roll back without the document's approval rules, and how far."""
+
+    roles: tuple[str, ...]
+    within_hours: int = DEFAULT_RECOVERY_HOURS
 
 
 @dataclass(frozen=True, slots=True)
@@ -148,6 +161,7 @@ class Policy:
     emergency: EmergencyRules = EmergencyRules()
     rollback: tuple[ApprovalRule, ...] | None = None
     """Separate approval rules for rollbacks; None to use the regular ones."""
+    immediate_rollback: ImmediateRollbackRules | None = None
     rolls_back_automatically: bool = False
     """Whether Gatehouse submits a rollback automatically when a change fails verification."""
     standard: StandardChangeRules | None = None
@@ -263,6 +277,7 @@ class Policy:
                 if "rollback" in document
                 else None
             ),
+            immediate_rollback=_parse_immediate(document.get("rollback", {}).get("immediate")),
             rolls_back_automatically=document.get("rollback", {}).get(
                 "after_failed_verification", False
             ),
@@ -402,8 +417,16 @@ def _parse_emergency(emergency: Mapping[str, Any]) -> EmergencyRules:
         if own_rules is None
         else tuple(_parse_approval_rule(rule) for rule in own_rules),
         review_within_hours=emergency.get("review_within_hours", 72),
-        needs_incident=True,
+        needs_incident=emergency.keys() != {"skip_prerequisites"},
+        skip_prerequisites=emergency.get("skip_prerequisites", False),
     )
+
+
+def _parse_immediate(section: Mapping[str, Any] | None) -> ImmediateRollbackRules | None:
+    if section is None:
+        return None
+    hours = section.get("within_hours", DEFAULT_RECOVERY_HOURS)
+    return ImmediateRollbackRules(tuple(section["roles"]), hours)
 
 
 def _parse_requires(requires: Mapping[str, Any]) -> PromotionRequirement:

@@ -103,6 +103,9 @@ def _problems_by_kind(policy: Policy, known_roles: Collection[str]) -> Iterator[
     ):
         yield from _check_duplicate_names(f"{kind}.approvals", [rule.name for rule in rules])
         yield from _rule_problems(f"$.{kind}.approvals", rules, policy, known_roles)
+    if immediate := policy.immediate_rollback:
+        rule = ApprovalRule("immediate", 1, roles=immediate.roles)
+        yield from _check_roles("$.rollback.immediate", rule, known_roles)
 
 
 def _rule_problems(

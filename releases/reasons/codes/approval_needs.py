@@ -33,6 +33,11 @@ class ApprovalNeed(ReasonCode):
         "No approval rule covers a part of the change, so all rules apply.",
         *_REVIEW,
     )
+    NOT_IMMEDIATE = (
+        "not_immediate",
+        "The rollback does not meet the conditions for an immediate rollback.",
+        *_REVIEW,
+    )
     NOT_A_PROMOTION = "not_a_promotion", "Only promotions can be standard changes.", *_REVIEW
     RISK_TIER = "risk_tier", "Standard changes do not cover the project's risk tier.", *_REVIEW
     TOO_MANY_ARTIFACTS = (

@@ -45,6 +45,24 @@ class Risk(ReasonCode):
         Actor.PROJECT_MANAGER,
         "Set the repository's release branches.",
     )
+    UNMET_GATE = (
+        "unmet_gate",
+        "A rollback to a recent good state fails a gate, because of an expired waiver or a vulnerability.",
+        Actor.APPROVER,
+        "Weigh what the gate found against the incident.",
+    )
+    SKIPPED_PREREQUISITE = (
+        "skipped_prerequisite",
+        "An emergency change has not met the requirements for an earlier environment.",
+        Actor.APPROVER,
+        "Check that the fix cannot wait for the earlier environment.",
+    )
+    ROLLED_BACK_ELSEWHERE = (
+        "rolled_back_elsewhere",
+        "The content was rolled back in another production environment of the project.",
+        Actor.APPROVER,
+        "Check that the cause of that rollback does not apply here.",
+    )
     WAIVED_GATE = (
         "waived_gate",
         "A gate is waived.",

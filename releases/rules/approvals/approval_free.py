@@ -3,7 +3,7 @@
 A change with any reason against them follows the ordinary approval rules instead.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 
 from catalog.models import ArtifactVersion
 from releases.contents.claims import get_new_versions
@@ -18,11 +18,17 @@ from releases.rules.gates.gate_finding import GateFinding
 from releases.states import ChangeRequestState, GateVerdict
 
 
-def find_content_reasons(context: ChangeContext, gates: Sequence[GateFinding]) -> Iterator[Reason]:
-    """Yield why the content does not qualify for an approval-free path, even without a new risk."""
+def find_content_reasons(
+    context: ChangeContext, gates: Sequence[GateFinding], *, accepted_kinds: Collection[str] = ()
+) -> Iterator[Reason]:
+    """Yield why the content does not qualify for an approval-free path, even without a new risk.
+
+    Args:
+        accepted_kinds: the kinds of report whose failure the requester may accept.
+    """
     request, is_protected = context.change_request, context.environment.protected
     if is_protected:
-        yield from _find_unread_failures(context, gates)
+        yield from _find_unread_failures(context, gates, accepted_kinds)
         yield from _find_unseen_claims(context, () if context.restored else gates)
     if context.restored is None and not request.is_report_only:
         numbers = {row.number for row in find_repeated_report_only(context.steps)}
@@ -56,7 +62,9 @@ def has_approval_free_path(effective: EffectivePolicy, kind: str) -> bool:
     return bool(policy and policy.approvals and not policy.for_change_kind(kind).approvals)
 
 
-def _find_unread_failures(context: ChangeContext, gates: Sequence[GateFinding]) -> Iterator[Reason]:
+def _find_unread_failures(
+    context: ChangeContext, gates: Sequence[GateFinding], accepted_kinds: Collection[str]
+) -> Iterator[Reason]:
     """A rollback keeps its path if the report had failed already when its content was deployed."""
     since = context.restored.deployed_at if context.restored else None
     # One person can add a gate, so a gate that tolerates failed tests must not restore the path.
@@ -68,6 +76,7 @@ def _find_unread_failures(context: ChangeContext, gates: Sequence[GateFinding]) 
             unless=strict if failure.report.kind == "junit" else set(GateVerdict)
         )
         and failure.replacement != Replacement.INCOMPLETE  # a risk, but not part of the statement
+        and failure.report.kind not in accepted_kinds
         and (since is None or failure.report.added_at > since)
     }
     return (ApprovalNeed.UNRESOLVED_FAILURE("{report}.", report=title) for title in sorted(titles))

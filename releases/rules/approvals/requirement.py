@@ -17,6 +17,7 @@ from releases.rules.approvals.approval_free import (
     find_content_reasons,
     has_approval_free_path,
 )
+from releases.rules.approvals.immediate_rollback import check_immediate_rollback
 from releases.rules.approvals.selection import select_approval_rules
 from releases.rules.approvals.self_service import find_self_service
 from releases.rules.gates.stage import GateCheck
@@ -45,6 +46,10 @@ class ApprovalRequirement(NamedTuple):
     """Whether this is a standard change; None if the policy defines none."""
     objections: Sequence[Reason] = ()
     """Why the change has no approval-free path, whatever the policy allows."""
+    is_immediate: bool = False
+    """Whether it is a rollback that skips approval rules, and is reviewed afterward."""
+    why_not_immediate: Sequence[Reason] = ()
+    """Unlike ``objections``, these do not keep the authors of the restored content from approving."""
 
     @property
     def reasons(self) -> list[Reason]:
@@ -55,7 +60,8 @@ class ApprovalRequirement(NamedTuple):
         standard = self.standard.reasons if self.standard else ()
         reasons += [reason for reason in standard if reason.code != ApprovalNeed.RULE_CONDITION]
         codes = {reason.code for reason in reasons}
-        return [*reasons, *(reason for reason in self.objections if reason.code not in codes)]
+        others = dict.fromkeys([*self.objections, *self.why_not_immediate])
+        return [*reasons, *(reason for reason in others if reason.code not in codes)]
 
 
 def determine_requirement(context: ChangeContext, gates: GateCheck) -> ApprovalRequirement:
@@ -64,10 +70,20 @@ def determine_requirement(context: ChangeContext, gates: GateCheck) -> ApprovalR
     self_service = find_self_service(context, gates)
     lifters = [pk for act in self_service if act.is_serious for pk in act.user_ids]
     risks = ChangeRisks(context, gates.findings, self_service)
-    policy, standard, objections = _select_rules(context, context.policy, gates, risks, lifters)
+    objections = list(_find_objections(context, gates, lifters))
+    immediate = check_immediate_rollback(context, gates, risks, objections)
+    policy, standard, objections = _select_rules(context, context.policy, gates, risks, objections)
+    ordinary_rules = policy.approvals
+    if immediate.layers:
+        policy, _ = select_approval_rules(
+            context, context.policy, gates.findings, (), immediate.layers
+        )
     is_lifted_alone = lifters and context.environment.protected
     needs_anyone = gates.needs_two_people or context.restored_unapproved or is_lifted_alone
-    if (needs_anyone or _needs_approver_to_return(context)) and not policy.approvals:
+    has_unmet_gate = gates.unmet and not immediate.layers
+    if (
+        needs_anyone or has_unmet_gate or _needs_approver_to_return(context)
+    ) and not policy.approvals:
         policy = replace(policy, approvals=(_INDEPENDENT_REVIEW,))
     involvement = gates.involvement.including(lifters, _LIFTED_BLOCK)
     if policy.approvals and context.change_request.is_before_deployment and risks.introduced:
@@ -75,7 +91,9 @@ def determine_requirement(context: ChangeContext, gates: GateCheck) -> ApprovalR
     if gates.needs_two_people and _has_one_candidate(context, policy, involvement):
         second = replace(_INDEPENDENT_REVIEW, name="second person")
         policy = replace(policy, approvals=(*policy.approvals, second))
-    return ApprovalRequirement(policy, involvement, risks, standard, objections)
+    skips_rules = policy.approvals != ordinary_rules or not policy.approvals
+    is_immediate = bool(immediate.layers) and skips_rules
+    return ApprovalRequirement(policy, involvement, risks, standard, objections, is_immediate, immediate.objections)
 
 
 def _select_rules(
@@ -83,7 +101,7 @@ def _select_rules(
     policy: Policy,
     gates: GateCheck,
     risks: ChangeRisks,
-    lifters: Sequence[int],
+    objections: Sequence[Reason],
 ) -> tuple[Policy, StandardChangeResult | None, list[Reason]]:
     """Return the rules that apply, the classification, and why the change has no approval-free path."""
 
@@ -92,7 +110,6 @@ def _select_rules(
         return *select_approval_rules(context, policy, gates.findings, objections), objections
 
     request = context.change_request
-    objections = list(_find_objections(context, gates, lifters))
     if not has_approval_free_path(context.effective, request.kind):
         return select(*objections)
     if not request.is_before_deployment and _has_stored_rules(request, select(*objections)[0]):

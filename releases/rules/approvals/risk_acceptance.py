@@ -9,7 +9,7 @@ from common.text_lists import join_first
 from releases.approvals.accepted_risks import RiskAcceptance, get_acceptances
 from releases.context.change import ChangeContext
 from releases.models import Approval, ChangeKind
-from releases.reasons import CODES, ApprovalNeed, Reason
+from releases.reasons import CODES, ApprovalNeed, Reason, Risk
 from releases.reasons.findings import Coverage, RiskReviewer, get_ids
 from releases.reasons.reason import list_finding_ids, list_findings
 from releases.rules.approvals.counting import ApprovalCount
@@ -43,6 +43,9 @@ def find_unaccepted_risks(
     required = get_ids(list_findings(risks.introduced))
     if context.kind != ChangeKind.PROMOTION:  # recovery does not wait for what arrives later
         required &= {pk for rows in acceptances.values() for row in rows for pk in row["missed"]}
+        # A bad release must not spread, whatever the kind of its request.
+        spreading = (risk for risk in risks.introduced if risk.code == Risk.ROLLED_BACK_ELSEWHERE)
+        required |= get_ids(list_findings(spreading))
     unaccepted, reviews = set[str](), []
     for people, ids in _group_by_acceptors(required, acceptances).items():
         if not (review := count.review.for_one_approval(people)).quorum.met:

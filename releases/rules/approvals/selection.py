@@ -1,6 +1,6 @@
 """Select a change's approval rules from the environment's policy and from each baseline."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 
 from releases.context.change import ChangeContext
@@ -18,10 +18,14 @@ def select_approval_rules(
     policy: Policy,
     gates: Sequence[GateFinding],
     objections: Sequence[Reason],
+    exempt: Collection[str] = (),
 ) -> tuple[Policy, StandardChangeResult | None]:
     """Return the policy with the rules that apply, and the change's classification.
 
     Conditions and `standard` sections affect only the rules of their own document.
+
+    Args:
+        exempt: the layers whose rules an immediate rollback skips.
     """
     layers = context.effective.layers
     results: dict[str, StandardChangeResult] = {}
@@ -36,7 +40,7 @@ def select_approval_rules(
         selected[name] = apply_conditions(
             context, gates, layer.for_change_kind(context.kind).approvals, is_standard=is_standard
         )
-    rules = combine_rules(selected.values())
+    rules = combine_rules(rows for name, rows in selected.items() if name not in exempt)
     if objections and not rules:
         rules = combine_rules(
             apply_conditions(context, gates, row.approvals) for row in layers.values()

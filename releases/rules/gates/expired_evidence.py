@@ -1,7 +1,7 @@
 """On a rollback, evidence that has merely expired warns instead of blocking.
 
 Old releases have old reports, and nobody should have to rerun a scan during an outage. Missing or failing
-evidence still blocks, and expired exceptions (waivers, VEX statements) stay expired.
+evidence still blocks; see ``recent_state`` for expired waivers.
 """
 
 from releases.gates import GateOutcome

@@ -48,6 +48,8 @@ class GateFinding(NamedTuple):
     reads_validation: bool = False
     unless_waived: GateOutcome | None = None
     """The warning that replaces a failure. A waiver comes first, because approvals may rest on it."""
+    unmet: Violations | None = None
+    """What would block, but is only a serious risk for this rollback or emergency change."""
     replaced_failures: Sequence[ReplacedFailure] = ()
     is_pending: bool = False
     """Whether a worker is about to read its input. The request stays in checking until then."""

@@ -1,11 +1,12 @@
 """Evaluate a policy's gates on every item of a release. Code reviews have their own module."""
 
+from collections.abc import Mapping
 from dataclasses import replace
 from datetime import datetime
 from functools import partial
 
 from releases.context.change import ChangeContext
-from releases.context.gate_inputs import SCAN_KIND, GateInputs, has_input_history
+from releases.context.gate_inputs import SCAN_KIND, GateInputs, Vulnerabilities, has_input_history
 from releases.models import ChangeKind
 from releases.rules.gates.expired_evidence import downgrade_expiry_to_warning
 from releases.rules.gates.gate_finding import GateFinding
@@ -54,16 +55,28 @@ def _relax_for_rollback(
     context: ChangeContext, inputs: GateInputs, findings: list[GateFinding]
 ) -> list[GateFinding]:
     """Expired evidence and vulnerabilities that already run only warn."""
-    comparisons = context.models.evaluator_ignoring_expiry
-    uploaders = context.people.get_uploaders(comparisons.reports if comparisons else ())
-    inputs = replace(
-        inputs,
-        comparisons=comparisons,
-        uploaders={**inputs.uploaders, **uploaders},
-        ignores_expiry=True,
-    )
+    inputs = _ignore_expiry(context, inputs)
     findings = list(map(downgrade_expiry_to_warning, findings, _evaluate_all(context, inputs)))
     if not context.restored or SCAN_KIND not in context.gates.evidence_kinds:
         return findings
     inputs = replace(inputs, ignored_vulnerabilities=find_running_vulnerabilities(context))
     return list(map(downgrade_running_to_warning, findings, _evaluate_all(context, inputs)))
+
+
+def evaluate_ignoring(
+    context: ChangeContext, vulnerabilities: Mapping[int, Vulnerabilities]
+) -> list[GateFinding]:
+    """Evaluate the gates as if no report had expired, and the artifacts lacked these vulnerabilities."""
+    inputs = _ignore_expiry(context, context.gates.inputs)
+    return _evaluate_all(context, replace(inputs, ignored_vulnerabilities=vulnerabilities))
+
+
+def _ignore_expiry(context: ChangeContext, inputs: GateInputs) -> GateInputs:
+    comparisons = context.models.evaluator_ignoring_expiry
+    uploaders = context.people.get_uploaders(comparisons.reports if comparisons else ())
+    return replace(
+        inputs,
+        comparisons=comparisons,
+        uploaders={**inputs.uploaders, **uploaders},
+        ignores_expiry=True,
+    )

@@ -12,7 +12,7 @@ from releases.context.change import ChangeContext
 from releases.context.loaders.prior_runs import PriorRun, TimeSpan
 from releases.gates import GateOutcome
 from releases.gates.violations import Violations
-from releases.models import ChangeRequest, Release
+from releases.models import ChangeKind, ChangeRequest, Release
 from releases.policy.document import Policy
 from releases.reasons import Blocker
 from releases.rules.gates.gate_finding import GateFinding
@@ -78,10 +78,11 @@ def inherit_prior_verification(
     if restored is None or restored.statement is None or context.release.restores_id:
         return list(findings)
     prerequisites = policy.promotion_gate_names
+    cleared = {GateVerdict.PASS, GateVerdict.WAIVED}
+    if restored.kind == ChangeKind.EMERGENCY:
+        cleared.add(GateVerdict.WARN)  # an approver let it skip them
     inherited = prerequisites & {
-        gate["gate"]
-        for gate in restored.statement.document["gates"]
-        if gate["outcome"] in {GateVerdict.PASS, GateVerdict.WAIVED}
+        gate["gate"] for gate in restored.statement.document["gates"] if gate["outcome"] in cleared
     }
     message = f"This rollback returns to the content of {restored.label}, which was deployed here."
     return [

@@ -4,10 +4,10 @@ Blocking would not remove them. A manual scan is a claim, so only scans from CI 
 """
 
 from collections import defaultdict
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 
 from releases.context.change import ChangeContext
-from releases.context.gate_inputs import Vulnerabilities
+from releases.context.gate_inputs import SCAN_KIND, Vulnerabilities
 from releases.gates import GateOutcome, GateReport
 from releases.gates.vex import remove_findings
 from releases.rules.gates.gate_finding import GateFinding
@@ -27,6 +27,17 @@ def find_running_vulnerabilities(context: ChangeContext) -> Mapping[int, Vulnera
             findings = map(as_mapping, as_list(scan.facts.get("findings")))
             found[artifacts[scan.artifact_version_id or 0]].update(map(_identify, findings))
     return found
+
+
+def find_requested_vulnerabilities(
+    context: ChangeContext, gates: Sequence[GateFinding]
+) -> Mapping[int, Vulnerabilities]:
+    """Return artifact ID → every vulnerability of a package in the scans that these gates read."""
+    found = set[tuple[str, str]]()
+    for scan in {row for gate in gates for row in gate.reports.rows if row.kind == SCAN_KIND}:
+        findings = map(as_mapping, as_list(scan.facts.get("findings")))
+        found.update(_identify(row) for row in findings if row.get("package"))
+    return {version.artifact_id: found for version in context.versions}
 
 
 def ignore_vulnerabilities(report: GateReport, running: Vulnerabilities) -> GateReport:

@@ -13,7 +13,9 @@ from releases.rules.gates.prior_verification import (
     check_prior_verification,
     inherit_prior_verification,
 )
+from releases.rules.gates.recent_state import exempt_recent_state
 from releases.rules.gates.report_only_content import exempt_report_only_content
+from releases.rules.gates.skipped_prerequisites import skip_prerequisites
 from releases.rules.gates.waivers import apply_waivers
 
 
@@ -25,6 +27,11 @@ class GateCheck(NamedTuple):
     """With the uploaders of manual evidence and the authors of unreviewed pull requests."""
     code_review: dict[str, Any] | None = None
     needs_two_people: bool = False
+
+    @property
+    def unmet(self) -> list[GateFinding]:
+        """The gates that would block, if this were not recovery from an incident."""
+        return [row for row in self.findings if row.unmet is not None]
 
 
 def check_gates(context: ChangeContext) -> GateCheck:
@@ -47,4 +54,6 @@ def check_gates(context: ChangeContext) -> GateCheck:
     findings, needs_two_people = resolve_unknown_authors(context, policy, findings)
     findings = exempt_report_only_content(context, findings)
     findings = inherit_prior_verification(context, policy, findings)
+    findings = exempt_recent_state(context, findings, involvement)
+    findings = skip_prerequisites(context, findings)
     return GateCheck(tuple(findings), involvement, code_review, needs_two_people)

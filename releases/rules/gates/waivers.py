@@ -83,6 +83,15 @@ def build_waiver_scope(findings: Iterable[GateFinding]) -> dict[str, Violations]
     return {_subject(finding): finding.violations for finding in findings}
 
 
+def covers_finding(context: ChangeContext, waiver: Waiver, finding: GateFinding) -> bool:
+    """Return whether the waiver's author saw all of it, whether or not the waiver still applies."""
+    accepted = _get_accepted_violations(waiver, finding, partial(evaluate_gates_in_past, context))
+    accepted = accepted or (waiver.scope or {}).get(
+        "release", {}
+    )  # of a composed rollback's source
+    return not find_unwaived_violations(finding.violations, accepted)
+
+
 def _subject(finding: GateFinding) -> str:
     return str(finding.item.artifact_version_id) if finding.item else "release"
 

@@ -17,8 +17,10 @@ ACCEPTED_BY_REQUESTER: Final[Mapping[str, frozenset[str]]] = {
     # It overrules a decision, or rests on the word of someone involved.
     Risk.REFUSED_COMMIT: _NEVER,
     Risk.REGROUPED_RELEASE: _NEVER,
+    Risk.ROLLED_BACK_ELSEWHERE: _NEVER,
     Risk.ROLLED_BACK_STATE: _NEVER,
     Risk.SELF_SERVICE: _NEVER,
+    Risk.SKIPPED_PREREQUISITE: _NEVER,
     Risk.UNDOES_LATER_CHANGE: _NEVER,
     # The policy lets an emergency change alter anything.
     Risk.SIDE_EFFECT: _EMERGENCY,
@@ -42,6 +44,7 @@ ACCEPTED_BY_REQUESTER: Final[Mapping[str, frozenset[str]]] = {
     Risk.REPLACED_METRIC: _ROLLBACK,
     Risk.REPLACED_SBOM: _ROLLBACK,
     Risk.RETIRED_ARTIFACT: _ROLLBACK,
+    Risk.UNMET_GATE: _ROLLBACK,  # only in an immediate rollback; any other has an approver
     Risk.UNREPEATED_CHECK: _ROLLBACK,
     Risk.VULNERABILITY: _ROLLBACK,
 }

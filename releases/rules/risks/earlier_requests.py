@@ -56,6 +56,21 @@ def find_in_earlier_requests(context: ChangeContext) -> Iterator[Reason]:
         )
 
 
+def find_rollbacks_elsewhere(context: ChangeContext) -> Iterator[Reason]:
+    for row in context.past.rollbacks_elsewhere:
+        risk = Risk.ROLLED_BACK_ELSEWHERE(
+            "{subject} {state} in {environment} (CR-{change_request}).",
+            subject=row.subject,
+            state=row.status,
+            environment=row.environment,
+            change_request=row.number,
+        )
+        label = f"the rollback in {row.environment}"
+        yield _link(risk).serious(
+            [RiskFinding.of(risk.code, row.undone, label=label, since=row.at)]
+        )
+
+
 def _quote_rejection(rejection: Approval, subject: str) -> Reason:
     risk = Risk.EARLIER_REJECTION(
         "{users} rejected {subject} in CR-{change_request}: “{quote}”",

@@ -11,7 +11,7 @@ from common.text_lists import join_first
 from releases.context.change import ChangeContext
 from releases.gates.comparison import format_decimal
 from releases.gates.limits import reads_any
-from releases.models import Evidence
+from releases.models import ChangeKind, Evidence
 from releases.reasons import Reason, Risk
 from releases.reasons.findings import RiskFinding
 from releases.reasons.reason import list_findings
@@ -150,6 +150,23 @@ def find_waived_gates(context: ChangeContext, gates: Sequence[GateFinding]) -> I
             ).serious(findings=())
 
 
+def find_unmet_gates(context: ChangeContext, gates: Sequence[GateFinding]) -> Iterator[Reason]:
+    """Yield what would block a promotion, but not this rollback or emergency change."""
+    for gate in gates:
+        if gate.unmet is None:
+            continue
+        if context.kind == ChangeKind.EMERGENCY:
+            code, template = Risk.SKIPPED_PREREQUISITE, "It skips an earlier environment. {detail}"
+        else:
+            code, template = Risk.UNMET_GATE, "The gate {gate} is not met. {detail}"
+        risk = code(template, gate=gate.gate, detail=gate.outcome.description)
+        digest = gate.item.artifact_version.digest if gate.item else ""
+        yield risk.with_link("#gates-title", "View gates").serious(
+            RiskFinding.of(code, gate.gate, digest, name, label=f"the gate {gate.gate}")
+            for name in sorted(gate.unmet) or [""]
+        )
+
+
 def find_gate_warnings(context: ChangeContext, gates: Sequence[GateFinding]) -> Iterator[Reason]:
     """Yield the first warning of each gate. Unknown authors that the policy allows are ordinary."""
     warnings = defaultdict(list)
@@ -159,7 +176,8 @@ def find_gate_warnings(context: ChangeContext, gates: Sequence[GateFinding]) -> 
         if not (step.changes_content_or_commit or context.changes_values)
     ]
     for finding in gates:
-        if finding.outcome.outcome == GateVerdict.WARN and finding.gate != KNOWN_AUTHORS_GATE:
+        is_warning = finding.outcome.outcome == GateVerdict.WARN and finding.unmet is None
+        if is_warning and finding.gate != KNOWN_AUTHORS_GATE:
             warnings[finding.gate].append(finding)
     for name, (first, *others) in warnings.items():
         template = "The gate {gate} has a warning. {detail}"

@@ -23,13 +23,14 @@ from releases.rules.risks.advisories import (
 )
 from releases.rules.risks.authors import find_claimed_history, find_claimed_versions, find_only_bots
 from releases.rules.risks.discussion import find_open_comments, find_unmet_conditions
-from releases.rules.risks.earlier_requests import find_in_earlier_requests
+from releases.rules.risks.earlier_requests import find_in_earlier_requests, find_rollbacks_elsewhere
 from releases.rules.risks.gates import (
     find_gate_warnings,
     find_manual_evidence,
     find_replaced_metrics,
     find_unblocked_failures,
     find_unchecked_items,
+    find_unmet_gates,
     find_waived_gates,
 )
 from releases.rules.risks.models import find_model_risks, find_rejected_models
@@ -88,6 +89,8 @@ class ChangeRisks(FactGroup):
         has_scans = context.reports.has_inventory
         return [
             *find_advisories(context, gates),
+            *find_rollbacks_elsewhere(context),
+            *find_unmet_gates(context, gates),
             *find_not_applied(context),
             *find_rolled_back_state(context),
             *find_overwritten_changes(context),

@@ -53,6 +53,8 @@ def environments(project):
 def test_role_grants_exactly_its_project_and_environment_permissions(make, project, built_in):
     vera = make.member("vera", project, built_in.slug)
     permissions = set(built_in.permissions)
+    implied = {"bar_content": "add_quarantine", "deploy_to_environment": "handle_incidents"}
+    permissions |= {implied[name] for name in permissions & implied.keys()}
     on_project = {p.codename for p in PROJECT_PERMISSIONS}
     on_environments = {p.codename for p in ENVIRONMENT_PERMISSIONS}
     assert granted(vera, project) == permissions & on_project
@@ -144,6 +146,7 @@ def test_ending_one_role_keeps_permissions_of_another(make, project, admin):
         "add_evidence",
         "excuse_findings",
         "bar_content",
+        "add_quarantine",
         "view_audit",
     }
     assert granted(tom, project) == security_permissions
