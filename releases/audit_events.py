@@ -193,12 +193,12 @@ class ReleaseEvent(EventName):
     ERRORED = "releases.errored", "{object} ended in an unknown state: {why}", "errored"
     REVIEW_OPENED = (
         "releases.review_opened",
-        "The emergency change {object} needs a review by {due}. Assigned to {owner}.",
+        "{object} needs a review by {due}. Assigned to {owner}.",
         "awaiting_approval",
     )
     REVIEWED = (
         "releases.reviewed",
-        "{actor} reviewed the emergency change {object}: {what}. {notes}",
+        "{actor} reviewed {object} after its deployment: {what}. {notes}",
         "done",
     )
     CARD_SAVED = (

@@ -58,6 +58,12 @@ class CommitSerializer(StrictSerializer):
         max_length=MAX_AUTHORS,
         help_text="Its committer and the identities from `.mailmap`. They cannot approve either.",
     )
+    reverts = serializers.ListField(
+        child=StrictCharField(max_length=64),
+        required=False,
+        max_length=MAX_COMMITS,
+        help_text="The commits whose changes it undoes exactly. Only confirmed CI is believed.",
+    )
     before_start = serializers.BooleanField(
         required=False, help_text="Whether it is the starting commit or an ancestor of it."
     )

@@ -11,7 +11,7 @@ MAX_COMMITS: Final = 500
 MAX_OTHER_COMMITS: Final = 5000
 MAX_CHANGED_PATHS: Final = 3000
 PEOPLE_FIELDS: Final = ("authors", "committers")
-_OPTIONAL_FIELDS: Final = {*PEOPLE_FIELDS, BEFORE_STARTING_COMMIT_KEY}
+_OPTIONAL_FIELDS: Final = {*PEOPLE_FIELDS, BEFORE_STARTING_COMMIT_KEY, "reverts"}
 _MAX_TITLE_LENGTH: Final = 300
 
 
@@ -51,6 +51,8 @@ def _parse_commit(value: Any) -> dict[str, Any]:
         raise_if_errors(errors)
         if people:
             commit[field] = people
+    if reverts := value.get("reverts"):
+        commit["reverts"] = [check_text("reverts", row, max_length=64) for row in reverts]
     if value.get(BEFORE_STARTING_COMMIT_KEY):
         commit[BEFORE_STARTING_COMMIT_KEY] = True
     return commit

@@ -66,6 +66,10 @@ def build_people_preview(
     roles = {role for _, role in people if role}
     reviewed = {role for role in roles if project and role_needs_review(project, role)}
     note = ". A reviewer must approve the role"
+    titles: dict[tuple[User | str, str], list[str]] = {}
+    for person, role, outcome in plan_people(project, people, by=by):
+        result = outcome.capitalize() + (note if outcome.writes and role in reviewed else "")
+        titles.setdefault((person, result), []).append(role.title if role else "None")
     return Preview(
         title=f"Add people to {project.name}" if project else "Invite people",
         submit_label=submit_label,
@@ -74,10 +78,10 @@ def build_people_preview(
             (
                 person if isinstance(person, str) else f"{person.display_name} ({person.username})",
                 labels.get(person, ""),
-                role.title if role else "None",
-                outcome.capitalize() + (note if outcome.writes and role in reviewed else ""),
+                ", ".join(names),
+                result,
             )
-            for person, role, outcome in plan_people(project, people, by=by)
+            for (person, result), names in titles.items()
         ],
         ignored=[text for row in lists for text in row.ignored],
         details=project.slug if project else "",

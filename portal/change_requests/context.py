@@ -44,6 +44,7 @@ from releases.approvals.duties.involvement import admit_authors_if_needed, get_r
 from releases.calendar.environment_calendar import load_request_calendar
 from releases.calendar.permissions import get_calendar_access
 from releases.changes.list_rows import get_avatar_kind
+from releases.changes.withdrawal import get_withdrawal_permission
 from releases.contents.bundles import describe_bundle
 from releases.evaluation.gate_summary import summarize_gates
 from releases.forms.calendar import OverrideForm
@@ -297,7 +298,8 @@ def _can_withdraw(detail: ChangeRequestDetail) -> bool:
     if (ChangeRequestState(request.state), ChangeRequestTransition.WITHDRAW) not in TRANSITIONS:
         return False
     is_requester = request.requested_by_id == detail.viewer.pk
-    return is_requester or detail.permissions.has(Permission.DEPLOY, request.environment_id)
+    permission = get_withdrawal_permission(request.requested_by)
+    return is_requester or detail.permissions.has(permission, request.environment_id)
 
 
 def build_comment_form(detail: ChangeRequestDetail, data: Any = None) -> CommentForm:

@@ -17,7 +17,7 @@ from deployments.executors.registry import get_executor_by_kind
 from deployments.models import DeploymentState
 from portal.change_requests.detail import ChangeRequestDetail
 from portal.change_requests.gates_and_approvals import ApprovalRow, build_approval_row
-from portal.change_requests.options import get_waiver_request_rows
+from portal.change_requests.options import can_unpin, get_waiver_request_rows
 from releases.changes.list_rows import get_approvable_rules, is_listed
 from releases.clearance.queue_order import PIPELINE_EXECUTOR
 from releases.forms.changes import DecisionForm, RejectForm
@@ -60,6 +60,7 @@ class DecisionPanel:
 
     may_decide: bool = False
     may_reject: bool = False
+    may_unpin: bool = False
     may_report_result: bool = False
     has_started: bool = False
     lacks_clearance: bool = False
@@ -97,7 +98,7 @@ class DecisionPanel:
         """A fingerprint of the panel. Polling renders the panel again when it changes."""
         flags = f"{self.may_decide:d}{self.may_reject:d}{self.may_report_result:d}{bool(self.own_approval):d}"
         text = f"{self.unavailable_reason}{self.has_risks}{self.confirm_url}{self.reviewed}"
-        text += str(self.lacks_clearance)
+        text += f"{self.lacks_clearance}{self.may_unpin}"
         text += self.unaccepted_risk.message if self.unaccepted_risk else ""
         return f"{flags}-{self.statement_digest[-12:]}-{compute_checksum(text)}"
 
@@ -113,6 +114,7 @@ def build_decision_panel(detail: ChangeRequestDetail) -> DecisionPanel:
     decision = DecisionPanel(
         may_decide=_can_approve(detail),
         may_reject=not request.report_only and _can_reject(detail),
+        may_unpin=can_unpin(detail),
         may_report_result=can_submit_result(detail),
         has_started=request.awaits_deployer,
         lacks_clearance=request.awaits_deployer and bool(request.held_by),
@@ -321,6 +323,8 @@ def _get_exclusion_reason(detail: ChangeRequestDetail) -> str:
 
 def _explain_missing_role(detail: ChangeRequestDetail) -> str:
     if not detail.rules:
+        if detail.change_request.is_immediate:
+            return "An immediate rollback is reviewed afterward."
         return "The policy requires no approvals in this environment."
     titles = listed_in_words([rule["title"] for rule in detail.rules])
     environment_name = detail.change_request.environment.name

@@ -8,7 +8,9 @@ from django.urls import reverse
 
 from catalog.permissions import Permission
 from portal.change_requests.detail import ChangeRequestDetail
-from releases.models import WaiverRequest, WaiverRequestState
+from releases.models import ChangeKind, WaiverRequest, WaiverRequestState
+from releases.reasons import Blocker, Effect, Wait
+from releases.reasons.stored import get_reasons
 from releases.rules.gates.waivers import NON_WAIVABLE_GATES
 from releases.states import REEVALUATED_STATES, ChangeRequestState, GateVerdict
 
@@ -35,7 +37,7 @@ def get_options(detail: ChangeRequestDetail) -> list[Option]:
     """Return the options for a request that is blocked, or that a restriction delays."""
     request = detail.change_request
     if request.state == ChangeRequestState.BLOCKED:
-        return [*_offer_fix(detail), *_offer_waiver(detail)]
+        return [*_offer_fix(detail), *_offer_emergency(detail), *_offer_waiver(detail)]
     if request.state == ChangeRequestState.SCHEDULED and request.held_until != request.not_before:
         return list(_offer_calendar(detail))
     return []
@@ -76,6 +78,35 @@ def can_reschedule(detail: ChangeRequestDetail) -> bool:
             or has(Permission.DEPLOY, request.environment_id)
         )
     )
+
+
+def can_unpin(detail: ChangeRequestDetail) -> bool:
+    """Return whether the request waits for a pin that the viewer can end."""
+    request = detail.change_request
+    is_pinned = any(row.code == Wait.PINNED for row in get_reasons(request, Effect.WAIT))
+    return is_pinned and detail.permissions.has(Permission.HANDLE_INCIDENTS, request.environment_id)
+
+
+def _offer_emergency(detail: ChangeRequestDetail) -> Iterator[Option]:
+    """Offer it to a promotion that only its prerequisites block, if the policy can skip them."""
+    request = detail.change_request
+    codes = {row.code for row in get_reasons(request, Effect.BLOCK)}
+    if request.kind != ChangeKind.PROMOTION or codes != {Blocker.NOT_VERIFIED_BEFORE}:
+        return
+    if not detail.permissions.has(Permission.SUBMIT_CHANGE, request.environment_id):
+        return
+    if _get_blocking_gates(detail) <= detail.context.effective.skippable_prerequisites:
+        page = reverse("releases:new-change-request", args=[request.project.slug])
+        query = {
+            "release": request.release_id,
+            "environment": request.environment_id,
+            "kind": "emergency",
+        }
+        yield Option(
+            "During an incident, skip the earlier environment with an approver's consent.",
+            f"{page}?{urlencode(query)}",
+            "Request as emergency",
+        )
 
 
 def _offer_fix(detail: ChangeRequestDetail) -> Iterator[Option]:

@@ -160,7 +160,7 @@ class DecisionView(PageAction, ChangeRequestPage):
         """Render the page with the user's input and the current statement digest."""
         context = self.get_context()
         decision: DecisionPanel = context["decision"]
-        form.data = {**self.request.POST.dict(), **decision.reviewed}
+        form.data = {**self.request.POST.dict(), **decision.reviewed, "unpin": ""}
         if isinstance(form, RejectForm):
             form.auto_id = "id_reject_%s"
             decision.reject_form = form

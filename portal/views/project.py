@@ -31,7 +31,7 @@ from releases.changes.list_rows import (
     summarize_blockers,
 )
 from releases.history.rollback_links import get_rollback_url
-from releases.models import ChangeKind, ChangeRequest, Release
+from releases.models import ChangeRequest, Release
 from releases.states import ACTIVE_STATES, ChangeRequestState
 
 MAX_RECENT_REQUESTS: Final = 6
@@ -243,16 +243,16 @@ class OverviewPage(ProjectPage):
 
 
 def _build_emergency_notices(requests: Sequence[ChangeRequest]) -> list[dict[str, str]]:
-    """Return notices for emergency changes that are in progress or awaiting review."""
+    """Return notices for the changes that are reviewed afterward, until they have been."""
     return [
         {
-            "title": f"Emergency change in {request.environment.name}",
+            "title": f"{request.review_subject.capitalize()} in {request.environment.name}",
             "text": _describe_emergency(request),
             "url": get_change_request_url(request.number),
             "label": request.label,
         }
         for request in requests
-        if request.kind == ChangeKind.EMERGENCY
+        if request.is_reviewed_afterward
         and (request.state in ACTIVE_STATES or _is_review_pending(request))
     ]
 

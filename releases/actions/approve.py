@@ -1,6 +1,7 @@
 """Approve or endorse a change request: one user's decision on one approval statement."""
 
 from collections.abc import Collection, Sequence
+from functools import partial
 from typing import Any, NamedTuple
 
 from django.db import transaction
@@ -8,9 +9,11 @@ from django.db import transaction
 from audit.recording.record import record
 from catalog.accounts.authentication_methods import describe_method
 from catalog.errors import DomainError
-from catalog.models import User
+from catalog.models import Environment, User
 from catalog.permissions import Permission, require_permission
+from common.db.nesting import call_nested
 from common.governance import Safeguard, governed
+from releases.actions.unpin import unpin_environment
 from releases.approvals.accepted_risks import RiskAcceptance, build_acceptance, get_acceptances
 from releases.approvals.duties.token_issuers import has_issued_build_token
 from releases.audit_events import ReleaseEvent
@@ -22,7 +25,7 @@ from releases.errors import (
 )
 from releases.evaluation.evaluator import evaluate
 from releases.evaluation.result import ChangeRequestEvaluation
-from releases.models import Approval, ApprovalDecision, ChangeRequest, Statement
+from releases.models import Approval, ApprovalDecision, ChangeRequest, Pin, Statement
 from releases.reasons.findings import get_ids
 from releases.rules.approvals.explanations import COUNTED_ONCE
 from releases.states import APPROVED_STATES
@@ -62,6 +65,7 @@ def approve(
     conditions: Sequence[NewCondition] = (),
     reauthentication: str = "",
     risks: Collection[str] | None = None,
+    unpin: bool = False,
     by: User,
 ) -> ChangeRequest:
     """Record the user's approval or, if they have approved, their acceptance of later risks.
@@ -74,6 +78,7 @@ def approve(
         reauthentication: the method with which the user just re-authenticated, if any.
         risks: the IDs of the serious findings that the user was shown. Without them, the approval covers
             those known now, and is not recorded as having seen them.
+        unpin: also end the environment's pin, if it has one. Either both happen, or neither.
 
     Raises:
         NotPermitted: the user has no role that may approve here.
@@ -90,7 +95,7 @@ def approve(
         ApprovalDecision.APPROVED, statement_digest, comment, conditions, reauthentication, risks
     )
     try:
-        return _decide(number, review, by=by)
+        return (_decide_and_unpin if unpin else _decide)(number, review, by=by)
     except DomainError as error:
         record_denied_decision(number, error, by=by)
         raise
@@ -115,6 +120,15 @@ def endorse_change(
         ApprovalDecision.ENDORSED, statement_digest, comment, (), reauthentication, risks
     )
     return _decide(number, review, by=by)
+
+
+@transaction.atomic(durable=True)
+def _decide_and_unpin(number: int, review: _Review, *, by: User) -> ChangeRequest:
+    environments = Environment.objects.select_for_update(of=("self",), no_key=True)
+    environment = environments.filter(change_requests=number).first()
+    if environment and Pin.objects.active().filter(environment=environment).exists():
+        call_nested(partial(unpin_environment, environment, reason=f"Approved CR-{number}.", by=by))
+    return call_nested(partial(_decide, number, review, by=by))
 
 
 @transaction.atomic(durable=True)

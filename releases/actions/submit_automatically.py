@@ -21,8 +21,7 @@ from releases.history.promotions import (
     load_version_changes,
 )
 from releases.history.rollback_plans import RollbackPlan
-from releases.hooks import STATEMENT_TARGET
-from releases.models import ChangeRequest, Pin, Release
+from releases.models import ChangeRequest, Release
 from releases.policy.baselines.effective import get_effective_policy
 from releases.quarantine.lookup import check_not_quarantined, load_release_versions
 from releases.states import ACTIVE_STATES, ChangeRequestState
@@ -69,10 +68,6 @@ def open_automatic_request(
 
 
 def _check_environment(environment: Environment, cause: RequestCause) -> None:
-    is_pinned = Pin.objects.active().filter(environment=environment).exists()
-    # With a trigger, no job would request the fix later. Like a job's request, this one waits for the pin.
-    if is_pinned and "trigger" not in STATEMENT_TARGET.load()(environment):
-        raise InvalidState(f"{environment.name} is pinned after a rollback.")
     if not environment.protected or get_effective_policy(environment).always_requires_approval:
         return
     # Otherwise one administrator could insert an environment before it and deploy through that.

@@ -9,6 +9,7 @@ SELECT json_build_object(
     {asked},
     'state', cr.state,
     'report_only', cr.report_only,
+    'immediate', cr.is_immediate,
     'would_block', cr.would_block,
     'not_applied', ARRAY(SELECT name FROM catalog_artifact WHERE id = ANY(cr.not_applied) ORDER BY name),
     'code_review', CASE WHEN cr.code_review IS NOT NULL THEN json_build_object(

@@ -92,6 +92,9 @@ class DecisionSerializer(StrictSerializer):
     conditions = build_conditions_field(
         "Follow-up work that you require. It does not delay the deployment."
     )
+    unpin = serializers.BooleanField(
+        required=False, help_text="Also unpin the environment. Requires `handle_incidents`."
+    )
 
 
 class ConfirmationSerializer(StrictSerializer):
@@ -464,6 +467,9 @@ class ChangeRequestSerializer(serializers.Serializer[Any]):
     approvals = ApprovalSerializer(many=True)
     waivers = WaiverReadSerializer(many=True)
     comments = CommentSerializer(many=True)
+    immediate = serializers.BooleanField(
+        help_text="Whether it is a rollback that skips approval rules, and is reviewed afterward."
+    )
     review = ReviewReadSerializer(
         allow_null=True, help_text="Null if no review is required or the change has not finished."
     )

@@ -22,7 +22,7 @@ def _build_blockers(review_ids: Sequence[int]) -> Iterator[StartBlocker]:
         reason = Wait.OVERDUE_REVIEW(
             "The review of the {kind} CR-{change_request} was due by {due}. This request continues "
             "once the review is completed.",
-            kind=review.subject_name,
+            kind=review.change_request.review_subject,
             change_request=review.change_request_id,
             due=f"{review.due_at.astimezone(UTC):%Y-%m-%dT%H:%M:%SZ}",
         )

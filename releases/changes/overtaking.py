@@ -1,4 +1,4 @@
-"""Find open promotions that a newer release has overtaken."""
+"""Find open promotions that a newer version or a later build has overtaken."""
 
 from typing import Final
 
@@ -8,7 +8,8 @@ OVERTAKEN_BY_SQL: Final = """CASE WHEN cr.kind = 'promotion'
     AND cr.state IN ('checking', 'blocked', 'awaiting_approval', 'approved', 'scheduled', 'queued')
 THEN coalesce(
     (SELECT max((deployed ->> 'change_request')::bigint) FROM jsonb_array_elements(cr.running) deployed
-     WHERE (deployed ->> 'is_newer')::boolean OR (deployed ->> 'is_assumed_newer')::boolean),
+     WHERE ((deployed ->> 'is_newer')::boolean OR (deployed ->> 'is_assumed_newer')::boolean)
+       AND (deployed ->> 'is_certain')::boolean IS NOT false),
     (SELECT number FROM (
         SELECT number, release_id FROM releases_changerequest ahead
         WHERE ahead.environment_id = cr.environment_id AND ahead.release_id > cr.release_id

@@ -26,7 +26,7 @@ def pin_environment(rollback: ChangeRequest, *, by: User) -> Pin:
 
 
 def describe_who_can_unpin(environment: Environment) -> str:
-    """Name the first five users who can deploy there; one query."""
+    """Name the first five users who can unpin it; one query."""
     grants = EnvironmentUserObjectPermission.objects.with_permission(
         Permission.HANDLE_INCIDENTS.codename
     )

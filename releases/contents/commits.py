@@ -77,6 +77,7 @@ class ReleaseCommits:
         starts: the notes that only say that a complete list starts at the running commit.
         compare_links: the URL of each range at the Git provider → its label.
         claimed_ranges: artifacts with commits from CI whose range starts or ends at a claimed commit.
+        reverted: the IDs of the commits that a new commit undoes, according to CI.
     """
 
     new: list[Commit] = field(default_factory=list)
@@ -89,6 +90,7 @@ class ReleaseCommits:
     starts: set[str] = field(default_factory=set)
     compare_links: dict[str, str] = field(default_factory=dict)
     claimed_ranges: set[str] = field(default_factory=set)
+    reverted: set[str] = field(default_factory=set)
 
     def add_compare_link(self, repository: str, base: str, head: str) -> None:
         url = _build_url(repository, f"compare/{quote(base, safe='')}...{quote(head, safe='')}")
@@ -170,7 +172,7 @@ def get_commits_between(
     for row in added:
         _describe_limits(commits, row)
     new = _collect_commits(added)
-    commits.new = list(new.values())
+    commits.new, commits.reverted = list(new.values()), _find_reverted(added)
     commits.taken_back = [row for key, row in _collect_commits(removed).items() if key not in new]
     return commits
 
@@ -212,6 +214,18 @@ def _describe_limits(commits: ReleaseCommits, row: IncludedVersion) -> None:
         commits.notes.append(f"The commits of {name} up to {base[:8]} are not listed.")
         if row.names_running_commit and row.node.is_exact:
             commits.starts.add(commits.notes[-1])
+
+
+def _find_reverted(rows: Iterable[IncludedVersion]) -> set[str]:
+    """Go from the newest commit to the oldest, because a revert can be reverted too."""
+    reverted = set[str]()
+    for row in sorted(rows, key=lambda row: -row.node.pk):
+        if row.node.is_claim:
+            return reverted
+        for entry in row.commits:
+            if entry["id"] not in reverted:
+                reverted.update(entry.get("reverts", ()))
+    return reverted
 
 
 def _collect_commits(rows: Iterable[IncludedVersion]) -> dict[str, Commit]:

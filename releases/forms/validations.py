@@ -75,6 +75,9 @@ def _get_row_names(row: int) -> list[str]:
 class ApprovalForm(ConditionsForm, DecisionForm):
     """The review form. Its conditions apply only to an approval."""
 
+    unpin = forms.BooleanField(required=False, widget=forms.HiddenInput)
+    """The "Approve and unpin" button sets it."""
+
 
 class ValidationForm(ConditionsForm):
     outcome = forms.ChoiceField(choices=ValidationOutcome.choices, widget=forms.RadioSelect)

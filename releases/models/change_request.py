@@ -383,6 +383,11 @@ class ChangeRequest(Confirmable):
         return self.kind == ChangeKind.EMERGENCY or self.is_immediate
 
     @property
+    def review_subject(self) -> str:
+        """What messages about that review call it."""
+        return "immediate rollback" if self.is_immediate else "emergency change"
+
+    @property
     def goes_back(self) -> bool:
         """Whether it replaces a newer version, regardless of its kind."""
         return any(deployed["is_newer"] for deployed in self.running or ())

@@ -74,7 +74,3 @@ class Review(models.Model):
     def is_overdue(self) -> bool:
         """Whether the review is past its due date and not completed."""
         return self.reviewed_at is None and self.due_at <= timezone.now()
-
-    @property
-    def subject_name(self) -> str:
-        return "immediate rollback" if self.change_request.is_immediate else "emergency change"

@@ -43,6 +43,7 @@ class Actor(StrEnum):
     CARD_REVIEWER = "a reviewer of the model card"
     VALIDATOR = "a validator"
     DEPLOYER = "a user who can deploy"
+    RESPONDER = "a user who is on call or can deploy"
     PROJECT_MANAGER = "a user who manages the project"
     CALENDAR_MANAGER = "a user who manages the calendar of every project that it covers"
     ADMINISTRATOR = "an administrator"

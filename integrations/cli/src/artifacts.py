@@ -90,6 +90,9 @@ def remove_rejected_fields(body: dict[str, Any], rejected: set[str]) -> None:
         body["artifact"] = body["artifact"] if file_name.endswith(".whl") else file_name
     if "source.other_commits" in rejected:
         downgrade_source(body["source"], rejected)
+    if any(name.endswith(".reverts") for name in rejected):
+        for commit in body["source"].get("commits", ()):
+            commit.pop("reverts", None)
     for name in ("build_url", "tag_object", "changed_paths"):
         if f"source.{name}" in rejected:
             body["source"].pop(name, None)

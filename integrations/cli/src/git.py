@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 NO_BASE_COMMIT = "0" * 40
 MAX_COMMITS = 500
 """The server's limit. It treats a list of this length as truncated."""
+MAX_REVERTED = 20
 MAX_TAG_BYTES = 75_000
 MAX_CHANGED_PATHS = 3000
 MAX_PATH_LENGTH = 500
@@ -170,7 +171,36 @@ class Checkout:
                     "committers": [person for person in others if person not in authors],
                 }
             )
+            if len(commits) <= MAX_COMMITS and (reverts := self._find_reverted(commit, body)):
+                commits[-1]["reverts"] = reverts
         return commits
+
+    def _find_reverted(self, commit: str, message: str) -> list[str]:
+        """Return the commits that it undoes exactly. Its message only says where to look."""
+        named = re.findall(r"This reverts commit ([0-9a-f]{40,64})\b", message)[:MAX_REVERTED]
+        undone = self._list_changed_lines(commit, f"{commit}^") if named else []
+        made = [line for row in named for line in self._list_changed_lines(f"{row}^", row)]
+        if not undone or sorted(undone) != sorted(made):
+            return []
+        # Reverting a merge undoes the commits that it brought.
+        ranges = (self.git(*_EXACT_HISTORY, "rev-list", f"{row}^..{row}", "--") for row in named)
+        return " ".join(filter(None, ranges)).split()[:MAX_COMMITS]
+
+    def _list_changed_lines(self, old: str, new: str) -> list[tuple[str, str]]:
+        """Return each changed line with its file, but without its position, which later commits move."""
+        options = ("-r", "--binary", "--unified=0", "--no-renames", "--ignore-submodules=none")
+        diff = (
+            self.git("-C", self.root, *_EXACT_HISTORY, "diff-tree", *options, old, new, "--") or ""
+        )
+        lines = []
+        for section in f"\n{diff}".split("\ndiff --git ")[1:]:
+            header, _, hunks = section.partition("\n@@")
+            file, *details = header.split("\n")
+            changes = hunks.split("\n")[1:] or details  # a binary file or a mode has no hunk
+            lines += [
+                (file, line.rstrip()) for line in changes if line and not line.startswith("@@")
+            ]
+        return lines
 
     def describe_changed_paths(self, since: str) -> dict[str, list[str]]:
         """Return ``changed_paths``, or nothing if they are unknown or exceed the server's limits."""

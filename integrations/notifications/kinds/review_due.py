@@ -14,7 +14,7 @@ class ReviewDueNotification(ChangeRequestNotification):
     """Sent immediately, with one reminder a day later."""
 
     name = "review_owed"
-    title = "Emergency change needs your review"
+    title = "Emergency change or rollback needs your review"
     position = 18
     events = (ReleaseEvent.REVIEW_OPENED,)
     is_mandatory = True
@@ -37,13 +37,13 @@ class ReviewDueNotification(ChangeRequestNotification):
         return review is not None and review.reviewed_at is None
 
     def get_headline(self, request: ChangeRequest) -> str:
-        return "needs a post-emergency review"
+        return "needs your review" if request.is_immediate else "needs a post-emergency review"
 
     def get_body(self, context: EventContext, request: ChangeRequest) -> str:
         """State the deadline and the consequence of missing it."""
         due = context.data.get("due")
         return (
-            f"You are the assigned reviewer of this emergency change. Review it by {due}. "
+            f"You are the assigned reviewer of this {request.review_subject}. Review it by {due}. "
             "After that, the project's normal changes are blocked until the review is complete."
         )
 

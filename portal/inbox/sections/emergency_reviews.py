@@ -1,4 +1,4 @@
-"""Inbox section: emergency changes that the user must review."""
+"""Inbox section: emergency changes and immediate rollbacks that the user must review."""
 
 from typing import Final
 
@@ -11,7 +11,7 @@ class EmergencyReviewsSection(InboxSection):
     """Post-incident reviews assigned to the user."""
 
     name = "to_review"
-    title = "Emergency changes to review"
+    title = "Emergency changes and rollbacks to review"
     position = 15
     source = """releases_review rv JOIN releases_changerequest cr ON cr.number = rv.change_request_id
         WHERE rv.reviewed_at IS NULL AND rv.owner_id = %(caller)s"""
@@ -22,7 +22,7 @@ class EmergencyReviewsSection(InboxSection):
 
     def describe(self, row: RequestSummary, note: str, user: User) -> str:
         return (
-            f"Review this emergency change by {note}. After that, normal changes in the project "
+            f"Review this change by {note}. After that, normal changes in the project "
             "are blocked until it is reviewed."
         )
 

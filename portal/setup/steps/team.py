@@ -1,6 +1,6 @@
 """Setup step: add the team, its reviewer, and any further approvers that the policies require."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
 from django import forms
@@ -11,6 +11,7 @@ from catalog.errors import InvalidInput
 from catalog.forms.people_list import PeopleField
 from catalog.models import ArtifactKind, Project, Role, User
 from catalog.permissions import GlobalPermission, Permission, has_global_permission
+from catalog.roles import ON_CALL_ROLE
 from catalog.views.invitations import build_links_context, build_people_preview
 from catalog.views.preview import Preview
 from deployments.actions.apply_deferred_protection import apply_deferred_protection
@@ -24,6 +25,7 @@ from releases.policy.quorum import QuorumRule, check_quorum_feasibility
 _MEMBER_ROLE: Final = "developer"
 _TRAINER_ROLE: Final = "data-scientist"
 _RISK_ROLE: Final = "risk"
+_WAIVER_ROLE: Final = "security"
 _REVIEWER_ROLE: Final = "release-manager"
 
 
@@ -84,6 +86,43 @@ class TeamForm(forms.Form):
             self.fields["include_me"] = forms.BooleanField(
                 label="I also approve deployments", required=False, initial=True
             )
+        self._add_incident_fields(state)
+
+    def _add_incident_fields(self, state: SetupState) -> None:
+        roles = Role.objects.in_bulk(field_name="slug")
+        if on_call := roles.get(ON_CALL_ROLE):
+            # A custom role with this slug can have any permissions.
+            self.fields["on_call"] = forms.BooleanField(
+                label="The developers are on call",
+                required=False,
+                initial=on_call.built_in,
+                help_text="They also get the role On call, to roll back, stop a deployment and unpin."
+                if on_call.built_in
+                else f"They also get your custom role {on_call.title}. Check its permissions first.",
+            )
+        assigned = {
+            *self.roles.values(),
+            *(slug for slug, ids in state.users_by_role.items() if ids),
+        }
+        waive = Permission.WAIVE_GATE.codename
+        if not any(waive in roles[slug].permissions for slug in assigned & roles.keys()):
+            self.fields["can_waive"] = forms.BooleanField(
+                label="They can also waive failed gates",
+                required=False,
+                initial=True,
+                help_text="The reviewer also gets the role Security. Nobody else in this project can waive.",
+            )
+            self.order_fields(["members", "reviewer", "can_waive"])
+
+    def _list_incident_roles(
+        self, grants: Sequence[tuple[User | str, str]]
+    ) -> list[tuple[User | str, str]]:
+        added = {}
+        if self.cleaned_data.get("on_call"):
+            added[_MEMBER_ROLE] = ON_CALL_ROLE
+        if self.cleaned_data.get("can_waive"):
+            added[_REVIEWER_ROLE] = _WAIVER_ROLE
+        return [(person, added[slug]) for person, slug in grants if slug in added]
 
     def clean(self) -> dict[str, Any]:
         """Return each person with their most specific role. Models and code have separate rules and roles."""
@@ -102,6 +141,7 @@ class TeamForm(forms.Form):
             members = [*lists["members"].labels] if "members" in lists else []
             members += [self.caller] if fields.get("include_me") else []
             grants = list(dict.fromkeys([*((person, _MEMBER_ROLE) for person in members), *grants]))
+        grants += self._list_incident_roles(grants)
         roles = Role.objects.in_bulk({slug for _, slug in grants}, field_name="slug")
         return {
             "people": [(person, roles[slug]) for person, slug in grants],

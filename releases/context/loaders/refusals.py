@@ -124,7 +124,7 @@ def _get_added_commits(context: "ChangeContext", version: ArtifactVersion) -> se
     artifact, history = version.artifact, context.release_history
     if context.restored or artifact.kind in NON_CUMULATIVE_KINDS:
         return set()
-    return history.commits.keys() & {
+    return (history.commits.keys() - context.reported_commits.reverted) & {
         *(row.commit for row in history.versions if row.artifact_id == artifact.pk),
         *(row.id for row in context.reported_commits.new if artifact.name in row.artifacts),
     }

@@ -61,6 +61,12 @@ class EffectivePolicy:
         layers = self.layers.values()
         return any(layer.for_model_tiers(()).approvals and not layer.standard for layer in layers)
 
+    @property
+    def skippable_prerequisites(self) -> set[str]:
+        """The gates that an emergency change may skip. Each document decides about its own."""
+        layers = [layer for layer in self.layers.values() if layer.emergency.skip_prerequisites]
+        return {name for layer in layers for name in layer.promotion_gate_names}
+
     def for_model_tiers(self, tiers: Collection[str]) -> Self:
         """Return the policies with only the approval rules for a release with models of these tiers."""
         return replace(

@@ -28,7 +28,7 @@ class Wait(ReasonCode):
     PINNED = (
         "pinned",
         "A rollback pinned the environment.",
-        Actor.DEPLOYER,
+        Actor.RESPONDER,
         "Unpin the environment.",
     )
     UNCONFIRMED_RESTORE = (
@@ -49,7 +49,7 @@ class Wait(ReasonCode):
     )
     OVERDUE_REVIEW = (
         "overdue_review",
-        "The review of an emergency change is overdue.",
+        "The review of an emergency change or an immediate rollback is overdue.",
         Actor.APPROVER,
         "Complete the review.",
     )

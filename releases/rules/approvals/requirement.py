@@ -93,7 +93,9 @@ def determine_requirement(context: ChangeContext, gates: GateCheck) -> ApprovalR
         policy = replace(policy, approvals=(*policy.approvals, second))
     skips_rules = policy.approvals != ordinary_rules or not policy.approvals
     is_immediate = bool(immediate.layers) and skips_rules
-    return ApprovalRequirement(policy, involvement, risks, standard, objections, is_immediate, immediate.objections)
+    return ApprovalRequirement(
+        policy, involvement, risks, standard, objections, is_immediate, immediate.objections
+    )
 
 
 def _select_rules(

@@ -12,13 +12,9 @@ from releases.states import GateVerdict
 def skip_prerequisites(
     context: ChangeContext, findings: Sequence[GateFinding]
 ) -> list[GateFinding]:
-    """A document lets an emergency change skip only its own prerequisites."""
     if context.kind != ChangeKind.EMERGENCY:
         return list(findings)
-    skippable = set[str]()
-    for layer in context.effective.layers.values():
-        if layer.emergency.skip_prerequisites:
-            skippable |= layer.promotion_gate_names
+    skippable = context.effective.skippable_prerequisites
     return [_skip(context, row) if row.gate in skippable else row for row in findings]
 
 

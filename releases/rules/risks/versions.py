@@ -115,8 +115,9 @@ def find_removed_quarantines(context: ChangeContext) -> Iterator[Reason]:
 
 
 def explain_overtaking(number: int) -> Reason:
+    """A later build need not be a newer version: it may be a hotfix of an older one."""
     return Risk.OVERTAKEN(
-        "Overtaken: CR-{change_request} has a newer release and is ahead of this request.",
+        "Overtaken: CR-{change_request} has another version and is ahead of this request.",
         change_request=number,
     ).with_link(get_change_request_url(number), f"View CR-{number}")
 

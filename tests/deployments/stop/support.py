@@ -10,7 +10,9 @@ REASON = "Checkout fails."
 
 
 def on_call(project) -> User:
-    return User.objects.filter(username="noor").first() or factories.member("noor", project, "on-call")
+    return User.objects.filter(username="noor").first() or factories.member(
+        "noor", project, "on-call"
+    )
 
 
 def post_stop(request, *, by=None, headers=None, **fields):

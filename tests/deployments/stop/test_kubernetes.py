@@ -1,16 +1,22 @@
 """Stopping a deployment that a worker performs."""
 
 import pytest
-from django.utils import timezone
 
+from common.leases import LeaseLost
 from deployments.actions.claim import claim_deployment
 from deployments.actions.finish import finish_deployment_as_succeeded
 from deployments.executors.work import DeploymentBlocked
-from common.leases import LeaseLost
 from deployments.live_state.rollback import roll_back
 from tests.deployments.runner.test_suspension import take_turn
 from tests.deployments.scenario import run
-from tests.deployments.stop.support import REASON, assert_restored_by_executor, on_call, post_stop, stop, submit_due_rollback
+from tests.deployments.stop.support import (
+    REASON,
+    assert_restored_by_executor,
+    on_call,
+    post_stop,
+    stop,
+    submit_due_rollback,
+)
 from tests.support.api_clients import assert_problem
 from tests.support.wait import wait_for
 

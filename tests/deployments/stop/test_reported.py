@@ -38,10 +38,18 @@ class Pipeline:
         self.report(self.good, "succeeded")
 
     def gate(self, request):
-        return check_gate(request.environment, run=request.label, change_request=request.label, by=self.ci).decision
+        return check_gate(
+            request.environment, run=request.label, change_request=request.label, by=self.ci
+        ).decision
 
     def claim(self, request):
-        claim_for_job(request.environment, run=request.label, change_request=request.pk, token=TOKEN, by=self.ci)
+        claim_for_job(
+            request.environment,
+            run=request.label,
+            change_request=request.pk,
+            token=TOKEN,
+            by=self.ci,
+        )
 
     def start(self, request):
         assert self.gate(request) == "approved"
@@ -50,7 +58,9 @@ class Pipeline:
         return request
 
     def report(self, request, status):
-        return report_job_status(request.deployments.get().pk, TOKEN, status=status, comment="Done.")
+        return report_job_status(
+            request.deployments.get().pk, TOKEN, status=status, comment="Done."
+        )
 
     def assert_restores(self, number):
         self.report(self.start(ChangeRequest.objects.get(pk=number)), "succeeded")
@@ -68,7 +78,9 @@ def hung(scenario, pipeline):
     return pipeline.start(scenario.request())
 
 
-@pytest.mark.parametrize(("status", "state"), [("interrupted", "errored"), ("failed", "failed"), ("succeeded", "failed")])
+@pytest.mark.parametrize(
+    ("status", "state"), [("interrupted", "errored"), ("failed", "failed"), ("succeeded", "failed")]
+)
 def test_rollback_starts_once_the_stopped_job_has_ended(pipeline, hung, status, state):
     assert not pipeline.report(hung, "running").should_stop
     rollback = ChangeRequest.objects.get(pk=stop(hung)["rollback"])
@@ -99,7 +111,9 @@ def test_repeated_stop_changes_nothing(hung):
 def test_open_rollback_to_another_state_is_kept(scenario, pipeline, hung):
     pipeline.report(hung, "succeeded")
     third = pipeline.start(scenario.request())
-    chosen = roll_back(scenario.staging, reason=REASON, to=pipeline.good.label, by=on_call(hung.project))
+    chosen = roll_back(
+        scenario.staging, reason=REASON, to=pipeline.good.label, by=on_call(hung.project)
+    )
     assert stop(third, lost=True)["rollback"] == chosen.number
     pipeline.assert_restores(chosen.number)
 
@@ -144,7 +158,9 @@ def test_permission_and_reason_are_required(pipeline, hung):
         assert_problem(post_stop(hung, by=user), 403)
     assert "reason" in assert_problem(post_stop(hung, reason=" "), 400, 422)["errors"]
     with pytest.raises(NotPermitted):
-        submit_manual_result(hung.deployments.get().pk, result="succeeded", by=on_call(hung.project))
+        submit_manual_result(
+            hung.deployments.get().pk, result="succeeded", by=on_call(hung.project)
+        )
     assert hung.deployments.get().stopped_at is None
 
 
@@ -168,7 +184,9 @@ def test_first_manual_deployment_is_stopped_with_nothing_to_restore(shared_scena
 
 def test_webhook_receiver_gets_the_rollback_once_the_attempt_is_lost(webhook, receiver):
     good = webhook.version()
-    report_result(run(webhook.request(good)).pk, test_webhook.token_of(receiver), result="succeeded")
+    report_result(
+        run(webhook.request(good)).pk, test_webhook.token_of(receiver), result="succeeded"
+    )
     deployment = run(webhook.request())
     result = stop(deployment.change_request)
     assert "Its operators can" in result["messages"][0]
