@@ -13,6 +13,7 @@ from deployments.views import (
     metrics,
     readiness,
     retirement,
+    rollback,
     snapshot_sources,
     target_settings,
     targets,
@@ -27,9 +28,7 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path("", include("deployments.advisories.urls")),
     path("", include("deployments.trains.urls")),
     path(ENVIRONMENT_PATH, environments.EnvironmentPage.as_view(), name="environment"),
-    path(
-        f"{ENVIRONMENT_PATH}rollback/", environments.RollBackEnvironment.as_view(), name="roll-back"
-    ),
+    path(f"{ENVIRONMENT_PATH}rollback/", rollback.RollBackEnvironment.as_view(), name="roll-back"),
     path(f"{ENVIRONMENT_PATH}readiness/", readiness.ReadinessPage.as_view(), name="readiness"),
     path(f"{ENVIRONMENT_PATH}enforce/", readiness.EnforcePolicy.as_view(), name="enforce"),
     path(

@@ -81,6 +81,9 @@ SELECT to_json(row)::text FROM (
                 (SELECT bool_or({no_self_approval.ISSUER_APPROVAL_SQL}) FROM audit_event
                     WHERE stream = 'change-request/' || cr.number) AS has_token_issuer,
                 ARRAY(SELECT t.number FROM tickets_ticket t WHERE t.change_request_id = cr.number) AS tickets,
+                cr.is_immediate, (SELECT json_build_object('outcome', outcome, 'by', reviewed_by_id,
+                        'is_late', coalesce(reviewed_at, statement_timestamp()) > due_at)
+                    FROM releases_review WHERE change_request_id = cr.number AND cr.is_immediate) AS review,
                 {NOT_APPLIED_SQL} AS not_applied,
                 ARRAY(SELECT jsonb_array_elements_text(s.record -> '{FILE_WARNINGS_KEY}')
                     FROM deployments_deploymentstep s WHERE s.deployment_id = c.deployment) AS file_warnings,

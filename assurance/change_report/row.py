@@ -19,6 +19,7 @@ class ExceptionCode(TextChoices):
     TESTS_FAILED = "tests_failed", "Failed tests"
     CODE_REVIEW = "code_review", "Code review"
     UNKNOWN_AUTHOR = "unknown_author", "Unknown author"
+    REVIEW_OVERDUE = "review_overdue", "Review overdue"
     EMERGENCY = "emergency", "Emergency"
     WAIVER = "waiver", "Waiver"
     OVERRIDE = "override", "Override"

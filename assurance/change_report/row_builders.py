@@ -18,6 +18,7 @@ from assurance.rules.tested_and_reviewed import TESTS_FAILED_EXCEPTION
 from common.ticket_keys import find_ticket_keys
 from models_registry.models import FindingState
 from releases.models import ChangeKind
+from releases.models.review import ReviewOutcome
 from releases.reasons.stored import parse_reason
 from releases.records.independence import Doubt, IndependenceResult
 from releases.records.notes import (
@@ -54,6 +55,7 @@ def get_user_ids(record: Record) -> Iterator[int | None]:
         yield from (pk for row in record["decisions"] for pk in (row["user"], *row["principals"]))
         yield from (pk for risk in record["risks"] or () for pk, _ in risk.get("reviewers", ()))
         yield from (pk for _, _, pk, _ in record["remarks"] or ())
+        yield (record["review"] or {}).get("by")
 
 
 def _get_result(record: Record) -> IndependenceResult:
@@ -83,6 +85,7 @@ def _build_deployment(key: int, at: datetime, record: Record, people: People) ->
         (datetime.fromisoformat(time), cause, after) for time, cause, after in record["corrections"]
     ]
     notes = {
+        _describe_immediate_rollback(record, people): record["is_immediate"],
         describe_holds(record["holds"]): record["holds"],
         **dict.fromkeys(_describe_risks(record, people), True),
         **dict.fromkeys(record["file_warnings"], True),
@@ -129,6 +132,14 @@ def _build_deployment(key: int, at: datetime, record: Record, people: People) ->
     )
 
 
+def _describe_immediate_rollback(record: Record, people: People) -> str:
+    review = record["review"]
+    if not (review and review["by"]):
+        return "Immediate rollback, as the policy allows. Not reviewed yet."
+    outcome = ReviewOutcome(review["outcome"]).label.lower()
+    return f"Immediate rollback, as the policy allows. Reviewed by {people[review['by']].name}: {outcome}."
+
+
 def _describe_risks(record: Record, people: People) -> Iterator[str]:
     """Accepting a risk follows the policy, so it is a note and not an exception."""
     expected = EXPECTED_IN_ROLLBACK if record["kind"] == ChangeKind.ROLLBACK else ()
@@ -164,10 +175,17 @@ def _get_exceptions(record: Record, people: People) -> Iterator[ChangeException]
         yield ChangeException(ExceptionCode.SELF_APPROVED, SELF_APPROVED)
     if Doubt.UNKNOWN_AUTHOR in result["doubts"]:
         yield ChangeException(ExceptionCode.UNKNOWN_AUTHOR, DOUBTS[Doubt.UNKNOWN_AUTHOR])
+    if (review := record["review"]) and review["is_late"]:
+        state = "was completed after its deadline" if review["by"] else "is overdue"
+        message = f"The review of this immediate rollback {state}."
+        yield ChangeException(ExceptionCode.REVIEW_OVERDUE, message, people.get(review["by"]))
+    omitted = {queries.FALLBACK}
+    if record["report_only"]:
+        omitted.add(ExceptionCode.NOT_APPROVED)
+    if record["is_immediate"]:  # it has a note instead
+        omitted |= {ExceptionCode.ROLLBACK, "redeployment"}
     for code, description, pk, comment in record["remarks"] or ():
-        if code != queries.FALLBACK and not (
-            record["report_only"] and code == ExceptionCode.NOT_APPROVED
-        ):
+        if code not in omitted:
             yield ChangeException(ExceptionCode(code), description, people.get(pk), comment or "")
 
 

@@ -1,6 +1,7 @@
 """A production change needs an approval, unless its policy classified it as a standard change.
 
-A rollback needs none if it restores content that was deployed there in one of these ways.
+A rollback needs none if it restores content that was deployed there in one of these ways. An
+immediate rollback is reviewed afterward instead.
 `approved_first` is not enough: a policy without approval rules has all of its rules met.
 """
 
@@ -32,7 +33,7 @@ FROM (
 _RESTORES_APPROVED_CONTENT_SQL: Final = f"""c.kind = 'rollback' AND NOT c.report_only AND NOT EXISTS (
     SELECT FROM releases_changerequest cr JOIN releases_releaseitem i USING (release_id)
         JOIN catalog_artifactversion v ON v.id = i.artifact_version_id
-    WHERE cr.number = c.number AND NOT EXISTS (
+    WHERE cr.number = c.number AND NOT cr.is_immediate AND NOT EXISTS (
         SELECT FROM catalog_artifactversion same
             JOIN releases_releaseitem item ON item.artifact_version_id = same.id
             JOIN releases_changerequest earlier ON earlier.release_id = item.release_id

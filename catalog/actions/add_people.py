@@ -29,17 +29,16 @@ def add_people(
     project: Project | None, people: Sequence[tuple[User | str, Role | None]], *, by: User
 ) -> AddedPeople:
     """Invite each address, and assign or propose the role of each user. An error undoes all of it."""
-    added = AddedPeople()
+    added, invited = AddedPeople(), set[str]()
     for person, role, outcome in plan_people(project, people, by=by):
         if not outcome.writes:
             name = person if isinstance(person, str) else person.display_name
             added.messages.append(f"{name} {outcome}.")
         elif isinstance(person, str):
-            added.links.append(
-                call_nested(
-                    partial(create_invitation, email=person, project=project, role=role, by=by)
-                )
-            )
+            invite = partial(create_invitation, email=person, project=project, role=role, by=by)
+            # The link in one email accepts all of a person's roles.
+            added.links.append(call_nested(partial(invite, send_email=person not in invited)))
+            invited.add(person)
         elif project and role:
             added.messages.append(_assign_role(project, role, person, by))
     return added

@@ -4,6 +4,7 @@ from collections.abc import Iterable, Sequence
 from datetime import datetime
 from typing import Any
 
+from django.db.models import Exists
 from django.utils import timezone
 from rest_framework import serializers
 from rest_framework.request import Request
@@ -24,6 +25,11 @@ from deployments.live_state.quarantined_environments import get_quarantines_by_e
 from deployments.live_state.rollback import get_active_pin
 from deployments.live_state.verification import DigestVerificationStatus
 from deployments.observation.display import LiveState, compare_with_approved, get_live_states
+from deployments.status.notices import (
+    find_pending_aliases,
+    find_running_rollbacks,
+    with_disputed_environments,
+)
 from deployments.status.observed_versions import apply_doubts, apply_findings
 from deployments.status.unregistered import UNREGISTERED_MESSAGE, may_run_unregistered
 from models_registry.models import DigestProof, ModelVersion
@@ -144,6 +150,10 @@ class EnvironmentNowSerializer(EnvironmentSerializer):
     may_apply_more = serializers.BooleanField(
         help_text="Whether the release has retired items, or unapplied ones and a changed target."
     )
+    warnings = serializers.ListField(
+        child=serializers.CharField(),
+        help_text="Deployed content that was rolled back elsewhere, and pending alias updates.",
+    )
     doubts = serializers.ListField(
         child=serializers.CharField(),
         help_text="A message for each deployment that is running, or that left an unknown state.",
@@ -230,6 +240,8 @@ def _serialize_environment(environment: Environment) -> dict[str, Any]:
     state = get_deployed_state(environment.pk)
     at = timezone.now()
     lock = Lock.objects.active(at).filter(environment=environment).select_related("locked_by")
+    annotated = with_disputed_environments(Environment.objects.filter(pk=environment.pk))
+    disputed_in, is_locked = annotated.values_list("disputed_in", Exists(lock)).get()
     pinned = get_active_pin(environment)
     findings = get_unresolved_findings(environment)
     runs = apply_findings(state.runs, ((row.kind, row.facts.get("artifact")) for row in findings))
@@ -257,8 +269,14 @@ def _serialize_environment(environment: Environment) -> dict[str, Any]:
             get_quarantines_by_environment([(environment, state)])[environment.pk], many=True
         ).data,
         "may_begin": _serialize_calendar_status(environment, at),
-        "lock": LockSerializer(active_lock).data if (active_lock := lock.first()) else None,
+        "lock": LockSerializer(active_lock).data
+        if is_locked and (active_lock := lock.first())
+        else None,
         "doubts": doubts,
+        "warnings": [
+            *(row.message for row in find_running_rollbacks(environment, state, disputed_in)),
+            *find_pending_aliases(environment, state),
+        ],
         "uncertain": sorted(
             name for doubt in state.doubts for name in doubt.artifacts if name in state.by_artifact
         ),

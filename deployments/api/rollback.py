@@ -1,14 +1,18 @@
 """API views to roll back and unpin an environment."""
 
+import orjson
 from django.http import HttpResponse
+from rest_framework import serializers
 from rest_framework.request import Request
+from rest_framework.response import Response
 
 from catalog.api.endpoint import BaseApiView
 from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictSerializer
-from catalog.errors import InvalidInput
+from catalog.errors import AlreadyExists, InvalidInput
 from catalog.models import TokenScope as Scope
-from deployments.live_state.rollback import roll_back
+from deployments.live_state.rollback import find_repeated_rollback, roll_back
+from deployments.live_state.rollback_everywhere import roll_back_elsewhere
 from releases.actions.unpin import MAX_REASON_LENGTH, unpin_environment
 from releases.api.change_request_queries import fetch_change_request_json
 from releases.api.change_request_serializers import ChangeRequestSerializer
@@ -30,6 +34,26 @@ class WayBackSerializer(StrictSerializer):
         required=False,
         help_text="The version of a release. Only its artifacts are restored.",
     )
+    everywhere = serializers.BooleanField(
+        required=False,
+        help_text="Also roll back the other production environments that have the undone content.",
+    )
+
+
+class OtherRollbackSerializer(StrictSerializer):
+    """The result in another production environment."""
+
+    environment = serializers.CharField()
+    change_request = serializers.IntegerField(allow_null=True)
+    error = serializers.CharField(help_text="Why no rollback was submitted, or empty.")
+
+
+class SubmittedRollbackSerializer(ChangeRequestSerializer):
+    """A new rollback request."""
+
+    elsewhere = OtherRollbackSerializer(
+        many=True, required=False, help_text="Only with `everywhere`."
+    )
 
 
 class LetGoSerializer(StrictSerializer):
@@ -48,7 +72,7 @@ class RollbackView(BaseApiView):
         "Roll back an environment",
         name="environments_roll_back",
         body=WayBackSerializer,
-        response=ChangeRequestSerializer,
+        response=SubmittedRollbackSerializer,
         status=201,
         scope=Scope.CHANGES,
     )
@@ -67,16 +91,20 @@ class RollbackView(BaseApiView):
             release = Release.objects.filter(project=environment.project, version=version).first()
             if release is None:
                 raise InvalidInput.for_field("release", f"{slug} has no release {version!r:.80}.")
-        change_request = roll_back(
-            environment,
-            reason=fields["reason"],
-            to=fields.get("to", ""),
-            release=release,
-            by=self.caller,
-        )
-        return self.raw_json_response(
-            fetch_change_request_json(change_request.number, caller=self.caller), 201
-        )
+        reason, is_everywhere = fields["reason"], fields.get("everywhere")
+        try:
+            rollback = roll_back(
+                environment, reason=reason, to=fields.get("to", ""), release=release, by=self.caller
+            )
+        except AlreadyExists as error:
+            if not is_everywhere or (repeated := find_repeated_rollback(error)) is None:
+                raise
+            rollback = repeated
+        body = orjson.loads(fetch_change_request_json(rollback.number, caller=self.caller))
+        if is_everywhere:
+            results = roll_back_elsewhere(rollback, reason=reason, by=self.caller)
+            body["elsewhere"] = [result._asdict() for result in results]
+        return Response(body, status=201)
 
 
 class UnpinView(BaseApiView):

@@ -3,7 +3,7 @@
 from collections.abc import Collection, Sequence
 from typing import Final
 
-from catalog.errors import AlreadyExists, InvalidInput, InvalidState
+from catalog.errors import AlreadyExists, DomainError, InvalidInput, InvalidState
 from catalog.models import Artifact, Environment, User
 from catalog.permissions import Permission, require_permission
 from releases.actions.submit import submit
@@ -158,10 +158,28 @@ def roll_back(
         raise InvalidState("The versions to restore have changed. Select Roll back to review them.")
     if to:
         _check_not_restored(plan)
+    return submit_plan(plan, environment, reason=reason, risks=risks, by=by)
+
+
+def submit_plan(
+    plan: RollbackPlan,
+    environment: Environment,
+    *,
+    reason: str,
+    risks: Collection[str] | None,
+    by: User,
+) -> ChangeRequest:
+    """See ``roll_back``."""
     findings = None if risks is None else _check_risks_were_shown(plan, environment, risks, by=by)
     return submit(
         plan, environment, kind=ChangeKind.ROLLBACK, reason=reason, shown_findings=findings, by=by
     )
+
+
+def find_repeated_rollback(error: DomainError) -> ChangeRequest | None:
+    """Return the rollback because of which a submission was refused as a duplicate, if any."""
+    numbers = [error.extra.get("change_request")] if isinstance(error, AlreadyExists) else []
+    return ChangeRequest.objects.filter(pk__in=numbers, kind=ChangeKind.ROLLBACK).first()
 
 
 def _check_risks_were_shown(

@@ -7,7 +7,7 @@ from zlib import crc32
 
 from django.db.models import FilteredRelation, Q, QuerySet
 from django.http import HttpRequest, HttpResponse
-from django.shortcuts import redirect, render
+from django.shortcuts import render
 from django.urls import reverse
 from django.utils import timezone
 
@@ -18,18 +18,24 @@ from deployments.executors.registry import get_executor
 from deployments.executors.watching import is_watched
 from deployments.forms import ReasonForm
 from deployments.inventory.exposure import get_critical_vulnerabilities, with_exposure
+from deployments.lifecycle.stopping import find_stop_plan
 from deployments.live_state.deployed_state import DeployedState
 from deployments.live_state.deployed_versions import get_deployed_state
 from deployments.live_state.quarantined_environments import get_quarantines_by_environment
-from deployments.live_state.rollback import roll_back
 from deployments.models import Deployment, DeploymentState
 from deployments.observation.artifact_rows import build_artifact_rows
 from deployments.observation.display import get_live_states
 from deployments.observation.location import accepts_snapshots, is_observed
 from deployments.status.health import assess_health, find_restrictions
 from deployments.status.live_status import with_live_status
+from deployments.status.notices import (
+    find_pending_aliases,
+    find_running_rollbacks,
+    with_disputed_environments,
+)
 from deployments.targets.unbound_containers import get_unbound_containers
-from deployments.views.rollback_dialog import build_dialog_risks, build_rollback_dialog, can_restore
+from deployments.views.rollback_dialog import build_rollback_dialog, can_restore
+from deployments.views.rollback_preview import build_rollback_preview
 from deployments.views.target_settings import BaseTargetPage, get_target_settings_url
 from releases.actions.lock_environment import lock_environment
 from releases.actions.unlock_environment import unlock_environment
@@ -45,7 +51,7 @@ from releases.changes.pinning import describe_who_can_unpin
 from releases.forms.calendar import LockForm
 from releases.history import DeploymentHistory
 from releases.history.rollback_links import DEFAULT_STATE, get_rollback_url
-from releases.models import ChangeKind, ChangeRequest, Pin, PolicyActivation
+from releases.models import ChangeKind, ChangeRequest, Lock, Pin, PolicyActivation
 from releases.policy.approval_preview import describe_required_approvals, parse_loaded_policies
 from releases.policy.baselines.scope import build_baselines_annotation, filter_applicable_summaries
 from releases.states import ACTIVE_STATES
@@ -77,7 +83,7 @@ class EnvironmentPage(BaseTargetPage):
         past = list(self._get_recent_deployments())
         waiting, pinned = self._get_open_requests()
         may_submit = self._has_permission(Permission.SUBMIT_CHANGE)
-        may_deploy = self._has_permission(Permission.DEPLOY)
+        may_respond = self._has_permission(Permission.HANDLE_INCIDENTS)
         policy = self._policy()
         baselines = filter_applicable_summaries(environment, environment.baselines)  # type: ignore[attr-defined]  # annotated
         history = DeploymentHistory.load(environment.pk) if may_submit else None
@@ -94,12 +100,16 @@ class EnvironmentPage(BaseTargetPage):
             **(self._rollback_context(history, baselines) if history else {}),
             "back_form": ReasonForm(auto_id="id_back_%s"),
             "unpin_advice": describe_who_can_unpin(environment)
-            if pinned and not may_deploy
+            if pinned and not may_respond
             else "",
             "unpin_form": ReasonForm(auto_id="id_unpin_%s"),
-            "may_deploy": may_deploy,
+            "may_respond": may_respond,
+            "rollbacks_elsewhere": find_running_rollbacks(
+                environment, state, vars(environment)["disputed_in"]
+            ),
+            "pending_aliases": find_pending_aliases(environment, state),
             "again_url": self._get_redeploy_url(state, waiting) if may_submit else "",
-            **self._calendar_context(may_lock=may_deploy),
+            **self._calendar_context(may_lock=may_respond),
             "policy": policy,
             "past": [self._build_deployment_row(deployment, history) for deployment in past],
             "baselines": baselines,
@@ -130,9 +140,12 @@ class EnvironmentPage(BaseTargetPage):
         is_open = "rollback" in query or "shown" in self.request.POST
         return {
             "rollback": dialog,
-            "rollback_risks": build_dialog_risks(dialog.plan, self.environment, self.caller)
+            "rollback_preview": build_rollback_preview(
+                dialog.plan, self.environment, self.caller, self.permissions
+            )
             if dialog.plan and is_open
             else None,
+            "stop_plan": find_stop_plan(self.environment) if history.running else None,
             "rollback_approvers": describe_required_approvals(
                 policy, baselines, ChangeKind.ROLLBACK
             ),
@@ -178,8 +191,9 @@ class EnvironmentPage(BaseTargetPage):
 
     def get_environment_queryset(self) -> "QuerySet[Environment]":
         """Return the visible environments with their targets and active policies."""
+        environments = with_disputed_environments(super().get_environment_queryset())
         return (
-            with_exposure(with_live_status(super().get_environment_queryset()))
+            with_exposure(with_live_status(environments))
             .select_related("enforcement")
             .annotate(
                 baselines=build_baselines_annotation(),
@@ -200,9 +214,16 @@ class EnvironmentPage(BaseTargetPage):
                 item.message for item in restrictions if item.kind not in {"pin", "report_only"}
             ],
             "lock": calendar.lock,
-            "may_unlock": may_lock and calendar.lock is not None,
+            "may_unlock": may_lock
+            and calendar.lock is not None
+            and self._may_remove(calendar.lock.pk),
             "lock_form": LockForm() if may_lock and calendar.lock is None else None,
         }
+
+    def _may_remove(self, lock_id: int) -> bool:
+        if self._has_permission(Permission.DEPLOY):
+            return True
+        return Lock.objects.filter(pk=lock_id, locked_by=self.caller).exists()
 
     def _get_setup_steps(self, policy: PolicyActivation | None) -> Iterator[tuple[str, str]]:
         """Yield the remaining setup steps, each with a URL if the user has permission."""
@@ -261,27 +282,6 @@ class EnvironmentPage(BaseTargetPage):
             row["back_url"] = get_rollback_url(self.environment, request.label)
             row["is_rolled_back"] = not state.is_good()
         return row
-
-
-class RollBackEnvironment(PageAction, EnvironmentPage):
-    """``/projects/<slug>/environments/<name>/rollback/``: roll back to the state that the dialog showed."""
-
-    form_name = "back_form"
-
-    def get_form(self, data: Any = None) -> ReasonForm:
-        return ReasonForm(data, auto_id="id_back_%s")
-
-    def perform_action(self, fields: dict[str, Any]) -> HttpResponse:
-        """Submit the change request and redirect to it."""
-        shown, to = self.request.POST.get("shown", ""), self.request.POST.get("to", "")
-        risks = self.request.POST["risks"].split(",") if "risks" in self.request.POST else None
-        change_request = roll_back(
-            self.environment, **fields, to=to, shown=shown, risks=risks, by=self.caller
-        )
-        return redirect("portal:change-request", change_request.number)
-
-    def get_success_url(self) -> str:
-        return self.environment_url
 
 
 class UnpinEnvironment(PageAction, EnvironmentPage):

@@ -6,23 +6,18 @@ from itertools import islice
 from typing import Final, NamedTuple
 
 from catalog.errors import DomainError
-from catalog.models import Environment, User
 from common.text_lists import join_first
-from deployments.live_state.rollback import SHOWN_WITH_PLAN, plan_named_rollback
-from releases.forms.shown_risks import format_shown_findings
+from deployments.live_state.rollback import plan_named_rollback
+from releases.changes.list_rows import get_change_request_url
 from releases.history import DeployedChange, DeploymentHistory
 from releases.history.restorations import Restoration
 from releases.history.rollback_planner import plan_rollback
 from releases.history.rollback_plans import RollbackPlan, is_state_quarantined
 from releases.history.stored_changes import DeployedItem
 from releases.history.timeline import VALUES, State
-from releases.models import AttemptOutcome, ChangeKind
+from releases.models import AttemptOutcome
 from releases.policy.baselines.effective import EffectivePolicy
 from releases.policy.guarded_paths import find_rollback_warnings
-from releases.reasons import Reason
-from releases.reasons.reason import list_finding_ids
-from releases.rules.risks.classification import needs_approver
-from releases.simulation.dry_run import simulate_rollback
 
 MAX_CHOICES: Final = 10
 
@@ -32,12 +27,6 @@ class StateChoice(NamedTuple):
     is_good: bool
     other_versions: str
     """Those that it has from earlier releases."""
-
-
-class DialogRisks(NamedTuple):
-    rows: list[tuple[Reason, bool]]
-    """Each risk, and whether only an approver can accept it."""
-    shown_findings: str
 
 
 @dataclass
@@ -53,6 +42,7 @@ class RollbackDialog:
     to: str
     plan: RollbackPlan | None = None
     message: str = ""
+    attempt_url: str = ""
     effects: list[tuple[str, str]] = field(default_factory=list)
     warnings: list[str] = field(default_factory=list)
     choices: list[StateChoice] = field(default_factory=list)
@@ -77,19 +67,6 @@ def build_rollback_dialog(
     dialog.choices = list(islice(choices, None if show_all else MAX_CHOICES))
     dialog.has_more = any(choices)
     return dialog
-
-
-def build_dialog_risks(plan: RollbackPlan, environment: Environment, user: User) -> DialogRisks:
-    """This evaluates the rollback, so the page does it only when the dialog is open."""
-    risks = [
-        row for row in simulate_rollback(plan, environment, by=user).find_risks() if row.findings
-    ]
-    rows = [
-        (risk, needs_approver(risk, ChangeKind.ROLLBACK))
-        for risk in risks
-        if risk.code not in SHOWN_WITH_PLAN
-    ]
-    return DialogRisks(rows, format_shown_findings(list_finding_ids(risks)))
 
 
 def can_restore(history: DeploymentHistory, state: State) -> bool:
@@ -135,6 +112,7 @@ def _describe_attempts(dialog: RollbackDialog, plan: RollbackPlan) -> None:
     attempts, latest = plan.history.open_attempts, (plan.history.current or plan.state).after
     is_unchanged = all(row.outcome == AttemptOutcome.RESTORED for row in attempts)
     dialog.is_restored = is_unchanged and plan.state is plan.history.current
+    dialog.attempt_url = get_change_request_url(attempts[-1].number)
     last = f"{attempts[-1].label} ({attempts[-1].release_name})"
     if dialog.is_restored:
         dialog.message = (

@@ -1086,6 +1086,8 @@ def add_rollback_arguments(parser: argparse.ArgumentParser) -> None:
         "release version or request, such as CR-12, to return to (default: the last good state)"
     )
     parser.add_argument("--to", type=require_non_empty, metavar="STATE", help=help_text)
+    help_text = "also roll back the other production environments that have the bad release"
+    parser.add_argument("--everywhere", action="store_true", help=help_text)
     parser.add_argument("--wait", action="store_true", help="wait for the verdict")
     parser.set_defaults(hold="")
     add_wait_options(parser)
@@ -1102,6 +1104,24 @@ def add_finish_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("environment", type=parse_environment)
     parser.add_argument("--result", choices=("succeeded", "failed"), required=True)
     add_string_options(parser, comment="details, such as why it failed", run=RUN_HELP)
+
+
+def add_stop_arguments(parser: argparse.ArgumentParser) -> None:
+    """Add the arguments of ``stop``."""
+    parser.add_argument("change_request", type=require_non_empty, metavar="CR-42")
+    parser.add_argument(
+        "--reason", type=require_non_empty, required=True, help="reason for stopping"
+    )
+    help_text = "end the deployment now, because nothing will report its result"
+    parser.add_argument("--lost", action="store_true", help=help_text)
+
+
+def add_unpin_arguments(parser: argparse.ArgumentParser) -> None:
+    """Add the arguments of ``unpin``."""
+    add_environment_argument(parser)
+    parser.add_argument(
+        "--reason", type=require_non_empty, required=True, help="reason for unpinning"
+    )
 
 
 def add_withdraw_arguments(parser: argparse.ArgumentParser) -> None:
@@ -1806,6 +1826,7 @@ def describe_file(path: str, chosen_kind: str = "") -> dict[str, Any]:
 NO_BASE_COMMIT = "0" * 40
 MAX_COMMITS = 500
 """The server's limit. It treats a list of this length as truncated."""
+MAX_REVERTED = 20
 MAX_TAG_BYTES = 75_000
 MAX_CHANGED_PATHS = 3000
 MAX_PATH_LENGTH = 500
@@ -1955,7 +1976,36 @@ class Checkout:
                     "committers": [person for person in others if person not in authors],
                 }
             )
+            if len(commits) <= MAX_COMMITS and (reverts := self._find_reverted(commit, body)):
+                commits[-1]["reverts"] = reverts
         return commits
+
+    def _find_reverted(self, commit: str, message: str) -> list[str]:
+        """Return the commits that it undoes exactly. Its message only says where to look."""
+        named = re.findall(r"This reverts commit ([0-9a-f]{40,64})\b", message)[:MAX_REVERTED]
+        undone = self._list_changed_lines(commit, f"{commit}^") if named else []
+        made = [line for row in named for line in self._list_changed_lines(f"{row}^", row)]
+        if not undone or sorted(undone) != sorted(made):
+            return []
+        # Reverting a merge undoes the commits that it brought.
+        ranges = (self.git(*_EXACT_HISTORY, "rev-list", f"{row}^..{row}", "--") for row in named)
+        return " ".join(filter(None, ranges)).split()[:MAX_COMMITS]
+
+    def _list_changed_lines(self, old: str, new: str) -> list[tuple[str, str]]:
+        """Return each changed line with its file, but without its position, which later commits move."""
+        options = ("-r", "--binary", "--unified=0", "--no-renames", "--ignore-submodules=none")
+        diff = (
+            self.git("-C", self.root, *_EXACT_HISTORY, "diff-tree", *options, old, new, "--") or ""
+        )
+        lines = []
+        for section in f"\n{diff}".split("\ndiff --git ")[1:]:
+            header, _, hunks = section.partition("\n@@")
+            file, *details = header.split("\n")
+            changes = hunks.split("\n")[1:] or details  # a binary file or a mode has no hunk
+            lines += [
+                (file, line.rstrip()) for line in changes if line and not line.startswith("@@")
+            ]
+        return lines
 
     def describe_changed_paths(self, since: str) -> dict[str, list[str]]:
         """Return ``changed_paths``, or nothing if they are unknown or exceed the server's limits."""
@@ -2382,6 +2432,9 @@ def remove_rejected_fields(body: dict[str, Any], rejected: set[str]) -> None:
         body["artifact"] = body["artifact"] if file_name.endswith(".whl") else file_name
     if "source.other_commits" in rejected:
         downgrade_source(body["source"], rejected)
+    if any(name.endswith(".reverts") for name in rejected):
+        for commit in body["source"].get("commits", ()):
+            commit.pop("reverts", None)
     for name in ("build_url", "tag_object", "changed_paths"):
         if f"source.{name}" in rejected:
             body["source"].pop(name, None)
@@ -2407,7 +2460,7 @@ def post_artifact_version(
                     "register --name to choose another."
                 )
                 raise CommandError(error.status, message, error.problem) from error
-            if not fields & _CORRECTABLE_FIELDS:
+            if not any(name in _CORRECTABLE_FIELDS or name.endswith(".reverts") for name in fields):
                 if "rebuild" in rejected and "registered_digest" in error.problem:
                     error.message += " This server does not support --rebuild. Upgrade it."
                 raise
@@ -4164,6 +4217,8 @@ def handle_rollback(client: ApiClient, args: argparse.Namespace) -> int:
     body = {"reason": args.reason}
     if args.to:
         body["to"] = args.to
+    if args.everywhere:
+        body["everywhere"] = True
     try:
         created = client.post(path, body)
     except CommandError as error:
@@ -4173,13 +4228,32 @@ def handle_rollback(client: ApiClient, args: argparse.Namespace) -> int:
         if created["kind"] != "rollback":
             raise
     print_rollback(client, created, args)
-    return track_change_request(client, int(created["number"]), args)
+    statuses = [track_other_rollback(client, row, args) for row in created.get("elsewhere", ())]
+    if args.everywhere:
+        client.console.result["elsewhere"] = created["elsewhere"]
+    statuses.append(track_change_request(client, int(created["number"]), args))
+    return EXIT_FAILURE if EXIT_FAILURE in statuses else max(statuses)
+
+
+def track_other_rollback(
+    client: ApiClient, result: dict[str, Any], args: argparse.Namespace
+) -> int:
+    name, number = result["environment"], result["change_request"]
+    if number is None:
+        client.console.warn(f"{name} was not rolled back. {result['error']}")
+        return EXIT_FAILURE
+    client.console.info(f"CR-{number} requests the rollback of {name}.")
+    # A clearance is for the job of one environment.
+    is_waiting = args.wait and args.wait_for not in ("clearance", "queued")
+    return (wait_for_verdict if is_waiting else report_current_verdict)(client, number, args)
 
 
 def print_rollback(client: ApiClient, created: dict[str, Any], args: argparse.Namespace) -> None:
     items = client.get(f"releases/{created['release']['id']}/")["items"]
     versions = ", ".join(f"{item['artifact']} {item['version']}" for item in items)
     client.console.info(f"Rollback to {versions}.")
+    if created.get("immediate"):
+        client.console.item("Your team is told, and another person reviews it afterward.")
     for risk in created["risks"]:
         if risk["code"] == "skipped_versions" and not args.to:
             client.console.item(
@@ -4225,6 +4299,26 @@ def handle_finish(client: ApiClient, args: argparse.Namespace) -> int:
     )
     client.console.result = deployment
     client.console.info(f"CR-{deployment['change_request']}: the deployment {deployment['state']}.")
+    return EXIT_SUCCESS
+
+
+def handle_stop(client: ApiClient, args: argparse.Namespace) -> int:
+    """Stop a running deployment, and restore the previous state."""
+    number = parse_request_number(args.change_request)
+    body = {"reason": args.reason, "lost": args.lost}
+    stopped = client.console.result = client.post(f"change-requests/{number}/stop/", body)
+    is_running = stopped["state"] in ("deploying", "verifying")
+    client.console.info(f"CR-{number} {'is being stopped' if is_running else 'has ended'}.")
+    for message in stopped["stop"]["messages"]:
+        client.console.item(message)
+    return EXIT_FAILURE if stopped["stop"]["rollback_error"] else EXIT_SUCCESS
+
+
+def handle_unpin(client: ApiClient, args: argparse.Namespace) -> int:
+    """Let promotions resume after a rollback."""
+    path = f"{client.project_path}environments/{args.environment}/unpin/"
+    client.request("POST", path, body=json.dumps({"reason": args.reason}).encode())
+    client.console.info(f"{args.environment} was unpinned.")
     return EXIT_SUCCESS
 
 
@@ -4490,8 +4584,23 @@ def handle_status(client: ApiClient, args: argparse.Namespace) -> int:
         client.console.item(f"The live state is unknown. {observed['why_not']}")
     if current["release"] and not current["should_run"]:
         client.console.item("Its artifacts were retired.")
+    print_restrictions(client, current)
     print_failed_deployment(client, current)
     return EXIT_SUCCESS
+
+
+def print_restrictions(client: ApiClient, environment: dict[str, Any]) -> None:
+    """Print the warnings, and what keeps changes from starting."""
+    messages = list(environment.get("warnings", ()))
+    if not environment.get("report_only"):
+        messages += environment.get("may_begin", {}).get("reasons", ())
+        if pin := environment.get("pinned"):
+            messages.append(
+                f"Pinned by the rollback CR-{pin['change_request']}. Only rollbacks and emergency "
+                "changes can be deployed."
+            )
+    for message in messages:
+        client.console.item(message)
 
 
 def print_failed_deployment(client: ApiClient, environment: dict[str, Any]) -> None:
@@ -5211,7 +5320,7 @@ class DeploymentJob:
             reasons=[],
         )
         console.info(f"The deployment {state}.")
-        return code
+        return code or (EXIT_FAILURE if state == "failed" else 0)
 
     def _send(self, status: str, comment: str = "") -> Any:
         body = json.dumps({"token": self.token, "status": status, "comment": comment}).encode()
@@ -5221,18 +5330,20 @@ class DeploymentJob:
     def _send_heartbeats(self, has_ended: Event) -> None:
         from signal import SIGTERM
 
+        is_stopping = False
+        # The heartbeats go on after a stop, so that a rollback waits for a command that ignores the signal.
         while not has_ended.wait(self.claim["heartbeat_seconds"]):
             try:
                 response = self._send("running")
             except CommandError as error:
                 self.client.console.warn(f"Heartbeat failed. {error.message}")
                 continue
-            if response["should_stop"] and not has_ended.is_set():
+            if response["should_stop"] and not (is_stopping or has_ended.is_set()):
                 self.client.console.warn(
-                    f"The deployment has ended as {response['state']} in Gatehouse. Stopping the command."
+                    "The deployment was stopped or has ended in Gatehouse. Stopping the command."
                 )
                 self.supervisor.forward(SIGTERM)
-                return
+                is_stopping = True
 
     def _report(self, status: str, comment: str) -> str:
         deadline = time.monotonic() + (0 if self.client.fail_open else REPORT_RETRY_SECONDS)
@@ -5724,6 +5835,8 @@ COMMANDS: dict[str, tuple[Callable[[ApiClient, argparse.Namespace], int], Any]] 
     "verify": (handle_verify, add_verify_arguments),
     "status": (handle_status, add_environment_argument),
     "snapshot": (handle_snapshot, add_snapshot_arguments),
+    "stop": (handle_stop, add_stop_arguments),
+    "unpin": (handle_unpin, add_unpin_arguments),
     "withdraw": (handle_withdraw, add_withdraw_arguments),
     "change-report": (handle_change_report, add_change_report_arguments),
     "doctor": (handle_doctor, None),

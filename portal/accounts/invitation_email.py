@@ -30,4 +30,10 @@ def send_invitation_link(invitation_id: int) -> None:
         action="Accept invitation",
     )
     if send_account_email(message, invitation.email, owner=get_system_user()):
-        unsent.update(emailed_at=timezone.now())
+        # The link also accepts the other roles that the inviter chose.
+        Invitation.objects.filter(
+            email=invitation.email,
+            project=invitation.project_id,
+            invited_by=invitation.invited_by_id,
+            emailed_at=None,
+        ).update(emailed_at=timezone.now())

@@ -7,8 +7,10 @@ from urllib.parse import urlencode
 
 from django.urls import reverse
 
-from catalog.models import Environment
+from catalog.models import Environment, Tier
 from catalog.permissions import Permission
+from common.text_lists import join_with_and
+from deployments.live_state.rollback_everywhere import find_remaining
 from deployments.models import StepType
 from deployments.models.deployment import HOLDS_KEY
 from portal.change_requests.detail import ChangeRequestDetail
@@ -60,8 +62,14 @@ def describe_deployed(detail: ChangeRequestDetail) -> NextStep:
     if later := _describe_later_state(detail):
         return later
     title = f"{request.release.version} is deployed to {environment_name}"
-    step = _suggest_promotion(detail, title) or NextStep(
-        tone="good", title=title, text="" if detail.data.review else "No further action is needed."
+    step = (
+        _describe_remaining(detail, title)
+        or _suggest_promotion(detail, title)
+        or NextStep(
+            tone="good",
+            title=title,
+            text="" if detail.data.review else "No further action is needed.",
+        )
     )
     if holds := [code for row in detail.steps for code in row.record.get(HOLDS_KEY, ())]:
         step = replace(step, tone="warn", text=f"{describe_holds(holds)} {EARLIER_RESULTS_NOTE}")
@@ -80,6 +88,24 @@ def describe_deployed(detail: ChangeRequestDetail) -> NextStep:
             text="The deployment has ended. To deploy these items, change the target and request them again.",
         )
     return step
+
+
+def _describe_remaining(detail: ChangeRequestDetail, title: str) -> NextStep | None:
+    """Name the other production environments that still have what a rollback undid."""
+    request = detail.change_request
+    production = [row for row in detail.environments if row.tier == Tier.PRODUCTION]
+    if request.kind != ChangeKind.ROLLBACK or len(production) <= 1:
+        return None
+    others = [row.environment for row in find_remaining(request)]
+    if not others:
+        return None
+    return NextStep(
+        tone="warn",
+        title=title,
+        text=f"What it rolled back is still deployed in {join_with_and([row.name for row in others])}.",
+        action_url=get_rollback_url(others[0]),
+        action_label=f"Roll back {others[0].name}",
+    )
 
 
 def _suggest_promotion(detail: ChangeRequestDetail, title: str) -> NextStep | None:

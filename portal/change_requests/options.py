@@ -8,6 +8,7 @@ from django.urls import reverse
 
 from catalog.permissions import Permission
 from portal.change_requests.detail import ChangeRequestDetail
+from releases.approvals.waiver_reviewers import list_who_can_waive
 from releases.models import ChangeKind, WaiverRequest, WaiverRequestState
 from releases.reasons import Blocker, Effect, Wait
 from releases.reasons.stored import get_reasons
@@ -143,8 +144,19 @@ def _offer_waiver(detail: ChangeRequestDetail) -> Iterator[Option]:
     elif detail.data.is_contributor or detail.permissions.has(
         Permission.SUBMIT_CHANGE, request.environment_id
     ):
+        yield _offer_waiver_request(detail)
+
+
+def _offer_waiver_request(detail: ChangeRequestDetail) -> Option:
+    request = detail.change_request
+    if list_who_can_waive(request, besides=detail.viewer):
         url = reverse("portal:request-waiver", args=[request.number])
-        yield Option("Ask for a time-limited exception to the gate.", url, "Request waiver")
+        return Option("Ask for a time-limited exception to the gate.", url, "Request waiver")
+    return Option(
+        "A project administrator can give someone who is not involved a role such as Security.",
+        reverse("catalog:project-members", args=[request.project.slug]),
+        "Nobody can waive: view members",
+    )
 
 
 def _offer_calendar(detail: ChangeRequestDetail) -> Iterator[Option]:

@@ -12,6 +12,7 @@ from catalog.permissions import (
     has_permission,
     require_permission,
 )
+from common.text_lists import join_first
 from releases.approvals.duties.involvement import ChangeInvolvement
 from releases.errors import SelfApproval
 from releases.models import ChangeRequest, Waiver, WaiverRequest
@@ -42,6 +43,22 @@ def require_may_confirm_waiver(waiver: Waiver, user: User) -> None:
 def get_users_who_may_waive(environment_id: int) -> QuerySet[User]:
     """Return the people with ``waive_gate`` in the environment."""
     return _get_people(Permission.WAIVE_GATE, environment_id)
+
+
+def list_who_can_waive(change_request: ChangeRequest, *, besides: User) -> list[str]:
+    """Return the names of the other people with the permission who are not excluded from the change."""
+    excluded = change_request.contributors.filter(may_approve=False).values("person")
+    users = get_users_who_may_waive(change_request.environment_id).exclude(pk__in=excluded)
+    return sorted(user.display_name for user in users.exclude(pk=besides.pk))
+
+
+def describe_who_can_waive(change_request: ChangeRequest, *, besides: User) -> str:
+    if names := list_who_can_waive(change_request, besides=besides):
+        return f"The gate blocks until {join_first(names, conjunction='or')} grants the waiver."
+    return (
+        f"Nobody else can waive gates in {change_request.environment.name}. Ask a project "
+        "administrator to give someone who is not involved a role such as Security."
+    )
 
 
 def _get_people(permission: Permission, environment_id: int) -> QuerySet[User]:

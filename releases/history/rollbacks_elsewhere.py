@@ -47,6 +47,10 @@ class RollbackElsewhere(NamedTuple):
     def status(self) -> str:
         return "was rolled back" if self.is_complete else "is being rolled back"
 
+    @property
+    def message(self) -> str:
+        return f"{self.subject} {self.status} in {self.environment} (CR-{self.number})."
+
 
 def select_disputed_requests(project_id: Any, environment_id: Any) -> QuerySet[ChangeRequest]:
     """Select the other production environments' requests that failed, or that a rollback followed."""

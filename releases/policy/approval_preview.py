@@ -27,6 +27,8 @@ def describe_required_approvals(
             layer.standard for layer in effective.layers.values()
         )
         exception = ", unless it is a standard change" if is_conditional else ""
+        if kind == ChangeKind.ROLLBACK and effective.own.immediate_rollback:
+            exception = ", unless it is an immediate rollback"
         return f"Needs approval from {_format_rules(rules)}{exception}."
     if rules := effective.policy.approvals:
         return f"Normally needs no approval. Exceptions need approval from {_format_rules(rules)}."

@@ -11,7 +11,7 @@ from catalog.permissions import Permission, require_permission
 from catalog.views.page import FormPage
 from releases.actions.decline_waiver_request import decline_waiver_request
 from releases.actions.request_waiver import request_waiver
-from releases.approvals.waiver_reviewers import require_may_request_waiver
+from releases.approvals.waiver_reviewers import describe_who_can_waive, require_may_request_waiver
 from releases.forms.waivers import DeclineWaiverRequestForm, RequestWaiverForm, get_gate_choices
 from releases.models import WaiverRequest
 from releases.views.request_form_page import ChangeRequestFormPage
@@ -32,8 +32,7 @@ class RequestWaiver(ChangeRequestFormPage):
         return {
             **super().get_context(),
             "title": f"Request a waiver for {request.label}",
-            "lead": f"Users who may waive gates in {request.environment.name} are notified. The gate "
-            "blocks until one of them grants the waiver.",
+            "lead": describe_who_can_waive(request, besides=self.caller),
             "submit_label": "Request waiver",
         }
 

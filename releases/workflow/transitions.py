@@ -154,6 +154,7 @@ def mark_aborted(change_request: ChangeRequest, *, by: User, why: str) -> None:
         outcome="failure",
         why=why,
     )
+    open_emergency_review(change_request, by=by)
 
 
 def mark_errored(change_request: ChangeRequest, *, by: User, why: str) -> None:

@@ -170,6 +170,8 @@ def add_rollback_arguments(parser: argparse.ArgumentParser) -> None:
         "release version or request, such as CR-12, to return to (default: the last good state)"
     )
     parser.add_argument("--to", type=require_non_empty, metavar="STATE", help=help_text)
+    help_text = "also roll back the other production environments that have the bad release"
+    parser.add_argument("--everywhere", action="store_true", help=help_text)
     parser.add_argument("--wait", action="store_true", help="wait for the verdict")
     parser.set_defaults(hold="")
     add_wait_options(parser)
@@ -186,6 +188,24 @@ def add_finish_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("environment", type=parse_environment)
     parser.add_argument("--result", choices=("succeeded", "failed"), required=True)
     add_string_options(parser, comment="details, such as why it failed", run=RUN_HELP)
+
+
+def add_stop_arguments(parser: argparse.ArgumentParser) -> None:
+    """Add the arguments of ``stop``."""
+    parser.add_argument("change_request", type=require_non_empty, metavar="CR-42")
+    parser.add_argument(
+        "--reason", type=require_non_empty, required=True, help="reason for stopping"
+    )
+    help_text = "end the deployment now, because nothing will report its result"
+    parser.add_argument("--lost", action="store_true", help=help_text)
+
+
+def add_unpin_arguments(parser: argparse.ArgumentParser) -> None:
+    """Add the arguments of ``unpin``."""
+    add_environment_argument(parser)
+    parser.add_argument(
+        "--reason", type=require_non_empty, required=True, help="reason for unpinning"
+    )
 
 
 def add_withdraw_arguments(parser: argparse.ArgumentParser) -> None:

@@ -118,7 +118,7 @@ def post_artifact_version(
                     "register --name to choose another."
                 )
                 raise CommandError(error.status, message, error.problem) from error
-            if not fields & _CORRECTABLE_FIELDS:
+            if not any(name in _CORRECTABLE_FIELDS or name.endswith(".reverts") for name in fields):
                 if "rebuild" in rejected and "registered_digest" in error.problem:
                     error.message += " This server does not support --rebuild. Upgrade it."
                 raise

@@ -296,8 +296,23 @@ def handle_status(client: ApiClient, args: argparse.Namespace) -> int:
         client.console.item(f"The live state is unknown. {observed['why_not']}")
     if current["release"] and not current["should_run"]:
         client.console.item("Its artifacts were retired.")
+    print_restrictions(client, current)
     print_failed_deployment(client, current)
     return EXIT_SUCCESS
+
+
+def print_restrictions(client: ApiClient, environment: dict[str, Any]) -> None:
+    """Print the warnings, and what keeps changes from starting."""
+    messages = list(environment.get("warnings", ()))
+    if not environment.get("report_only"):
+        messages += environment.get("may_begin", {}).get("reasons", ())
+        if pin := environment.get("pinned"):
+            messages.append(
+                f"Pinned by the rollback CR-{pin['change_request']}. Only rollbacks and emergency "
+                "changes can be deployed."
+            )
+    for message in messages:
+        client.console.item(message)
 
 
 def print_failed_deployment(client: ApiClient, environment: dict[str, Any]) -> None:

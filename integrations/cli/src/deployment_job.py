@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 from integrations.cli.src.api_client import ApiClient
 from integrations.cli.src.ci import detect_ci, expand_variables
 from integrations.cli.src.errors import (
+    EXIT_FAILURE,
     EXIT_UNKNOWN,
     UNEXPECTED_ERRORS,
     CommandError,
@@ -139,7 +140,7 @@ class DeploymentJob:
             reasons=[],
         )
         console.info(f"The deployment {state}.")
-        return code
+        return code or (EXIT_FAILURE if state == "failed" else 0)
 
     def _send(self, status: str, comment: str = "") -> Any:
         body = json.dumps({"token": self.token, "status": status, "comment": comment}).encode()
@@ -149,18 +150,20 @@ class DeploymentJob:
     def _send_heartbeats(self, has_ended: Event) -> None:
         from signal import SIGTERM
 
+        is_stopping = False
+        # The heartbeats go on after a stop, so that a rollback waits for a command that ignores the signal.
         while not has_ended.wait(self.claim["heartbeat_seconds"]):
             try:
                 response = self._send("running")
             except CommandError as error:
                 self.client.console.warn(f"Heartbeat failed. {error.message}")
                 continue
-            if response["should_stop"] and not has_ended.is_set():
+            if response["should_stop"] and not (is_stopping or has_ended.is_set()):
                 self.client.console.warn(
-                    f"The deployment has ended as {response['state']} in Gatehouse. Stopping the command."
+                    "The deployment was stopped or has ended in Gatehouse. Stopping the command."
                 )
                 self.supervisor.forward(SIGTERM)
-                return
+                is_stopping = True
 
     def _report(self, status: str, comment: str) -> str:
         deadline = time.monotonic() + (0 if self.client.fail_open else REPORT_RETRY_SECONDS)

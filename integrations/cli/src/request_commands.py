@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import json
 import os
 from typing import Any
 
@@ -19,6 +20,7 @@ from integrations.cli.src.change_requests import (
 from integrations.cli.src.ci import detect_ci, expand_variables, get_run_id
 from integrations.cli.src.detach import request_and_detach
 from integrations.cli.src.errors import (
+    EXIT_FAILURE,
     EXIT_SUCCESS,
     EXIT_USAGE,
     CommandError,
@@ -71,6 +73,8 @@ def handle_rollback(client: ApiClient, args: argparse.Namespace) -> int:
     body = {"reason": args.reason}
     if args.to:
         body["to"] = args.to
+    if args.everywhere:
+        body["everywhere"] = True
     try:
         created = client.post(path, body)
     except CommandError as error:
@@ -80,13 +84,32 @@ def handle_rollback(client: ApiClient, args: argparse.Namespace) -> int:
         if created["kind"] != "rollback":
             raise
     print_rollback(client, created, args)
-    return track_change_request(client, int(created["number"]), args)
+    statuses = [track_other_rollback(client, row, args) for row in created.get("elsewhere", ())]
+    if args.everywhere:
+        client.console.result["elsewhere"] = created["elsewhere"]
+    statuses.append(track_change_request(client, int(created["number"]), args))
+    return EXIT_FAILURE if EXIT_FAILURE in statuses else max(statuses)
+
+
+def track_other_rollback(
+    client: ApiClient, result: dict[str, Any], args: argparse.Namespace
+) -> int:
+    name, number = result["environment"], result["change_request"]
+    if number is None:
+        client.console.warn(f"{name} was not rolled back. {result['error']}")
+        return EXIT_FAILURE
+    client.console.info(f"CR-{number} requests the rollback of {name}.")
+    # A clearance is for the job of one environment.
+    is_waiting = args.wait and args.wait_for not in ("clearance", "queued")
+    return (wait_for_verdict if is_waiting else report_current_verdict)(client, number, args)
 
 
 def print_rollback(client: ApiClient, created: dict[str, Any], args: argparse.Namespace) -> None:
     items = client.get(f"releases/{created['release']['id']}/")["items"]
     versions = ", ".join(f"{item['artifact']} {item['version']}" for item in items)
     client.console.info(f"Rollback to {versions}.")
+    if created.get("immediate"):
+        client.console.item("Your team is told, and another person reviews it afterward.")
     for risk in created["risks"]:
         if risk["code"] == "skipped_versions" and not args.to:
             client.console.item(
@@ -132,6 +155,26 @@ def handle_finish(client: ApiClient, args: argparse.Namespace) -> int:
     )
     client.console.result = deployment
     client.console.info(f"CR-{deployment['change_request']}: the deployment {deployment['state']}.")
+    return EXIT_SUCCESS
+
+
+def handle_stop(client: ApiClient, args: argparse.Namespace) -> int:
+    """Stop a running deployment, and restore the previous state."""
+    number = parse_request_number(args.change_request)
+    body = {"reason": args.reason, "lost": args.lost}
+    stopped = client.console.result = client.post(f"change-requests/{number}/stop/", body)
+    is_running = stopped["state"] in ("deploying", "verifying")
+    client.console.info(f"CR-{number} {'is being stopped' if is_running else 'has ended'}.")
+    for message in stopped["stop"]["messages"]:
+        client.console.item(message)
+    return EXIT_FAILURE if stopped["stop"]["rollback_error"] else EXIT_SUCCESS
+
+
+def handle_unpin(client: ApiClient, args: argparse.Namespace) -> int:
+    """Let promotions resume after a rollback."""
+    path = f"{client.project_path}environments/{args.environment}/unpin/"
+    client.request("POST", path, body=json.dumps({"reason": args.reason}).encode())
+    client.console.info(f"{args.environment} was unpinned.")
     return EXIT_SUCCESS
 
 

@@ -190,9 +190,9 @@ class Risk(ReasonCode):
     REMOVED_COMMITS = "removed_commits", "It removes deployed commits.", *_CHECK_VERSIONS
     OVERTAKEN = (
         "overtaken",
-        "A request for a newer release is ahead of it.",
+        "A request for a newer version or a later build is ahead of it.",
         Actor.REQUESTER,
-        "Withdraw this request if the newer one replaces it.",
+        "Withdraw this request if the other one replaces it.",
     )
     PARTIAL_ROLLBACK = (
         "partial_rollback",
