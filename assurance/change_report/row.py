@@ -24,6 +24,7 @@ class ExceptionCode(TextChoices):
     WAIVER = "waiver", "Waiver"
     OVERRIDE = "override", "Override"
     ROLLBACK = "rollback", "Rollback"
+    REDEPLOYMENT = "redeployment", "Redeployment"
     IMPORT = "import", "Import"
 
 
@@ -69,7 +70,8 @@ class ReportRow:
 
     Attributes:
         pk: identifies the row in pagination cursors.
-        deployed_at: when the deployment started, or when an outside change was detected.
+        deployed_at: when the deployment started, or when an outside change was detected. For a
+            self-reported change, when it was made.
         kind: a ``ChangeKind``, ``standard``, ``import``, ``unregistered`` or ``outside``.
         result: the deployment's state. For an outside change: open, accepted, superseded or resolved.
         commits: at most ``MAX_COMMITS`` of the ``commit_count`` IDs.

@@ -1,6 +1,7 @@
 """Turn the records from ``queries`` into rows of the change report."""
 
 from collections.abc import Callable, Iterator, Mapping
+from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Any, Final, TypeAlias
 
@@ -48,6 +49,8 @@ _ORDER: Final = list(ExceptionCode)
 def get_user_ids(record: Record) -> Iterator[int | None]:
     """Yield the accounts that the record refers to."""
     yield from (record.get("requested_by_id"), record.get("settled_by_id"))
+    if fix := record.get("manual_fix"):
+        yield from (fix["recorded_by_id"], fix["reviewed_by_id"])
     if "decisions" in record:
         result = _get_result(record)
         yield from (*result["authors"], *result["merged_by"])
@@ -206,7 +209,7 @@ def _build_outside_change(key: int, at: datetime, record: Record, people: People
         people.get(record["settled_by_id"]),
         comment,
     )
-    return ReportRow(
+    row = ReportRow(
         pk=key,
         finding=record["finding"],
         model=record["model_id"],
@@ -217,6 +220,28 @@ def _build_outside_change(key: int, at: datetime, record: Record, people: People
         kind="outside",
         result=status.lower(),
         exceptions=[exception],
+    )
+    return _add_manual_fix(row, record["manual_fix"], people) if record["manual_fix"] else row
+
+
+def _add_manual_fix(row: ReportRow, fix: Record, people: People) -> ReportRow:
+    """The review came after the change, so the reviewer is not an approver."""
+    fixed_at, recorded_at = (
+        f"{datetime.fromisoformat(fix[name]).astimezone(UTC):%Y-%m-%d %H:%M} UTC"
+        for name in ("fixed_at", "recorded_at")
+    )
+    review = ChangeException(
+        ExceptionCode.EMERGENCY, fix["review"], people.get(fix["reviewed_by_id"]), fix["notes"]
+    )
+    return replace(
+        row,
+        version=fix["version"],
+        reason=fix["reason"],
+        tickets=[fix["incident"]] if fix["incident"] else [],
+        authors=[people[fix["recorded_by_id"]]],
+        independent=Independence.NO,
+        exceptions=[*row.exceptions, review],
+        notes=[f"Self-reported manual fix, made on {fixed_at} and recorded on {recorded_at}."],
     )
 
 

@@ -1,7 +1,7 @@
 """Classify finished deployments. Every DORA metric and its drill-down is derived from these rows.
 
 A deployment fails if it ends as failed or errored, is rolled back, or is fixed by an emergency
-change. It counts once, even if several of these apply.
+change or manually. It counts once, even if several of these apply.
 """
 
 from collections.abc import Mapping, Sequence
@@ -50,15 +50,20 @@ ORDER BY cause.id, cr.kind = 'rollback' DESC, d.id DESC
 """  # noqa: S608 -- interpolates only constants
 
 OUTCOMES_SQL: Final = f"""
-WITH fixes AS MATERIALIZED ({_FIXES_SQL})
+WITH fixes AS MATERIALIZED ({_FIXES_SQL}), manual_fixes AS (
+    SELECT DISTINCT ON (deployment_id) deployment_id, fixed_at, incident
+    FROM manual_fixes_manualfix ORDER BY deployment_id, fixed_at
+)
 SELECT cr.id, cr.finished_at, cr.environment_id, cr.number, en.project_id, cr.release_id, cr.kind,
     cr.has_model, cr.succeeded,
-    CASE WHEN cr.outcome = 'succeeded' AND fix.number IS NOT NULL THEN 'emergency_fix' ELSE cr.outcome END
-        AS outcome,
-    cr.lead, coalesce(cr.lasted, date_part('epoch', fix.finished_at - cr.finished_at)) AS restore,
-    fix.number AS fixed_by, fix.incident
+    CASE WHEN cr.outcome = 'succeeded' AND coalesce(fix.finished_at, manual.fixed_at) IS NOT NULL
+        THEN 'emergency_fix' ELSE cr.outcome END AS outcome,
+    cr.lead, least(coalesce(cr.lasted, date_part('epoch', fix.finished_at - cr.finished_at)),
+        date_part('epoch', manual.fixed_at - least(cr.finished_at, manual.fixed_at))) AS restore,
+    fix.number AS fixed_by, coalesce(fix.incident, manual.incident) AS incident
 FROM {_FACTS_SQL} cr JOIN catalog_environment en ON en.id = cr.environment_id
     LEFT JOIN fixes fix ON fix.deployment = cr.id AND NOT cr.is_rolled_back
+    LEFT JOIN manual_fixes manual ON manual.deployment_id = cr.id
 WHERE cr.finished_at >= %(start)s AND cr.finished_at < %(end)s AND NOT cr.is_import AND {IN_SCOPE_SQL}
 """  # noqa: S608 -- interpolates only constants
 """One row per deployment that finished in the period, including rollbacks."""

@@ -27,7 +27,8 @@ CATEGORIES: Final = {
     ),
     "exceptions": EventCategory(
         "Waivers and overrides",
-        "releases.*waive* releases.overridden admission.break_glass_* deployments.finding_accepted",
+        "releases.*waive* releases.overridden admission.break_glass_* deployments.finding_accepted "
+        "manual_fixes.*",
         is_preset=True,
     ),
     "findings": EventCategory(

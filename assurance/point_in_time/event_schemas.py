@@ -102,6 +102,8 @@ _SCHEMAS: Final[Mapping[str, Mapping[str, FieldValidator]]] = {
         "data.finding": _is_int,
         "data.kind": _is_str,
         "data.what": _is_str,
+        "data.fixed_at": _optional(_is_timestamp),
+        "data.ended_at": _optional(_is_timestamp),
     },
     DeploymentEvent.REPORT_ONLY_UNREGISTERED: {"data.version": _is_str},
     CatalogEvent.PROJECT_CREATED: {"data.first_role": _optional(_is_str)},

@@ -12,6 +12,7 @@ from assurance.point_in_time.past_deployments import PastDeployment
 from audit.models import Event, EventQuerySet
 from catalog.models import Environment
 from deployments.audit_events import DeploymentEvent
+from deployments.findings.kinds.manual_fix import KIND as MANUAL_FIX
 from deployments.findings.registry import get_finding_kinds
 
 MAX_UNREGISTERED: Final = 20
@@ -64,6 +65,7 @@ def get_past_live_state(
     relevant = (row for row in events if row.recorded_at <= history.at or is_well_formed(row))
     for event in history.iter_valid(relevant):
         _apply_event(state, event, history.at)
+    state.drift = [event for event in state.drift if _was_in_effect(event, history.at)]
     for _, event in state.rows:
         history.cite(event)
     return state
@@ -84,11 +86,15 @@ def _select_events(stream: str, running: PastDeployment, history: EventHistory) 
     oldest = min((run.put_there.pk for run in running.runs), default=0)
     # A missed report is recorded after it was due, and much later if no worker was running.
     missed = history.later(DeploymentEvent.SOURCE_OVERDUE).filter(stream=stream)
+    reported_later = history.later(DeploymentEvent.FINDING_OPENED).filter(
+        stream=stream, facts__data__kind=MANUAL_FIX.name
+    )
     events = select(*_SOURCE_SETTINGS, DeploymentEvent.SOURCE_RETIRED).union(
         select(*_OBSERVATIONS)[:1],
         select(DeploymentEvent.LIVE_STATE_UNKNOWN).filter(facts__outcome="success")[:1],
         select(DeploymentEvent.FINDING_OPENED).filter(~Exists(closed), facts__data__kind__in=kinds),
         select(DeploymentEvent.REPORT_ONLY_UNREGISTERED).filter(pk__gt=oldest)[:MAX_UNREGISTERED],
+        reported_later,
         missed.order_by("stream_seq")[:1],
     )
     return events.order_by("stream_seq")
@@ -111,3 +117,13 @@ def _apply_event(state: PastLiveState, event: Event, at: datetime) -> None:
         state.observation = event
         if not state.is_known and event.facts.get("outcome") == "success":
             state.sources.clear()  # ``end_observation`` retires them without separate events
+
+
+def _was_in_effect(event: Event, at: datetime) -> bool:
+    """A manual fix counts from the time that it was made, although it was recorded later."""
+    if event.recorded_at <= at:
+        return True
+    start, end = map(get_event_data(event).get, ("fixed_at", "ended_at"))
+    if not start or at < datetime.fromisoformat(start):
+        return False
+    return not end or at < datetime.fromisoformat(end)

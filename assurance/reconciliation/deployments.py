@@ -13,6 +13,8 @@ from assurance.reconciliation.compare import (
 )
 from assurance.rules import approved_before_deployment
 from deployments.audit_events import DeploymentEvent
+from deployments.manual_fixes.audit_events import ManualFixEvent
+from deployments.manual_fixes.models import ManualFix
 from deployments.models import Cluster, Deployment, DeploymentState
 from releases.audit_events import ReleaseEvent
 from releases.states import OPEN_STATES
@@ -57,6 +59,18 @@ RECONCILIATION_CHECKS: Final[Sequence[ReconciliationCheck]] = [
             "change_request_id",
         ),
         [DeploymentEvent.SUCCEEDED, DeploymentEvent.FAILED, DeploymentEvent.ERRORED],
+    ),
+    RowCountCheck(
+        "Manual fixes",
+        lambda: select_streams(ManualFix.objects.all(), "environment", "environment_id"),
+        [ManualFixEvent.RECORDED],
+    ),
+    RowCountCheck(
+        "Reviews of manual fixes",
+        lambda: select_streams(
+            ManualFix.objects.exclude(reviewed_at=None), "environment", "environment_id"
+        ),
+        [ManualFixEvent.REVIEWED],
     ),
     InvariantCheck(
         "Deployments approved before they started", approved_before_deployment.CASES_SQL

@@ -9,7 +9,9 @@ from assurance.rules.environment_filter import (
     build_had_tier_sql,
     build_tier_at_sql,
 )
+from assurance.rules.manual_fixes_reviewed import REVIEW_STATUS_SQL
 from deployments.actions.record_observation_gap import OBSERVATION_GAP_MESSAGE
+from deployments.findings.kinds.manual_fix import KIND as MANUAL_FIX
 from deployments.findings.leftovers import LEFT_BY
 from deployments.findings.registry import get_finding_kinds
 from deployments.findings.transitions import SUPERSEDED_KEY
@@ -37,6 +39,8 @@ _KINDS: Final = (
 )
 _LEGACY_IS_STOPPED_SQL: Final = "strpos(f.sentence, 'is scaled to zero') > 0"
 """Findings from 0.6.0 and earlier have only their message."""
+_AT_SQL: Final = f"CASE f.kind WHEN '{MANUAL_FIX.name}' THEN fix.fixed_at ELSE f.found_at END"
+"""A person's report does not move the time of a change that Gatehouse observed."""
 
 
 def _build_in_environment_sql(since: str, until: str) -> str:
@@ -45,7 +49,7 @@ def _build_in_environment_sql(since: str, until: str) -> str:
 
 
 def build_outside_changes_sql(tier_until: str = "f.found_at") -> str:
-    """Select the changes made outside Gatehouse that were detected in the period.
+    """Select the changes made outside Gatehouse that were detected in, or reported for, the period.
 
     A workload that crashes was not changed, unlike one that was deleted or scaled to zero. MLflow's
     Production stage needs no environment. A version that a deployment left belongs to that deployment.
@@ -54,12 +58,14 @@ def build_outside_changes_sql(tier_until: str = "f.found_at") -> str:
         tier_until: until when a later tier of the environment also matches.
     """
     return f"""
-SELECT f.id AS finding, f.found_at AS at, p.slug AS project, en.name AS environment, f.kind,
+SELECT f.id AS finding, {_AT_SQL} AS at, f.found_at, p.slug AS project, en.name AS environment,
+    f.kind, to_jsonb(fix) || jsonb_build_object('review', {REVIEW_STATUS_SQL}) AS manual_fix,
     coalesce(m.name, nullif(a.registry_name, ''), a.name, f.place) AS service, f.sentence, f.state,
     f.settled_at, f.settled_by_id, f.comment, f.model_id,
     f.facts ? '{SUPERSEDED_KEY}' OR f.comment = '{_LEGACY_SUPERSEDED_COMMENT}' AS is_superseded,
-    a.id AS artifact_id, en.id IS NULL OR {build_tier_at_sql("f.found_at")} = 'production' AS is_production
+    a.id AS artifact_id, en.id IS NULL OR {build_tier_at_sql(_AT_SQL)} = 'production' AS is_production
 FROM models_registry_finding f
+    LEFT JOIN manual_fixes_manualfix fix ON fix.finding_id = f.id
     LEFT JOIN catalog_environment en ON en.id = f.environment_id
     LEFT JOIN models_registry_registeredmodel m ON m.id = f.model_id
     JOIN catalog_project p ON p.id = coalesce(en.project_id, f.project_id)
@@ -70,8 +76,8 @@ WHERE (f.kind IN {_KINDS} AND f.environment_id IS NOT NULL AND NOT f.facts ? '{L
             AND '{PRODUCTION_STAGE}' IN (f.facts ->> 'before', f.facts ->> 'after')
         OR f.kind = 'not_running' AND (f.facts @> '{{"is_there": false}}' OR f.facts @> '{{"value": ""}}'
             OR coalesce((f.facts -> 'is_stopped')::boolean, {_LEGACY_IS_STOPPED_SQL})))
-    AND {IN_PERIOD_SQL.format("f.found_at")} AND {IN_PROJECTS_SQL.format("p.slug")}
-    AND ({_build_in_environment_sql("f.found_at", tier_until)}
+    AND {IN_PERIOD_SQL.format(_AT_SQL)} AND {IN_PROJECTS_SQL.format("p.slug")}
+    AND ({_build_in_environment_sql(_AT_SQL, tier_until)}
         OR en.id IS NULL AND %(environment)s::text IS NULL AND %(tier)s::text = 'production')
 """
 

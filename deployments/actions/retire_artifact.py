@@ -10,7 +10,7 @@ from catalog.protection.review import require_second_approver, reviewed_action
 from catalog.workers.enqueue import RECHECK_PROJECT_TASK, enqueue_task
 from common.governance import Safeguard, governed
 from deployments.audit_events import DeploymentEvent
-from deployments.findings.kinds import not_running
+from deployments.findings.kinds import manual_fix, not_running
 from deployments.findings.transitions import close_finding
 from deployments.lifecycle.queue import enqueue_environment_reevaluation
 from deployments.lifecycle.state_history import record_history
@@ -64,10 +64,10 @@ def retire_artifact(
         artifact=row.display_name,
         digest=deployed[0].version.digest,
     )
-    missing = Finding.objects.unsettled().filter(
-        environment=environment, kind=not_running.KIND.name
+    obsolete = Finding.objects.unsettled().filter(
+        environment=environment, kind__in=[not_running.KIND.name, manual_fix.KIND.name]
     )
-    for finding in missing.filter(facts__artifact=row.name):
+    for finding in obsolete.filter(facts__artifact=row.name):
         close_finding(finding, "The artifact was retired.")
     combine_reports(environment)
     enqueue_environment_reevaluation(environment.pk)

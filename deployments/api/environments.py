@@ -24,6 +24,7 @@ from deployments.live_state.deployed_versions import get_deployed_state
 from deployments.live_state.quarantined_environments import get_quarantines_by_environment
 from deployments.live_state.rollback import get_active_pin
 from deployments.live_state.verification import DigestVerificationStatus
+from deployments.manual_fixes.api import ManualFixSerializer
 from deployments.observation.display import LiveState, compare_with_approved, get_live_states
 from deployments.status.notices import (
     find_pending_aliases,
@@ -162,6 +163,9 @@ class EnvironmentNowSerializer(EnvironmentSerializer):
         child=serializers.CharField(),
         help_text="The deployed artifacts that a failed or errored deployment may have changed.",
     )
+    manual_fixes = ManualFixSerializer(
+        many=True, help_text="The self-reported fixes that run in place of the approved versions."
+    )
     pinned = PinnedSerializer(allow_null=True)
     observed = ObservedSerializer(help_text="The latest observation of the target.")
     findings = FoundSerializer(many=True, help_text="Open and accepted findings.")
@@ -250,6 +254,9 @@ def _serialize_environment(environment: Environment) -> dict[str, Any]:
     doubts = [unknown.sentence for unknown in (state.in_progress, *state.doubts) if unknown]
     if may_run_unregistered(environment, [run.since for run in state.applied]):
         doubts.append(UNREGISTERED_MESSAGE)
+    fixes = environment.manual_fixes.filter(
+        finding__in=[row for row in findings if "artifact" in row.facts]
+    ).select_related("artifact", "recorded_by", "reviewed_by")
     return {
         **EnvironmentSerializer(environment).data,
         "release": state.release or None,
@@ -281,6 +288,7 @@ def _serialize_environment(environment: Environment) -> dict[str, Any]:
             name for doubt in state.doubts for name in doubt.artifacts if name in state.by_artifact
         ),
         "pinned": PinnedSerializer(pinned).data if pinned else None,
+        "manual_fixes": ManualFixSerializer(fixes, many=True).data,
         "findings": FoundSerializer(findings, many=True).data,
         "observed": serialize_live_state(live_state, state),
     }

@@ -7,6 +7,7 @@ from catalog.actions.register_artifact_version import register_artifact_version
 from catalog.errors import InvalidState
 from catalog.models import Artifact, ArtifactVersion, Environment, User
 from catalog.permissions import Permission
+from deployments.findings.adoptions import submit_adoption
 from deployments.findings.permissions import require_finding_permission
 from deployments.findings.registry import get_finding_kinds
 from deployments.live_state.rollback import plan_redeployment
@@ -77,7 +78,7 @@ def adopt_live_state(finding: Finding, *, reason: str, by: User) -> ChangeReques
         notes=f"Adopted from the live state of {environment.name}.",
         by=by,
     )
-    return submit(release, environment, reason=reason, by=by)
+    return submit_adoption(finding, release, environment, reason=reason, by=by)
 
 
 def _check_remediable(finding: Finding, *, capability: str, verb: str, by: User) -> Environment:

@@ -11,6 +11,7 @@ from django.utils import timezone
 from catalog.models import Environment
 from catalog.models.user import UserKind
 from deployments.executors.port import Pointer, PointerState
+from deployments.findings.adoptions import ADOPTION_KEY, supersede_adoption
 from deployments.findings.base import DetectedProblem, FindingKind
 from deployments.findings.configuration.baseline import compare_configuration
 from deployments.findings.configuration.storage import save_diff
@@ -179,12 +180,15 @@ def _update_unresolved(
         problem = current.get(key)
         if not get_finding_kinds()[finding.kind].is_checked(context, finding.place):
             continue
+        facts = {name: value for name, value in finding.facts.items() if name != ADOPTION_KEY}
         if problem is None:
             close_finding(unresolved.pop(key), "The problem is no longer detected.")
-        elif _facts(problem) != {**finding.facts, **problem.details}:
+        elif _facts(problem) != {**facts, **problem.details}:
             supersede_finding(unresolved.pop(key))
         elif finding.accepted_until is not None and finding.accepted_until <= now:
             reopen_finding(finding)
+        if key not in unresolved:
+            supersede_adoption(finding)
 
 
 def _schedule_acceptance_expiry(

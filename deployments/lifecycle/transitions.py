@@ -18,8 +18,10 @@ from deployments.audit_events import DeploymentEvent
 from deployments.delivery.plan import Delivery
 from deployments.executors.work import sanitize_message
 from deployments.findings.kinds.gate_regression import KIND as GATE_REGRESSION
+from deployments.findings.kinds.manual_fix import KIND as MANUAL_FIX
 from deployments.findings.kinds.retired_model import KIND as RETIRED_MODEL
 from deployments.findings.kinds.rollback_unavailable import KIND as NOT_TAKEN_BACK
+from deployments.findings.manual_fixes import close_if_replaced
 from deployments.findings.transitions import close_finding
 from deployments.inventory.table import SYNC_FINDINGS_TASK
 from deployments.lifecycle.observed_bindings import store_observed_bindings
@@ -107,16 +109,24 @@ def _settle_findings(deployment: Deployment) -> None:
     for finding in findings:
         if finding.kind == NOT_TAKEN_BACK.name:
             close_finding(finding, "A later deployment succeeded.")
+        elif finding.kind == MANUAL_FIX.name:
+            close_if_replaced(finding, deployment.environment_id)
     kinds = {finding.kind for finding in findings}
     if VULNERABILITY_KIND in kinds:
         enqueue_task(SYNC_FINDINGS_TASK, deployment.change_request.project_id)
-    if kinds - {NOT_TAKEN_BACK.name, VULNERABILITY_KIND}:
+    if kinds - {NOT_TAKEN_BACK.name, MANUAL_FIX.name, VULNERABILITY_KIND}:
         enqueue_task(RECHECK_PROJECT_TASK, deployment.change_request.project_id)
 
 
 @compiled_query()
 def _load_earlier_findings(environment_id: int) -> QuerySet[Finding]:
-    kinds = [NOT_TAKEN_BACK.name, GATE_REGRESSION.name, RETIRED_MODEL.name, VULNERABILITY_KIND]
+    kinds = [
+        NOT_TAKEN_BACK.name,
+        GATE_REGRESSION.name,
+        RETIRED_MODEL.name,
+        MANUAL_FIX.name,
+        VULNERABILITY_KIND,
+    ]
     return Finding.objects.unsettled().filter(environment=environment_id, kind__in=kinds)
 
 

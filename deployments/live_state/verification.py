@@ -43,7 +43,7 @@ _REASONS: Final = {
         "The pipeline job verified the file's digest before it deployed. The live state was not observed."
     ),
     DigestVerificationStatus.DRIFTED: (
-        "This version was deployed, but was later observed replaced or not running. See the findings."
+        "This version was deployed, but was later replaced or observed not running. See the findings."
     ),
     DigestVerificationStatus.NOT_APPLIED: (
         "The deployment target did not apply this version, so it was not deployed. Bind or list it in "

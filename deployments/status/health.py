@@ -19,6 +19,7 @@ from catalog.models import Environment
 from catalog.templatetags.status_styles import StatusStyle, get_status_style
 from common.text_lists import join_first
 from deployments.executors.registry import get_executor
+from deployments.findings.kinds.manual_fix import KIND as MANUAL_FIX
 from deployments.findings.registry import get_finding_kinds
 from deployments.live_state.deployed_state import DeployedState
 from deployments.models import DeploymentState
@@ -80,6 +81,7 @@ class Health:
         issues: problems, then warnings, then accepted risks.
         notes: why the live state is not, or not fully, verified.
         drifted: the artifacts that do not run as approved, even if the risk was accepted.
+        manual_fixes: the self-reported version of each manually fixed artifact; empty if it has none.
     """
 
     status: HealthStatus
@@ -88,6 +90,12 @@ class Health:
     notes: Sequence[Condition]
     drifted: frozenset[str]
     is_observed: bool
+    manual_fixes: Mapping[str, str]
+
+    @property
+    def reported_versions(self) -> str:
+        """The manual fixes as display text."""
+        return ", ".join(f"{name} {label}".strip() for name, label in self.manual_fixes.items())
 
     @property
     def is_unknown(self) -> bool:
@@ -135,6 +143,11 @@ def assess_health(
         ],
         drifted=drifted,
         is_observed=not live.why_not,
+        manual_fixes={
+            row["artifact"]: row["version"]
+            for row in live.findings
+            if row["kind"] == MANUAL_FIX.name
+        },
     )
 
 
@@ -308,7 +321,10 @@ def _explain_verification(
     executor = get_executor(target)
     if not state.verified and not (executor.compares_digests or target.reported_until):
         label, detail = "Not verified", "Digests were not verified."
-        if names := [run.display_name for run in state.verified_by_job]:
+        changed = {finding["artifact"] for finding in live.findings}
+        if names := [
+            run.display_name for run in state.verified_by_job if run.artifact not in changed
+        ]:
             only = "only " if len(names) < len(state.applied) else ""
             label = "Not observed"
             detail = f"The job verified {only}{join_first(names)}. The live state was not observed."

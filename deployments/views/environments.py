@@ -118,6 +118,7 @@ class EnvironmentPage(BaseTargetPage):
                 for request in waiting
             ],
             "may_submit": may_submit,
+            "may_record_fix": bool(past) and self._has_permission(Permission.HANDLE_INCIDENTS),
             "may_audit": self.permissions.has(Permission.VIEW_AUDIT),
             "may_activate": self._has_permission(Permission.ACTIVATE_POLICY),
             "importable": get_unbound_containers(environment, self.target)

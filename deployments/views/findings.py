@@ -56,7 +56,12 @@ class FindingPage(Page):
                 condition=Q(environment__policy_activations__ended_at=None),
             ),
         ).select_related(
-            "project", "environment__project", "owner", "settled_by", "activation__policy_version"
+            "project",
+            "environment__project",
+            "owner",
+            "settled_by",
+            "manual_fix",
+            "activation__policy_version",
         )  # type: ignore[misc]  # FilteredRelation
         return get_object_or_404(related, pk=self.kwargs["pk"])
 
@@ -107,6 +112,7 @@ class FindingPage(Page):
             and kind.can_restore
             and self.finding.facts.get("approved") != "",
             "may_adopt": may_submit and kind is not None and kind.can_adopt,
+            "may_record_fix": permissions.has(Permission.HANDLE_INCIDENTS, environment.pk),
             "may_register": permissions.has(Permission.REGISTER_ARTIFACT),
             "may_accept": (
                 is_unresolved

@@ -100,6 +100,7 @@ def _build_tile(cell: Cell, slug: str) -> dict[str, Any]:
         f"{environment.name}: {health.badge.label}",
         *([f"Deployed {moment(state.since)}"] if state.since else []),
         *(f"{run.display_name} {run.version}" for run in state.applied),
+        *([f"Self-reported: {health.reported_versions}"] if health.manual_fixes else []),
         *(note.message for note in health.notes),
     ]
     is_unwatched = not needs_attention and any(note.kind == "not_compared" for note in health.notes)
@@ -111,8 +112,8 @@ def _build_tile(cell: Cell, slug: str) -> dict[str, Any]:
         "status": health.status.value,
         "badge": replace(health.badge, tone="neutral") if is_unwatched else health.badge,
         "details": "\n".join(details),
-        "release": state.release,
-        "age": format_age(state.since),
+        "release": _describe_release(cell),
+        "age": "" if health.manual_fixes else format_age(state.since),
         "models": ", ".join(
             f"{run.display_name} {run.version}"
             for run in state.applied
@@ -128,6 +129,17 @@ def _build_tile(cell: Cell, slug: str) -> dict[str, Any]:
         "promotion": cell.promotion,
         "promote_url": _build_promote_url(cell, slug),
     }
+
+
+def _describe_release(cell: Cell) -> str:
+    """A manual fix's version replaces the release if it covers every artifact."""
+    fixes = cell.health.manual_fixes
+    if not fixes:
+        return cell.state.release
+    version, *others = {fixes.get(name, "") for name in (*cell.state.by_artifact, *fixes)}
+    if version and not others:
+        return f"{version} (manual)"
+    return f"{cell.state.release} (modified)".strip()
 
 
 def _build_issue(cell: Cell) -> dict[str, str]:

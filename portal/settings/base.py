@@ -45,6 +45,7 @@ INSTALLED_APPS = [
     "releases",
     "deployments",
     "deployments.admission",
+    "deployments.manual_fixes",
     "deployments.advisories",
     "deployments.trains",
     "integrations",

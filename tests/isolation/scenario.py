@@ -48,6 +48,7 @@ from deployments.actions.create_cluster import create_cluster
 from deployments.actions.set_target import TargetSpec, set_target
 from deployments.audit_events import DeploymentEvent
 from deployments.live_state.rollback import roll_back
+from deployments.manual_fixes.actions.record_manual_fix import record_manual_fix
 from deployments.models import DeploymentStep, Dispatch, Snapshot, TargetTest
 from deployments.tasks import sync_vulnerabilities
 from deployments.trains.actions.advance_train import advance_train
@@ -505,6 +506,7 @@ def plant_advisories(hidden, neighbor):
     for world in (hidden, neighbor):
         sync_vulnerabilities(world.project.pk)
     accept_finding(hidden.project.findings.filter(kind="vulnerability")[0], reason=TEXT, by=admin)
+    record_manual_fix(hidden.staging, artifact=ARTIFACT, version=MARKER, reason=TEXT, by=admin)
 
 
 def plant_controls(hidden, neighbor):

@@ -144,6 +144,7 @@ def parameter_values(calendar_secrets):
             1,
             *Finding.objects.filter(kind="vulnerability").values_list("pk", flat=True),
         ],
+        "manual-fixes/pk": [1],
         "monitoring-rules/pk": [1],
         "change-requests/number": [1, *own_requests.values_list("number", flat=True)],
         "versions/number": [1],

@@ -5,6 +5,7 @@ from typing import Final
 from assurance.rules import exceptions_used, no_self_approval, outside_changes, tested_and_reviewed
 from assurance.rules.check import ControlCheckGroup
 from assurance.rules.environment_filter import IS_AUDITED_SQL
+from assurance.rules.manual_fixes_reviewed import MANUAL_FIXES_REVIEWED_CHECK
 
 SOURCE: Final = ControlCheckGroup(
     shared={
@@ -18,5 +19,6 @@ SOURCE: Final = ControlCheckGroup(
         exceptions_used.EXCEPTIONS_USED_CHECK,
         outside_changes.OUTSIDE_CHANGES_CHECK,
         outside_changes.WATCHED_CHECK,
+        MANUAL_FIXES_REVIEWED_CHECK,
     ),
 )

@@ -25,6 +25,7 @@ from assurance.rules.environment_filter import (
     STATED_TIER_SQL,
     build_in_environment_sql,
     build_in_scope_sql,
+    build_tier_at_sql,
 )
 from deployments.audit_events import DeploymentEvent
 from deployments.live_state.verification import MODEL_VERIFICATION_SQL, SOURCES_KEY
@@ -51,7 +52,8 @@ WHERE {IN_PERIOD_SQL.format("d.started_at")} AND {IN_PROJECTS_SQL.format("p.slug
 # Report-only deployments of a version without a release have only an event.
 _UNREGISTERED_SQL: Final = f"""
 SELECT p.slug || '/' || en.name AS environment, e.recorded_at AS at, e.id AS event,
-    e.facts #>> '{{data,version}}' AS version
+    e.facts #>> '{{data,version}}' AS version,
+    {build_tier_at_sql("e.recorded_at")} = 'production' AS is_production
 FROM catalog_environment en JOIN catalog_project p ON p.id = en.project_id
     JOIN audit_event e ON e.stream = 'environment/' || en.id
 WHERE e.type = '{DeploymentEvent.REPORT_ONLY_UNREGISTERED}' AND {IN_PERIOD_SQL.format("e.recorded_at")}

@@ -75,6 +75,7 @@ controls:
       - exceptions-used
       - outcomes-recorded
       - emergencies-reviewed
+      - manual-fixes-reviewed
       - policies-activated-by-event
       - log-sealed
       - log-verified

@@ -82,3 +82,4 @@ controls:
       - exceptions-used
       - outcomes-recorded
       - emergencies-reviewed
+      - manual-fixes-reviewed

@@ -50,7 +50,7 @@ controls:
     title: Change management procedures
     asks: Approvers are independent of requesters and implementers. Procedures cover testing, rollback and emergency changes.
     population: [production-changes-approved]
-    shown_by: [requester-did-not-sign, makers-did-not-sign, token-issuers-approved, policies-activated-by-others, policies-tightened, gates-let-through, gates-not-applicable, emergencies-reviewed, production-changes-approved, authors-known, standard-changes-reviewed, tests-passed, code-reviewed, fallbacks-used, exceptions-used]
+    shown_by: [requester-did-not-sign, makers-did-not-sign, token-issuers-approved, policies-activated-by-others, policies-tightened, gates-let-through, gates-not-applicable, emergencies-reviewed, manual-fixes-reviewed, production-changes-approved, authors-known, standard-changes-reviewed, tests-passed, code-reviewed, fallbacks-used, exceptions-used]
   - id: RTS-21
     title: Access control procedures
     asks: Access is based on need, duties are separated, and access is reviewed at least yearly, or every six months for critical systems.

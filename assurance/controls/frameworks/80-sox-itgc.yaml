@@ -23,7 +23,7 @@ controls:
   - id: CM-4
     title: Emergency changes
     asks: Emergency changes are reviewed promptly after deployment.
-    shown_by: [outcomes-recorded, emergencies-reviewed, exceptions-used]
+    shown_by: [outcomes-recorded, emergencies-reviewed, manual-fixes-reviewed, exceptions-used]
   - id: CM-5
     title: Complete list of changes
     asks: Every production change is recorded, and unauthorized changes are detected.

@@ -16,7 +16,7 @@ _ANY_LATER_TIER: Final = "'infinity'"
 """The released selection of a pack's lists."""
 
 _OUTSIDE_CHANGES: Final = f"""
-SELECT finding, project, environment, service, kind, sentence, at AS found_at, state, settled_at,
+SELECT finding, project, environment, service, kind, sentence, found_at, state, settled_at,
     (SELECT pseudonym FROM catalog_user WHERE id = settled_by_id) AS settled_by, comment
 FROM ({build_outside_changes_sql(_ANY_LATER_TIER)}) outside
 WHERE %(numbers)s::bigint[] IS NULL OR artifact_id = {ARTIFACT_ID_SQL} ORDER BY finding

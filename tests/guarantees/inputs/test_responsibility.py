@@ -10,6 +10,8 @@ from django.utils import timezone
 from catalog.actions.add_authors import add_authors
 from catalog.errors import NotPermitted
 from common.governance import Safeguard
+from deployments.findings.adoptions import submit_adoption
+from deployments.findings.transitions import open_finding
 from deployments.trains.actions.advance_train import advance_train
 from deployments.trains.actions.control import resume_train, roll_back_train
 from deployments.trains.actions.create_train import NewRequest, StageSpec, create_train
@@ -77,6 +79,19 @@ def test_request_without_downgrade_excludes_its_requester(db):
     with pytest.raises(NotPermitted):
         submit_unless_outdated(release, team.production, by=factories.person("outsider"))
     assert is_excluded(team.ann, submit_unless_outdated(release, team.production, by=team.ann))
+
+
+@shows_responsibility("submit_adoption")
+def test_adoption_excludes_its_requester(db):
+    team = Team(3)
+    release = create_release(
+        team.project, version="1", artifact_versions=[team.build("cai").pk], by=team.ben
+    )
+    finding = open_finding(
+        team.production, "not_approved", place="api", sentence="Drift.", severity="high", facts={}
+    )
+    request = submit_adoption(finding, release, team.production, reason="Keep it.", by=team.ann)
+    assert is_excluded(team.ann, request)
 
 
 @shows_responsibility("create_train", "retry_member", "roll_back_train")

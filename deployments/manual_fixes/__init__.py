@@ -1,0 +1,1 @@
+"""Fixes that a person made outside Gatehouse and reported afterward."""

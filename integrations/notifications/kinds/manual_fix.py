@@ -1,0 +1,55 @@
+"""Notification: someone recorded a fix that they made outside Gatehouse."""
+
+from collections.abc import Collection
+from typing import Final
+
+from catalog.models import EnvironmentUserObjectPermission
+from deployments.manual_fixes.audit_events import ManualFixEvent
+from deployments.manual_fixes.models import ManualFix
+from integrations.notifications.kind import NotificationType
+from integrations.notifications.message import EventContext, Message
+from integrations.outbound.text import build_absolute_url, to_single_line, truncate_text
+
+
+class ManualFixNotification(NotificationType):
+    """Mandatory, because the next deployment replaces the fix."""
+
+    name = "manual_fix"
+    title = "Manual fix recorded"
+    position = 93
+    events = (ManualFixEvent.RECORDED,)
+    is_mandatory = True
+    is_urgent = True
+    skips_actor = True
+    verb = "fixed"
+
+    def get_recipient_ids(self, context: EventContext) -> Collection[int]:
+        """Notify those who handle incidents in the environment, and those who can review the fix."""
+        grants = EnvironmentUserObjectPermission.objects.filter(
+            content_object_id=context.environment_id
+        )
+        return {
+            user_id
+            for permission in ("handle_incidents", "approve_change")
+            for user_id in grants.with_permission(permission).values_list("user_id", flat=True)
+        }
+
+    def compose(self, context: EventContext, message_id: str) -> Message:
+        fix = ManualFix.objects.get(pk=context.data["manual_fix"])
+        content = {"environment": context.subject, "manual_fix": fix.pk}
+        return Message(
+            id=message_id,
+            kind=self.name,
+            title=to_single_line(f"[{context.subject}] {fix}"),
+            text=truncate_text(f"{fix.description} Another person must review it."),
+            facts=(("Review due", f"{fix.review_due_at:%Y-%m-%d %H:%M} UTC"),),
+            url=build_absolute_url(fix.get_absolute_url()),
+            action="Review fix",
+            thread=context.subject,
+            project=str(context.event.project or ""),
+            at=context.event.recorded_at,
+            payload={"subject": "environment", "verb": self.verb, "content": content},
+        )
+
+
+KIND: Final = ManualFixNotification()
