@@ -2375,11 +2375,15 @@ _CORRECTABLE_FIELDS = {
 }
 
 
+def convert_tag_to_version(tag: str) -> str:
+    return re.sub(r"[^A-Za-z0-9.+_-]+", "-", tag)
+
+
 def get_build_version() -> str:
     """Return the Git tag being built, else the commit; empty if there is neither."""
     tag = expand_variables(detect_ci().tag)
     if tag.startswith("refs/tags/"):
-        return re.sub(r"[^A-Za-z0-9.+_-]+", "-", tag[len("refs/tags/") :])
+        return convert_tag_to_version(tag[len("refs/tags/") :])
     return (expand_variables(detect_ci().commit) or Checkout().commit)[:12]
 
 
@@ -2619,7 +2623,7 @@ def select_build(client: ApiClient, args: argparse.Namespace) -> None:
     if not (finds_release_by_version(args) and (label := args.version or get_build_version())):
         return
     try:
-        release = find_current_release(client, label, args)
+        release = find_current_release(client, args.version or find_tag(client, label), args)
     except (CommandError, *UNEXPECTED_ERRORS) as cause:
         error = to_command_error(cause)
         if not (args.command == "deploy" and client.fail_open and error.is_outage):
@@ -2629,6 +2633,25 @@ def select_build(client: ApiClient, args: argparse.Namespace) -> None:
         return
     if release != label:
         args.version = release
+
+
+def find_tag(client: ApiClient, label: str) -> str:
+    """Outside CI, the label is the commit. If that has no release, return its tag that has one."""
+    tags = "" if detect_ci().marker else Checkout().git("tag", "--points-at", "HEAD")
+    if not tags:
+        return label
+    path = f"{client.project_path}releases/"
+    labels = (label, *map(convert_tag_to_version, tags.split()))
+    released = [name for name in labels if client.get(path, version=name)["results"]]
+    if not released or label in released:
+        return label
+    if len(released) > 1:
+        raise CommandError(
+            EXIT_USAGE,
+            f"This commit has several releases: {', '.join(released)}. Select one with --version.",
+        )
+    client.console.info(f"Using the release {released[0]}, from this commit's tag.")
+    return released[0]
 
 
 def find_current_release(client: ApiClient, label: str, args: argparse.Namespace) -> str:
@@ -2760,6 +2783,42 @@ def describe_period(header: str) -> str:
     start = "the first record" if since == ".." else since
     end = "now" if until == ".." else f"{until} (excluded)"
     return f"Period: from {start} until {end}."
+
+
+# ── manual_fixes.py ───────────────────────────────────────────────────────────────────────────────
+# The ``record-fix`` command.
+
+
+def add_record_fix_arguments(parser: argparse.ArgumentParser) -> None:
+    """Add the arguments of ``record-fix``."""
+    parser.add_argument("environment", type=parse_environment)
+    for flag, help_text in {
+        "--reason": "what you changed, and why",
+        "--at": "time of the fix, such as 2027-01-10T03:10:00+01:00 (default: now)",
+        "--artifact": "artifact that you changed, if the environment has several",
+        "--digest": "digest of what you deployed",
+        "--incident": "number or URL of the incident",
+    }.items():
+        parser.add_argument(
+            flag, type=require_non_empty, required=flag == "--reason", help=help_text, metavar="…"
+        )
+
+
+def handle_record_fix(client: ApiClient, args: argparse.Namespace) -> int:
+    """Record a fix that you made outside Gatehouse. Name what you deployed with --version."""
+    names = ("reason", "artifact", "version", "digest", "incident")
+    fields = {"fixed_at": args.at, **{name: getattr(args, name) for name in names}}
+    path = f"{client.project_path}environments/{args.environment}/manual-fixes/"
+    fix = client.post(path, {name: value for name, value in fields.items() if value})
+    url = f"{client.url}/{path}{fix['id']}/"
+    client.console.result = {**fix, "url": url}
+    client.console.info(f"Recorded: {fix['description']}")
+    client.console.info(url if fix["reviewed_at"] else f"Another person must review it: {url}")
+    return EXIT_SUCCESS
+
+
+def describe_manual_fixes(environment: dict[str, Any]) -> list[str]:
+    return [f"Manual fix: {fix['description']}" for fix in environment.get("manual_fixes", ())]
 
 
 # ── registry_models.py ────────────────────────────────────────────────────────────────────────────
@@ -3335,6 +3394,8 @@ def submit_change_request(client: ApiClient, release: int | str, args: argparse.
     client.check_fail_open(current, current["name"], is_gate=bool(args.wait or args.hold))
     if client.fail_open and isinstance(release, str):
         get_release(client, release)
+    for line in describe_manual_fixes(current):
+        client.console.warn(line)
     deployed_by = find_deploying_request(client, current, release, version)
     if deployed_by and not current["doubts"] and not args.values and not args.redeploy:
         check_repeated_request(client, deployed_by, args)
@@ -3360,13 +3421,32 @@ def submit_change_request(client: ApiClient, release: int | str, args: argparse.
         print_warnings(client, request)
     elif request["state"] == "deployed":
         check_repeated_request(client, number, args)
-    elif ignored := list_ignored_options(request, args):
-        client.console.warn(
-            f"No {args.change_kind} request was created, because CR-{number} is already open, so "
-            f"{', '.join(ignored)} had no effect. To replace it, run gatehouse withdraw CR-{number} "
-            "and repeat this command."
-        )
+    else:
+        check_open_request(client, request, args)
     return number
+
+
+def check_open_request(
+    client: ApiClient, request: dict[str, Any], args: argparse.Namespace
+) -> None:
+    """Warn about the options that an open request lacks, and fail if it is of another kind."""
+    if not (ignored := list_ignored_options(request, args)):
+        return
+    label = f"CR-{request['number']}"
+    message = (
+        f"No {args.change_kind} request was created, because {label} is already open, so "
+        f"{', '.join(ignored)} had no effect."
+    )
+    if request["state"] in ("deploying", "verifying"):
+        message += " It is being deployed."
+    else:
+        message += (
+            f" To replace it, run gatehouse withdraw {label}, or ask its requester to, and repeat "
+            "this command."
+        )
+    if "--change-kind" in ignored:
+        raise CommandError(EXIT_FAILURE, message, {"change_request": request["number"]})
+    client.console.warn(message)
 
 
 def create_or_get_request(
@@ -4107,13 +4187,17 @@ def request_and_detach(client: ApiClient, release: int | str, args: argparse.Nam
     if client.console.result["done"]:
         return EXIT_SUCCESS
     client.console.info(describe_start(client, number, args.environment))
-    return check_later_environments(client, release, path)
+    return check_later_environments(client, release, path, args)
 
 
-def check_later_environments(client: ApiClient, release: int | str, path: list[Any]) -> int:
+def check_later_environments(
+    client: ApiClient, release: int | str, path: list[Any], args: argparse.Namespace
+) -> int:
+    """A missing report fails the run too, unless ``--through-blocks`` says that it can still arrive."""
+    codes = {"gate_failed"} if args.through_blocks else {"gate_failed", "gate_inconclusive"}
     for environment in path:
         if not environment["report_only"] and (
-            failures := find_failed_gates(client, release, environment["name"])
+            failures := find_failed_gates(client, release, environment["name"], codes)
         ):
             client.console.info(f"The request for {environment['name']} will be blocked:")
             for line in format_reasons(failures):
@@ -4168,11 +4252,12 @@ def describe_start(client: ApiClient, number: int, environment: str) -> str:
     return f"This run does not wait. Once CR-{number} is cleared, {action}."
 
 
-def find_failed_gates(client: ApiClient, release: int | str, environment: str) -> list[Any]:
-    """Earlier deployments and missing reports can still arrive, so only failures count."""
+def find_failed_gates(
+    client: ApiClient, release: int | str, environment: str, codes: set[str]
+) -> list[Any]:
     body = {"release": release, "environment": environment}
     reasons = client.post(f"{client.project_path}check/", body).get("reasons", ())
-    return [reason for reason in reasons if reason["code"] == "gate_failed"]
+    return [reason for reason in reasons if reason["code"] in codes]
 
 
 # ── request_commands.py ───────────────────────────────────────────────────────────────────────────
@@ -4572,7 +4657,11 @@ def handle_status(client: ApiClient, args: argparse.Namespace) -> int:
         if current["change_request"]
         else ""
     )
-    client.console.info(f"{args.environment}: {current['release'] or 'nothing deployed'}{since}")
+    fixes = describe_manual_fixes(current)
+    release = f"{'changed manually; approved: ' if fixes else ''}{current['release'] or 'nothing deployed'}"
+    client.console.info(f"{args.environment}: {release}{since}")
+    for line in fixes:
+        client.console.item(line)
     reasons = {entry["artifact"]: entry["reason"] for entry in current.get("verification", ())}
     for item in current["should_run"]:
         line = f"{item['artifact']} {item['version']} {item['digest'][:19]}…"
@@ -4885,6 +4974,31 @@ def request_redeployment(client: ApiClient, ended: dict[str, Any], args: argpars
     return create_or_get_request(client, body, release["version"])[0]
 
 
+# ── checksums.py ──────────────────────────────────────────────────────────────────────────────────
+# ``--save-checksums``: file a deployed build under its version, to find it again without Gatehouse.
+
+
+def save_checksums(
+    digests: dict[str, str], version: str, args: argparse.Namespace, console: Console
+) -> None:
+    """Write the digests, by path, in the format of ``sha256sum``. A failure does not fail the deployment."""
+    from tempfile import TemporaryDirectory
+
+    name = f"{args.project}/{args.environment}/{get_base_label(version)}.sha256"
+    uri = f"{args.save_checksums}/deployed/{name}"
+    lines = [f"{digest.partition(':')[2]}  {path}\n" for path, digest in digests.items()]
+    try:
+        with TemporaryDirectory() as folder:
+            file = Path(folder, "checksums")
+            file.write_bytes("".join(lines).encode())
+            upload_file(str(file), uri)
+    except OSError as error:
+        console.warn(
+            f"Cannot write {uri}: {str(error).rstrip('.')}. To redeploy this build during an outage, "
+            "take its address from this log."
+        )
+
+
 # ── downloads.py ──────────────────────────────────────────────────────────────────────────────────
 # Downloading a file from its registered URI, with the job's own tools and credentials.
 
@@ -4906,11 +5020,14 @@ def download_file(uri: str, path: str) -> None:
     else:
         problem = "--fetch supports only file://, s3://, gs://, http:// and https://"
     if problem:
-        without_credentials = re.sub(r"(?<=://)[^/]*@|\?.*", "", uri)
         raise CommandError(
             EXIT_FAILURE,
-            f"Cannot download {without_credentials}: {problem.rstrip('.')}. Nothing was deployed.",
+            f"Cannot download {strip_uri_credentials(uri)}: {problem.rstrip('.')}. Nothing was deployed.",
         )
+
+
+def strip_uri_credentials(uri: str) -> str:
+    return re.sub(r"(?<=://)[^/]*@|\?.*", "", uri)
 
 
 def copy_from_file_uri(uri: str, path: str) -> str:
@@ -5284,8 +5401,7 @@ class DeploymentJob:
         from threading import Event, Thread
 
         try:
-            if files:
-                files.verify()  # an outage can delay the claim
+            digests = files.verify() if files else {}  # an outage can delay the claim
         except UnverifiedFileError:
             self._report("failed", "A verified file changed, so the command was not run.")
             raise
@@ -5299,8 +5415,13 @@ class DeploymentJob:
             **build_artifact_variables(self.claim["items"]),
         }
         console.info(f"Deploying {self.claim['release']} to {environment}.")
+        for item in self.claim["items"]:  # the log is readable while Gatehouse is down
+            address = strip_uri_credentials(item["uri"])
+            console.item(f"{item['artifact']} {item['digest']} {address}".rstrip())
         Thread(target=self._send_heartbeats, args=(has_ended,), daemon=True).start()
         status, code = run_deploy_command(self.supervisor, command, variables, console)
+        if files and digests and status == "succeeded" and files.args.save_checksums:
+            save_checksums(digests, self.claim["release"], files.args, console)
         has_ended.set()
         log = expand_variables(detect_ci().build_url) or "the pipeline log"
         try:
@@ -5511,6 +5632,12 @@ def add_deploy_arguments(parser: argparse.ArgumentParser) -> None:
         "--fetch",
         action="store_true",
         help="first download the files for --verify from their registered URIs",
+    )
+    parser.add_argument(
+        "--save-checksums",
+        type=parse_upload_location,
+        metavar="STORE",
+        help="after deploying, list the verified files in the build store, for use during an outage",
     )
     add_rerun_options(parser)
     parser.add_argument(
@@ -5837,6 +5964,7 @@ COMMANDS: dict[str, tuple[Callable[[ApiClient, argparse.Namespace], int], Any]] 
     "snapshot": (handle_snapshot, add_snapshot_arguments),
     "stop": (handle_stop, add_stop_arguments),
     "unpin": (handle_unpin, add_unpin_arguments),
+    "record-fix": (handle_record_fix, add_record_fix_arguments),
     "withdraw": (handle_withdraw, add_withdraw_arguments),
     "change-report": (handle_change_report, add_change_report_arguments),
     "doctor": (handle_doctor, None),

@@ -2,9 +2,12 @@
 
 from collections.abc import Sequence
 
+from django.conf import settings
 from django.db.models import Q
+from django.urls import reverse
+from django.utils.http import urlencode
 
-from catalog.models import Environment
+from catalog.models import Environment, Tier
 from releases.errors import OutdatedBuild
 from releases.history.later_builds import compare_with_deployed, was_requested_as_downgrade
 from releases.history.superseding import find_superseding_request, get_superseded_by
@@ -65,11 +68,7 @@ def _explain_replaced(
     comparisons = compare_with_deployed(release, environment.pk)
     if later := next((deployed for row in comparisons for deployed in row.later), None):
         is_contained = any(later in row.descendants for row in comparisons)
-        advice = (
-            ""
-            if is_contained
-            else f" If it is a hotfix, submit its request for {environment.name} in the browser."
-        )
+        advice = "" if is_contained else f" {_advise_on_hotfix(release, environment)}"
         return (
             f"{environment.name} {'runs' if later.is_certain else 'may run'} {later.version} "
             f"(CR-{later.number}), which is later than release {release}.{advice}"
@@ -86,6 +85,22 @@ def _explain_replaced(
                 f"{other.release} (CR-{other.number})."
             )
     return ""
+
+
+def _advise_on_hotfix(release: Release, environment: Environment) -> str:
+    """Link to the emergency request for this environment if it is production, or else for the next such."""
+    production = Environment.objects.in_use().filter(
+        project=environment.project_id, tier=Tier.PRODUCTION, position__gte=environment.position
+    )
+    target = production.order_by("position").first() or environment
+    page = reverse("releases:new-change-request", args=[environment.project.slug])
+    query = urlencode(
+        {"release": release.pk, "environment": target.pk, "kind": ChangeKind.EMERGENCY}
+    )
+    return (
+        f"If it is a hotfix, request it for {target.name} as an emergency change: "
+        f"{settings.PUBLIC_URL.rstrip('/')}{page}?{query}"
+    )
 
 
 def _explain_passed_over(release: Release, environment: Environment) -> str:

@@ -1,10 +1,11 @@
-"""The shell commands of a pipeline's jobs. They are the same in report-only and enforced mode."""
+"""The shell commands of a pipeline's jobs. They work in both report-only and enforced mode."""
 
 import shlex
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
 from catalog.models import Environment
+from integrations.ci_identity.pipelines.outage import PROCEDURE, prepare_build, remove_old_builds
 from integrations.ci_identity.pipelines.plan import PipelinePlan, is_pipeline_target
 
 SIGN_IN: Final = (
@@ -14,10 +15,13 @@ MANUAL_JOB: Final = "run-request"
 _CLI: Final = "python3 gatehouse"
 _FAILS_OPEN: Final = '[ "${GATEHOUSE_FAIL_OPEN:-}" = 1 ]'
 _IS_OUTAGE: Final = f"[ ! -s gatehouse ] && {_FAILS_OPEN}"
-_DOWNLOAD: Final = 'curl -fsSL "$GATEHOUSE_URL/cli/gatehouse" -o gatehouse'
+_CURL_CLI: Final = 'curl -fsSL "$GATEHOUSE_URL/cli/gatehouse" -o gatehouse'
+_DOWNLOAD: Final = (
+    f'{_CURL_CLI} ||\n  {{ echo "Cannot reach Gatehouse. {PROCEDURE}" >&2; exit 3; }}'
+)
 _TRY_DOWNLOAD: Final = (
-    f"if {_FAILS_OPEN}; then  # report-only: continue during an outage\n"
-    f"  {{ {_DOWNLOAD} --max-time 3 && {_CLI} --version; }} || rm -f gatehouse\n"
+    f"if {_FAILS_OPEN}; then  # continue during an outage\n"
+    f"  {{ {_CURL_CLI} --max-time 3 && {_CLI} --version; }} || rm -f gatehouse\n"
     f"else {_DOWNLOAD}; fi"
 )
 """``--version`` detects a proxy's error page."""
@@ -99,7 +103,7 @@ def build_jobs(plan: PipelinePlan, *, timeout: str, tag: str) -> list[Job]:
         _DOWNLOAD,
         f'environment=$({_CLI} checkout "$GATEHOUSE_REQUEST"{"" if plan.branch else " --tags"})',
         "# Sign in to your cloud for $environment here.",
-        *_remove_old_builds(plan),
+        *remove_old_builds(plan),
         _deploy(plan, '"$environment"', ' --request "$GATEHOUSE_REQUEST"'),
     ]
     return [*jobs, Job(MANUAL_JOB, manual)] if plan.runs_deploy_command else jobs
@@ -107,13 +111,16 @@ def build_jobs(plan: PipelinePlan, *, timeout: str, tag: str) -> list[Job]:
 
 def _build(plan: PipelinePlan, *, during_outage: str) -> Iterator[str]:
     yield _TRY_DOWNLOAD
+    handle_outage = f"if {_IS_OUTAGE}; then {during_outage}; fi"
+    builds_during_outage = any(row.report_only for row in plan.environments)
+    if not builds_during_outage:
+        yield handle_outage
     yield f"if [ ! -s gatehouse ] || ! {_CLI} can-skip-build; then"
-    yield from (f"  {command}" for command in _remove_old_builds(plan))
+    yield from (f"  {command}" for command in remove_old_builds(plan))
     yield "  ./build.sh  # your build and tests"
-    yield f"  if {_IS_OUTAGE}; then {during_outage}; fi"
-    upload = (
-        f' --upload "{plan.build_store.replace("~/", "$HOME/", 1)}"' if plan.build_store else ""
-    )
+    if builds_during_outage:
+        yield f"  {handle_outage}"
+    upload = f' --upload "{plan.shell_build_store}"' if plan.build_store else ""
     for output, image in zip(plan.outputs, plan.images or [""], strict=True):
         reports = f"reports/{image}/*" if len(plan.images) > 1 else "reports/*"
         options = (["--name", image] if image else []) + (
@@ -126,6 +133,7 @@ def _build(plan: PipelinePlan, *, during_outage: str) -> Iterator[str]:
 def _build_and_request(plan: PipelinePlan, export: str) -> Iterator[str]:
     yield f"deploy_during_outage() {{\n  {export}"
     for environment in filter(is_pipeline_target, plan.environments):
+        yield from (f"  {command}" for command in prepare_build(plan, environment))
         yield f"  GATEHOUSE_ENVIRONMENT={environment.name} ./deploy.sh {environment.name} || exit"
     yield "  exit 0\n}"
     yield from _build(plan, during_outage="deploy_during_outage")
@@ -142,23 +150,24 @@ def _build_environment_job(
     if not is_pipeline_target(environment):
         return Job(f"deploy-{name}", [_DOWNLOAD, f"{request} {options}"])
     wait = f"if [ -s gatehouse ]; then {request} --for queued {options}; fi"
-    build = [] if plan.builds_image else [f"  [ -e {plan.outputs[0]} ] || ./build.sh"]
     fallback = [
-        f"if {_IS_OUTAGE}; then",
-        *build,
+        f"if {_IS_OUTAGE if environment.report_only else _detect_outage(name)}; then",
         f"  {export} GATEHOUSE_ENVIRONMENT={name}",
+        *(f"  {command}" for command in prepare_build(plan, environment)),
         f"  exec ./deploy.sh {name}",
         "fi",
     ]
     return Job(f"deploy-{name}", [_TRY_DOWNLOAD, wait], deploy=[*fallback, _deploy(plan, name)])
 
 
-def _remove_old_builds(plan: PipelinePlan) -> list[str]:
-    """In a reused workspace, a pattern would also match the files of other versions."""
-    return [f"rm -f {plan.outputs[0]}"] if plan.build_store and "*" in plan.outputs[0] else []
+def _detect_outage(environment: str) -> str:
+    """If only the API is down, ``deploy`` would fail open with whatever the workspace has."""
+    probe = f"""{_CLI} status {environment} --output json | grep -q '"failed_open": true'"""
+    return f"{_FAILS_OPEN} &&\n  {{ [ ! -s gatehouse ] || {probe}; }}"
 
 
 def _deploy(plan: PipelinePlan, environment: str, request: str = "") -> str:
     files = "" if plan.builds_image else f" --fetch --verify {shlex.quote(plan.outputs[0])}"
+    files += f' --save-checksums "{plan.shell_build_store}"' if plan.build_store else ""
     options = f"{request} --timeout {_QUEUE_TIMEOUT} --no-downgrade{files}"
     return f"{_CLI} deploy {environment}{options} -- ./deploy.sh {environment}"

@@ -60,6 +60,11 @@ class PipelinePlan:
         }
 
     @property
+    def shell_build_store(self) -> str:
+        """The build store, for use within double quotes."""
+        return self.build_store.replace("~/", "$HOME/", 1).removesuffix("/")
+
+    @property
     def outputs(self) -> list[str]:
         """The files that the build command writes, one for each artifact."""
         return [f"{name}.json" for name in self.images] if len(self.images) > 1 else [self._output]

@@ -33,11 +33,15 @@ _CORRECTABLE_FIELDS = {
 }
 
 
+def convert_tag_to_version(tag: str) -> str:
+    return re.sub(r"[^A-Za-z0-9.+_-]+", "-", tag)
+
+
 def get_build_version() -> str:
     """Return the Git tag being built, else the commit; empty if there is neither."""
     tag = expand_variables(detect_ci().tag)
     if tag.startswith("refs/tags/"):
-        return re.sub(r"[^A-Za-z0-9.+_-]+", "-", tag[len("refs/tags/") :])
+        return convert_tag_to_version(tag[len("refs/tags/") :])
     return (expand_variables(detect_ci().commit) or Checkout().commit)[:12]
 
 

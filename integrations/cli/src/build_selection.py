@@ -6,15 +6,23 @@ import argparse
 import os
 
 from integrations.cli.src.api_client import ApiClient
-from integrations.cli.src.artifacts import get_build_commit, get_build_version, resolve_version
+from integrations.cli.src.artifacts import (
+    convert_tag_to_version,
+    get_build_commit,
+    get_build_version,
+    resolve_version,
+)
+from integrations.cli.src.ci import detect_ci
 from integrations.cli.src.errors import (
     EXIT_FAILURE,
     EXIT_SUCCESS,
+    EXIT_USAGE,
     UNEXPECTED_ERRORS,
     CommandError,
     to_command_error,
 )
 from integrations.cli.src.fail_open import WaitBudget
+from integrations.cli.src.git import Checkout
 from integrations.cli.src.rebuilds import get_current_build, get_exact_label
 
 
@@ -40,7 +48,7 @@ def select_build(client: ApiClient, args: argparse.Namespace) -> None:
     if not (finds_release_by_version(args) and (label := args.version or get_build_version())):
         return
     try:
-        release = find_current_release(client, label, args)
+        release = find_current_release(client, args.version or find_tag(client, label), args)
     except (CommandError, *UNEXPECTED_ERRORS) as cause:
         error = to_command_error(cause)
         if not (args.command == "deploy" and client.fail_open and error.is_outage):
@@ -50,6 +58,25 @@ def select_build(client: ApiClient, args: argparse.Namespace) -> None:
         return
     if release != label:
         args.version = release
+
+
+def find_tag(client: ApiClient, label: str) -> str:
+    """Outside CI, the label is the commit. If that has no release, return its tag that has one."""
+    tags = "" if detect_ci().marker else Checkout().git("tag", "--points-at", "HEAD")
+    if not tags:
+        return label
+    path = f"{client.project_path}releases/"
+    labels = (label, *map(convert_tag_to_version, tags.split()))
+    released = [name for name in labels if client.get(path, version=name)["results"]]
+    if not released or label in released:
+        return label
+    if len(released) > 1:
+        raise CommandError(
+            EXIT_USAGE,
+            f"This commit has several releases: {', '.join(released)}. Select one with --version.",
+        )
+    client.console.info(f"Using the release {released[0]}, from this commit's tag.")
+    return released[0]
 
 
 def find_current_release(client: ApiClient, label: str, args: argparse.Namespace) -> str:

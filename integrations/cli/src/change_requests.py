@@ -8,7 +8,8 @@ import re
 from typing import Any
 
 from integrations.cli.src.api_client import ApiClient
-from integrations.cli.src.errors import EXIT_USAGE, CommandError, MissingBuildError
+from integrations.cli.src.errors import EXIT_FAILURE, EXIT_USAGE, CommandError, MissingBuildError
+from integrations.cli.src.manual_fixes import describe_manual_fixes
 from integrations.cli.src.releases import get_release, is_single_model
 from integrations.cli.src.reruns import check_repeated_request, list_ignored_options
 from integrations.cli.src.values import describe_values
@@ -27,6 +28,8 @@ def submit_change_request(client: ApiClient, release: int | str, args: argparse.
     client.check_fail_open(current, current["name"], is_gate=bool(args.wait or args.hold))
     if client.fail_open and isinstance(release, str):
         get_release(client, release)
+    for line in describe_manual_fixes(current):
+        client.console.warn(line)
     deployed_by = find_deploying_request(client, current, release, version)
     if deployed_by and not current["doubts"] and not args.values and not args.redeploy:
         check_repeated_request(client, deployed_by, args)
@@ -52,13 +55,32 @@ def submit_change_request(client: ApiClient, release: int | str, args: argparse.
         print_warnings(client, request)
     elif request["state"] == "deployed":
         check_repeated_request(client, number, args)
-    elif ignored := list_ignored_options(request, args):
-        client.console.warn(
-            f"No {args.change_kind} request was created, because CR-{number} is already open, so "
-            f"{', '.join(ignored)} had no effect. To replace it, run gatehouse withdraw CR-{number} "
-            "and repeat this command."
-        )
+    else:
+        check_open_request(client, request, args)
     return number
+
+
+def check_open_request(
+    client: ApiClient, request: dict[str, Any], args: argparse.Namespace
+) -> None:
+    """Warn about the options that an open request lacks, and fail if it is of another kind."""
+    if not (ignored := list_ignored_options(request, args)):
+        return
+    label = f"CR-{request['number']}"
+    message = (
+        f"No {args.change_kind} request was created, because {label} is already open, so "
+        f"{', '.join(ignored)} had no effect."
+    )
+    if request["state"] in ("deploying", "verifying"):
+        message += " It is being deployed."
+    else:
+        message += (
+            f" To replace it, run gatehouse withdraw {label}, or ask its requester to, and repeat "
+            "this command."
+        )
+    if "--change-kind" in ignored:
+        raise CommandError(EXIT_FAILURE, message, {"change_request": request["number"]})
+    client.console.warn(message)
 
 
 def create_or_get_request(

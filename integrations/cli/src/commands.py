@@ -25,6 +25,7 @@ from integrations.cli.src.errors import (
 )
 from integrations.cli.src.files import read_text
 from integrations.cli.src.git import Checkout
+from integrations.cli.src.manual_fixes import describe_manual_fixes
 from integrations.cli.src.model_folders import identify_model_folder
 from integrations.cli.src.rebuilds import get_current_build, get_exact_label
 from integrations.cli.src.registry_models import import_model, resolve_model_name, resolve_names
@@ -284,7 +285,11 @@ def handle_status(client: ApiClient, args: argparse.Namespace) -> int:
         if current["change_request"]
         else ""
     )
-    client.console.info(f"{args.environment}: {current['release'] or 'nothing deployed'}{since}")
+    fixes = describe_manual_fixes(current)
+    release = f"{'changed manually; approved: ' if fixes else ''}{current['release'] or 'nothing deployed'}"
+    client.console.info(f"{args.environment}: {release}{since}")
+    for line in fixes:
+        client.console.item(line)
     reasons = {entry["artifact"]: entry["reason"] for entry in current.get("verification", ())}
     for item in current["should_run"]:
         line = f"{item['artifact']} {item['version']} {item['digest'][:19]}…"

@@ -39,6 +39,7 @@ from integrations.cli.src.errors import (
 from integrations.cli.src.release_files import prepare_release_files
 from integrations.cli.src.report_only import deploy_unrecorded, prepare_report_only
 from integrations.cli.src.reruns import skip_deployed_request, skip_if_outdated
+from integrations.cli.src.uploads import parse_upload_location
 from integrations.cli.src.verdicts import wait_for_clearance
 
 if TYPE_CHECKING:
@@ -75,6 +76,12 @@ def add_deploy_arguments(parser: argparse.ArgumentParser) -> None:
         "--fetch",
         action="store_true",
         help="first download the files for --verify from their registered URIs",
+    )
+    parser.add_argument(
+        "--save-checksums",
+        type=parse_upload_location,
+        metavar="STORE",
+        help="after deploying, list the verified files in the build store, for use during an outage",
     )
     add_rerun_options(parser)
     parser.add_argument(

@@ -10,7 +10,9 @@ import time
 from typing import TYPE_CHECKING, Any
 
 from integrations.cli.src.api_client import ApiClient
+from integrations.cli.src.checksums import save_checksums
 from integrations.cli.src.ci import detect_ci, expand_variables
+from integrations.cli.src.downloads import strip_uri_credentials
 from integrations.cli.src.errors import (
     EXIT_FAILURE,
     EXIT_UNKNOWN,
@@ -104,8 +106,7 @@ class DeploymentJob:
         from threading import Event, Thread
 
         try:
-            if files:
-                files.verify()  # an outage can delay the claim
+            digests = files.verify() if files else {}  # an outage can delay the claim
         except UnverifiedFileError:
             self._report("failed", "A verified file changed, so the command was not run.")
             raise
@@ -119,8 +120,13 @@ class DeploymentJob:
             **build_artifact_variables(self.claim["items"]),
         }
         console.info(f"Deploying {self.claim['release']} to {environment}.")
+        for item in self.claim["items"]:  # the log is readable while Gatehouse is down
+            address = strip_uri_credentials(item["uri"])
+            console.item(f"{item['artifact']} {item['digest']} {address}".rstrip())
         Thread(target=self._send_heartbeats, args=(has_ended,), daemon=True).start()
         status, code = run_deploy_command(self.supervisor, command, variables, console)
+        if files and digests and status == "succeeded" and files.args.save_checksums:
+            save_checksums(digests, self.claim["release"], files.args, console)
         has_ended.set()
         log = expand_variables(detect_ci().build_url) or "the pipeline log"
         try:

@@ -40,13 +40,17 @@ def request_and_detach(client: ApiClient, release: int | str, args: argparse.Nam
     if client.console.result["done"]:
         return EXIT_SUCCESS
     client.console.info(describe_start(client, number, args.environment))
-    return check_later_environments(client, release, path)
+    return check_later_environments(client, release, path, args)
 
 
-def check_later_environments(client: ApiClient, release: int | str, path: list[Any]) -> int:
+def check_later_environments(
+    client: ApiClient, release: int | str, path: list[Any], args: argparse.Namespace
+) -> int:
+    """A missing report fails the run too, unless ``--through-blocks`` says that it can still arrive."""
+    codes = {"gate_failed"} if args.through_blocks else {"gate_failed", "gate_inconclusive"}
     for environment in path:
         if not environment["report_only"] and (
-            failures := find_failed_gates(client, release, environment["name"])
+            failures := find_failed_gates(client, release, environment["name"], codes)
         ):
             client.console.info(f"The request for {environment['name']} will be blocked:")
             for line in format_reasons(failures):
@@ -101,8 +105,9 @@ def describe_start(client: ApiClient, number: int, environment: str) -> str:
     return f"This run does not wait. Once CR-{number} is cleared, {action}."
 
 
-def find_failed_gates(client: ApiClient, release: int | str, environment: str) -> list[Any]:
-    """Earlier deployments and missing reports can still arrive, so only failures count."""
+def find_failed_gates(
+    client: ApiClient, release: int | str, environment: str, codes: set[str]
+) -> list[Any]:
     body = {"release": release, "environment": environment}
     reasons = client.post(f"{client.project_path}check/", body).get("reasons", ())
-    return [reason for reason in reasons if reason["code"] == "gate_failed"]
+    return [reason for reason in reasons if reason["code"] in codes]

@@ -26,11 +26,14 @@ def download_file(uri: str, path: str) -> None:
     else:
         problem = "--fetch supports only file://, s3://, gs://, http:// and https://"
     if problem:
-        without_credentials = re.sub(r"(?<=://)[^/]*@|\?.*", "", uri)
         raise CommandError(
             EXIT_FAILURE,
-            f"Cannot download {without_credentials}: {problem.rstrip('.')}. Nothing was deployed.",
+            f"Cannot download {strip_uri_credentials(uri)}: {problem.rstrip('.')}. Nothing was deployed.",
         )
+
+
+def strip_uri_credentials(uri: str) -> str:
+    return re.sub(r"(?<=://)[^/]*@|\?.*", "", uri)
 
 
 def copy_from_file_uri(uri: str, path: str) -> str:

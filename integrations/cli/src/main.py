@@ -80,6 +80,7 @@ from integrations.cli.src.errors import (
     to_command_error,
 )
 from integrations.cli.src.fail_open import add_fail_open_option
+from integrations.cli.src.manual_fixes import add_record_fix_arguments, handle_record_fix
 from integrations.cli.src.output import Console, escape_unencodable_output
 from integrations.cli.src.request_commands import (
     handle_finish,
@@ -165,6 +166,7 @@ COMMANDS: dict[str, tuple[Callable[[ApiClient, argparse.Namespace], int], Any]] 
     "snapshot": (handle_snapshot, add_snapshot_arguments),
     "stop": (handle_stop, add_stop_arguments),
     "unpin": (handle_unpin, add_unpin_arguments),
+    "record-fix": (handle_record_fix, add_record_fix_arguments),
     "withdraw": (handle_withdraw, add_withdraw_arguments),
     "change-report": (handle_change_report, add_change_report_arguments),
     "doctor": (handle_doctor, None),
