@@ -57,6 +57,11 @@ class FieldConflict:
     manager: str
     field: str
 
+    @property
+    def is_with_kubectl(self) -> bool:
+        """Each command has its own manager, such as ``kubectl-set`` or ``kubectl-edit``."""
+        return self.manager.partition("-")[0] == "kubectl"
+
 
 class ClusterRejected(ClusterError):
     """A permanent error, such as a forbidden, invalid or conflicting request."""

@@ -120,9 +120,11 @@ def _conflict_error(resource: str, conflicts: tuple[FieldConflict, ...]) -> Clus
     owned = "; ".join(
         f"{conflict.field} is owned by {conflict.manager!r}" for conflict in conflicts
     )
+    advice = "Release the fields from the other manager, or allow the binding to take ownership."
+    if all(conflict.is_with_kubectl for conflict in conflicts):
+        advice += " If this was a manual fix, record it on the environment's page instead."
     return ClusterRejected(
-        f"{resource} has field manager conflicts: {owned}. Release the fields from the other "
-        "manager, or allow the binding to take ownership.",
+        f"{resource} has field manager conflicts: {owned}. {advice}",
         status=HTTPStatus.CONFLICT,
         conflicts=conflicts,
     )

@@ -10,8 +10,13 @@ from deployments.clients.cluster import (
     ClusterRejected,
 )
 from deployments.clients.serving import ServingCluster
+from deployments.executors.kubernetes.kubectl_changes import may_take_over
 from deployments.executors.kubernetes.timeouts import should_retry
-from deployments.executors.kubernetes.workload_deployer import Annotations, WorkloadDeployer
+from deployments.executors.kubernetes.workload_deployer import (
+    Annotations,
+    PreviousState,
+    WorkloadDeployer,
+)
 from deployments.executors.port import PermanentError
 from deployments.executors.work import Work
 from deployments.models import StepType
@@ -36,7 +41,7 @@ def apply(work: Work, cluster: ServingCluster, placements: Sequence[WorkloadDepl
         work.begin(step)
         work.confirm()
         try:
-            placement.apply(cluster, before[placement.name], build_annotations(work.change_request))
+            apply_workload(cluster, placement, before[placement.name], work.change_request)
         except ClusterRejected as error:
             if is_first and (is_only or not should_retry(work, error)):
                 # Otherwise the apply is retried, or an earlier request may have succeeded and is
@@ -50,6 +55,24 @@ def apply(work: Work, cluster: ServingCluster, placements: Sequence[WorkloadDepl
             workload=str(placement.workload),
             images=placement.description,
         )
+
+
+def apply_workload(
+    cluster: ServingCluster,
+    placement: WorkloadDeployer,
+    before: PreviousState,
+    change_request: ChangeRequest,
+    *,
+    dry_run: bool = False,
+) -> Sequence[str]:
+    """Apply or dry-run one workload, also over a manual fix. Return the cluster's warnings."""
+    annotations = build_annotations(change_request)
+    try:
+        return placement.apply(cluster, before, annotations, dry_run=dry_run)
+    except ClusterRejected as error:
+        if not may_take_over(error.conflicts, placement, before, change_request.environment):
+            raise
+    return placement.with_forced_ownership().apply(cluster, before, annotations, dry_run=dry_run)
 
 
 def _check_deadline(work: Work, placement: WorkloadDeployer) -> None:

@@ -4,7 +4,7 @@ from collections.abc import Callable, Sequence
 
 from deployments.clients.serving import ServingCluster
 from deployments.executors.dry_run_message import DryRunMessage
-from deployments.executors.kubernetes.apply_step import build_annotations
+from deployments.executors.kubernetes.apply_step import apply_workload
 from deployments.executors.kubernetes.workload_deployer import PreviousState, WorkloadDeployer
 from deployments.executors.work import Work
 from deployments.models import StepType
@@ -58,8 +58,9 @@ def dry_run_workloads(
     warnings: list[str] = []
     for placement in placements:
         heartbeat()
-        annotations = build_annotations(change_request)
-        warnings += placement.apply(cluster, before[placement.name], annotations, dry_run=True)
+        warnings += apply_workload(
+            cluster, placement, before[placement.name], change_request, dry_run=True
+        )
     summary = _format_summary(placements, before, warnings)
     return before, DryRunMessage(summary, TargetWarnings(has_cluster_warnings=bool(warnings)))
 
