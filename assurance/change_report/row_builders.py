@@ -182,6 +182,10 @@ def _get_exceptions(record: Record, people: People) -> Iterator[ChangeException]
         state = "was completed after its deadline" if review["by"] else "is overdue"
         message = f"The review of this immediate rollback {state}."
         yield ChangeException(ExceptionCode.REVIEW_OVERDUE, message, people.get(review["by"]))
+    yield from _get_remarks(record, people)
+
+
+def _get_remarks(record: Record, people: People) -> Iterator[ChangeException]:
     omitted = {queries.FALLBACK}
     if record["report_only"]:
         omitted.add(ExceptionCode.NOT_APPROVED)

@@ -2,7 +2,7 @@
 
 from datetime import timedelta
 
-from django.db.models import Count, Exists, OuterRef, Q
+from django.db.models import Count, Exists, OuterRef, Q, QuerySet
 from django.utils import timezone
 
 from audit.models import Event
@@ -43,15 +43,28 @@ def open_emergency_review(change_request: ChangeRequest, *, by: User) -> None:
 
 
 def get_review_involvement(change_request: ChangeRequest) -> ChangeInvolvement:
-    """Return who may not review the change: everyone involved, and anyone who deployed it manually."""
+    """Return who may not review the change: everyone involved, and anyone who deployed it manually.
+
+    In a small team, whoever only deployed it may be the one person left, and then may.
+    """
     attestations = Event.objects.filter(
         stream=change_request.audit_stream, type=MANUAL_DEPLOYMENT_EVENT
     )
     operators = User.objects.filter(pseudonym__in=attestations.values("actor"))
-    involvement = get_recorded_involvement(change_request).including(
-        operators.values_list("pk", flat=True), "were involved in this change"
-    )
-    return admit_authors_if_needed(involvement, change_request, Permission.APPROVE_CHANGE)
+    recorded = get_recorded_involvement(change_request)
+    involvement = recorded.including(operators.values_list("pk", flat=True), "were involved in this change")
+    involvement = admit_authors_if_needed(involvement, change_request, Permission.APPROVE_CHANGE)
+    involved = involvement.get_involved(timezone.now())
+    if _select_approvers(change_request).exclude(pk__in=involved).exists():
+        return involvement
+    return admit_authors_if_needed(recorded, change_request, Permission.APPROVE_CHANGE)
+
+
+def _select_approvers(change_request: ChangeRequest) -> QuerySet[User]:
+    grants = EnvironmentUserObjectPermission.objects.filter(
+        content_object_id=change_request.environment_id, user__kind=UserKind.PERSON
+    ).with_permission("approve_change")
+    return User.objects.filter(pk__in=grants.values("user"))
 
 
 def _choose_reviewer(change_request: ChangeRequest) -> User | None:
@@ -60,13 +73,10 @@ def _choose_reviewer(change_request: ChangeRequest) -> User | None:
     Prefer users who are not absent, then those who did not approve the change, then those with the
     fewest open reviews.
     """
-    grants = EnvironmentUserObjectPermission.objects.filter(
-        content_object_id=change_request.environment_id, user__kind=UserKind.PERSON
-    ).with_permission("approve_change")
     approver_ids = set(
         change_request.approvals.filter(voided_at=None).values_list("person", flat=True)
     )
-    approvers = User.objects.filter(pk__in=grants.values("user"))
+    approvers = _select_approvers(change_request)
     involvement, now = get_review_involvement(change_request), timezone.now()
     owed = Count("reviews_owed", filter=Q(reviews_owed__reviewed_at=None))
     away = Exists(

@@ -32,8 +32,11 @@ def find_last_run(restoration: Restoration, commit: str, *, now: datetime) -> da
 def _is_result(
     state: State, restoration: Restoration, result: Mapping[int, str | None], commit: str
 ) -> bool:
-    """An artifact that was added later does not count, because no rollback removes it."""
+    """The first version of an artifact that was added later does not count: no rollback removes it."""
     if not restoration.artifact_ids <= state.sources.keys():
+        return False
+    stacks = restoration.history.stacks
+    if any(len(stacks[part]) > 1 for part in stacks.keys() - state.revisions.keys()):
         return False
     if any(row.content != result[part] for part, row in state.revisions.items() if part != COMMIT):
         return False

@@ -19,7 +19,7 @@ from tests.guarantees.oracle import COMPANY_CALENDAR_MANAGER, POLICY_EDITORS
 
 ROLES = {
     "tom": {"developer"},
-    "sam": {"developer", "security"},
+    "sam": {"developer", "security", "on-call"},
     "sofia": {"security"},
     "selin": {"security"},
     "rashid": {"risk"},
@@ -39,7 +39,7 @@ BOTH_GATES = frozenset({"tests", "scan"})
 POLICIES = {
     policy.name: policy
     for policy in [
-        Policy("two-from-security", BOTH_GATES, (("security", 2),), ON_CALL, ON_CALL),
+        Policy("two-from-security", BOTH_GATES, (("security", 2),), ON_CALL, ON_CALL, has_immediate_rollback=True),
         Policy(
             "patches",
             BOTH_GATES,
@@ -138,6 +138,9 @@ def _publish(policy: Policy):
     for kind, rules in [("emergency", policy.emergency_rules), ("rollback", policy.rollback_rules)]:
         if rules is not None:
             document[kind] = {"approvals": _build_rules(rules)}
+    if policy.has_immediate_rollback:
+        document["rollback"]["immediate"] = {"roles": ["on-call"]}
+        document["emergency"]["skip_prerequisites"] = True
     if policy.requires_passkey:
         document["reauthentication"] = "passkey"
     if policy.allows_standard_patches:

@@ -21,6 +21,8 @@ class Policy:
     requires_passkey: bool = False
     rules_for_new_images: Rules = ()
     rules_for_waived_scans: Rules = ()
+    has_immediate_rollback: bool = False
+    """For the role On call. It also lets emergency changes skip prerequisites."""
 
 
 @dataclass(frozen=True)

@@ -11,6 +11,7 @@ from itertools import permutations
 from tests.guarantees.ledger import Approval, Decision, Ledger, Period, Policy, Request, Rules
 
 MAX_SCAN_AGE = timedelta(hours=72)
+RECOVERY_PERIOD = timedelta(hours=72)
 RUN_TIMEOUT = timedelta(minutes=30)
 ARTIFACT = "payments-api"
 COMPANY_CALENDAR_MANAGER = "cora"
@@ -45,7 +46,6 @@ def find_promotion_violations(ledger: Ledger, request: Request) -> list[str]:
     """Return the reasons why the request must not have been opened automatically."""
     reasons = {
         "G3: auto-promotion is off": not ledger.auto_promotes,
-        "G4: the environment is pinned": ledger.is_pinned,
         "G4: the content is quarantined": request.build in ledger.quarantined,
     }
     violations = [reason for reason, applies in reasons.items() if applies]
@@ -68,6 +68,23 @@ def is_standard(ledger: Ledger, request: Request) -> bool:
     old = re.fullmatch(r"(\d+\.\d+)\.(\d+)(-.*)?", ledger.deployed[-1].label)
     new = re.fullmatch(r"(\d+\.\d+)\.(\d+)", request.label)
     return bool(old and new and old[1] == new[1] and int(new[2]) >= int(old[2]))
+
+
+def restores_recent_state(ledger: Ledger, request: Request) -> bool:
+    if request.kind != "rollback" or request.build in ledger.rolled_back:
+        return False
+    ends = [*(row.deployed_at for row in ledger.deployed[1:]), ledger.now]
+    has_started = ledger.requests.get(ledger.in_progress) is request
+    return any(
+        row.build is request.build and (has_started or ledger.now - end <= RECOVERY_PERIOD)
+        for row, end in zip(ledger.deployed, ends, strict=False)
+    )
+
+
+def is_immediate(ledger: Ledger, request: Request, policy: Policy) -> bool:
+    delegated = {role for _, role in ledger.get_delegated_roles(request.requester)}
+    is_on_call = "on-call" in {*ledger.roles.get(request.requester, ()), *delegated}
+    return policy.has_immediate_rollback and is_on_call and restores_recent_state(ledger, request)
 
 
 def find_restrictions(ledger: Ledger, kind: str) -> set[str]:
@@ -122,6 +139,8 @@ def is_weaker(new: Policy, old: Policy) -> bool:
     fewer_approvers = any(dict(new.rules).get(role, 0) < count for role, count in old.rules)
     drops_passkey = old.requires_passkey and not new.requires_passkey
     drops_conditions = bool(old.rules_for_new_images) and not new.rules_for_new_images
+    if new.has_immediate_rollback and not old.has_immediate_rollback:
+        return True
     return fewer_approvers or drops_conditions or drops_passkey or not old.gates <= new.gates
 
 
@@ -176,6 +195,8 @@ def _check_gates(ledger: Ledger, request: Request, policy: Policy) -> Iterator[s
         is_unknown = report is None or (is_expired and not is_rollback)
         if not is_unknown and not report.problems:
             continue
+        if _may_restore_despite(ledger, request, policy, gate):
+            continue
         waivers = [
             waiver
             for waiver in request.waivers
@@ -186,6 +207,22 @@ def _check_gates(ledger: Ledger, request: Request, policy: Policy) -> Iterator[s
         ]
         if not any(_covers(waiver.problems, report, is_expired) for waiver in waivers):
             yield f"G5: no valid waiver covers the {gate} gate of {policy.name}"
+
+
+def _may_restore_despite(ledger: Ledger, request: Request, policy: Policy, gate: str) -> bool:
+    """A vulnerability or an earlier waiver does not block the rollback to a recent good state."""
+    report = request.build.reports.get(gate)
+    was_waived = any(
+        waiver.gate == gate and _covers(waiver.problems, report, is_expired=False)
+        for other in ledger.requests.values()
+        if other.build is request.build
+        for waiver in other.waivers
+    )
+    is_accepted = is_immediate(ledger, request, policy) or any(
+        approval.user != request.requester for approval in request.approvals
+    )
+    is_vulnerable = gate == "scan" and report is not None
+    return restores_recent_state(ledger, request) and (is_vulnerable or was_waived) and is_accepted
 
 
 def _covers(waived: frozenset[str] | None, report, is_expired) -> bool:
@@ -215,6 +252,8 @@ def _check_promoted_content(ledger: Ledger, request: Request) -> Iterator[str]:
 
 
 def _check_approvals(ledger: Ledger, request: Request, policy: Policy) -> Iterator[str]:
+    if is_immediate(ledger, request, policy):
+        return
     special = {"emergency": policy.emergency_rules, "rollback": policy.rollback_rules}
     rules = special.get(get_effective_kind(ledger, request))
     rules = _select_ordinary_rules(ledger, request, policy) if rules is None else rules

@@ -53,7 +53,7 @@ class Team:
         self.project.environments.filter(pk=self.production.pk).update(protected=True)
         self.production.refresh_from_db()
 
-    def build(self, *commits: str, artifact="api", report=PASSED, by=None, **fields):
+    def build(self, *authors: str, artifact="api", report=PASSED, by=None, **fields):
         """Register the next patch. Each commit is given as the names of its authors, oldest first."""
         number = next(self.numbers)
         entries = [
@@ -62,7 +62,7 @@ class Team:
                 "title": "Change",
                 "authors": [author(name) for name in names.split()],
             }
-            for index, names in enumerate(commits)
+            for index, names in enumerate(authors)
         ][::-1]
         source = {"authors": [], "commits": entries, "authors_since": self.heads.get(artifact, "")}
         source |= {"commit": entries[0]["id"]} if entries else {}

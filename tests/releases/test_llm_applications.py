@@ -98,7 +98,7 @@ def test_hosted_model_is_blocked_after_its_end_of_life(scene, client):
 def test_per_release_gate_must_read_only_reports(change):
     problems = validate(
         {**PRESET, "gates": [PRESET["gates"][0] | change]},
-        known_roles={"developer", "release-manager", "operator"},
+        known_roles={"developer", "release-manager", "operator", "on-call"},
     )
     assert [problem.path.rpartition(".")[2] for problem in problems] == ["per_release"]
 

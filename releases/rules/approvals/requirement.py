@@ -73,7 +73,7 @@ def determine_requirement(context: ChangeContext, gates: GateCheck) -> ApprovalR
     objections = list(_find_objections(context, gates, lifters))
     immediate = check_immediate_rollback(context, gates, risks, objections)
     policy, standard, objections = _select_rules(context, context.policy, gates, risks, objections)
-    ordinary_rules = policy.approvals
+    usual_count = _count_required(policy)
     if immediate.layers:
         policy, _ = select_approval_rules(
             context, context.policy, gates.findings, (), immediate.layers
@@ -91,11 +91,15 @@ def determine_requirement(context: ChangeContext, gates: GateCheck) -> ApprovalR
     if gates.needs_two_people and _has_one_candidate(context, policy, involvement):
         second = replace(_INDEPENDENT_REVIEW, name="second person")
         policy = replace(policy, approvals=(*policy.approvals, second))
-    skips_rules = policy.approvals != ordinary_rules or not policy.approvals
+    skips_rules = _count_required(policy) < usual_count or not policy.approvals
     is_immediate = bool(immediate.layers) and skips_rules
     return ApprovalRequirement(
         policy, involvement, risks, standard, objections, is_immediate, immediate.objections
     )
+
+
+def _count_required(policy: Policy) -> int:
+    return sum(rule.required for rule in policy.approvals)
 
 
 def _select_rules(

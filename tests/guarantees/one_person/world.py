@@ -42,8 +42,8 @@ POLICY = {
         }
     ],
     "approvals": SECURITY,
-    "emergency": {"approvals": SECURITY},
-    "rollback": {"approvals": []},
+    "emergency": {"approvals": SECURITY, "skip_prerequisites": True},
+    "rollback": {"approvals": [], "immediate": {"roles": ["on-call"]}},
     "standard": {"largest_jump": "patch"},
 }
 BASELINE = {

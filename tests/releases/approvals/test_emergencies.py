@@ -144,8 +144,8 @@ def test_review_is_recorded_in_audit_log(scene, ended):
     review_emergency(ended.number, outcome="accepted", notes=NOTES, by=scene.sofia)
     events = Event.objects.filter(type__startswith="releases.review").order_by("pk")
     opened, done = [event.sentence for event in attach_descriptions(events)]
-    assert opened.startswith(f"The emergency change {ended.label} needs a review by 20")
-    assert done == f"Sofia reviewed the emergency change {ended.label}: accepted. {NOTES}"
+    assert opened.startswith(f"{ended.label} needs a review by 20")
+    assert done == f"Sofia reviewed {ended.label} after its deployment: accepted. {NOTES}"
 
 
 def test_emergency_rules_are_described():

@@ -148,7 +148,14 @@ CAUSES = {
     retired_artifact: "retired_artifact",
     unrepeated_check: "unrepeated_check",
 }
-IN_OTHER_MODULES = {*test_serious_risks.CODES, *test_model_risks.CODES, *test_rollback_codes.CODES}
+IN_OTHER_MODULES = {
+    "unmet_gate",
+    "skipped_prerequisite",
+    "rolled_back_elsewhere",
+    *test_serious_risks.CODES,
+    *test_model_risks.CODES,
+    *test_rollback_codes.CODES,
+}
 """These need a cluster, a model registry or a rollback."""
 NEVER_ACCEPTED = {
     "changed_comparison", "claimed_history", "different_data", "dry_run", "gate_warning", "input_schema",

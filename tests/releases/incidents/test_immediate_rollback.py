@@ -1,0 +1,211 @@
+import pytest
+from django.utils import timezone
+
+from releases.actions.lock_environment import lock_environment
+from releases.actions.reject import reject
+from releases.actions.review_emergency import review_emergency
+from releases.actions.unlock_environment import unlock_environment
+from releases.actions.withdraw import withdraw
+from releases.clearance import check_clearance
+from releases.errors import SelfApproval
+from releases.models import ChangeRequest, Review
+from releases.policy.baselines.effective import EffectivePolicy
+from releases.policy.document import Policy
+from releases.policy_presets import get_policy_presets
+from releases.policy_presets.updates import get_preset_update, list_former_documents
+from releases.protection.policy_strictness import is_at_least_as_strict
+from tests.deployments.inventory.reports import LOG4J, LOG4SHELL, sbom, trivy
+from tests.releases.incidents.team import SMALL_TEAM, WITH_APPROVER, get_codes
+from tests.releases.risks.acceptance.team import MALWARE
+
+PRESETS = ["small-team", "continuous-delivery", "model-and-service"]
+
+
+@pytest.mark.parametrize("preset", PRESETS)
+def test_one_person_restores_and_another_reviews(make_team, preset):
+    team = make_team(2, preset, roles=[("ben", "on-call")])
+    team.ship(team.submit())
+    dialog, send = team.open_dialog(team.ben)
+    assert "No approval needed" in dialog
+    send()
+    rollback = team.ship(ChangeRequest.objects.get(kind="rollback", state="queued"))
+    assert (rollback.release, rollback.review.owner) == (team.first.release, team.ann)
+    assert team.get(rollback)["immediate"]
+    assert "Submit review" in team.read(rollback, team.ann)
+    with pytest.raises(SelfApproval):
+        review_emergency(rollback.number, outcome="accepted", notes="Fine.", by=team.ben)
+    review_emergency(rollback.number, outcome="accepted", notes="Fine.", by=team.ann)
+    row = team.get_report_row(rollback)
+    assert row["exceptions"] == []
+    assert f"Reviewed by {team.ann.display_name}: accepted." in row["notes"][0]
+
+
+def test_overdue_review_is_an_exception_and_stops_promotions(team):
+    team.ship(team.submit())
+    rollback = team.ship(team.restore())
+    assert team.get_report_row(rollback)["exceptions"] == []
+    Review.objects.update(due_at=timezone.now())
+    assert [row["code"] for row in team.get_report_row(rollback)["exceptions"]] == [
+        "review_overdue"
+    ]
+    assert "overdue_review" in get_codes(team.submit())
+
+
+@pytest.mark.reasons("not_immediate")
+@pytest.mark.parametrize("requester", ["cai", "ci", "admin"])
+def test_others_need_one_approver_who_may_be_the_author(team, requester):
+    team.ship(team.submit())
+    rollback = team.restore(getattr(team, requester))
+    assert (rollback.state, rollback.is_immediate) == ("awaiting_approval", False)
+    assert team.approve(rollback, team.ben) == "queued"
+    assert not hasattr(team.ship(rollback), "review")
+
+
+@pytest.mark.parametrize(("hours", "state"), [(71, "queued"), (73, "awaiting_approval")])
+def test_limit_counts_from_when_the_state_was_replaced(team, hours, state):
+    team.let_pass(1000)
+    team.ship(team.submit())
+    team.let_pass(hours)
+    assert team.restore().state == state
+
+
+def test_limit_applies_until_the_start(team):
+    team.ship(team.submit())
+    lock_environment(team.production, reason="Wait.", by=team.ben)
+    assert "Wait." in team.open_dialog(team.ben)[0]
+    rollback = team.restore()
+    team.let_pass(73)
+    unlock_environment(team.production, by=team.ben)
+    assert not team.starts(team.refresh(rollback))
+
+
+def test_limit_does_not_stop_a_started_rollback(team):
+    team.ship(team.submit())
+    rollback = team.restore()
+    assert team.starts(rollback)
+    team.let_pass(73)
+    assert check_clearance(rollback).granted
+
+
+def test_chained_rollbacks_reach_no_older_or_undone_state(team):
+    team.ship(team.submit())
+    team.let_pass(100)
+    bad = team.ship(team.submit())
+    team.ship(team.restore())
+    for fields in ({}, {"to": bad.label}):
+        assert team.restore(**fields).state == "awaiting_approval"
+
+
+def test_versions_that_never_ran_together_need_an_approver(team):
+    team.ship(team.request(team.build("ben", artifact="worker")))
+    team.ship(team.request(team.build("ben"), team.build("ben", artifact="worker")))
+    partial = team.roll_back(team.first, by=team.ben)
+    assert partial.state == "awaiting_approval"
+    withdraw(partial.number, by=team.ben)
+    assert team.restore().state == "queued"
+
+
+def test_report_only_state_needs_an_approver(team):
+    ChangeRequest.objects.update(report_only=True)
+    team.ship(team.submit())
+    assert team.restore().state == "awaiting_approval"
+
+
+def test_rejection_needs_an_approver(team):
+    team.ship(team.submit())
+    first = team.restore(team.cai)
+    reject(first.number, statement_digest=first.statement.digest, comment="No.", by=team.ann)
+    assert team.restore().state == "awaiting_approval"
+
+
+@pytest.mark.parametrize(
+    ("package", "exploited", "state"),
+    [
+        (MALWARE, [], "awaiting_approval"),
+        (LOG4J, [LOG4SHELL], "awaiting_approval"),
+        (LOG4J, ["CVE-2020-0001"], "queued"),
+    ],
+)
+def test_requester_cannot_accept_malware_or_exploits(team, mirror, package, exploited, state):
+    team.publish_advisories(mirror, *exploited)
+    team.ship(team.submit())
+    team.report(sbom(package), team.running)
+    team.open_dialog(team.ben)[1]()
+    rollback = ChangeRequest.objects.get(kind="rollback")
+    assert rollback.state == state
+    team.ship(rollback)
+
+
+def test_requester_accepts_what_a_later_scan_found(team):
+    team.ship(team.submit())
+    team.report(trivy(LOG4SHELL), team.running)
+    assert team.restore().state == "queued"
+
+
+def test_baseline_keeps_its_approver(team):
+    team.ship(team.submit())
+    team.add_baseline(approvals=[{"name": "security", "roles": ["security"], "required": 1}])
+    assert f"({team.sam.display_name})" in team.open_dialog(team.ben)[0]
+    assert team.restore().waiting_for == [team.sam.pk]
+
+
+def test_baseline_does_not_exempt_from_the_projects_rules(make_team):
+    team = make_team(rollback=WITH_APPROVER)
+    team.ship(team.submit())
+    team.add_baseline(rollback=SMALL_TEAM["rollback"])
+    rollback = team.restore()
+    assert (rollback.state, rollback.is_immediate) == ("awaiting_approval", False)
+
+
+def test_dialog_names_crossed_migrations(team):
+    team.ship(team.request(team.build("ben", changed_paths=["orders/migrations/0002_drop.py"])))
+    assert "It crosses migrations: orders/migrations/0002_drop.py." in team.open_dialog(team.ben)[0]
+
+
+@pytest.mark.parametrize("is_lost", [False, True])
+def test_dialog_stops_the_running_deployment(team, is_lost):
+    hung = team.submit()
+    team.approve(hung, team.ann)
+    assert team.starts(hung)
+    dialog, send = team.open_dialog(team.cai)
+    assert "Stop and restore" not in dialog
+    assert send(stop=hung.number).status_code == 403
+    team.open_dialog(team.ben)[1](stop=hung.number, **{"lost": "on"} if is_lost else {})
+    assert hung.deployments.get().stopped_at
+    assert team.starts(team.refresh(ChangeRequest.objects.get(kind="rollback"))) == is_lost
+
+
+def parse(**changes):
+    return EffectivePolicy(Policy.from_document(SMALL_TEAM | changes), {})
+
+
+@pytest.mark.core
+@pytest.mark.parametrize(
+    "stricter",
+    [
+        {"rollback": WITH_APPROVER},
+        {"rollback": WITH_APPROVER | {"immediate": {"roles": ["on-call"]}}},
+        {
+            "rollback": WITH_APPROVER
+            | {"immediate": SMALL_TEAM["rollback"]["immediate"] | {"within_hours": 1}}
+        },
+        {"emergency": {"skip_prerequisites": False}},
+    ],
+)
+def test_adding_or_widening_an_exemption_weakens_a_policy(stricter):
+    assert is_at_least_as_strict(parse(**stricter), parse())
+    assert not is_at_least_as_strict(parse(), parse(**stricter))
+
+
+@pytest.mark.core
+def test_removing_a_baseline_with_the_same_rules_weakens_the_policy():
+    baseline = parse(rollback=WITH_APPROVER, gates=[]).own
+    assert not is_at_least_as_strict(parse(), EffectivePolicy(parse().own, {"company": baseline}))
+
+
+@pytest.mark.core
+@pytest.mark.parametrize("preset", PRESETS)
+def test_stored_preset_is_offered_the_update(preset):
+    former = list_former_documents(preset)[0]
+    assert Policy.from_document(former).immediate_rollback is None
+    assert get_preset_update(former) == get_policy_presets()[preset]["document"]

@@ -1,0 +1,100 @@
+"""An expired waiver or a vulnerability does not block the rollback to a recent good state."""
+
+import pytest
+from django.utils import timezone
+
+from releases.actions.revoke_waiver import revoke_waiver
+from releases.actions.waive import waive_gate
+from releases.models import Waiver
+from tests.deployments.inventory.reports import LOG4SHELL, trivy
+from tests.guarantees.one_person.case import tomorrow
+from tests.guarantees.rules.changes import build_junit
+from tests.releases.incidents.team import SMALL_TEAM, WITH_APPROVER, get_codes
+from tests.releases.risks.acceptance.team import gate
+
+SCAN = gate("vulnerabilities", "evidence.critical == 0")
+
+
+@pytest.fixture
+def make_scanned(make_team):
+    return lambda **changes: make_team(
+        gates=[*SMALL_TEAM["gates"], SCAN], deployed=[trivy()], **changes
+    )
+
+
+def new_vulnerability(team):
+    team.ship(team.submit(trivy()))
+    team.report(trivy(LOG4SHELL), team.running)
+
+
+def waived_vulnerability(team):
+    ship_waived(team, team.submit(trivy(LOG4SHELL)), "check")
+
+
+def waived_test(team):
+    request = team.submit(trivy())
+    team.upload(team.version, build_junit(["flaky"]))
+    ship_waived(team, team.refresh(request), "tests")
+
+
+def expired_waiver(team):
+    waived_test(team)
+    Waiver.objects.update(expires_at=timezone.now())
+
+
+def ship_waived(team, request, name):
+    waive_gate(request.number, gate=name, reason="Known.", expires_at=tomorrow(), by=team.sam)
+    team.ship(team.refresh(request))
+    team.running = team.version
+    team.ship(team.submit(trivy()))
+
+
+@pytest.mark.reasons("unmet_gate")
+@pytest.mark.parametrize("cause", [new_vulnerability, expired_waiver, waived_vulnerability])
+@pytest.mark.parametrize(
+    ("changes", "state"),
+    [
+        ({}, "queued"),
+        ({"rollback": WITH_APPROVER}, "awaiting_approval"),
+        ({"rollback": {"approvals": []}}, "awaiting_approval"),
+        ({"rollback": {"approvals": []}, "approvals": []}, "awaiting_approval"),
+    ],
+)
+def test_it_needs_an_approver_unless_the_rollback_is_immediate(make_scanned, cause, changes, state):
+    team = make_scanned(**changes)
+    cause(team)
+    rollback = team.restore()
+    assert rollback.state == state
+    assert team.ben.pk not in rollback.waiting_for
+    assert team.get_risk(team.ship(rollback), "unmet_gate")["reviewers"]
+
+
+@pytest.mark.parametrize("cause", [new_vulnerability, expired_waiver])
+def test_older_state_stays_blocked(make_scanned, cause):
+    team = make_scanned()
+    cause(team)
+    team.let_pass(73)
+    assert team.restore().state == "blocked"
+
+
+@pytest.mark.parametrize("cause", [waived_test, waived_vulnerability])
+def test_revoked_waiver_blocks(make_scanned, cause):
+    team = make_scanned()
+    cause(team)
+    revoke_waiver(Waiver.objects.get(), reason="It is real.", by=team.sam)
+    assert team.restore().state == "blocked"
+
+
+def test_expired_waiver_covers_no_other_failure(make_scanned):
+    team = make_scanned()
+    expired_waiver(team)
+    team.upload(team.running, build_junit(["flaky", "new"]))
+    assert team.restore().state == "blocked"
+
+
+def test_gate_of_a_baseline_needs_an_approver(team):
+    new_vulnerability(team)
+    team.add_baseline(gates=[SCAN])
+    rollback = team.restore()
+    assert rollback.state == "awaiting_approval"
+    assert {"unmet_gate", "not_immediate"} <= get_codes(rollback)
