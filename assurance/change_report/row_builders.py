@@ -190,7 +190,7 @@ def _get_remarks(record: Record, people: People) -> Iterator[ChangeException]:
     if record["report_only"]:
         omitted.add(ExceptionCode.NOT_APPROVED)
     if record["is_immediate"]:  # it has a note instead
-        omitted |= {ExceptionCode.ROLLBACK, "redeployment"}
+        omitted |= {ExceptionCode.ROLLBACK, ExceptionCode.REDEPLOYMENT}
     for code, description, pk, comment in record["remarks"] or ():
         if code not in omitted:
             yield ChangeException(ExceptionCode(code), description, people.get(pk), comment or "")

@@ -99,7 +99,8 @@ UNION ALL SELECT key, {_JOIN_PERMISSIONS_SQL.format("jsonb_array_elements_text(v
     FROM jsonb_each(%(built_in)s::jsonb)
     WHERE NOT EXISTS (
         SELECT FROM entries
-        WHERE type = '{CatalogEvent.ROLE_CREATED}' AND facts #>> '{{object,label}}' = key
+        WHERE type IN ('{CatalogEvent.ROLE_CREATED}', '{CatalogEvent.ROLE_CHANGED}')
+            AND facts #>> '{{object,label}}' = key
     )
 """
 

@@ -37,7 +37,14 @@ def create_role(
         "slug", f"A role with the slug {slug!r} already exists. Choose another slug."
     ):
         role.save(force_insert=replaced is None)
-    _record_creation(role, by=by)
+    record(
+        CatalogEvent.ROLE_CREATED,
+        subject=role,
+        by=by,
+        what=", ".join(role.permissions),
+        title=role.title,
+        permissions=role.permissions,
+    )
     return role
 
 
@@ -56,7 +63,8 @@ def find_replaceable_role(slug: str) -> Role | None:
 def add_missing_built_in_roles() -> None:
     """Add the roles that are newer than the installation. A custom role keeps its slug.
 
-    A migration could not record the event, without which 0.6.0 reports the role as tampering.
+    Reconciliation in 0.6.0 needs their permissions in the log, which a migration cannot write. It
+    expects ``ROLE_CREATED`` only for custom roles.
     """
     existing = set(Role.objects.values_list("slug", flat=True))
     for definition in BUILT_IN_ROLES:
@@ -68,15 +76,10 @@ def add_missing_built_in_roles() -> None:
                 permissions=list(definition.permissions),
                 built_in=True,
             )
-            _record_creation(role, by=get_system_user())
-
-
-def _record_creation(role: Role, *, by: User) -> None:
-    record(
-        CatalogEvent.ROLE_CREATED,
-        subject=role,
-        by=by,
-        what=", ".join(role.permissions),
-        title=role.title,
-        permissions=role.permissions,
-    )
+            record(
+                CatalogEvent.ROLE_CHANGED,
+                subject=role,
+                by=get_system_user(),
+                what=f"it was added as a built-in role, with {', '.join(role.permissions)}",
+                changed={"permissions": [[], role.permissions]},
+            )

@@ -52,7 +52,9 @@ def get_review_involvement(change_request: ChangeRequest) -> ChangeInvolvement:
     )
     operators = User.objects.filter(pseudonym__in=attestations.values("actor"))
     recorded = get_recorded_involvement(change_request)
-    involvement = recorded.including(operators.values_list("pk", flat=True), "were involved in this change")
+    involvement = recorded.including(
+        operators.values_list("pk", flat=True), "were involved in this change"
+    )
     involvement = admit_authors_if_needed(involvement, change_request, Permission.APPROVE_CHANGE)
     involved = involvement.get_involved(timezone.now())
     if _select_approvers(change_request).exclude(pk__in=involved).exists():

@@ -39,7 +39,14 @@ BOTH_GATES = frozenset({"tests", "scan"})
 POLICIES = {
     policy.name: policy
     for policy in [
-        Policy("two-from-security", BOTH_GATES, (("security", 2),), ON_CALL, ON_CALL, has_immediate_rollback=True),
+        Policy(
+            "two-from-security",
+            BOTH_GATES,
+            (("security", 2),),
+            ON_CALL,
+            ON_CALL,
+            has_immediate_rollback=True,
+        ),
         Policy(
             "patches",
             BOTH_GATES,
