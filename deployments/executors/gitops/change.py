@@ -156,8 +156,11 @@ class Change:
 
     def check_shared_files(self, tip: str, *, is_revert: bool = False) -> None:
         """Raise ``PermanentError`` if a protected environment reads the edited files without a review."""
-        is_urgent = self.request.kind in {ChangeKind.ROLLBACK, ChangeKind.EMERGENCY}
-        require_reviewed_files(self.config, self.clone, tip, is_recovery=is_revert or is_urgent)
+        is_rollback = is_revert or self.request.kind == ChangeKind.ROLLBACK
+        is_recovery = is_rollback or self.request.kind == ChangeKind.EMERGENCY
+        require_reviewed_files(
+            self.config, self.clone, tip, is_recovery=is_recovery, is_rollback=is_rollback
+        )
 
     def is_approved(self, commit: str, side: Side = "after") -> bool:
         """Return whether a commit, as it is, renders one side of the approved diff."""

@@ -90,11 +90,15 @@ def record_usage(reader: Target, usage: FileUsage, writers: Sequence[Target]) ->
     store_usage(reader, replace(usage, unreviewed=unreviewed, earlier=earlier))
 
 
-def require_reviewed_files(config: Config, clone: Clone, tip: str, *, is_recovery: bool) -> None:
+def require_reviewed_files(
+    config: Config, clone: Clone, tip: str, *, is_recovery: bool, is_rollback: bool = False
+) -> None:
     """Reject a commit that could change a protected environment whose reviewer has not agreed.
 
     Args:
         is_recovery: judge by the last known reads where the current ones cannot be determined.
+        is_rollback: ignore environments that began to read these files, so that their commits
+            cannot prevent a rollback.
 
     Raises:
         PermanentError: it could. The message names no other environment or its paths.
@@ -114,7 +118,12 @@ def require_reviewed_files(config: Config, clone: Clone, tip: str, *, is_recover
         record_usage(reader, usage, [target, *neighbors])
     for other in protected:
         is_lenient = is_recovery or other.environment.retired_at is not None
-        if problem := describe_unreviewed_overlap(target, other, ignore_unknown=is_lenient):
+        problem = (
+            _describe_own_reads(target, other)
+            if is_rollback
+            else describe_unreviewed_overlap(target, other, ignore_unknown=is_lenient)
+        )
+        if problem:
             raise PermanentError(
                 f"{problem} Correct that, or save this environment's deployment target again to ask "
                 "the protected environment's reviewer."
@@ -125,7 +134,7 @@ def describe_unreviewed_overlap(
     target: Target, other: Target, *, ignore_unknown: bool = False
 ) -> str:
     """Return why the target cannot deploy until a reviewer of the other agrees, or an empty string."""
-    ours, theirs, config = get_usage(target), get_usage(other), Config.of(target)
+    theirs, config = get_usage(other), Config.of(target)
     if target.environment_id in set(theirs.unreviewed) - set(theirs.earlier):
         place = f"{config.path} on branch {config.branch}"
         if _writes_to(target, theirs.reads):
@@ -135,6 +144,11 @@ def describe_unreviewed_overlap(
                 f"Another, protected environment may read {place}, because its manifests or its "
                 "reconciler cannot be read."
             )
+    return _describe_own_reads(target, other)
+
+
+def _describe_own_reads(target: Target, other: Target) -> str:
+    ours = get_usage(target)
     is_waiting = other.environment_id in set(ours.unreviewed) & set(ours.earlier)
     if is_waiting and _writes_to(other, ours.reads):
         return "The reconciler reads files that another, protected environment writes."

@@ -268,3 +268,16 @@ def test_reconciler_of_a_new_target_blocks_only_that_target(scenario, forge, sta
     approved(lending.save, by=staging.reviewer)
     lending.check_push()
     staging.check_push()
+
+
+@pytest.mark.slow
+def test_neighbors_commit_does_not_block_a_rollback(scenario, forge, staging, lending):
+    staging.save()
+    good = deploy(scenario)
+    before = forge.repository.read("staging/kustomization.yaml")
+    deploy(scenario)
+    forge.repository.commit(READS_STAGING)
+    assert "now reads staging" in scenario.submit(kind="emergency").blocking[0]
+    deploy(scenario, release=good.release, kind="rollback")
+    assert forge.repository.read("staging/kustomization.yaml") == before
+    assert lending.findings() == 1
