@@ -98,6 +98,8 @@ class DeployedState:
     """The quarantined digests among the deployed versions and the release."""
     in_progress: UnknownDeploymentState | None = None
     """The running deployment, if it changes any artifact."""
+    incoming_digests: frozenset[str] = frozenset()
+    """The digests that the running deployment adds, including each platform's."""
     is_partly_retired: bool = False
     """Whether an artifact of the latest release has been retired since."""
 

@@ -171,8 +171,13 @@ def _build_state(items: Sequence[_Item]) -> DeployedState:
     deployed = {item.artifact for item in applied}
     doubts = _group_attempts(failed, deployed)
     in_progress = next(iter(_group_attempts(incoming, deployed)), None)
+    incoming_digests = frozenset(
+        digest for item in incoming for digest in (item.digest, *item.platform_digests)
+    )
     if not succeeded:
-        return DeployedState(doubts=doubts, in_progress=in_progress)
+        return DeployedState(
+            doubts=doubts, in_progress=in_progress, incoming_digests=incoming_digests
+        )
     newest = succeeded[0]
     latest = [item for item in succeeded if item.deployment == newest.deployment]
     uncertain = {item.artifact for item in (*failed, *incoming)}
@@ -196,6 +201,7 @@ def _build_state(items: Sequence[_Item]) -> DeployedState:
         not_applied=tuple(not_applied.values()),
         doubts=doubts,
         in_progress=in_progress,
+        incoming_digests=incoming_digests,
         barred=frozenset(of_release | (quarantined & {run.digest for run in runs.values()})),
         is_partly_retired=any(item.artifact not in runs for item in latest),
     )

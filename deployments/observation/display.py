@@ -130,6 +130,7 @@ class ImageComparison:
     image: ObservedImage
     running: DeployedArtifact | None
     """The deployed version with this digest, or None if the digest is not approved here."""
+    is_deploying: bool = False
 
     @property
     def look(self) -> str:
@@ -137,7 +138,7 @@ class ImageComparison:
         if not self.image.digest:
             return "unknown"
         if self.running is None:
-            return "not_approved"
+            return "deploying" if self.is_deploying else "not_approved"
         if self.running.report_only:
             return "report_only"
         if self.image.workload_kind == ReportedKind.ARTIFACT:
@@ -152,7 +153,10 @@ class ImageComparison:
 def compare_with_approved(live_state: LiveState, state: DeployedState) -> list[ImageComparison]:
     """Match each observed image with an approved version by digest."""
     return [
-        ImageComparison(image, _find_approved_version(image, state)) for image in live_state.images
+        ImageComparison(
+            image, _find_approved_version(image, state), image.digest in state.incoming_digests
+        )
+        for image in live_state.images
     ]
 
 

@@ -6,7 +6,11 @@ from common.leases import LeaseLost
 from deployments.actions.claim import claim_deployment
 from deployments.actions.finish import finish_deployment_as_succeeded
 from deployments.executors.work import DeploymentBlocked
+from deployments.live_state.deployed_versions import get_deployed_state
 from deployments.live_state.rollback import roll_back
+from deployments.observation.artifact_rows import build_artifact_rows
+from deployments.observation.display import LiveState
+from deployments.observation.objects import ObservedImage
 from tests.deployments.runner.test_suspension import take_turn
 from tests.deployments.scenario import run
 from tests.deployments.stop.support import (
@@ -115,3 +119,22 @@ def test_canary_is_stopped(scenario, api):
     run(request)
     assert_restored_by_executor(request)
     wait_for(lambda: api.serves() == {good.uri})
+
+
+def test_only_the_running_deployments_images_are_shown_as_deploying(hung, api):
+    digests = (hung.release.artifact_versions.get().digest, f"sha256:{'f' * 64}")
+    live = LiveState(
+        images=tuple(
+            ObservedImage("Deployment", "api", "app", "api", digest) for digest in digests
+        ),
+        is_known=True,
+    )
+
+    def get_statuses():
+        rows = build_artifact_rows(get_deployed_state(hung.environment_id), live, ())
+        return [row.status for row in rows if row.image]
+
+    assert get_statuses() == ["deploying", "not_approved"]
+    stop(hung)
+    stop(hung, lost=True)
+    assert get_statuses() == ["not_approved", "not_approved"]
